@@ -11,6 +11,7 @@
 
 mod cluster;
 mod comparison;
+mod environments;
 mod experiment;
 mod fields;
 mod files;
@@ -230,7 +231,7 @@ impl Importer {
 
     fn finish(mut self, files: Vec<PathBuf>, variables: Option<Variables>) -> Result<Imported, InputErrors> {
         let addresses = self.import_terraform();
-        self.releases.warn_of_unrendered(&mut self.diagnostics);
+        self.releases.warn_of_unrendered(&files, &mut self.diagnostics);
         let mut table = Table::new(Line { file: 1, number: 1 });
         let (databases, subnet_references) = self.cluster.finish(&mut table, &mut self.diagnostics);
         let (hosts, pod_sets, routes) = self.workloads.finish(&mut table, &mut self.diagnostics);

@@ -59,6 +59,7 @@ pub mod pod_trace;
 pub mod price_file;
 pub mod problem;
 mod quantity;
+mod quiet_hour;
 mod redact;
 mod reference;
 mod replica_safety;
@@ -107,6 +108,7 @@ pub mod internal {
     pub use crate::import::{BrokenReference, InputFiles, image_repository, import_experiment};
     pub use crate::library::find_built_in;
     pub use crate::quantity::show_memory;
+    pub use crate::quiet_hour::{QUIET_HOUR, replica_floors};
     pub use crate::redact::{Redactor, redact_config_map};
     pub use crate::replica_safety::{ReplicaSafety, keeps_data};
     pub use crate::scenario::accepted_file::with_accepted_weaknesses;

@@ -504,6 +504,7 @@ fn resolve(
     model.objects.instances = instances::resolve(file);
     model.objects.scoring_strategy = scoring_strategy::resolve(file, scoring);
     model.objects.has_overlay_network = file.table("network").and_then(|it| it.flag("overlay")) == Some(&true);
+    model.objects.cron_jobs_without_retries = jobs::cron_jobs_without_retries(file);
     model.objects.exact = file.flag("exact").is_some_and(|exact| *exact);
     if overrides.eksctl_path.is_none() {
         model.objects.kubelet_versions = cluster::kubelet_versions(file, &model.cluster, errors);
@@ -526,6 +527,9 @@ fn resolve(
     image_sizes::resolve(file, &mut model, errors);
     objects::store_cpu_limits(file, &mut model, errors);
     growth::resolve(file, &mut model, errors);
+    if file.flag("quiet_hour") == Some(&true) && errors.is_empty() {
+        crate::quiet_hour::scale_in(&mut model);
+    }
     api_load::sample_light_load(&mut model);
     let first_step = model.objects.first_step(&model);
     warm_up::adjust_for_early_events(file, &mut model, first_step, errors);

@@ -10,7 +10,7 @@
 //! *Harm* is an outage over the service's downtime limit, a blocked operation, or failed requests during an operation.
 //!
 //! `schedule`, `node_batches` and `follow_up` choose the runs, `survey` simulates them, `harm` reads one run, `naming`
-//! names its causes, and `findings` reduces the runs to findings. `dropped_requests` and `lost_data` add those that do
+//! names its causes, and `findings` reduces the runs to findings. `dropped_requests`, `lost_data` and `lesser_harm` add those that do
 //! not decide, `margins` those that are measured, and `defects` those that the input shows. `weaknesses` groups them and ranks them by `audience`, `fixes` searches for changes to what is `editable`, and `fix_effect`
 //! judges those. `location`, `wording`, `table` and `result` write the output. `progress` reports the phases.
 
@@ -25,6 +25,7 @@ mod fixes;
 mod follow_up;
 mod harm;
 mod incident_table;
+mod lesser_harm;
 mod location;
 mod lost_data;
 mod margins;

@@ -11,22 +11,19 @@
 //! API, and give the latency of each tier. They use the scenario [`Headroom::SCENARIO`], so users can repeat them.
 
 mod confirmation;
-mod control_plane;
-mod data_plane;
 mod fix;
-mod limit;
 mod output;
-mod packing;
 mod replay;
 mod services;
 mod tiers;
 
+use super::shared::limits::data_plane::DataPlane;
+use super::shared::limits::limit::{Limit, Usage};
+use super::shared::limits::{ThinMargin, control_plane};
 use super::shared::margins::Margin;
 use super::shared::{Runner, Source};
 use super::{StudyDefinition, StudyResult};
 use crate::{PlannedRuns, RunOptions};
-use data_plane::DataPlane;
-use limit::{Limit, Usage};
 use reports::internal::only_name_if_gap;
 use scenarios::InputErrors;
 use scenarios::internal::{GrowingWorkloads, has_application};
@@ -150,6 +147,10 @@ impl StudyDefinition for Headroom<'_> {
         // Example pods and nodes are not judged.
         plan.notes.retain(|note| !is_about_failures(note) && NoteTopic::of(note) != NoteTopic::ExampleInput);
         let mut defects = self.model.objects.defects.clone();
+        let unbroken = limits.iter().filter(|limit| !limit.breaks_within(1.0));
+        let thin = unbroken.filter_map(|limit| ThinMargin::of(&limit.today, &self.model));
+        defects.extend(thin.map(|margin| margin.defect).filter(|defect| !self.accepts(&defect.name())));
+        defects.sort_by_key(|defect| defect.severity);
         let lacks_nodes =
             limits.first().is_some_and(|it| it.today.kind.holds_back_pods() && it.breaks_within(self.required_growth));
         if result.verdict == Some(VerdictStatus::Missed)

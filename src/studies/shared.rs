@@ -1,4 +1,4 @@
-//! What the studies share: their input, incidents, margins, growth, remedies and the search for fixes. Nothing here knows
+//! What the studies share: their input, incidents, limits, margins, growth, remedies and the search for fixes. Nothing here knows
 //! a study, and no study knows another.
 
 pub(crate) mod cluster_incidents;
@@ -6,6 +6,7 @@ pub(crate) mod combination;
 mod fit;
 pub(crate) mod fixes;
 pub(crate) mod growth;
+pub(crate) mod limits;
 pub(crate) mod margins;
 pub(crate) mod plan_study;
 pub(crate) mod pod_limit;

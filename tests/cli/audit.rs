@@ -37,10 +37,12 @@ fn deciding(result: &Value) -> Vec<&str> {
     all.filter(|it| it["decides"] == true).map(|it| it["name"].as_str().expect("a name")).collect()
 }
 
-/// Returns the service and the incidents of each finding, except for rare ones and dropped synthetic requests.
+/// Returns the service and the incidents of each finding, except for rare ones, dropped synthetic requests and missing
+/// replicas.
 fn findings_of(result: &Value) -> BTreeSet<(String, String)> {
     let findings = result["audit"]["findings"].as_array().expect("a list of findings").iter();
     let findings = findings.filter(|finding| !only_drops_requests(finding) && finding["is_rare"] == false);
+    let findings = findings.filter(|finding| finding["harm"] != "missing-replicas");
     findings.map(|it| (it["service"].as_str().expect("a name").to_owned(), it["incidents"].to_string())).collect()
 }
 

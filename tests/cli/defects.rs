@@ -2,6 +2,8 @@
 
 mod api;
 mod contradictions;
+mod harms;
+mod margins_and_causes;
 mod platform;
 mod public_paths;
 mod status;

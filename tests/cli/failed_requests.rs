@@ -7,6 +7,8 @@ const NODES: &str = "[network]\nnat = \"HighlyAvailable\"\n[cluster]\nregion = \
     [[cluster.node_groups]]\nname = \"general\"\ndesired = 6\n";
 const BUSY: &str = "workers = 1\nservice_time = \"480ms\"\n";
 const PRE_STOP: &str = "pre_stop = \"170s\"\ntermination_grace = \"200s\"\n";
+/// A required spread leaves a pod Pending during a zone outage, which an audit names.
+const REQUIRED_SPREAD: &str = "topology-spread:default/web";
 
 /// Returns a public service with three spread replicas, more keys in `settings`, and a load balancer of a `kind`.
 fn service(name: &str, settings: &str, kind: &str) -> String {
@@ -51,13 +53,13 @@ fn rollout_that_drops_requests_is_a_finding_whose_fix_removes_it() {
     let cluster = service("web", "", "alb");
     let found = result(&cluster, "audit");
     let weakness = &found["audit"]["weaknesses"][0];
-    assert_eq!(weaknesses(&found), ["pre-stop:default/web"]);
+    assert_eq!(weaknesses(&found), ["pre-stop:default/web", REQUIRED_SPREAD]);
     assert_eq!((&found["verdict"], &weakness["is_fixed"]), (&"met".into(), &true.into()), "{}", found["answer"]);
 
     let sets = found["remedies"].as_array().into_iter().flatten().flat_map(|it| it["set"].as_array()).flatten();
     let sets: String = sets.filter_map(Value::as_str).map(|set| format!(" --set '{set}'")).collect();
     let fixed = result(&cluster, &format!("audit{sets}"));
-    assert_eq!((&fixed["verdict"], weaknesses(&fixed)), (&"met".into(), Vec::new()));
+    assert_eq!((&fixed["verdict"], weaknesses(&fixed)), (&"met".into(), vec![REQUIRED_SPREAD]));
 }
 
 #[test]
@@ -90,7 +92,7 @@ fn audit_finds_the_fix_of_a_cluster_whose_settings_need_synthetic_requests() {
         service("web", PRE_STOP, "alb")
     );
     let result = result(&cluster, "audit --set service_limits.other=1m --replications 3");
-    assert_eq!(weaknesses(&result), ["single-replica:default/cart"]);
+    assert_eq!(weaknesses(&result), ["single-replica:default/cart", REQUIRED_SPREAD]);
     assert_eq!(result["audit"]["weaknesses"][0]["is_fixed"], true);
 }
 

@@ -25,7 +25,7 @@ fn commands_in_inventory(dir: &TestDir) -> Vec<String> {
     let [(code, _, flat), (_, _, recursive)] = ["audit -f .", "audit -f . -R"].map(|command| dir.run(command));
     assert_eq!((code, flat.matches("error:").count(), &flat), (2, 1, &recursive));
     let commands: Vec<String> = flat.lines().filter_map(|line| line.strip_prefix("    ")).map(str::to_owned).collect();
-    let (rendering, snapshot) = commands.split_at(commands.len() - 2);
+    let (snapshot, rendering) = commands.split_at(2);
     assert_eq!(snapshot, ["ekssim snapshot -o prod/", "ekssim audit -f prod/"]);
     rendering.to_vec()
 }
@@ -39,7 +39,7 @@ fn kustomize_repository_lists_its_overlays_and_its_cluster() {
         ("base/unused/kustomization.yaml", "resources: []\n"),
         ("overlays/dev/kustomization.yaml", "resources: [../../base/web]\n"),
         ("overlays/prod/kustomization.yaml", "resources: [../../base/web]\n"),
-        ("infra/main.tf", "resource \"aws_eks_cluster\" \"this\" {}\n"),
+        ("infra/main.tf", "provider \"aws\" {}\nresource \"aws_eks_cluster\" \"this\" {}\n"),
     ]);
     let expected =
         ["kustomize build overlays/prod", "kustomize build overlays/dev", "terraform -chdir=infra show -json"];
@@ -68,7 +68,7 @@ fn charts_are_listed_with_their_values_files() {
         ("chart/values-prod.yaml", "replicas: 3\n"),
     ]);
     let expected =
-        ["helmfile -f platform/helmfile.yaml template", "helm template chart ./chart -f chart/values-prod.yaml"];
+        ["helmfile -f platform/helmfile.yaml template", "helm template shop ./chart -f chart/values-prod.yaml"];
     assert_eq!(commands_in_inventory(&dir), expected);
 }
 

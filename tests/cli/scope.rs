@@ -97,7 +97,7 @@ fn release_counts_as_read_if_it_is_rendered_live_or_declared() {
 
 #[test]
 fn audit_of_example_pods_is_open() {
-    assert_open(&result_of(&dir_with(&[]), AUDIT).1, "no_workloads", "OPEN: Your files have no workloads");
+    assert_open(&result_of(&dir_with(&[]), AUDIT).1, "no_workloads", "OPEN: Your files have no application");
 }
 
 #[test]

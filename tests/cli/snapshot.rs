@@ -481,7 +481,8 @@ fn snapshot_keeps_auto_scaling_groups_quotas_and_insights_without_secrets() {
     assert!(fakes.snapshot_files().values().any(|text| text.contains("fs-1") && text.contains("AvailabilityZoneName")));
     let (_, scenario, notes) = fakes.run("import -f out");
     let imported = scenario + &notes;
-    for text in ["name = \"workers\"", "max = 17", "= \"96\"", "an error in \"Deprecated APIs\" for an upgrade to 1.35"]
+    for text in
+        ["name = \"workers\"", "max = 17", "= \"96\"", "kind = \"blocked-upgrade\"\nobject = \"deprecated-apis\""]
     {
         assert!(imported.contains(text), "{text} is missing in\n{imported}");
     }
@@ -519,5 +520,5 @@ fn snapshot_keeps_the_counters_of_coredns_and_no_other_metric() {
         &(scrapes + &responses("NOERROR", 1600) + &responses("SERVFAIL", 400) + start),
     );
     let (_, scenario, notes) = fakes.run("import -f out");
-    assert!((scenario + &notes).contains("20 % of its queries with SERVFAIL"), "{notes}");
+    assert!(scenario.contains("dns-failures") && scenario.contains("harmed = 200\ntotal = 1000"), "{scenario}{notes}");
 }

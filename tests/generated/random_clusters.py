@@ -57,6 +57,8 @@ class Case:
     # The faults and changes, each with the name of its list.
     steps: list[tuple[str, Object]]
     settings: list[str]
+    # The lines of a TOML file that is read beside the objects.
+    measurements: list[str]
 
     def scenario(self) -> str:
         """Returns a scenario file that has the settings, and then one line for each step."""
@@ -218,6 +220,29 @@ def draw_steps(
     return steps
 
 
+def break_at_start(swarm: Swarm, found: list[Object]) -> None:
+    """Takes the retries of Jobs away, and gives workloads pods that fit no node or are not Ready."""
+    for each in found:
+        if each["kind"] in ("Job", "CronJob") and swarm.has("no retries"):
+            each["spec"].get("jobTemplate", each)["spec"]["backoffLimit"] = 0
+        elif each["kind"] == "Deployment" and swarm.has("broken") and swarm.has("not Ready"):
+            each["status"] = {"observedGeneration": 1, "replicas": 1, "readyReplicas": 0}
+        elif each["kind"] == "Deployment" and swarm.has("broken") and swarm.has("too large"):
+            k8s.container_of(each)["resources"] = {"requests": {"cpu": "500"}}
+
+
+def draw_measurements(swarm: Swarm) -> list[str]:
+    pick = swarm.random.choice
+    etcd = {"etcd_bytes": pick([1, 79, 85]) * 10**8, "etcd_bytes_per_day": pick([0, 5 * 10**7]), "etcd_window": "30s"}
+    usage = {"name": "app/web", "cpu": "300m", "memory": pick(["100Mi", "3Gi"]), "window": "48h", "fewest_pods": 2}
+    lines = {
+        "measured etcd": f"measured_api = {inline_table(etcd)}",
+        "measured usage": f"measured = [{inline_table(usage)}]",
+        "stated lookups": f"parameters.coredns.names_per_second = {pick([1, 5000])}",
+    }
+    return ["service_limits = true", *(line for feature, line in lines.items() if swarm.has(feature))]
+
+
 def draw_case(seed: int, schema: Object) -> Case:
     swarm = Swarm(seed)
     config = draw_config(swarm)
@@ -247,4 +272,5 @@ def draw_case(seed: int, schema: Object) -> Case:
     for group in groups:
         if swarm.random.random() < 0.4:
             steps.append(("changes", {"kind": "node_group.update", "node_group": group, "at": "6m"}))
-    return Case(found, steps, settings)
+    break_at_start(swarm, found)
+    return Case(found, steps, settings, draw_measurements(swarm))

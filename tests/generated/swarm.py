@@ -1,6 +1,7 @@
 """A swarm test: each seed turns on a random subset of all features, and runs the studies on that small cluster.
 
 Nothing may panic, every count must be conserved, `import` must round-trip, and a MET must have no outage over a limit.
+No answer may omit a harmful event.
 A failure prints its seed and a reduced input. For a long run, pass a build with debug assertions (`cargo build`).
 """
 
@@ -24,6 +25,7 @@ INVALID_INPUT = 2
 RESULT_CODES = (0, 99)
 TIMEOUT_S = 600
 RUN = "run scenario.toml --replications 2 --sensitivity off"
+HARMFUL_EVENTS = {"control-plane/refused", "daemonset/blocked", "dns/overloaded", "pod/work-lost", "update/fails"}
 # Each seed also runs one of these.
 STUDIES = [
     *["audit -f cluster.yaml --no-fixes --replications 1"] * 4,
@@ -32,6 +34,7 @@ STUDIES = [
     "size scenario.toml -f cluster.yaml --replications 1 --group core --nodes 2..4",
     "run az-failure -f cluster.yaml --replications 1",
     "diff cluster.yaml changed.yaml --replications 1",
+    *["headroom -f cluster.yaml"] * 2,
     "availability -f cluster.yaml --replications 1",
     "sweep scenario.toml network.nat=Single,HighlyAvailable -f cluster.yaml --replications 1",
 ]
@@ -62,7 +65,7 @@ class Program:
         return done
 
     def simulate(self, command: str, out: str) -> subprocess.CompletedProcess[str]:
-        return self.call(f"{command} --seed {self.seed} --threads 1 --quiet --out {out}")
+        return self.call(f"{command} -f measured.toml --seed {self.seed} --threads 1 --quiet --out {out}")
 
     def read(self, name: str) -> Any:
         return json.loads((self.directory / name).read_text())
@@ -70,6 +73,7 @@ class Program:
     def write(self, case: Case) -> None:
         (self.directory / "cluster.yaml").write_text(to_yaml(case.objects))
         (self.directory / "changed.yaml").write_text(to_yaml(changed(case.objects)))
+        (self.directory / "measured.toml").write_text("\n".join(case.measurements))
         (self.directory / "scenario.toml").write_text(case.scenario())
 
 
@@ -98,6 +102,9 @@ def check_run(record: Object, result: Object) -> None:
         if balance["arrived"] != sum(balance[key] for key in ("left", "refused", "lost", "inside")):
             raise Violation("a count is not conserved", balance)
     if result.get("verdict") == "met":
+        harmful = [it for run in record["records"] for it in run["timeline"] if it["kind"] in HARMFUL_EVENTS]
+        if harmful and not any(event["text"] in json.dumps(result["short_answer"]) for event in harmful):
+            raise Violation("a run is MET and omits a harmful event", harmful[0])
         for details in record.get("details", {}).values():
             for outage in details.get("service_downtimes", []):
                 if outage.get("limit") is not None and outage["down"] - outage.get("excused", 0) > outage["limit"]:
@@ -203,6 +210,7 @@ def main() -> int:
                 counts["failed"] += 1
                 case = case if arguments.no_reduce else reduce(program, case, violation)
                 print(f"== seed {seed}:", *violation.args, sep="\n")
+                print("# measured.toml", *case.measurements, sep="\n")
                 print(f"# scenario.toml\n{case.scenario()}# cluster.yaml\n{to_yaml(case.objects)}", flush=True)
     print(f"{counts.total()} seeds in {cpu_seconds():.0f} CPU s: {dict(sorted(counts.items()))}")
     # A generator whose clusters are mostly rejected would test little.

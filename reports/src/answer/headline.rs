@@ -22,6 +22,7 @@ use crate::diagnosis::{Judgement, Report};
 use crate::results::numbers::format_estimate;
 use crate::results::short_answer::ShortAnswer;
 use crate::results::{Sentence, VerdictStatus, summary};
+use sim_eks::internal::HarmKind;
 use sim_eks::record::SERVICES_OVER_LIMIT;
 use sim_study::Objective;
 
@@ -103,6 +104,7 @@ impl Report {
             sentences.extend(limits::over_limit_sentence(results, is_met));
             sentences.extend(limits::lockout_caveat(self).filter(|_| is_met));
         }
+        sentences.extend(effects::unjudged_harm(self));
         sentences.extend(outages);
         sentences.extend(limits::overview_sentences(self));
         sentences.extend(fix::suggested_fix_sentence(self, &verdict));
@@ -129,12 +131,19 @@ pub(crate) fn describe_unmet_limit(report: &Report, judgement: &Judgement) -> Op
         });
     }
     let is_rejected = || report.detailed_records().iter().any(|record| !record.details.rejected_releases.is_empty());
-    let failure = match objective.measure.as_str() {
-        sim_eks::record::STRANDED_PODS => "pods stay Pending indefinitely",
-        sim_eks::record::DEADLOCKED_ROLLOUTS if is_rejected() => "an admission webhook rejects the release",
-        sim_eks::record::DEADLOCKED_ROLLOUTS => "the rollout is deadlocked and can never finish",
-        sim_eks::record::FAILED_NODE_GROUP_UPDATES => "the node group update fails",
-        _ => "the change locks a client out of the Kubernetes API",
+    let failure = match HarmKind::of_metric(&objective.measure)? {
+        HarmKind::Outage => "a service is down for too long",
+        HarmKind::StrandedPods => "pods stay Pending indefinitely",
+        HarmKind::DeadlockedRollout if is_rejected() => "an admission webhook rejects the release",
+        HarmKind::DeadlockedRollout => "the rollout is deadlocked and can never finish",
+        HarmKind::FailedNodeGroupUpdate => "the node group update fails",
+        HarmKind::LockedOutClient => "the change locks a client out of the Kubernetes API",
+        HarmKind::BlockedDrain => "a drain can never finish",
+        HarmKind::FailedLookups => "cluster DNS is overloaded, so lookups fail",
+        HarmKind::FailedJob => "a Job fails permanently",
+        HarmKind::LostBarePod => "a bare pod loses its work",
+        HarmKind::BlockedDaemonPods => "pods of a DaemonSet cannot start",
+        HarmKind::RefusedOperation => "the operation cannot be completed",
     };
     match missed {
         0 => None,

@@ -45,9 +45,9 @@ pub use stage::Stage;
 use crate::diagnosis::Verdict;
 use crate::diagnosis::verdict::limits::RECOVERY;
 use serde::{Deserialize, Serialize};
+use sim_eks::internal::HarmKind;
 use sim_eks::record::{
-    DEADLOCKED_ROLLOUTS, DOWNTIME, DetailedRecord, FAILED_NODE_GROUP_UPDATES, LOCKED_OUT_CLIENTS, SERVICE_DOWNTIME,
-    SERVICE_RECOVERY, SYNTHETIC_LOSS, is_about_service_graph,
+    DOWNTIME, DetailedRecord, SERVICE_DOWNTIME, SERVICE_RECOVERY, SYNTHETIC_LOSS, is_about_service_graph,
 };
 use sim_eks::spec::Spec;
 use sim_eks::{Model, Plan};
@@ -170,16 +170,21 @@ fn main_outage_causes(diagnosis: &Diagnosis) -> Vec<RankedCause<'_>> {
 }
 
 fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<Part> {
-    match metric {
-        DEADLOCKED_ROLLOUTS | FAILED_NODE_GROUP_UPDATES if metrics::has_best_value(record, metric) => {
-            return Vec::new();
-        }
-        DEADLOCKED_ROLLOUTS if !record.details.rejected_releases.is_empty() => {
+    use HarmKind::*;
+    match HarmKind::of_metric(metric) {
+        None | Some(Outage | StrandedPods | BlockedDrain) => {}
+        Some(LockedOutClient) => return diagnose_lockout(model, record),
+        Some(_) if metrics::has_best_value(record, metric) => return Vec::new(),
+        Some(DeadlockedRollout) if !record.details.rejected_releases.is_empty() => {
             return pods::diagnose_rejected_releases(&pods::IndexedRun::new(model, record));
         }
-        DEADLOCKED_ROLLOUTS => return diagnose_metric(model, record, "deployments.rollout"),
-        FAILED_NODE_GROUP_UPDATES => return diagnose_metric(model, record, "node_groups.update"),
-        LOCKED_OUT_CLIENTS => return diagnose_lockout(model, record),
+        Some(DeadlockedRollout) => return diagnose_metric(model, record, "deployments.rollout"),
+        Some(FailedNodeGroupUpdate) => return diagnose_metric(model, record, "node_groups.update"),
+        Some(harm @ (FailedLookups | FailedJob | LostBarePod | BlockedDaemonPods | RefusedOperation)) => {
+            return pods::harmful_events::diagnose(&pods::IndexedRun::new(model, record), harm);
+        }
+    }
+    match metric {
         SERVICE_RECOVERY
             if record.details.reduced_redundancy.is_empty()
                 && metrics::metric_value(record, metric) == metrics::metric_value(record, RECOVERY) =>

@@ -159,6 +159,45 @@ pub enum Harm {
     Restarts,
     /// The input shows a defect before any incident, and no outage was simulated for it.
     Defect,
+    /// DNS lookups fail.
+    FailedLookups,
+    /// Pods of a DaemonSet cannot start.
+    BlockedPods,
+    /// An upgrade is refused, or cannot be completed.
+    RefusedOperation,
+    /// New pods may get requests before they can answer.
+    EarlyRequests,
+    /// A Job or bare pod fails permanently.
+    LostWork,
+    /// Replicas are missing for long, while their service stays up.
+    MissingReplicas,
+    /// Healthy zones cannot reach the internet.
+    LostEgress,
+    /// The service is down if it needs one that it probably calls.
+    ProbableOutage,
+}
+
+impl Harm {
+    /// Returns a word for a cell of the matrix, and a phrase that follows the name of what is harmed.
+    pub fn words(self) -> (&'static str, &'static str) {
+        match self {
+            Harm::Outage => ("down", "goes down"),
+            Harm::BlockedOperation => ("blocks", "blocks the operation"),
+            Harm::LostRequests => ("errors", "loses requests"),
+            Harm::StrandedPods => ("Pending", "has a pod that stays Pending"),
+            Harm::LostData => ("data", "loses its data"),
+            Harm::Restarts => ("restarts", "keeps restarting"),
+            Harm::Defect => ("broken", "is broken already"),
+            Harm::FailedLookups => ("DNS", "drops lookups"),
+            Harm::BlockedPods => ("no start", "has pods that cannot start"),
+            Harm::RefusedOperation => ("refused", "cannot be upgraded"),
+            Harm::EarlyRequests => ("probe", "may lose requests"),
+            Harm::LostWork => ("work", "loses its work"),
+            Harm::MissingReplicas => ("replicas", "lacks replicas for over 10m"),
+            Harm::LostEgress => ("egress", "cannot reach the internet"),
+            Harm::ProbableOutage => ("likely", "probably goes down"),
+        }
+    }
 }
 
 /// An outage within the service's limit.

@@ -7,10 +7,7 @@ use super::is_feature_enabled;
 use super::raw_node_group::{RawNodeGroup, raw_node_groups};
 use super::vpc::{ip_family, nested_field};
 use crate::yaml::Node;
-use sim_eks::plan::{Family, KubernetesVersion, NodeGroup};
-
-/// The first Kubernetes version without Amazon Linux 2 AMIs.
-const FIRST_VERSION_WITHOUT_AMAZON_LINUX_2: KubernetesVersion = KubernetesVersion { major: 1, minor: 33 };
+use sim_eks::plan::{AmiFamily, Family, KubernetesVersion, NodeGroup};
 
 /// The oldest version of Karpenter that eksctl installs.
 const KARPENTER_VERSION_MIN: [u32; 3] = [0, 20, 0];
@@ -30,7 +27,8 @@ pub(super) fn check(root: &Node, version: KubernetesVersion, node_groups: &[Node
 /// because eksctl does not check such groups.
 fn check_ami_family(group: &RawNodeGroup<'_>, version: KubernetesVersion, findings: &mut Findings<'_>) {
     let Some(entry) = group.get("amiFamily").filter(|entry| entry.node.text() == Some("AmazonLinux2")) else { return };
-    if version >= FIRST_VERSION_WITHOUT_AMAZON_LINUX_2 && !(group.managed && group.get("ami").is_some()) {
+    let is_unchecked = group.managed && group.get("ami").is_some();
+    if !AmiFamily::AmazonLinux2.is_published_for(version.minor) && !is_unchecked {
         let text = format!(
             "eksctl rejects AmazonLinux2 with Kubernetes {}.{}, because its AMIs end at 1.32; use AmazonLinux2023",
             version.major, version.minor

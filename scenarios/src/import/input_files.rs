@@ -79,12 +79,15 @@ impl InputFiles<'_> {
         diagnostics: &mut Diagnostics,
         on_item: &mut dyn FnMut(u32, InputItem),
     ) -> Result<Vec<PathBuf>, InputErrors> {
+        let mut definitions = super::environments::Definitions::default();
         let files = files::read(paths, self.names.recursive, diagnostics, &mut |file, mut item| {
-            if let (InputItem::Object(object), Some(namespace)) = (&mut item, self.namespace) {
-                set_default_namespace(object, namespace);
+            if let InputItem::Object(object) = &mut item {
+                definitions.record(file, object);
+                self.namespace.into_iter().for_each(|namespace| set_default_namespace(object, namespace));
             }
             on_item(file, item);
         })?;
+        definitions.report(paths, &files, self.namespace.unwrap_or("default"), diagnostics);
         for object in diagnostics.manifests.iter_mut().flatten().map(|manifest| &mut manifest.object) {
             let lacks_one =
                 object.at_path(&["metadata", "namespace"]).text().is_empty() && is_namespaced(object.kind());

@@ -125,6 +125,7 @@ impl ReferenceIndex {
         }
         for caller in pod_sets.iter().filter(|pods| pods.has_replicas) {
             caller.addresses.iter().for_each(|address| resolver.add_call(caller, address));
+            account::add_misplaced_callees(caller, self, diagnostics);
         }
         resolver.references.has_unknown_routes = self.has_unknown_routes;
         for reference in &self.terraform_references {

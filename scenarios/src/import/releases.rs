@@ -2,13 +2,14 @@
 //!
 //! A release is an object whose manifests a controller renders in the cluster, such as a Flux HelmRelease or an Argo CD
 //! Application. It counts as read if its rendered objects are in the input too, or if it comes from a running cluster
-//! together with that cluster's workloads.
+//! together with that cluster's workloads. An Application of plain manifests counts as read with its whole directory.
 
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::scenario::tree::Line;
 use crate::yaml::Node;
 use sim_eks::spec::Spec;
 use sim_kernel::internal::{SortedMap, SortedSet};
+use std::path::{Path, PathBuf};
 
 const ARGO_CD_RENDER_COMMAND: &str = "helm template CHART, kustomize build PATH or argocd app manifests NAME";
 const HELM_RENDER_COMMAND: &str = "helm template RELEASE CHART -f VALUES";
@@ -56,6 +57,8 @@ pub(super) struct Releases {
     rendered: SortedMap<String, SortedSet<Option<String>>>,
     rendered_kustomizations: SortedSet<String>,
     has_live_workloads: bool,
+    /// The numbers of the files that have objects in each namespace, or in none.
+    files_by_namespace: SortedMap<Option<String>, SortedSet<u32>>,
 }
 
 pub(super) struct Release {
@@ -66,6 +69,8 @@ pub(super) struct Release {
     names: Vec<String>,
     /// The namespace of its objects, if it names one.
     target_namespace: Option<String>,
+    /// The directory of plain manifests that an Argo CD Application deploys, within its repository.
+    directory: Option<PathBuf>,
     is_live: bool,
     command: &'static str,
     line: Line,
@@ -74,6 +79,8 @@ pub(super) struct Release {
 impl Releases {
     /// Records an object of the input, and returns whether it is a release.
     pub fn record_object(&mut self, file: u32, object: &Node) -> bool {
+        let namespace = text_at(object, &["metadata", "namespace"]).map(str::to_owned);
+        self.files_by_namespace.entry(namespace).or_default().insert(file);
         let command = render_command(object);
         match command {
             Some(command) => self.releases.push(Release::of(object, command, Line { file, ..Line::from(object.line) })),
@@ -104,8 +111,27 @@ impl Releases {
         }
     }
 
+    /// Returns the directory among those of `files` that has the path of a release, and objects that fit its namespace.
+    fn directory_of<'f>(&self, release: &Release, files: &'f [PathBuf]) -> Option<&'f Path> {
+        let (suffix, target) =
+            (release.directory.as_ref().filter(|it| it.file_name().is_some())?, &release.target_namespace);
+        let has_objects_in = |directory: &Path, numbers: &SortedSet<u32>| {
+            numbers
+                .iter()
+                .filter_map(|it| files.get((*it as usize).checked_sub(1)?))
+                .any(|file| file.starts_with(directory))
+        };
+        let directory = files.iter().filter_map(|file| file.parent()).find(|it| it.ends_with(suffix))?;
+        let stated = self
+            .files_by_namespace
+            .iter()
+            .filter(|(namespace, numbers)| namespace.is_some() && has_objects_in(directory, numbers));
+        let stated: Vec<_> = stated.map(|(namespace, _)| namespace).collect();
+        (target.is_none() || stated.is_empty() || stated.contains(&target)).then_some(directory)
+    }
+
     /// Returns the releases that are not read. The objects of one name and namespace account for one release.
-    fn unread(&self) -> Vec<&Release> {
+    fn unread(&self, files: &[PathBuf]) -> Vec<&Release> {
         let mut unclaimed = self.rendered.clone();
         // A chart may leave out the namespace of only some objects.
         unclaimed.values_mut().filter(|namespaces| namespaces.len() > 1).for_each(|it| _ = it.remove(&None));
@@ -116,6 +142,10 @@ impl Releases {
             _ if release.is_live && self.has_live_workloads => false,
             "Kustomization" => !release.names.iter().any(|name| self.rendered_kustomizations.contains(name)),
             _ => true,
+        });
+        let mut claimed = SortedSet::new();
+        unread.retain(|it| {
+            !self.directory_of(it, files).is_some_and(|path| is_read_in_full(path, files) && claimed.insert(path))
         });
         for is_exact in [true, false] {
             // An ApplicationSet or a GitRepo generates many releases, so one rendered object says little.
@@ -134,8 +164,8 @@ impl Releases {
     }
 
     /// Adds a warning for each release that is not read.
-    pub fn warn_of_unrendered(&self, diagnostics: &mut Diagnostics) {
-        for Release { kind, full_name, command, line, .. } in self.unread() {
+    pub fn warn_of_unrendered(&self, files: &[PathBuf], diagnostics: &mut Diagnostics) {
+        for Release { kind, full_name, command, line, .. } in self.unread(files) {
             let subject = format!("{}{kind} {full_name}", Spec::UNRENDERED_FIELD_PREFIX);
             let text = format!(
                 "its workloads are not in the input; render them with {command}, and pass the output to -f. If they \
@@ -154,6 +184,7 @@ impl Release {
             full_name: format!("{}/{name}", namespace.unwrap_or("default")),
             names: vec![name.to_owned()],
             target_namespace: namespace.map(str::to_owned),
+            directory: None,
             is_live: true,
             command: "helm get manifest RELEASE",
             line,
@@ -172,16 +203,38 @@ impl Release {
             "HelmRelease" => target.or(namespace),
             _ => target.or(text(&["spec", "destination", "namespace"])),
         };
+        let source = object.peek("spec").and_then(|spec| spec.peek("source"));
+        let is_plain =
+            source.is_some_and(|it| ["helm", "kustomize", "plugin"].iter().all(|tool| it.peek(tool).is_none()));
         Release {
             kind: kind.to_owned(),
             full_name: namespace.map_or_else(|| name.to_owned(), |namespace| format!("{namespace}/{name}")),
             names,
             target_namespace: target_namespace.map(str::to_owned),
+            directory: text(&["spec", "source", "path"])
+                .filter(|_| kind == "Application" && is_plain)
+                .map(|path| path.trim_start_matches('.').trim_matches('/').into()),
             is_live: is_live(object),
             command,
             line,
         }
     }
+}
+
+/// Returns whether `files` hold every manifest of a directory, at any depth. A chart's or a kustomization's own file is
+/// never among them.
+fn is_read_in_full(directory: &Path, files: &[PathBuf]) -> bool {
+    let mut pending = vec![directory.to_owned()];
+    while let Some(path) = pending.pop() {
+        let is_manifest =
+            path.extension().is_some_and(|it| ["yaml", "yml", "json", "jsonnet"].iter().any(|known| it == *known));
+        match std::fs::read_dir(&path) {
+            Ok(entries) if !path.is_symlink() => pending.extend(entries.flatten().map(|entry| entry.path())),
+            _ if is_manifest && !files.contains(&path) => return false,
+            _ => {}
+        }
+    }
+    true
 }
 
 /// Returns whether an object was read from an API server.

@@ -37,7 +37,9 @@ pub(super) fn manual_step(change: &str, setting: &SetArgument<'_>, model: &Model
             autoscaler.as_ref().and_then(|autoscaler| spread_step(autoscaler.deployment?, index, model))
         }
         ["deployments", "kube-system/coredns", key, ..] => coredns_step(key, value, model),
-        ["deployments", workload, key] => application_instruction(workload, key, value).map(text_only_instructions),
+        ["deployments" | "daemon_sets" | "jobs", workload, key] => {
+            application_instruction(workload, key, value).map(text_only_instructions)
+        }
         ["traffic", name, key] => app_client_instruction(key, value)
             .map(|description| text_only_instructions(format!("In the clients of {name}, {description}."))),
         ["calls", name, key] => app_client_instruction(key, value)
@@ -95,6 +97,11 @@ fn node_group_step(name: &str, key: &str, setting: &SetArgument<'_>, model: &Mod
     };
     let (min, desired, max) = (group.min, group.desired, group.max);
     Some(match key {
+        "version" => (
+            format!("Update the node group {name} to Kubernetes {}.", setting.value.trim_matches('"')),
+            aws_eks_command("update-nodegroup-version", "--cluster-name", &["--nodegroup-name", name], model),
+        ),
+        "ami_family" | "amiFamily" => replace(&format!("the AMI family {}", setting.value)),
         "min" | "desired" | "max" => {
             let text = format!(
                 "Scale the node group {name} to {desired} nodes, with a minimum of {min} and a maximum of {max}."
@@ -314,6 +321,14 @@ fn application_instruction(workload: &str, key: &str, value: &str) -> Option<Str
         "workers" => format!("Allow the server in {workload} to handle {value} concurrent requests per pod."),
         "max_connection_age" => format!("Make the server in {workload} close connections after {value}."),
         "drops_abandoned" => format!("Make the server in {workload} drop requests whose clients have timed out."),
+        "do_not_disrupt" => format!("Annotate the pods of {workload} with karpenter.sh/do-not-disrupt: \"{value}\"."),
+        "safe_to_evict" => {
+            format!("Annotate the pods of {workload} with cluster-autoscaler.kubernetes.io/safe-to-evict: \"{value}\".")
+        }
+        "ignores_disruptions" => format!(
+            "Give {workload} restartPolicy Never, and a podFailurePolicy whose first rule ignores the condition DisruptionTarget."
+        ),
+        "no_readiness_probe" => format!("Give {workload} a readinessProbe that passes only once it can answer."),
         "image_size" => format!("Shrink the image of {workload} to {value}."),
         "registry" => {
             format!("Copy the images of {workload} to ECR, or use its pull-through cache, and change the image names.")
@@ -401,6 +416,7 @@ fn add_on_instruction(path: &[&str], value: &str) -> Option<String> {
         ["autoscaler"] | ["autoscaler", "kind"] if value.contains("karpenter") => {
             "Install Karpenter with a NodePool, instead of any other node autoscaler.".to_owned()
         }
+        ["karpenter", "zonal_shift"] => format!("Run Karpenter 1.12 or later with ENABLE_ZONAL_SHIFT={value}."),
         ["autoscaler", "kind"] if value == "cluster-autoscaler" => "Install the Cluster Autoscaler.".to_owned(),
         ["autoscaler" | "second_autoscaler", key @ ("max_nodes_total" | "cores_total" | "memory_total")]
             if value == "null" =>

@@ -117,6 +117,9 @@ fn read_observations(fields: &Fields, model: &mut Model, errors: &mut Errors) {
     observed.window = fields.duration("window").copied();
     observed.etcd_bytes = fields.count("etcd_bytes").copied();
     observed.etcd_growth_bytes_per_s = fields.count("etcd_bytes_per_day").map(|bytes| *bytes as f64 / 86_400.0);
+    observed.largest_resource =
+        fields.text("largest_resource").cloned().zip(fields.count("largest_resource_objects").copied());
+    observed.largest_resource_writer = fields.text("largest_resource_writer").cloned().unwrap_or_default();
     observed.etcd_growth_window = fields.duration("etcd_window").copied();
     observed.pod_creations_per_s = read_request_rate(fields, "pod_creations", 0.0, errors);
 }

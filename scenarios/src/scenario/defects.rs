@@ -8,8 +8,9 @@ use crate::audience::is_user_facing;
 use sim_eks::Model;
 use sim_eks::internal::PoolSettings;
 use sim_eks::objects::{ContainerHistory, Defect, DefectKind, Severity};
+use sim_eks::plan::Change;
 use sim_eks::quantity::show_duration;
-use sim_eks::spec::{ServiceGraph, Spec};
+use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
 /// The fewest harmed requests in a window whose fraction says anything. The value is an assumption.
@@ -57,6 +58,23 @@ fn read(fields: &Fields) -> Option<Defect> {
     Some(defect)
 }
 
+/// Reads a defect that applies to the cluster's version. One of the next version blocks an upgrade, which decides only
+/// in a scenario that has one.
+fn read_for_version(fields: &Fields, model: &Model) -> Option<Defect> {
+    let (mut defect, minor) = (read(fields)?, u64::from(model.cluster.version.minor));
+    match fields.count("since_version").copied().unwrap_or(0) {
+        since if since > minor + 1 => return None,
+        since if since > minor => defect.kind = DefectKind::BlockedUpgrade,
+        1.. if defect.kind == DefectKind::BlockedUpgrade => return None,
+        _ => {}
+    }
+    let mut changes = Spec::of(model).steps().filter_map(StepSpec::as_change);
+    if defect.kind == DefectKind::BlockedUpgrade && !changes.any(|it| matches!(it, Change::UpgradeControlPlane)) {
+        defect.severity = Severity::Named;
+    }
+    Some(defect)
+}
+
 /// Judges an entry of `measured_api.harm`. Counters since a server's start may show harm that is long past, so they
 /// matter only if no window was measured.
 fn of_api_harm(harm: &Fields, has_window: bool, threshold: f64) -> Option<Defect> {
@@ -66,6 +84,9 @@ fn of_api_harm(harm: &Fields, has_window: bool, threshold: f64) -> Option<Defect
     let (severity, period) = match harm.duration("window") {
         Some(window) => {
             (if is_frequent { Severity::Missed } else { Severity::Named }, format!("in {}", show_duration(*window)))
+        }
+        None if harm.flag("recent") == Some(&true) => {
+            (if is_frequent { Severity::Missed } else { Severity::Named }, "between two scrapes".to_owned())
         }
         None if is_frequent => {
             (if has_window { Severity::Named } else { Severity::Open }, "since it started".to_owned())
@@ -78,21 +99,25 @@ fn of_api_harm(harm: &Fields, has_window: bool, threshold: f64) -> Option<Defect
             format!("rejected {harmed} of {total} requests of the priority level {group} with 429")
         }
         DefectKind::ApiErrors => format!("failed {harmed} of {total} {group} with a server error"),
+        DefectKind::DnsFailures => format!("answered {harmed} of {total} {group} with SERVFAIL"),
         _ => format!("took over 1 s for {harmed} of {total} {group}"),
     };
     // The upstream objective allows some slow requests, so they are no harm.
     (kind != DefectKind::SlowApi || is_frequent).then_some(())?;
     let client = harm.text("client").map_or_else(String::new, |client| format!(", most of them from {client}"));
-    let mut defect = Defect::new(kind, group, severity, format!("the API {what} {period}{client}"));
+    let (server, object) = if kind == DefectKind::DnsFailures {
+        ("a CoreDNS pod", "kube-system/coredns")
+    } else {
+        ("the API", group.as_str())
+    };
+    let mut defect = Defect::new(kind, object, severity, format!("{server} {what} {period}{client}"));
     defect.source.clone_from(harm.text("source")?);
     Some(defect)
 }
 
 /// Adds the defects to the model. Call this once it is complete.
 pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
-    let minor = u64::from(model.cluster.version.minor);
-    let tables = file.tables("defects").into_iter().flatten();
-    let stated = tables.filter(|it| it.count("since_version").is_none_or(|since| *since <= minor)).filter_map(read);
+    let stated = file.tables("defects").into_iter().flatten().filter_map(|table| read_for_version(table, model));
     let api = file.table("measured_api");
     let threshold = api.and_then(|it| read_percent_fraction(it, "harm_threshold", errors)).unwrap_or(HARM_THRESHOLD);
     let (harms, has_window) = (api.and_then(|it| it.tables("harm")), api.is_some_and(|it| it.has("window")));

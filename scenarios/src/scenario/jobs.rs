@@ -48,6 +48,14 @@ pub(crate) fn read_jobs(
     notes.extend(note_for_cron_jobs_not_due(&not_due, &clock));
 }
 
+/// Returns the active CronJobs whose `backoffLimit` is 0, as `namespace/name`.
+pub(super) fn cron_jobs_without_retries(file: &Fields) -> Vec<String> {
+    let all = file.tables("jobs").into_iter().flatten();
+    all.filter(|it| it.has("schedule") && it.count("backoff_limit") == Some(&0) && it.flag("suspend") != Some(&true))
+        .filter_map(|it| Some(format!("{}/{}", it.text("namespace")?, it.text("name")?)))
+        .collect()
+}
+
 /// Reads a CronJob's schedule.
 fn read_schedule(fields: &Fields, errors: &mut Errors) -> Option<CronSchedule> {
     let text = fields.text("schedule")?;

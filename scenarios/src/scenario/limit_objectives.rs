@@ -5,10 +5,8 @@ use super::set_overrides::KeyOverride;
 use super::{ScenarioSource, objectives};
 use crate::library::library;
 use sim_eks::Model;
-use sim_eks::plan::Change;
-use sim_eks::record::{
-    DEADLOCKED_ROLLOUTS, FAILED_NODE_GROUP_UPDATES, LOCKED_OUT_CLIENTS, SERVICES_OVER_LIMIT, STRANDED_PODS,
-};
+use sim_eks::internal::HarmKind;
+use sim_eks::plan::{Change, Registry};
 use sim_eks::spec::{Spec, StepSpec};
 use sim_study::internal::FAILING_FRACTION_MAX;
 
@@ -24,32 +22,50 @@ pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOv
     if model.objects.service_limits.is_none() {
         return;
     }
-    for metric in metrics_needing_objectives(file, model) {
-        if model.objectives.iter().all(|objective| objective.measure != metric) {
+    for harm in HarmKind::ALL {
+        if needs_objective(harm, file, model) && !harm.is_judged(model) {
             let target = format!("<= 0 in {:.0}% of runs", 100.0 * (1.0 - FAILING_FRACTION_MAX));
-            let objective = objectives::parse_objective(metric, &target).expect("the target is valid");
+            let objective = objectives::parse_objective(harm.metric(), &target).expect("the target is valid");
             model.plan.objectives.push(objective);
         }
     }
 }
 
-/// Returns the metrics that get an objective: the number of services over their downtime limit, followed by a failure
-/// metric for each kind of change that the scenario makes, and one for the lasting damage that it can do.
-fn metrics_needing_objectives(file: &Fields, model: &Model) -> Vec<&'static str> {
-    let changes = || Spec::of(model).steps().filter(|step| !step.is_fault()).filter_map(StepSpec::as_change);
-    let has_declared_client =
-        file.has("clients") && model.clients.iter().any(|client| !Spec::of(model).is_assumed_client(client));
-    let changes_access = changes().any(|it| matches!(it, Change::EndpointAccess { .. } | Change::SecurityRule { .. }));
-    [
-        (SERVICES_OVER_LIMIT, true),
-        (DEADLOCKED_ROLLOUTS, changes().any(|change| matches!(change, Change::UpdateDeployment { .. }))),
-        (FAILED_NODE_GROUP_UPDATES, changes().any(|change| matches!(change, Change::UpdateNodeGroup { .. }))),
-        (STRANDED_PODS, can_strand_pods(model)),
-        (LOCKED_OUT_CLIENTS, changes_access && has_declared_client),
-    ]
-    .into_iter()
-    .filter_map(|(metric, applies)| applies.then_some(metric))
-    .collect()
+/// Returns whether a harm can occur in the scenario, and would rest on no assumed load.
+fn needs_objective(harm: HarmKind, file: &Fields, model: &Model) -> bool {
+    let spec = Spec::of(model);
+    let mut changes = spec.steps().filter(|step| !step.is_fault()).filter_map(StepSpec::as_change);
+    match harm {
+        HarmKind::Outage => true,
+        HarmKind::DeadlockedRollout => changes.any(|change| matches!(change, Change::UpdateDeployment { .. })),
+        HarmKind::FailedNodeGroupUpdate => changes.any(|change| matches!(change, Change::UpdateNodeGroup { .. })),
+        HarmKind::StrandedPods => can_strand_pods(model),
+        HarmKind::LockedOutClient => {
+            changes.any(|it| matches!(it, Change::EndpointAccess { .. } | Change::SecurityRule { .. }))
+                && file.has("clients")
+                && model.clients.iter().any(|client| !spec.is_assumed_client(client))
+        }
+        // A node upgrade states this objective itself.
+        HarmKind::BlockedDrain => false,
+        HarmKind::FailedLookups => model.settings.iter().any(|setting| setting.path == "coredns.names_per_second"),
+        HarmKind::FailedJob => model.deployments.iter().any(|workload| workload.control.job.is_some()),
+        // A setting can keep an autoscaler away from a bare pod, but none saves it from a failure or a drain.
+        HarmKind::LostBarePod => {
+            spec.steps().next().is_none() && spec.workloads().any(|it| it.has_bare_pods() && it.runs_to_completion())
+        }
+        // The others start wherever a node does.
+        HarmKind::BlockedDaemonPods => {
+            model.cluster.daemon_sets.iter().any(|set| !set.host_network || set.start.image.registry != Registry::Ecr)
+        }
+        HarmKind::RefusedOperation => {
+            let lacks_ami =
+                |group: usize| !model.cluster.node_groups[group].ami.is_published_for(model.cluster.version.minor);
+            spec.steps().any(StepSpec::updates_control_plane)
+                || changes.any(
+                    |change| matches!(change, Change::UpdateNodeGroup { node_group, .. } if lacks_ami(*node_group)),
+                )
+        }
+    }
 }
 
 /// Returns whether a step can replace nodes, and some pods can neither move to another zone nor preempt other pods.

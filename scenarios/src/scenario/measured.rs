@@ -17,6 +17,9 @@ pub(crate) const QUOTA_CLASSES: [&str; 9] = ["standard", "dl", "f", "g", "hpc", 
 /// Adds the `[[measured]]` tables to the model. Call this function after the traffic has been added to the model.
 pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     read_ec2_quotas(file, model, errors);
+    let subnets = file.table("network").and_then(|network| network.tables("subnets")).into_iter().flatten();
+    let available = subnets.filter_map(|it| Some((it.text("name")?.clone(), *it.count("available_addresses")? as u32)));
+    model.objects.measured.available_addresses = available.collect();
     let tables = file.tables("measured").map_or(&[][..], Vec::as_slice);
     let load = file.text("measured_load").map(|load| match load.as_str() {
         "peak" => MeasuredLoad::Peak,
@@ -139,6 +142,7 @@ fn read_measurements(fields: &Fields, errors: &mut Errors) -> MeasuredWorkload {
     values.window = fields.duration("window").copied();
     values.peak_interval = fields.duration("peak_interval").copied();
     values.pods = fields.count("pods").map(|pods| *pods as u32);
+    values.fewest_pods = fields.count("fewest_pods").map(|pods| *pods as u32);
     let rates = ["rate", "peak_rate"].map(|key| read_request_rate(fields, key, 0.0, errors));
     values.requests_per_s = checked_mean_and_peak(fields, "rate", rates, errors);
     values.milli_cpu = checked_mean_and_peak(fields, "cpu", ["cpu", "peak_cpu"].map(amount), errors);

@@ -33,6 +33,8 @@ pub use crate::model::memo::Memo;
 pub use crate::model::request_paths::RequestPaths;
 pub use crate::plan::workload_names::workloads_with_full_name;
 pub use crate::record::down_reason_kind::DownReasonKind;
+pub use crate::record::event_kind::Consequence;
+pub use crate::record::harm::HarmKind;
 pub use crate::record::trace::{BlockReason, Hop};
 pub use crate::recorder::history::{History, Occurrence, Transition, record_history};
 pub use crate::run::placement::{ServingPod, instances, serving_pods, serving_pods_with_ordinals};

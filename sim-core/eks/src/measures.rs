@@ -385,6 +385,11 @@ pub const BLOCKED_CHANGES: &[MetricDefinition] = rows! {
     "nodes.drain_blockers" => Count, Down, List, "workloads that block drains", "Workloads that can never be evicted from a node group that is drained or updated, or from a drifted Karpenter node, because of a PodDisruptionBudget or a do-not-disrupt annotation.";
     "pods.stranded" => Count, Down, List, "stranded pods", "Pods that stay Pending indefinitely: those of a DaemonSet whose node is full, and those whose volume is in a healthy zone that has no free capacity for them and gets no new node.";
     "api.locked_out" => Count, Down, List, "clients locked out", "Declared API clients that can reach the API endpoint at the start of the run, but not at the end. Assumed clients do not count.";
+    "dns.overloads" => Count, Down, List, "DNS overloads", "Periods of over a minute in which lookups fail because CoreDNS or the VPC resolver gets too many queries, and OOM kills of CoreDNS under load.";
+    "jobs.failed" => Count, Down, List, "failed Jobs", "Jobs that fail permanently. A Job does not count if its CronJob completes a later one.";
+    "pods.lost_work" => Count, Down, List, "bare pods that lose their work", "Bare pods that run to completion, and that are evicted or lost before they finish.";
+    "daemon_sets.blocked_pods" => Count, Down, List, "DaemonSet pods that cannot start", "Pods of DaemonSets on working nodes that lack an image or an address at the end of the run, 10 minutes or more after their creation and after the last fault.";
+    "operations.refused" => Count, Down, List, "refused operations", "Operations that EKS refuses or rolls back, and node groups that have no AMI for the version of an upgrade.";
 };
 
 /// The metrics of capacity planning. A run reports each where its definition says, or if an objective refers to it.

@@ -152,6 +152,12 @@ pub struct Objects {
     /// Whether pods take their addresses from an overlay network, and not from the VPC.
     #[serde(skip_serializing_if = "is_default")]
     pub has_overlay_network: bool,
+    /// The CronJobs whose `backoffLimit` is 0, as `namespace/name`, even if they are not due during the run.
+    #[serde(skip_serializing_if = "is_default")]
+    pub cron_jobs_without_retries: Vec<String>,
+    /// The replicas that each workload had before `quiet_hour` lowered them, by `namespace/name`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub replicas_outside_quiet_hour: BTreeMap<String, u32>,
     /// PersistentVolumeClaims of zonal volumes.
     #[serde(skip_serializing_if = "is_default")]
     pub volume_claims: Vec<VolumeClaim>,
@@ -297,6 +303,15 @@ pub struct PodTemplate {
     /// Whether the annotation `cluster-autoscaler.kubernetes.io/safe-to-evict` is `on-completion`.
     #[serde(skip_serializing_if = "is_default")]
     pub safe_to_evict_on_completion: bool,
+    /// Whether the pods have a `restartPolicy` other than `Always`, although no Job owns them.
+    #[serde(skip_serializing_if = "is_default")]
+    pub runs_to_completion: bool,
+    /// Whether the `podFailurePolicy` of the pods' Job ignores the condition `DisruptionTarget`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub ignores_disruptions: bool,
+    /// Whether the pods have neither a readiness probe nor a startup probe, and so are Ready once their containers run.
+    #[serde(skip_serializing_if = "is_default")]
+    pub lacks_readiness_probe: bool,
     /// Whether the pod has an `emptyDir` on disk or a `hostPath` that `safe-to-evict-local-volumes` does not list.
     #[serde(skip_serializing_if = "is_default")]
     pub has_local_storage: bool,

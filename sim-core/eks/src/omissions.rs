@@ -220,7 +220,7 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         relevant_if: RelevanceCondition::Jobs,
-        what: "In batch workloads: indexed Jobs, activeDeadlineSeconds, success and failure policies, and the time zones of CronJobs.",
+        what: "In batch workloads: indexed Jobs, activeDeadlineSeconds, success policies, failure policies for other reasons than disruptions, and the time zones of CronJobs.",
         effect: "All pods of a Job are identical, and a Job that hangs is never stopped. The finished pods of a deleted Job are removed at the rate of the pod garbage collector.",
     },
     Omission {

@@ -284,6 +284,7 @@ impl Run {
         let network = world.take_network_snapshots(now);
         let creation = world.creation_record();
         let drain_blockers = world.drain_blockers(now);
+        world.record_blocked_daemon_pods(now);
         let events = world.metrics.timeline.details(&world.model);
         let (timeline, dropped_event_count) = std::mem::take(&mut world.metrics.timeline).into_facts();
         let lacked_capacity = timeline.iter().any(|event| event.is(EventKind::GroupNoCapacity));

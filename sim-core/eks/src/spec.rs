@@ -17,6 +17,7 @@
 //!
 //! To add a setting, store it in [`crate::objects`] and give [`WorkloadSpec`] a method for it.
 
+mod batch_work;
 mod conflicts;
 mod disruption_budget;
 mod node_autoscaling;

@@ -131,6 +131,12 @@ pub(super) static GROUPS: &[Group] = &[
         "Conditions that an audit pairs with failures",
         &[
             entry(
+                "quiet-hour",
+                "Each autoscaled workload runs at its HPA's minimum. An audit repeats the node upgrades and the zone outage \
+                 in that state, and they decide like any single incident.",
+                "--set quiet_hour=true",
+            ),
+            entry(
                 "no-new-nodes",
                 "EC2 has no capacity for 30 minutes. An audit pairs this with each failure that loses nodes.",
                 "--fault capacity.shortage,duration=30m",

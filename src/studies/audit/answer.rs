@@ -136,6 +136,8 @@ pub(super) fn describe_harm(weakness: &Weakness, survey: &Survey) -> String {
             "{subject} {} before any incident",
             if main.impact.harm == Harm::Outage || weakness.id.kind == reports::diagnosis::Cause::NotReady {
                 "is down"
+            } else if weakness.id.kind == reports::diagnosis::Cause::ThinMargin {
+                "is nearly used up"
             } else {
                 "is broken"
             }
@@ -332,6 +334,9 @@ fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> 
         (Harm::StrandedPods, "leave pods Pending indefinitely"),
         (Harm::LostRequests, "lose requests in normal or routine operation"),
         (Harm::Restarts, "make containers restart"),
+        (Harm::FailedLookups, "make DNS lookups fail"),
+        (Harm::BlockedPods, "keep DaemonSets from starting"),
+        (Harm::RefusedOperation, "block an upgrade"),
     ];
     let others: Vec<(Harm, &str)> =
         others.into_iter().filter(|(harm, _)| findings().any(|it| it.impact.harm == *harm)).collect();

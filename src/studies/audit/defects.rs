@@ -6,6 +6,8 @@ use super::harm::Impact;
 use super::root_cause::RootCause;
 use super::schedule::PlannedRun;
 use super::survey::Survey;
+use crate::studies::shared::cluster_incidents::Event;
+use crate::studies::shared::limits::{ThinMargin, usage_today};
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
 use reports::internal::causes::{Role, Trait};
@@ -19,7 +21,12 @@ const CAUSES_OF_RESTARTS: [Cause; 4] = [Cause::CrashLoop, Cause::OomKill, Cause:
 /// Adds the defects of the surveyed cluster and their findings. `original` is the survey of the user's own cluster, if
 /// this one is of a changed version.
 pub(super) fn add_findings(survey: &mut Survey, original: Option<&Survey>) {
-    for mut defect in survey.cluster.model.objects.defects.clone() {
+    for mut defect in [survey.cluster.model.objects.defects.clone(), thin_margins(survey)].concat() {
+        let is_upgrade = defect.kind == DefectKind::BlockedUpgrade;
+        // The version of a stand-in is assumed.
+        if is_upgrade && !survey.cluster.is_stand_in {
+            defect.severity = Severity::Missed;
+        }
         // If the model cannot place the pods either, its finding has a cause that a change can remove.
         if defect.kind == DefectKind::PendingPods && is_down_at_rest(&defect, original.unwrap_or(survey)) {
             defect.severity = Severity::Named;
@@ -27,7 +34,9 @@ pub(super) fn add_findings(survey: &mut Survey, original: Option<&Survey>) {
             continue;
         }
         if defect.kind == DefectKind::ModelGap {
-            survey.findings.retain(|it| !may_explain(&defect, &it.impact.root, it.impact.cause.id.kind));
+            for findings in [&mut survey.findings, &mut survey.dropped] {
+                findings.retain(|it| !may_explain(&defect, &it.impact.root, it.impact.cause.id.kind));
+            }
             survey.defects.push(defect);
             continue;
         }
@@ -42,8 +51,12 @@ pub(super) fn add_findings(survey: &mut Survey, original: Option<&Survey>) {
             rename_simulated_harm(&defect, restarts.as_ref().unwrap_or(&own), survey);
         }
         if restarts.is_none() {
-            let impact = Impact::without_downtime(defect.object.clone(), Harm::Defect, own);
-            let mut finding = Finding::observed(survey, impact, PlannedRun::at_rest(), 1.0);
+            let (service, harm, event) = match is_upgrade {
+                true => (survey.cluster.model.cluster.name.clone(), Harm::RefusedOperation, Event::ControlPlaneUpgrade),
+                false => (defect.object.clone(), Harm::Defect, Event::SteadyState),
+            };
+            let impact = Impact::without_downtime(service, harm, own);
+            let mut finding = Finding::observed(survey, impact, PlannedRun::first_of(event, &survey.cluster), 1.0);
             (finding.counts, finding.accepted) = (defect.is(Severity::Missed), defect.accepted.clone());
             survey.findings.push(finding);
             survey.defects.push(defect);
@@ -57,6 +70,25 @@ pub(super) fn add_findings(survey: &mut Survey, original: Option<&Survey>) {
     if survey.findings.iter().any(Finding::decides) {
         survey.defects.iter_mut().for_each(only_name_if_gap);
     }
+}
+
+/// Returns the thin margins of the cluster's limits, apart from those whose harm the runs have shown, or that a gap of the
+/// model may explain.
+fn thin_margins(survey: &Survey) -> Vec<Defect> {
+    let model = &survey.cluster.model;
+    let usage =
+        if survey.cluster.is_stand_in || !survey.cluster.has_application { Vec::new() } else { usage_today(model) };
+    let mut defects = Vec::new();
+    for ThinMargin { mut defect, cause } in usage.iter().filter_map(|usage| ThinMargin::of(usage, model)) {
+        let mut findings = survey.findings.iter().filter(|it| it.decides() || it.accepted.is_some());
+        let mut gaps = model.objects.defects.iter().filter(|it| it.kind == DefectKind::ModelGap);
+        if !findings.any(|it| it.impact.cause.id.kind == cause) && !gaps.any(|gap| may_explain(gap, "", cause)) {
+            defect.accepted =
+                model.objects.service_limits.as_ref().and_then(|it| it.accepted.get(&defect.name()).cloned());
+            defects.push(defect);
+        }
+    }
+    defects
 }
 
 fn is_down_at_rest(defect: &Defect, survey: &Survey) -> bool {

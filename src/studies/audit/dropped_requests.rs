@@ -10,10 +10,11 @@ use super::schedule::PlannedRun;
 use super::survey::{Cluster, Survey};
 use crate::studies::shared::cluster_incidents::{Scope, rollout_of, running_workloads};
 use crate::trial::RunOutcomes;
-use reports::diagnosis::{Diagnosis, Part, Stage};
+use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
 use reports::internal::audit::Harm;
 use reports::internal::causes::Role;
 use sim_eks::Model;
+use sim_eks::objects::UpdateStrategy;
 use sim_eks::record::{DetailedRecord, SYNTHETIC_LOSS};
 use sim_eks::spec::{ServiceGraph, Spec};
 use sim_kernel::SimDuration;
@@ -41,13 +42,27 @@ pub(super) fn impacts(
         let settings = own.filter(|part| !part.is_ordinary && !part.cause.is(Role::Unexplained));
         let rank = |part: &Part| (part.amount, part.stage == Stage::Precondition);
         let mut cause = RootCause::of(settings.reduce(|a, b| if rank(b) > rank(a) { b } else { a })?);
+        let mut other_causes = Vec::new();
+        // Without any pod, requests fail whatever their connections do.
+        if members.iter().all(|member| is_recreated(model, *member)) && cause.id.kind != Cause::RolloutStrategy {
+            let text =
+                format!("{service} uses the Recreate strategy, which stops all old pods before it starts a new one");
+            let strategy = RootCause::new(Cause::RolloutStrategy, Subject::Workload(service.clone()), text);
+            other_causes.push(std::mem::replace(&mut cause, strategy).id);
+        }
         cause.source = cause.source.or_else(|| source_of(model, service, members.first().copied()));
         Some(Impact {
             shows_without_requests: false,
+            other_causes,
             ..Impact::without_downtime(service.clone(), Harm::LostRequests, cause)
         })
     };
     losing.filter_map(|(service, _)| impact(service)).collect()
+}
+
+fn is_recreated(model: &Model, workload: usize) -> bool {
+    Spec::of(model).steps().any(|step| step.updated_workload() == Some(workload))
+        && Spec::of(model).workload(workload).rollout_settings().strategy == UpdateStrategy::Recreate
 }
 
 /// Returns the `--set` arguments that roll out the workloads of `services` together.

@@ -42,7 +42,8 @@ impl EditableWorkloads {
 
     pub fn allows(&self, cause: Cause, edited: &EditedObject) -> bool {
         let editable = if cause.has(Trait::NeedsReplicas) { &self.too_small } else { &self.weak };
-        !edited.concerns_any(&self.applications) || edited.concerns_any(editable)
+        // Lost work never decides, so no listed weakness would explain its edit.
+        cause != Cause::EvictedWork && (!edited.concerns_any(&self.applications) || edited.concerns_any(editable))
     }
 }
 

@@ -48,6 +48,8 @@ pub(super) struct Finding {
     /// Whether the harm occurred in exactly the runs in which the root-cause service lost its last pod, quorum or
     /// primary.
     pub is_predicted: bool,
+    /// The fix of a lesser harm, for which there is no search.
+    pub usual_fix: Option<String>,
     /// The evidence for this finding alone.
     own: Evidence,
     /// The combined evidence of all findings that the same `ekssim run` command reproduces.
@@ -134,6 +136,7 @@ impl Finding {
             is_confirmed: true,
             is_isolated: false,
             is_predicted: false,
+            usual_fix: None,
             own,
             command,
         }
@@ -298,7 +301,7 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
     } else {
         impact.cause.id.kind
     };
-    let rests_on_assumed_replicas = impact.harm != Harm::StrandedPods
+    let rests_on_assumed_replicas = !matches!(impact.harm, Harm::StrandedPods | Harm::BlockedPods)
         && cluster.prepared.rests_on_replicas(&impact.root, kind, case.first.kind == Kind::AtRest);
     if rests_on_assumed_replicas && kind == Cause::SingleReplica {
         impact.cause.text = format!("{} has no spec.replicas, so a single replica is assumed", impact.root);
@@ -318,6 +321,7 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
         is_confirmed: false,
         is_isolated: hits.len() == 1 && unpredicted.len() == 1,
         is_predicted: is_certain_if_at_risk && unpredicted.is_empty(),
+        usual_fix: None,
         own: Evidence { simulated, predicted, is_missed: false },
         command: Evidence::default(),
     })
@@ -357,6 +361,7 @@ impl Finding {
             counts: true,
             is_isolated: false,
             is_predicted: false,
+            usual_fix: None,
             own: Evidence::default(),
             command: Evidence::default(),
         }

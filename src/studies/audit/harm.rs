@@ -8,22 +8,11 @@ use reports::diagnosis::{Cause, Diagnosis, OutageDiagnosis, Part, Subject, diagn
 use reports::internal::audit::Harm;
 use reports::internal::causes::Role;
 use sim_eks::Model;
-use sim_eks::record::{
-    DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, DownReason, EventKind, FAILED_NODE_GROUP_UPDATES,
-    STRANDED_PODS, ServiceDowntime,
-};
+use sim_eks::internal::HarmKind;
+use sim_eks::record::{DetailedRecord, DownReason, EventKind, FAILED_NODE_GROUP_UPDATES, ServiceDowntime};
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
 use sim_kernel::SimDuration;
 use sim_kernel::internal::SortedSet;
-
-/// The metrics that show a problem other than an outage. Each is checked only if the model has an objective on it.
-const OPERATION_METRICS: [(&str, Harm); 5] = [
-    (STRANDED_PODS, Harm::StrandedPods),
-    (DEADLOCKED_ROLLOUTS, Harm::BlockedOperation),
-    (FAILED_NODE_GROUP_UPDATES, Harm::BlockedOperation),
-    (DRAIN_BLOCKERS, Harm::BlockedOperation),
-    (FAILED_REQUESTS, Harm::LostRequests),
-];
 
 const SUCCESS_RATE: &str = "traffic.availability";
 
@@ -70,6 +59,8 @@ pub(super) struct Outcome {
     pub unfinished_rollouts: Vec<usize>,
     /// The losses of synthetic requests by services that stay within their limits.
     pub dropped: Vec<Impact>,
+    /// The harm that `ekssim run` judges, and that an audit only names.
+    pub lesser: Vec<Impact>,
     /// The causes of the stated requests that fail in a run without faults or changes, however few they are.
     pub steady_failure_causes: Vec<WeaknessId>,
     /// A service that was still down, but not yet over its limit, at the end of the run.
@@ -90,11 +81,13 @@ impl Outcome {
         let downtimes = outages_by_root(record, &outcomes, graph, model.end());
         let outages = diagnose_outages(model, record, &downtimes);
         let mut impacts: Vec<Impact> = outages.iter().map(|outage| outage_impact(model, graph, outage)).collect();
-        for (metric, harm) in OPERATION_METRICS {
+        let metrics = HarmKind::ALL.into_iter().filter_map(|kind| Some((kind.metric(), harm_without_outage(kind)?)));
+        for (metric, harm) in metrics.chain([(FAILED_REQUESTS, Harm::LostRequests)]) {
             if has_objective(model, metric) && is_positive(record, metric) {
                 impacts.extend(operation_impacts(model, graph, record, metric, harm));
             }
         }
+        let lesser = impacts.extract_if(.., |impact| impact.harm == Harm::LostWork).collect();
         let is_steady = Spec::of(model).steps().next().is_none() && !has_objective(model, FAILED_REQUESTS);
         let steady_failures = match is_steady && is_positive(record, FAILED_REQUESTS) {
             true => operation_impacts(model, graph, record, FAILED_REQUESTS, Harm::LostRequests),
@@ -107,6 +100,7 @@ impl Outcome {
         let mut within_limit = outcomes.iter().filter(|(_, it)| it.limit.is_some() && !it.is_bound_to_exceed_limit());
         Outcome {
             impacts,
+            lesser,
             outages_within_limit: within_limit
                 .clone()
                 .filter(|(_, it)| it.down.total > SimDuration::ZERO)
@@ -135,6 +129,15 @@ impl Outcome {
         self.impacts.retain(|impact| !is_loss(impact) || Some(impact.cause.id.kind) == main);
     }
 
+    /// Returns only what originates in the services for which `is_kept` is true.
+    pub fn into_harm_from(mut self, is_kept: impl Fn(&String) -> bool) -> Outcome {
+        self.impacts.retain(|impact| is_kept(&impact.root));
+        self.outages_within_limit.retain(|outage| is_kept(&outage.root));
+        let [undecided_service, losing_service] =
+            [self.undecided_service.take(), self.losing_service.take()].map(|it| it.filter(&is_kept));
+        Outcome { dropped: Vec::new(), lesser: Vec::new(), undecided_service, losing_service, ..self }
+    }
+
     /// Returns only the releases that a webhook rejects. The node failure that causes it is an incident of its own.
     pub fn into_rejected_releases(mut self) -> Outcome {
         self.impacts.retain(Impact::is_blocked_by_webhook);
@@ -160,6 +163,22 @@ impl OutageWithinLimit {
             is_near_limit: outcome.limit.is_some_and(|limit| counted_s >= NEAR_LIMIT_FRACTION * limit.as_secs_f64()),
         }
     }
+}
+
+/// Returns what an audit calls a harm. Outages are read from the services' outcomes instead.
+fn harm_without_outage(kind: HarmKind) -> Option<Harm> {
+    Some(match kind {
+        HarmKind::Outage => return None,
+        HarmKind::DeadlockedRollout
+        | HarmKind::FailedNodeGroupUpdate
+        | HarmKind::BlockedDrain
+        | HarmKind::LockedOutClient => Harm::BlockedOperation,
+        HarmKind::StrandedPods => Harm::StrandedPods,
+        HarmKind::FailedLookups => Harm::FailedLookups,
+        HarmKind::FailedJob | HarmKind::LostBarePod => Harm::LostWork,
+        HarmKind::BlockedDaemonPods => Harm::BlockedPods,
+        HarmKind::RefusedOperation => Harm::RefusedOperation,
+    })
 }
 
 fn has_objective(model: &Model, metric: &str) -> bool {
@@ -248,7 +267,7 @@ pub(super) fn source_of(model: &Model, name: &str, workload: Option<usize>) -> O
 /// Returns the impact on each service that blocks an operation, loses requests during it or has stranded pods. The
 /// services come from the diagnosed main cause of `metric`. For lost requests the other causes follow, since the main
 /// one may be present without the operation too. So they do for stranded pods, each of which has its own.
-fn operation_impacts(
+pub(super) fn operation_impacts(
     model: &Model,
     graph: &ServiceGraph,
     record: &DetailedRecord,
@@ -259,29 +278,34 @@ fn operation_impacts(
     let updated = Spec::of(model).steps().find_map(StepSpec::updated_workload);
     let served = model.traffic.sources.first().map(|source| model.traffic.servers[source.server].deployment);
     let impact = |part: Option<&Part>| {
-        let named = part.and_then(|part| match &part.subject {
+        let name = part.and_then(|part| match &part.subject {
             Subject::Workload(name) => Some(name),
             _ => part.workload.as_ref(),
         });
-        let named =
-            named.and_then(|name| (0..model.workload_count()).find(|it| model.workload_full_name(*it) == *name));
+        let named = name.and_then(|name| (0..model.workload_count()).find(|it| model.workload_full_name(*it) == *name));
         let workload = named.or(updated).or(served.filter(|_| harm == Harm::LostRequests));
         let service = workload.filter(|it| *it < model.deployments.len()).and_then(|it| graph.services_of(it).first());
-        let service = match (service, named) {
-            (Some(service), _) => graph.services()[*service].name.clone(),
-            (None, Some(workload)) if harm == Harm::StrandedPods => model.workload_full_name(workload),
+        let service = match (service, name, part.map(|part| &part.subject)) {
+            (_, Some(name), _) if harm == Harm::LostWork => name.clone(),
+            (Some(service), ..) => graph.services()[*service].name.clone(),
+            (_, Some(name), _) if !matches!(harm, Harm::BlockedOperation | Harm::LostRequests) => name.clone(),
+            (.., Some(Subject::NodeGroup(group))) if harm == Harm::RefusedOperation => format!("node group {group}"),
             _ => model.cluster.name.clone(),
         };
         let unknown =
             || RootCause::new(Cause::Other, service_object(graph, &service), format!("{metric} is above zero"));
         let mut cause = part.map_or_else(unknown, RootCause::of);
-        if cause.id.kind != Cause::ZoneWithoutNode {
+        let is_shared = matches!(harm, Harm::MissingReplicas | Harm::BlockedPods) && cause.id.service().is_none();
+        if cause.id.kind != Cause::ZoneWithoutNode && !is_shared {
             cause.source = cause.source.or_else(|| source_of(model, &service, workload));
         }
         Impact::without_downtime(service, harm, cause)
     };
     let Some(main) = diagnosis.main_cause() else { return vec![impact(None)] };
-    let others = diagnosis.causes().into_iter().filter(|it| harm != Harm::BlockedOperation && it.cause != main.cause);
+    let others = diagnosis
+        .causes()
+        .into_iter()
+        .filter(|it| !matches!(harm, Harm::BlockedOperation | Harm::MissingReplicas) && it.cause != main.cause);
     let others: Vec<&Part> = others.filter(|it| !it.is_ordinary).flat_map(|it| it.parts).collect();
     main.parts.iter().chain(&others).map(|part| impact(Some(part))).collect()
 }
@@ -313,7 +337,9 @@ impl Impact {
     pub fn accepting_names(&self) -> impl Iterator<Item = String> {
         let former = self.cause.id.kind.info().former.iter().filter(|(harm, _)| *harm == self.harm);
         let former = former.map(|(_, cause)| format!("{}:{}", cause.name(), self.root));
-        std::iter::once(&self.cause.id).chain(&self.other_causes).map(WeaknessId::name).chain(former)
+        let launch = (self.cause.id.kind == Cause::LaunchInFailedZone)
+            .then(|| WeaknessId { kind: Cause::NodeLaunchTime, ..self.cause.id.clone() }.name());
+        std::iter::once(&self.cause.id).chain(&self.other_causes).map(WeaknessId::name).chain(former).chain(launch)
     }
 
     /// Returns whether the cause is a setting of the service in which the failure originates.

@@ -24,7 +24,9 @@ pub(super) fn build(survey: &Survey) -> Table {
 }
 
 fn row(event: Option<Event>, cases: &[usize], survey: &Survey) -> TableRow {
-    let findings: Vec<&Finding> = survey.findings.iter().filter(|it| cases.contains(&it.run.case)).collect();
+    let lesser = survey.dropped.iter().filter(|it| it.usual_fix.is_some());
+    let findings: Vec<&Finding> =
+        survey.findings.iter().chain(lesser).filter(|it| cases.contains(&it.run.case)).collect();
     let services: SortedSet<&str> = findings.iter().map(|finding| &finding.impact.service[..]).collect();
     let is_impossible = cases.iter().any(|case| survey.impossible.contains_key(case));
     let runs = || survey.runs.iter().filter(|(run, _)| cases.contains(&run.case));
@@ -49,7 +51,7 @@ fn row(event: Option<Event>, cases: &[usize], survey: &Survey) -> TableRow {
     let title = match (event, cases) {
         (None, _) => counted(cases.len(), "pair"),
         (_, [only]) => survey.cluster.cases[*only].title(),
-        (Some(event), _) => format!("{} ({} targets)", event.title(), cases.len()),
+        (Some(event), _) => format!("{} ({} cases)", event.title(), cases.len()),
     };
     let happens = event.map_or("a failure meets a second problem, such as a lack of EC2 capacity", Event::what_happens);
     let count = if services.is_empty() { "none".to_owned() } else { services.len().to_string() };

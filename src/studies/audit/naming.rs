@@ -51,6 +51,11 @@ pub(super) fn name_by_configuration(impact: &mut Impact, case: &Case, zone: Opti
     if impact.harm != Harm::Outage || workloads.is_empty() {
         return;
     }
+    let floors = SortedMap::from_iter(if case.first.is_in_quiet_hour {
+        scenarios::internal::replica_floors(model)
+    } else {
+        Vec::new()
+    });
     let configuration = Configuration {
         confining_group: match (case.first.scope, Confinement::of(&impact.root, cluster)) {
             (Scope::Zone, Some(Confinement { group, zone: Some(only) })) if zone == Some(only) => {
@@ -67,7 +72,7 @@ pub(super) fn name_by_configuration(impact: &mut Impact, case: &Case, zone: Opti
         loses_only_nat_gateway: matches!(&model.cluster.network.nat_gateways[..], [only] if Some(only.zone) == zone),
         evicts_pods: matches!(case.first.scope, Scope::Zone | Scope::Spot | Scope::Drain(_))
             || case.first.event == Event::Consolidation,
-        replicas: cluster.replicas_of(&impact.root),
+        replicas: workloads.iter().map(|it| floors.get(it).unwrap_or(&model.deployments[*it].replicas)).sum(),
         has_budget: workloads.iter().any(|it| Spec::of(model).disruption_budgets_of(*it).next().is_some()),
         shares_volume: !Spec::of(model).workload(workloads[0]).shared_volume_claims().is_empty(),
         only_zone_of_volumes: only_zone_of_volumes(&workloads, cluster),
@@ -75,6 +80,9 @@ pub(super) fn name_by_configuration(impact: &mut Impact, case: &Case, zone: Opti
     };
     if let Some(cause) = configured_cause(impact, configuration) {
         impact.diagnosed_cause = Some(std::mem::replace(&mut impact.cause, cause).id);
+    }
+    if case.first.is_in_quiet_hour && impact.cause.id.kind == Cause::SingleReplica && impact.is_caused_by_root() {
+        impact.cause.text = format!("the HPA of {} can scale it in to a single replica", impact.root);
     }
 }
 

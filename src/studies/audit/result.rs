@@ -6,7 +6,7 @@ use super::location::locate;
 use super::survey::{Cluster, Survey};
 use super::weaknesses::Weakness;
 use super::wording::{self, count_weaknesses, list};
-use super::{Audit, answer, incident_table, table};
+use super::{Audit, answer, incident_table, lesser_harm, table};
 use crate::RunOptions;
 use crate::replays::record_for_audit;
 use crate::studies::shared::REGRESSION_PREFIX;
@@ -165,6 +165,7 @@ fn next_steps(
         has_changes || fixes.is_skipped && weaknesses.iter().any(|it| it.decides && !it.id.kind.is(Role::Defect));
     // Without a fix to patch, the next step is to see the worst finding.
     let last = match weaknesses.iter().zip(described).find(|(weakness, _)| weakness.decides) {
+        Some((worst, _)) if worst.id.kind == Cause::ThinMargin => NextStep::Headroom,
         Some((worst, _)) if worst.id.kind.is(Role::Defect) => NextStep::Check,
         Some((_, worst)) => NextStep::Command(worst.command.clone()),
         None if verdict == VerdictStatus::Met => NextStep::Headroom,
@@ -187,6 +188,7 @@ fn add_remarks(answer: &mut Answer, weaknesses: &[Weakness], survey: &Survey, fi
     answer.screen.incidents = Some(incident_table::build(survey));
     answer.screen.not_covered = wording::main_gaps(&survey.cluster);
     model.objects.service_limits.iter().for_each(|limits| answer.screen.add_limits(limits));
+    answer.extend(lesser_harm::entries(survey, weaknesses, urgent));
     answer.extend(further_findings(weaknesses, survey).into_iter().map(|entry| entry.weighing(other)));
     answer.extend(new_weaknesses_caveat(weaknesses, survey, fixes));
     answer.extend(caveats(survey, weaknesses).into_iter().map(|entry| entry.weighing(urgent)));

@@ -128,6 +128,12 @@ impl PlannedRun {
         PlannedRun { case: 0, sets: Vec::new(), zone: None, replication: 0, at_risk: Vec::new() }
     }
 
+    /// Returns the first run of the first incident with `event`, or else that without an incident.
+    pub fn first_of(event: Event, cluster: &Cluster) -> PlannedRun {
+        let case = cluster.cases.iter().position(|case| case.first.event == event).unwrap_or(0);
+        PlannedRun { case, sets: cluster.cases[case].sets(), ..PlannedRun::at_rest() }
+    }
+
     /// Returns what tells this run from all others.
     pub fn identity(&self) -> (usize, &[String], Option<ZoneId>, u32) {
         (self.case, &self.sets, self.zone, self.replication)
@@ -202,6 +208,11 @@ fn possible_runs(
     let in_zone = |zone: &ZoneId| (run(case.sets(), Some(*zone), at_risk_from(&|pod| pod.zone == *zone)), false);
     match case.first.scope {
         scope if !can_affect(scope) => Vec::new(),
+        // The placements are those of the present replicas, so they predict nothing about fewer.
+        Scope::Zone if case.first.is_in_quiet_hour => {
+            cluster.zones.iter().map(|zone| (run(case.sets(), Some(*zone), Vec::new()), false)).collect()
+        }
+        _ if case.first.is_in_quiet_hour => whole(Vec::new()),
         Scope::Cluster => whole(Vec::new()),
         Scope::Zone => cluster.zones.iter().map(in_zone).collect(),
         Scope::NatGateway => {

@@ -6,7 +6,7 @@ use super::harm::{Impact, Outcome};
 use super::progress::{AuditPhase, Progress};
 use super::root_cause::WeaknessId;
 use super::schedule::{Case, FIRST_PLACEMENTS, PlannedRun, SCREENED_PLACEMENTS, Schedule};
-use super::{dropped_requests, follow_up, lost_data, margins, naming, node_batches};
+use super::{dropped_requests, follow_up, lesser_harm, lost_data, margins, naming, node_batches};
 use crate::prepared_cluster::PreparedCluster;
 use crate::run_source::with_metric_collection;
 use crate::studies::shared::cluster_incidents::{
@@ -81,7 +81,7 @@ pub(super) struct Survey {
     pub runs: Vec<(PlannedRun, Outcome)>,
     /// All harm that was seen, however rarely.
     pub findings: Vec<Finding>,
-    /// The findings of [`dropped_requests`] and [`lost_data`], which do not decide.
+    /// The findings of [`dropped_requests`], [`lost_data`] and [`lesser_harm`], which do not decide.
     pub dropped: Vec<Finding>,
     /// The cluster's defects that no finding of another kind explains.
     pub defects: Vec<Defect>,
@@ -216,6 +216,13 @@ impl Simulator<'_> {
             if cluster.cases[run.case].first.event == Event::WebhookNodeFailure {
                 outcome = outcome.into_rejected_releases();
             }
+            outcome.lesser.extend(lesser_harm::impacts(&model, &graph, &record, &cluster.cases[run.case], &outcome));
+            if cluster.cases[run.case].first.is_in_quiet_hour {
+                let is_scaled_in = |index| {
+                    model.objects.replicas_outside_quiet_hour.contains_key(&cluster.model.workload_full_name(index))
+                };
+                outcome = outcome.into_harm_from(|root| cluster.workloads_of(root).into_iter().any(is_scaled_in));
+            }
             let unfinished = outcome.unfinished_rollouts.iter().map(|workload| model.workload_full_name(*workload));
             outcome.unfinished_rollouts = unfinished.filter_map(|name| cluster.find_workload(&name)).collect();
             for impact in &mut outcome.impacts {
@@ -264,11 +271,12 @@ impl Survey {
         }
         margins::add_findings(&mut survey, simulator)?;
         survey.dropped = [dropped_requests::findings(&survey), lost_data::findings(&survey)].concat();
+        survey.dropped.extend(lesser_harm::findings(&survey, simulator));
         if cluster.is_stand_in {
             survey.findings.retain(|finding| finding.holds_in_any_cluster());
         }
         if !cluster.has_application {
-            survey.findings.iter_mut().for_each(|finding| finding.counts = false);
+            survey.findings.iter_mut().for_each(|finding| finding.counts &= finding.impact.cause.id.kind.is_observed());
         }
         Ok(survey)
     }

@@ -28,7 +28,7 @@ pub(super) struct Weakness {
     pub findings: Vec<Finding>,
     /// Whether the main finding needs two failures, or the loss of a whole node group.
     pub is_secondary: bool,
-    /// Whether the only harm is the loss of ephemeral data, or of synthetic requests within the limit.
+    /// Whether the harm is of a kind that never decides, such as the loss of synthetic requests within the limit.
     pub stays_within_limits: bool,
     /// The team's reason for accepting the weakness.
     pub accepted: Option<String>,
@@ -52,6 +52,7 @@ impl Weakness {
     pub fn is_fixable_drop(&self) -> bool {
         self.stays_within_limits
             && self.accepted.is_none()
+            && self.main().impact.harm == reports::internal::audit::Harm::LostRequests
             && self.main().impact.cause.id.kind.has(Trait::FixedByDraining)
     }
 

@@ -48,7 +48,9 @@ fn worst_with_command_of<'w>(finding: &'w Finding, weakness: &'w Weakness) -> &'
 /// Describes the harm of a finding in a few words.
 pub(super) fn harm(Finding { impact, .. }: &Finding) -> String {
     match impact.harm {
-        Harm::Outage if impact.is_unfinished => "does not recover".to_owned(),
+        Harm::Outage if impact.is_unfinished => {
+            format!("down over {}", show_value(Unit::Seconds, impact.downtime_s.floor()))
+        }
         Harm::Outage => format!("down {}", show_value(Unit::Seconds, impact.downtime_s.round())),
         Harm::BlockedOperation if impact.is_blocked_by_webhook() => "blocks releases".to_owned(),
         Harm::BlockedOperation => "never finishes".to_owned(),
@@ -56,8 +58,14 @@ pub(super) fn harm(Finding { impact, .. }: &Finding) -> String {
         Harm::LostRequests => "loses requests".to_owned(),
         Harm::LostData => "loses its data".to_owned(),
         Harm::Restarts => "restarts".to_owned(),
+        Harm::Defect if is_unjudged(impact) => "not judged".to_owned(),
         Harm::Defect => "broken".to_owned(),
+        other => other.words().1.to_owned(),
     }
+}
+
+fn is_unjudged(impact: &Impact) -> bool {
+    matches!(impact.cause.id.kind, Cause::Unresolved | Cause::UnknownDependency)
 }
 
 /// Returns the worst finding of each incident that triggers a weakness, apart from that of its command.
@@ -93,7 +101,10 @@ pub(super) fn effect(weakness: &Weakness, survey: &Survey) -> String {
 /// Says what happens to `services` in the finding `main`. `worst` has the longest downtime among them.
 pub(super) fn impact(services: &str, main: &Finding, worst: &Impact) -> String {
     match main.impact.harm {
-        Harm::Outage if worst.is_unfinished => format!("{services} can go down and stay down"),
+        Harm::Outage if worst.is_unfinished => format!(
+            "{services} can go down for over {} (the run ends first)",
+            show_value(Unit::Seconds, worst.downtime_s.floor())
+        ),
         Harm::Outage => {
             format!("{services} can go down for up to {}", show_value(Unit::Seconds, worst.downtime_s.round()))
         }
@@ -102,11 +113,13 @@ pub(super) fn impact(services: &str, main: &Finding, worst: &Impact) -> String {
         Harm::BlockedOperation if main.impact.cause.id.kind.is(Role::Margin) => {
             format!("new pods of {services} never start")
         }
-        Harm::BlockedOperation => format!("{services} can block progress"),
+        Harm::BlockedOperation | Harm::RefusedOperation => format!("{services} can block progress"),
         Harm::LostRequests => format!("requests to {services} fail"),
         Harm::LostData => format!("{services} starts again without its data"),
         Harm::Restarts => format!("the containers of {services} restart"),
+        Harm::Defect if is_unjudged(worst) => format!("{services} is not judged"),
         Harm::Defect => format!("{services} does not work as declared"),
+        other => format!("{services} {}", other.words().1),
     }
 }
 
@@ -154,10 +167,16 @@ fn why_not_searched(weakness: &Weakness, fixes: &Fixes) -> Option<String> {
     let main = weakness.main();
     let reason = match () {
         () if weakness.accepted.is_some() => ", because the weakness is accepted",
+        () if main.usual_fix.is_some() => return main.usual_fix.clone(),
         () if main.impact.cause.id.kind == Cause::EphemeralData => {
             return Some("give its data directory a PersistentVolumeClaim, or use a managed service".to_owned());
         }
-        () if weakness.id.kind.is(Role::Defect) => return Some(weakness.id.kind.info().by_hand.to_owned()),
+        () if weakness.id.kind.is(Role::Defect) => {
+            let info = weakness.id.kind.info();
+            return Some(
+                if info.by_hand.is_empty() { info.fix.trim_end_matches('.') } else { info.by_hand }.to_owned(),
+            );
+        }
         () if !weakness.decides && main.impact.cause.id.kind.is(Role::Margin) => ", because the margin does not decide",
         () if main.is_background => ", because no public service is known to need it. Set its limit to make it count",
         () if main.rests_on_assumed_replicas => {
@@ -272,7 +291,7 @@ pub(super) fn main_gaps(Cluster { model, margins, .. }: &Cluster) -> Vec<String>
     let overload = (!model.has_traffic()).then(|| "overload (no traffic is stated)".to_owned());
     let margins =
         unjudged_resources(model, margins).map(|it| format!("margins of {it} (ekssim snapshot measures them)"));
-    let others = ["how long lost replicas take to return", "slow or partial failures", "bad releases"];
+    let others = ["slow or partial failures", "bad releases"];
     overload.into_iter().chain(margins).chain(others.map(str::to_owned)).collect()
 }
 
@@ -312,6 +331,7 @@ pub(super) fn not_covered(survey: &Survey) -> Vec<String> {
         (is_upgrade_blocked, "the rest of a node upgrade after the drain that is blocked"),
         (has_self_managed, "more than one drain in a self-managed node group"),
         (cases.iter().all(|case| case.first.kind != Kind::CorrelatedFailure), "the loss of all nodes at once"),
+        (true, "the add-on versions and API calls that an upgrade breaks, unless EKS's insights are in the input"),
         (true, "slow or partial failures, full data volumes, DaemonSet rollouts and the loss of two zones"),
         (
             true,

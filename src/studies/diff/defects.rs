@@ -12,17 +12,25 @@ pub(super) fn of_change(comparison: &Comparison, source: Source<'_>) -> Vec<Defe
             extras: Extras { imported: Some(files.filter(|it| it.has_defects())?), ..source.extras },
             ..source
         };
-        Some(source.model_variation(SCENARIO, &[]).ok()?.objects.defects)
+        let model = source.model_variation(SCENARIO, &[]).ok()?;
+        Some((model.cluster.version.minor, model.objects.defects))
     };
-    let Some(mut defects) = load(comparison.after()) else { return Vec::new() };
-    let earlier = load(comparison.before()).unwrap_or_default();
+    let Some((version, mut defects)) = load(comparison.after()) else { return Vec::new() };
+    let (earlier_version, earlier) = load(comparison.before()).unwrap_or_default();
     let is_old =
         |new: &Defect| earlier.iter().any(|old| is_same(old, new) && old.severity <= new.severity.max(Severity::Open));
     // The comparison has its own entry for each reference that breaks.
     defects.retain(|it| it.kind != DefectKind::BrokenReference || is_old(it) || comparison.before().is_none());
     defects.retain(|it| it.kind != DefectKind::Unresolved || is_old(it) || !comparison.breaks_reference_to(&it.object));
+    // An insight is about the upgrade that the change makes, and so only the earlier side has it.
+    let insights =
+        Vec::from_iter(earlier.iter().filter(|it| it.reason == Defect::INSIGHT && version > earlier_version).cloned());
+    defects.retain(|defect| !insights.contains(defect));
+    defects.extend(insights.clone());
     for defect in &mut defects {
-        if is_old(defect) {
+        if insights.contains(defect) {
+            defect.severity = Severity::Missed;
+        } else if is_old(defect) {
             (defect.severity, defect.text) = (Severity::Named, format!("{}, as before the change", defect.text));
         }
         if comparison.other_accepted_names().contains(&defect.name()) {
@@ -38,7 +46,7 @@ fn is_same(old: &Defect, new: &Defect) -> bool {
     let is_contradiction = matches!(new.kind, DefectKind::BrokenReference | DefectKind::InvalidObject);
     old.object == new.object
         && match is_contradiction {
-            true => old.text == new.text,
+            true => old.kind == new.kind && old.text == new.text,
             false => old.kind == new.kind || old.kind.is_status_of_pods() && new.kind.is_status_of_pods(),
         }
 }

@@ -10,6 +10,7 @@ use super::incidents::{Incident, IncidentKind, IncidentLoader};
 use crate::studies::shared::cluster_incidents::{
     self, Event, Kind, SCENARIO, Scope, incidents_of, node_failure_of, rollout_of, running_workloads,
 };
+use scenarios::internal::replica_floors;
 use sim_eks::Model;
 use sim_eks::objects::ServiceLimits;
 use sim_eks::quantity::counted;
@@ -66,7 +67,9 @@ impl IncidentLoader<'_> {
         common_incidents.retain(|incident| {
             matches!(incident.kind, Kind::Operation | Kind::Failure)
                 && (earlier.iter().any(|other| other.name == incident.name && other.sets == incident.sets)
-                    || incident.event == Event::WebhookNodeFailure)
+                    || incident.event == Event::WebhookNodeFailure
+                    || incident.is_in_quiet_hour
+                        && earlier.iter().any(|it| (it.event, &it.target) == (incident.event, &incident.target)))
         });
         let is_component =
             |name: &String| earlier.iter().any(|it| it.event == Event::Restart && it.target.as_ref() == Some(name));
@@ -98,8 +101,11 @@ impl IncidentLoader<'_> {
         let (model, all) = (&*at_rest.models[1], at_rest.common_workloads());
         let mut edited = all.clone();
         edited.retain(|index| self.edited_workloads.contains(&model.workload_full_name(*index)));
+        let edits_autoscaled = replica_floors(model).iter().any(|(workload, _)| edited.contains(workload));
         let mut incidents = Vec::new();
-        for cluster_incidents::Incident { event, name, title, scope, sets, .. } in &at_rest.common_incidents {
+        for cluster_incidents::Incident { event, name, title, scope, sets, is_in_quiet_hour, .. } in
+            &at_rest.common_incidents
+        {
             match scope {
                 Scope::Rollout => {
                     let workloads = if at_rest.edits_only_applications { &edited } else { &all };
@@ -115,6 +121,7 @@ impl IncidentLoader<'_> {
                     let title = format!("{title} under {}", model.workload_full_name(index));
                     load(name, title, [sets.clone(), vec![node_failure_of(model, index)]].concat())
                 })),
+                _ if *is_in_quiet_hour && edits_autoscaled => incidents.push(load(name, title.clone(), sets.clone())),
                 // Keep consolidation and Spot interruptions: the suite lacks the former, and interrupts only some Spot
                 // nodes.
                 _ if at_rest.edits_only_applications && !matches!(event, Event::SpotWave | Event::Consolidation) => {}

@@ -2,8 +2,8 @@
 
 use super::impairment::Impairment;
 use super::runs::{Loss, ZoneRuns};
+use sim_eks::internal::HarmKind;
 use sim_eks::measures;
-use sim_eks::record::STRANDED_PODS;
 use sim_study::internal::RunStatus;
 use sim_study::{Better, Objective, Unit};
 
@@ -158,8 +158,8 @@ impl Metric {
         }
         let column = findings.total.iter().position(|estimate| estimate.name == self.name);
         let losses = findings.runs.iter().map(|run| {
-            // A cluster that cannot strand pods does not count them.
-            let value = column.map_or((self.name == STRANDED_PODS).then_some(0.0), |column| run.values[column]);
+            // A cluster that cannot have a harm does not count it.
+            let value = column.map_or(HarmKind::of_metric(&self.name).map(|_| 0.0), |column| run.values[column]);
             let is_unfinished = column.is_some_and(|column| run.unfinished.contains(&(column as u32)));
             let loss = value.map(|value| Loss { value: self.convert_to_or_from_loss(value), is_unfinished });
             match (&self.value_source, &self.objective) {

@@ -7,6 +7,7 @@ use super::metric::{Aggregation, FLOOR_DOWNTIME_S, FLOOR_FAILED_REQUEST_FRACTION
 use super::renames::former_names;
 use super::runs::{RunsByZone, ZoneRuns, is_suite_scenario};
 use sim_eks::Model;
+use sim_eks::internal::HarmKind;
 use sim_eks::record::{service_downtime_metric, service_measures_of};
 use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -163,6 +164,9 @@ fn objective_metrics(before: &Model, later: &RunsByZone) -> Vec<Metric> {
     let is_dropped = |earlier: &&Objective| after.objectives.iter().all(|later| later.measure != earlier.measure);
     let (mut metrics, mut additional) = (Vec::new(), Vec::new());
     for objective in after.objectives.iter().chain(before.objectives.iter().filter(is_dropped)) {
+        if HarmKind::of_metric(&objective.measure).is_some_and(|harm| !is_comparable(harm, before, after)) {
+            continue;
+        }
         let measured = findings.total.iter().find(|estimate| estimate.name == objective.measure);
         let unit = measured.map_or_else(|| Metric::new(&objective.measure, 0.0).unit, |estimate| estimate.unit);
         let metric = Metric::of_objective(objective, unit);
@@ -290,4 +294,14 @@ fn blocked_drain_metrics(models: [&Model; 2]) -> Vec<Metric> {
 /// Returns the names that both models have.
 fn names_in_both_models([before, after]: [&Model; 2], names: impl Fn(&Model) -> SortedSet<String>) -> Vec<String> {
     names(before).intersection(&names(after)).cloned().collect()
+}
+
+fn is_comparable(harm: HarmKind, before: &Model, after: &Model) -> bool {
+    match harm {
+        // The two sides would try different upgrades. The one that the change makes is a transition.
+        HarmKind::RefusedOperation => before.cluster.version == after.cluster.version,
+        // The first batch work of a cluster makes nothing worse.
+        HarmKind::FailedJob | HarmKind::LostBarePod => harm.is_judged(before),
+        _ => true,
+    }
 }

@@ -4,9 +4,9 @@
 //! says. So the growth at which pods stay Pending is searched by simulation, starting from the estimate.
 
 use super::Headroom;
-use super::limit::{Basis, Kind, Limit, Usage};
 use crate::RunOptions;
 use crate::studies::shared::Runner;
+use crate::studies::shared::limits::limit::{Basis, Kind, Limit, Usage};
 use crate::trial::{Task, Trial};
 use sim_eks::Collection;
 use sim_study::StudyError;

@@ -1,9 +1,9 @@
 //! The change that moves the nearest limit out of the way of the next one.
 
 use super::Headroom;
-use super::limit::{Kind, Limit};
 use super::output::tier_name;
 use super::tiers::TierReach;
+use crate::studies::shared::limits::limit::{Kind, Limit};
 use crate::studies::shared::settings::{node_group_setting, quote_path_segment};
 use sim_eks::spec::Spec;
 

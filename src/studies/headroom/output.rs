@@ -1,11 +1,11 @@
 //! The result of `ekssim headroom`: the limits, the tiers, the replayed load, and a chart of latency and of errors.
 
-use super::control_plane::{self, ETCD_DAYS_MIN, EtcdOutlook};
-use super::limit::{Kind, Limit};
 use super::replay::{Replay, SLO_SECONDS};
 use super::services::{self, ServiceMargin};
 use super::tiers::TierReach;
 use super::{Headroom, fix};
+use crate::studies::shared::limits::control_plane::{self, ETCD_DAYS_MIN, EtcdOutlook};
+use crate::studies::shared::limits::limit::{Kind, Limit};
 use crate::studies::shared::margins::{Margin, unjudged_resources};
 use crate::studies::shared::remedies::remedy_for_margin;
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
@@ -86,6 +86,12 @@ pub(super) fn build_result(
     answer.extend((!doubtful.is_empty()).then(|| Label::Caveat.entry(assumed_replicas_warning(&doubtful).text)));
     let caveats = [latency_caveat(&streams, today), margin_caveat(study, limits), fixed_size_caveat(study, limits)];
     answer.extend(caveats.into_iter().flatten().map(|text| Label::Caveat.entry(text)));
+    let is_etcd_first = matches!(etcd, EtcdOutlook::FullInDays(days) if days < ETCD_DAYS_MIN)
+        || nearest.is_some_and(|limit| limit.today.kind == Kind::EtcdSize);
+    let largest = study.model.objects.api_load.observed.describe_largest_resource().filter(|_| is_etcd_first);
+    answer.extend(largest.map(|it| {
+        Label::Why.entry(format!("etcd fills up, and {it}. Delete what is not needed before you buy a tier"))
+    }));
     answer.extend(describe_tiers(study, tiers).map(|text| Label::Tier.entry(text)));
     for (text, sets) in describe_fixes(study, margins, fix.as_ref()) {
         let in_full = if sets.is_empty() { text.clone() } else { format!("{text}. Try it with {}", set_flags(&sets)) };

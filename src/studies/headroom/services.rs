@@ -1,10 +1,10 @@
 //! The margins of the services, as rows of the result. The thinnest are rehearsed, to show what users see.
 
 use super::Headroom;
-use super::limit::{Kind, Usage};
 use crate::prepared_cluster::PreparedCluster;
 use crate::studies::shared::Runner;
 use crate::studies::shared::cluster_incidents::SCENARIO;
+use crate::studies::shared::limits::limit::{Kind, Usage};
 use crate::studies::shared::margins::{Crash, Evidence, Margin, Resource, load_margins, service_of, weakness_name};
 use crate::trial::Task;
 use reports::diagnosis::Cause;
@@ -113,7 +113,7 @@ pub(super) fn first_failure(study: &Headroom<'_>, margins: &[ServiceMargin]) -> 
 
 impl Headroom<'_> {
     /// Returns whether the team's limits file accepts a weakness of the audit.
-    fn accepts(&self, name: &str) -> bool {
+    pub(super) fn accepts(&self, name: &str) -> bool {
         let load = || Some(self.source.model_variation(SCENARIO, &[]).ok()?.objects.service_limits?.accepted);
         self.accepted.get_or_init(|| load().unwrap_or_default()).contains_key(name)
     }
@@ -123,7 +123,7 @@ impl ServiceMargin {
     fn effect(&self) -> String {
         let symptom = self.margin.symptom();
         match self.downtime {
-            Some((_, true)) => format!("{symptom}; stays down"),
+            Some((_, true)) => format!("{symptom}; still down when the run ends"),
             Some((seconds, _)) if seconds > 0.0 => {
                 format!("{symptom}; down {}", show_value(Unit::Seconds, seconds.round()))
             }

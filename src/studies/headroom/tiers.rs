@@ -1,10 +1,11 @@
 //! How far each control plane tier reaches. Arithmetic gives an estimate, and replays around it correct that.
 
-use super::limit::{Kind, Limit};
+use super::Headroom;
 use super::replay::{self, Replay};
-use super::{Headroom, control_plane};
 use crate::RunOptions;
 use crate::studies::shared::Runner;
+use crate::studies::shared::limits::control_plane;
+use crate::studies::shared::limits::limit::{Kind, Limit};
 use crate::trial::Task;
 use sim_eks::internal::{ClusterSize, control_plane_parameters};
 use sim_eks::quantity::Tier;

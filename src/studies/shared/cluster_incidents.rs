@@ -11,6 +11,7 @@ mod placements;
 pub(crate) use exposure::{Exposure, FailureDomain};
 pub(crate) use placements::{InstancesInUse, Placement, draw_placements};
 
+use scenarios::internal::{QUIET_HOUR, replica_floors};
 use scenarios::is_application;
 use sim_eks::Model;
 use sim_eks::objects::DependencyKind;
@@ -48,6 +49,8 @@ pub(crate) struct Incident {
     pub sets: Vec<String>,
     /// The workloads, as `namespace/name`, that the incident keeps down by definition. Their outage is not reported.
     pub disabled_workloads: Vec<String>,
+    /// Whether it happens while the autoscaled workloads have their fewest replicas.
+    pub is_in_quiet_hour: bool,
 }
 
 /// What happens in an incident.
@@ -185,12 +188,23 @@ impl Incident {
             scope,
             sets: sets.iter().map(|set| (*set).to_owned()).collect(),
             disabled_workloads: Vec::new(),
+            is_in_quiet_hour: false,
         }
     }
 
     fn with_target(self, target: &str) -> Incident {
         let (name, title) = (format!("{}:{target}", self.name), format!("{} of {target}", self.title));
         Incident { target: Some(target.to_owned()), name, title, ..self }
+    }
+
+    fn in_quiet_hour(&self) -> Incident {
+        Incident {
+            name: format!("quiet-hour:{}", self.name),
+            title: format!("{} at the HPAs' minimum", self.title),
+            sets: [&self.sets[..], &[QUIET_HOUR.to_owned()]].concat(),
+            is_in_quiet_hour: true,
+            ..self.clone()
+        }
     }
 
     /// Returns the incident that uses up a margin. Its `--set` arguments are those of the margin's rehearsal.
@@ -209,7 +223,10 @@ impl Incident {
     /// Returns whether the two incidents can do more harm together than apart. `other` is a [`Kind::Stressor`].
     pub fn pairs_with(&self, other: &Incident) -> bool {
         let needs_new_nodes = self.scope != Scope::Cluster;
-        self.kind == Kind::Failure && other.kind == Kind::Stressor && (needs_new_nodes || other.is_peak_load())
+        self.kind == Kind::Failure
+            && !self.is_in_quiet_hour
+            && other.kind == Kind::Stressor
+            && (needs_new_nodes || other.is_peak_load())
     }
 }
 
@@ -221,6 +238,7 @@ pub(crate) fn incidents_of(model: &Model, graph: &ServiceGraph) -> Vec<Incident>
     all.extend(infrastructure_failures(model));
     all.extend(component_failures(model, graph));
     all.extend(running_workloads(model).filter_map(|backend| release_without_webhook_node(model, backend)));
+    all.extend(quiet_hour_incidents(model, &all));
     all.extend(stressors(model));
     all.extend(node_group_losses(model));
     all
@@ -331,11 +349,15 @@ fn component_failures(model: &Model, graph: &ServiceGraph) -> Vec<Incident> {
     let restarts = running_workloads(model).filter(is_component).map(|index| {
         let name = model.workload_full_name(index);
         let mut webhooks = model.webhooks.iter().filter(|webhook| webhook.deployment == Some(index));
-        let set = match webhooks.any(|webhook| !webhook.exempts_itself && !webhook.ignores_failure) {
-            true => format!("faults+=pod.kill,deployment={name}"),
-            false => rollout_of(model, index),
+        let sets = match webhooks.find(|webhook| !webhook.exempts_itself && !webhook.ignores_failure) {
+            // A deleted pod still answers for a moment, which is enough to admit its replacement.
+            Some(webhook) => vec![
+                format!("faults+=webhook.down,webhook={},answer=refuses,duration=1m", webhook.name),
+                format!("faults+=pod.kill,deployment={name}"),
+            ],
+            None => vec![rollout_of(model, index)],
         };
-        Incident::new(Event::Restart, Scope::Cluster, &[&set]).with_target(&name)
+        Incident { sets, ..Incident::new(Event::Restart, Scope::Cluster, &[]) }.with_target(&name)
     });
     failovers.chain(restarts).collect()
 }
@@ -352,6 +374,21 @@ fn release_without_webhook_node(model: &Model, backend: usize) -> Option<Inciden
     let sets = [node_failure_of(model, backend), format!("{},at={at}", rollout_of(model, released))];
     let incident = Incident::new(Event::WebhookNodeFailure, Scope::Cluster, &[&sets[0], &sets[1]]);
     Some(incident.with_target(&model.workload_full_name(backend)))
+}
+
+/// Repeats the incidents whose harm depends on the number of replicas, if an HPA can scale a workload in. The zone outage
+/// stands for the smaller failures.
+fn quiet_hour_incidents(model: &Model, incidents: &[Incident]) -> Vec<Incident> {
+    let floors = replica_floors(model);
+    if floors.is_empty() {
+        return Vec::new();
+    }
+    let fitting = sim_eks::fitting_groups(model);
+    let is_repeated = |incident: &&Incident| match incident.scope {
+        Scope::Drain(group) => floors.iter().any(|(workload, _)| fitting[*workload].contains(&group)),
+        _ => matches!(incident.event, Event::ZoneOutage | Event::FargatePatch),
+    };
+    incidents.iter().filter(is_repeated).map(Incident::in_quiet_hour).collect()
 }
 
 fn stressors(model: &Model) -> Vec<Incident> {

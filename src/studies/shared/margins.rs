@@ -24,6 +24,9 @@ use sim_eks::spec::ServiceGraph;
 use sim_kernel::internal::CompactSort;
 use std::cell::OnceCell;
 
+/// The growth that a measured use must survive, for memory and for every limit of the cluster. The value is an assumption.
+pub(crate) const THIN_MARGIN: f64 = 0.05;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Resource {
     /// In MiB, of one container.
@@ -81,7 +84,7 @@ impl Resource {
     /// Returns the margin below which ordinary variation can use it up. The values are assumptions.
     pub fn margin_min(self) -> f64 {
         match self {
-            Resource::Memory => 0.05,
+            Resource::Memory => THIN_MARGIN,
             Resource::Startup => 0.1,
             Resource::Load => 0.0,
         }

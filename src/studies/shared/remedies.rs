@@ -5,6 +5,7 @@
 
 mod api_access;
 mod autoscalers;
+mod batch_work;
 mod capacity;
 mod containers;
 mod control_plane;
@@ -20,9 +21,11 @@ mod replicas;
 mod scenario_queries;
 mod target;
 mod traffic;
+mod versions;
 mod zone_redundancy;
 mod zone_spread;
 
+pub(crate) use batch_work::Evictor;
 pub(crate) use demand::PeakDemand;
 pub(crate) use margins::proposals_for_margins;
 pub(crate) use margins::remedy_for_margin;
@@ -192,6 +195,13 @@ fn definitions(remedy: RemedyId) -> &'static [RemedyKind] {
         RemedyId::WiderMemoryMargin => &[margins::WIDER_MEMORY_MARGIN],
         RemedyId::HigherRequestOnFullNode => &[margins::HIGHER_REQUEST_ON_FULL_NODE],
         RemedyId::WiderStartupMargin => &[margins::WIDER_STARTUP_MARGIN],
+        RemedyId::UpdateNodeVersion => &[versions::UPDATE_NODE_VERSION],
+        RemedyId::NewerAmiFamily => &[versions::NEWER_AMI_FAMILY],
+        RemedyId::ProtectWorkFromKarpenter => &[batch_work::PROTECT_FROM_KARPENTER],
+        RemedyId::ProtectWorkFromClusterAutoscaler => &[batch_work::PROTECT_FROM_CLUSTER_AUTOSCALER],
+        RemedyId::RetryAfterDisruption => &[batch_work::RETRY_AFTER_DISRUPTION],
+        RemedyId::ProbeForStartup => &[containers::PROBE_FOR_STARTUP],
+        RemedyId::ZonalShiftInKarpenter => &[network::ZONAL_SHIFT_IN_KARPENTER],
     }
 }
 

@@ -236,8 +236,10 @@ fn outage_near_its_limit_is_followed_into_other_placements() {
     let lost_dns = ("default/weak1".to_owned(), r#"["group-loss:general"]"#.to_owned());
     assert!(findings_of(&result).contains(&lost_dns), "{:?}", findings_of(&result));
     let weaknesses = result["audit"]["weaknesses"].as_array().expect("a list").iter();
-    let names: Vec<&Value> =
-        weaknesses.filter(|it| !only_drops_requests(it) && it["is_rare"] == false).map(|it| &it["name"]).collect();
+    let names: Vec<&Value> = weaknesses
+        .filter(|it| !only_drops_requests(it) && it["is_rare"] == false && it["cause"] != "topology-spread")
+        .map(|it| &it["name"])
+        .collect();
     assert_eq!(names, ["slow-failover:default/weak0", "one-node-group:general", "one-node-group:weak1"]);
 }
 
@@ -247,6 +249,7 @@ fn outage_too_rare_to_fail_ekssim_run_is_listed_but_does_not_decide() {
     let (_, result) = audit_of(&planted_cluster(20), "--no-fixes");
     assert!(findings_of(&result).iter().all(|(_, incidents)| incidents.contains("rollout")), "{}", result["answer"]);
     assert!(result["answer"].to_string().contains("Some placements harm default/weak0"), "{}", result["answer"]);
-    let mut findings = result["audit"]["findings"].as_array().expect("a list").iter();
+    let findings = result["audit"]["findings"].as_array().expect("a list").iter();
+    let mut findings = findings.flat_map(|it| it["other_causes"].as_array().into_iter().flatten().chain([it]));
     assert!(findings.any(|it| it["service"] == "default/weak0" && it["is_rare"] == true && it["decides"] == false));
 }

@@ -62,7 +62,10 @@ fn real_watchers_count_in_both_versions_and_streamed_lists_count_once() {
 #[test]
 fn threshold_of_harm_can_be_set() {
     let (dir, labels) = (dir_with(&[deployment()]), |code| format!(r#"code="{code}",resource="pods",verb="PUT""#));
-    dir.write("api.prom", &(scrape(10, &[]) + &scrape(11, &[(&labels(200), 1000), (&labels(429), 20)])));
+    dir.write(
+        "api.prom",
+        &(scrape(10, &[(&labels(200), 1)]) + &scrape(11, &[(&labels(200), 1000), (&labels(429), 20)])),
+    );
     let command = |value| format!("{HEADROOM} -f api.prom --set measured_api.harm_threshold={value}");
     assert_eq!(defects(&result_of(&dir, &command("1%"))), ["api-rejections:requests missed"]);
     assert_eq!(defects(&result_of(&dir, &command("5%"))), ["api-rejections:requests named"]);

@@ -79,8 +79,6 @@ fn reference_that_may_work_is_no_defect() {
     let cases = [
         vec![],
         vec![("/1/spec/ports/0/targetPort", json!(9090))],
-        vec![nginx, by_target_port],
-        vec![("/2/spec/defaultBackend/service/name", json!("elsewhere"))],
         vec![("POD/containers/0/livenessProbe", json!({ "httpGet": { "port": "admin" } }))],
         vec![("POD/serviceAccountName", json!("elsewhere"))],
         vec![variable("url", true)],
@@ -92,6 +90,10 @@ fn reference_that_may_work_is_no_defect() {
     ];
     for edits in cases {
         assert_eq!(defects_in(&dir_with(&shop(&edits)), FILES), [""; 0], "{edits:?}");
+    }
+    for edits in [vec![nginx, by_target_port], vec![("/2/spec/defaultBackend/service/name", json!("elsewhere"))]] {
+        let found = defects_in(&dir_with(&shop(&edits)), FILES);
+        assert!(found.iter().all(|it| it.starts_with("unresolved:")), "{found:?}");
     }
 }
 
@@ -133,6 +135,8 @@ fn api_version_is_a_defect_from_the_release_that_removed_it() {
         dir_with(&[deployment(), object("flowcontrol.apiserver.k8s.io/v1beta3", "FlowSchema", "batch", json!({}))]);
     assert_eq!(defects_in(&dir, FILES), ["invalid-object:shop/batch missed"]);
     dir.write("cluster.yaml", &CLUSTER.replace("1.34", "1.31"));
+    assert_eq!(defects_in(&dir, FILES), ["blocked-upgrade:shop/batch named"]);
+    dir.write("cluster.yaml", &CLUSTER.replace("1.34", "1.30"));
     assert_eq!(defects_in(&dir, FILES), [""; 0]);
 }
 

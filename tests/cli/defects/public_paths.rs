@@ -2,7 +2,7 @@
 
 use super::*;
 
-const AUDIT: &str = "audit --no-fixes --replications 4 -f in.json -f cluster.yaml";
+pub(super) const AUDIT: &str = "audit --no-fixes --replications 4 -f in.json -f cluster.yaml";
 
 fn ingress(class: &str, service: &str, port: Value) -> Value {
     let backend = json!({ "service": { "name": service, "port": port } });
@@ -16,12 +16,12 @@ fn ingress(class: &str, service: &str, port: Value) -> Value {
     ingress
 }
 
-fn alb() -> Value {
+pub(super) fn alb() -> Value {
     ingress("alb", "web", json!({ "number": 80 }))
 }
 
 /// Returns a workload and its Service, like [`deployment`] and [`service`], with another name.
-fn service_named(name: &str, replicas: u32) -> [Value; 2] {
+pub(super) fn service_named(name: &str, replicas: u32) -> [Value; 2] {
     let mut pair = [deployment(), service()].map(|it| {
         serde_json::from_str::<Value>(&it.to_string().replace("\"web\"", &format!("\"{name}\""))).expect("JSON")
     });
@@ -40,7 +40,7 @@ fn account_of(objects: &[Value]) -> (Vec<String>, Vec<String>) {
     (defects_in(&dir, "-f in.json -f cluster.yaml"), account)
 }
 
-fn deciding(result: &Value) -> Vec<&str> {
+pub(super) fn deciding(result: &Value) -> Vec<&str> {
     let weaknesses = result["audit"]["weaknesses"].as_array().expect("a list");
     weaknesses.iter().filter(|it| it["decides"] == true).filter_map(|it| it["name"].as_str()).collect()
 }
@@ -457,8 +457,7 @@ fn inventory_lists_manifests_and_commands_that_work() {
         ("live/main.tf", "provider \"aws\" {}\nmodule \"eks\" {\n  source = \"../modules/eks\"\n}\n"),
         ("modules/eks/main.tf", "resource \"aws_eks_cluster\" \"this\" {}\n"),
     ] {
-        std::fs::create_dir_all(dir.path().join(file).parent().expect("a directory")).expect("a directory");
-        dir.write(file, text);
+        write_below(&dir, file, text);
     }
     let (_, _, inventory) = dir.run("audit -f .");
     for line in [
@@ -472,4 +471,78 @@ fn inventory_lists_manifests_and_commands_that_work() {
     }
     assert!(!inventory.contains("modules") && !inventory.contains("common"), "{inventory}");
     assert_eq!(dir.run("check -f k8s").0, 0);
+}
+
+fn without_namespace(mut object: Value) -> Value {
+    object["metadata"].as_object_mut().expect("a map").remove("namespace");
+    object
+}
+
+fn write_below(dir: &TestDir, file: &str, text: &str) {
+    std::fs::create_dir_all(dir.path().join(file).parent().expect("a directory")).expect("a directory");
+    dir.write(file, text);
+}
+
+#[test]
+fn environments_without_a_namespace_are_not_judged_as_one() {
+    let dir = dir_with(&[]);
+    for (name, replicas) in [("prod", 1), ("stage", 3)] {
+        let [workload, _] = service_named("web", replicas);
+        write_below(&dir, &format!("all/{name}.json"), &without_namespace(workload).to_string());
+        let route = object(
+            "networking.k8s.io/v1",
+            "Ingress",
+            "web",
+            json!({ "ingressClassName": "alb", "rules": [{ "host": name }] }),
+        );
+        dir.write(&format!("{name}.json"), &without_namespace(route).to_string());
+    }
+    assert_eq!(defects_in(&dir, "-f cluster.yaml -f all --namespace shop"), ["model-gap:shop/web open"]);
+    assert_eq!(defects_in(&dir, "-f cluster.yaml -f all/prod.json -f all/stage.json"), [""; 0]);
+    assert_eq!(
+        defects_in(&dir, "-f cluster.yaml -f all/stage.json -f prod.json -f stage.json"),
+        ["unresolved:default/web open"]
+    );
+}
+
+#[test]
+fn called_service_without_a_namespace_is_unresolved() {
+    let ([api, api_service], mut web) = (service_named("api", 1).map(without_namespace), deployment());
+    web["spec"]["template"]["spec"]["containers"][0]["env"] = json!([{ "name": "API_URL", "value": "http://api:80" }]);
+    let dir = dir_with(&[web, api, api_service]);
+    assert_eq!(defects_in(&dir, "-f cluster.yaml -f in.json"), ["unresolved:shop/api open"]);
+    assert_eq!(defects_in(&dir, "-f cluster.yaml -f in.json --namespace shop"), [""; 0]);
+}
+
+#[test]
+fn application_of_plain_manifests_is_read_with_its_whole_directory() {
+    let is_read = |namespace: &str, input: &str| {
+        let spec = json!({ "source": { "path": "k8s/apps" }, "destination": { "namespace": namespace } });
+        let dir = dir_with(&[object("argoproj.io/v1alpha1", "Application", "apps", spec)]);
+        write_below(&dir, "k8s/apps/web.json", &deployment().to_string());
+        write_below(&dir, "k8s/apps/service.json", &service().to_string());
+        result_of(&dir, &format!("headroom -f cluster.yaml -f in.json -f {input}"))["verdict"] == "met"
+    };
+    assert!(is_read("shop", "k8s/apps"));
+    assert!(!is_read("shop", "k8s/apps/web.json"));
+    assert!(!is_read("payments", "k8s/apps"));
+}
+
+#[test]
+fn inventory_lists_what_flux_deploys_and_what_lies_outside_a_chart() {
+    let dir = TestDir::new();
+    for (file, text) in [
+        ("flux.yaml", "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nspec: {path: ./apps/base}\n"),
+        ("apps/base/web/kustomization.yaml", "resources: []\n"),
+        ("infra/kustomization.yaml", "resources: []\n"),
+        ("chart/Chart.yaml", "name: web\n"),
+        ("chart/ingress.yaml", "apiVersion: networking.k8s.io/v1\nkind: Ingress\n"),
+        ("envs/prod/values.yaml", "ingress: {enabled: true}\n"),
+    ] {
+        write_below(&dir, file, text);
+    }
+    let (_, _, inventory) = dir.run("audit -R -f .");
+    for line in ["kustomize build apps/base/web", "-f chart/ingress.yaml", "envs/prod/values.yaml"] {
+        assert!(inventory.contains(line), "{line} is missing in\n{inventory}");
+    }
 }

@@ -51,8 +51,8 @@ fn run_misses_for_a_contradiction_and_names_an_absent_target() {
         (
             "selector:\n    app: storefront",
             "selector:\n    app: a",
-            "MET Apart from 1 broken",
-            "but Ingress shop/storefront",
+            "OPEN Ingress shop/storefront leads to",
+            "which selects no pods",
         ),
         (
             cart_service,

@@ -10,6 +10,7 @@ use crate::diagnosis::{Report, Verdict};
 use crate::results::numbers::without_interval;
 use crate::results::study_result::label::Label;
 use crate::results::{VariantFindings, VerdictStatus, sentence_format, summary};
+use sim_eks::internal::HarmKind;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::record::{DEPENDENCY_DOWNTIME, EventKind, is_about_dependencies};
 use sim_kernel::internal::CompactSort;
@@ -29,6 +30,7 @@ const OPERATION_END_EVENTS: &[EventKind] = &[
     EventKind::ControlPlaneUpdated,
     EventKind::ControlPlaneReturns,
     EventKind::ControlPlaneRefused,
+    EventKind::ControlPlaneUnchanged,
     EventKind::UpdateEnds,
     EventKind::UpdateFails,
     EventKind::KarpenterNoDrift,
@@ -60,6 +62,15 @@ pub(super) fn effect_and_variant_sentences(report: &Report, verdict: &Verdict) -
         .collect()
 }
 
+/// Names the first event of each kind of harm that no objective judges.
+pub(super) fn unjudged_harm(report: &Report) -> Vec<Entry> {
+    let is_judged = |harm: &HarmKind| report.plan.objectives.iter().any(|objective| objective.measure == harm.metric());
+    let events = || report.records.iter().flat_map(|record| &record.timeline);
+    let first = |harm| events().find(|event| HarmKind::of_event(event) == Some(harm));
+    let unjudged = HarmKind::ALL.into_iter().filter(|harm| !is_judged(harm)).filter_map(first);
+    unjudged.map(|event| Label::Caveat.entry(format!("in one run, {}. No objective judges that", event.text))).collect()
+}
+
 /// Returns the sentences of a run without objectives: the effects of its faults and changes, the cause of the first
 /// effect, and a sentence for each variant.
 pub(super) fn sentences_without_objectives(report: &Report) -> Vec<Entry> {
@@ -69,7 +80,13 @@ pub(super) fn sentences_without_objectives(report: &Report) -> Vec<Entry> {
         .map(|first| explanation::metric_diagnosis_sentences(report, &first.name))
         .unwrap_or_default();
     let variants = report.variants.iter().map(|found| variant_sentence(report, found, &[]));
-    effects.into_iter().chain(reasons).chain(operation_outcome_sentence(report)).chain(variants).collect()
+    effects
+        .into_iter()
+        .chain(reasons)
+        .chain(unjudged_harm(report))
+        .chain(operation_outcome_sentence(report))
+        .chain(variants)
+        .collect()
 }
 
 /// Describes how the faults and changes affect the base plan. Each metric that is not in `reported` gets one sentence,

@@ -109,7 +109,12 @@ const EVENT_KINDS_BY_METRIC: &[(&[&str], &[&[EventKind]])] = &[
     ),
     (
         &["control_plane.update"],
-        &[&[EventKind::ControlPlaneReturns, EventKind::ControlPlaneRefused, EventKind::ServerStopping]],
+        &[&[
+            EventKind::ControlPlaneReturns,
+            EventKind::ControlPlaneRefused,
+            EventKind::ControlPlaneUnchanged,
+            EventKind::ServerStopping,
+        ]],
     ),
     (
         &["deployments.rollout"],

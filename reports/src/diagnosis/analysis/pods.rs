@@ -11,6 +11,7 @@
 mod blockers;
 mod disk;
 mod graceful_shutdown;
+pub(super) mod harmful_events;
 mod indexed_run;
 mod instance_replacement;
 mod karpenter;

@@ -117,4 +117,11 @@ pub enum RemedyId {
     WiderMemoryMargin,
     HigherRequestOnFullNode,
     WiderStartupMargin,
+    UpdateNodeVersion,
+    NewerAmiFamily,
+    ProtectWorkFromKarpenter,
+    ProtectWorkFromClusterAutoscaler,
+    RetryAfterDisruption,
+    ProbeForStartup,
+    ZonalShiftInKarpenter,
 }

@@ -500,9 +500,10 @@ causes! {
         label: "cached API address",
     }
     VersionSkew("version-skew", Rollouts, Root) {
-        meaning: "Nodes run an older Kubernetes version than the control plane.",
+        meaning: "Nodes run an older Kubernetes version than the control plane. EKS refuses an upgrade that would leave a \
+            managed node group over three versions behind.",
         fix: "Update the nodes after each control plane upgrade.",
-        remedies: &[],
+        remedies: &[UpdateNodeVersion],
     }
     CrossZoneTraffic("cross-zone-traffic", Rest, Root) {
         meaning: "AWS charges for traffic between zones.",
@@ -648,6 +649,38 @@ causes! {
         traits: &[HasEvidentRemedy],
         former: &[(Outage, Cause::Unavailable)],
         fields: &["priorityClassName"],
+    }
+    AmiFamily("ami-family", Rollouts, Root) {
+        meaning: "A node group runs Amazon Linux 2, whose AMIs end at Kubernetes 1.32, so it cannot follow an upgrade.",
+        fix: "Replace it with a group that runs Amazon Linux 2023 or Bottlerocket.",
+        remedies: &[NewerAmiFamily],
+        label: "no AMI for the version",
+    }
+    EvictedWork("evicted-work", Rollouts, Root) {
+        meaning: "A Job or bare pod loses its work when its pod is evicted or lost, because it has no retry left. This \
+            does not decide an audit.",
+        fix: "Run it as a Job with enough retries, or whose `podFailurePolicy` ignores `DisruptionTarget`. Against a node \
+            autoscaler, annotate the pods with `do-not-disrupt` or `safe-to-evict: false`.",
+        remedies: &[ProtectWorkFromKarpenter, ProtectWorkFromClusterAutoscaler, RetryAfterDisruption],
+    }
+    NoReadinessProbe("no-readiness-probe", Rollouts, Root) {
+        meaning: "New pods are Ready before they can answer, so a rollout or drain stops the old ones too early. This \
+            decides an audit only if the startup time is known.",
+        fix: "Add a readiness probe.",
+        remedies: &[ProbeForStartup],
+        fields: &["readinessProbe"],
+    }
+    LaunchInFailedZone("launch-in-failed-zone", Scheduling, Root) {
+        meaning: "Karpenter keeps asking a failed zone for nodes, because the pods' topology spread prefers that zone.",
+        fix: "Enable zonal autoshift for the cluster, and zonal shift in Karpenter.",
+        remedies: &[ZonalShiftInKarpenter, CapacityBuffer],
+        traits: &[DependsOnReplicas],
+    }
+    GuessedCall("guessed-call", Replicas, Root) {
+        meaning: "A public service probably needs one that is down for longer than the public limit. The call is only \
+            guessed, so this does not decide an audit.",
+        fix: "State the call in `[[calls]]`, or accept the weakness if the caller works without it.",
+        remedies: &[],
     }
     MemoryMargin("memory-margin", Margins, Margin) {
         meaning: "A container's measured memory usage can grow by less than 5 % before it reaches its limit, or fills \
@@ -807,6 +840,26 @@ causes! {
         fix: "Reduce the busiest client's load, or use a larger control plane tier.",
         remedies: &[],
         by_hand: "reduce the busiest client's load, or use a larger control plane tier",
+    }
+    DnsFailures("dns-failures", Defects, Defect) {
+        meaning: "A CoreDNS pod answered measured queries with SERVFAIL. It decides from 1 % of its queries.",
+        fix: "Read CoreDNS's log. For timeouts of the VPC resolver, add replicas or NodeLocal DNSCache.",
+        remedies: &[],
+        by_hand: "read CoreDNS's log, and for timeouts add replicas or NodeLocal DNSCache",
+    }
+    BlockedUpgrade("blocked-upgrade", Defects, Defect) {
+        meaning: "An EKS upgrade insight is in `ERROR`, or an object has an API version that the next Kubernetes \
+            version removes. It decides an audit, and a run or change with an upgrade.",
+        fix: "Follow `aws eks describe-insight`, or migrate the object.",
+        remedies: &[],
+        by_hand: "resolve that before the upgrade",
+    }
+    ThinMargin("thin-margin", Defects, Defect) {
+        meaning: "The use of a subnet, an AWS quota, CoreDNS or the control plane can grow by less than 5 %. For the \
+            control plane, whose use is estimated, that gives OPEN.",
+        fix: "Lower the use or raise the limit. `ekssim headroom` lists every limit.",
+        remedies: &[],
+        by_hand: "lower the use or raise the limit",
     }
     ModelGap("model-gap", Defects, Defect) {
         meaning: "Pods that run in the dump cannot run in the model, or a miss rests on the unknown maximum of a node \

@@ -1,9 +1,7 @@
 //! The rules by which objectives are judged in a scenario with service limits.
 
-use sim_eks::record::{
-    DEADLOCKED_ROLLOUTS, FAILED_NODE_GROUP_UPDATES, LOCKED_OUT_CLIENTS, SERVICE_RECOVERY, SERVICES_OVER_LIMIT,
-    STRANDED_PODS, is_about_service_graph,
-};
+use sim_eks::internal::HarmKind;
+use sim_eks::record::{SERVICE_RECOVERY, SERVICES_OVER_LIMIT, is_about_service_graph};
 use sim_study::{Decision, Findings, InterimAnalysis, Objective};
 
 /// The metric that [`SERVICE_RECOVERY`] replaces in a scenario with service limits.
@@ -11,9 +9,7 @@ pub(crate) const RECOVERY: &str = "workload.recovery";
 
 /// Returns whether an objective was derived from the service limits.
 pub fn is_limit(objective: &Objective) -> bool {
-    objective.share_of_runs.is_some_and(|share| share < 1.0)
-        && [SERVICES_OVER_LIMIT, DEADLOCKED_ROLLOUTS, FAILED_NODE_GROUP_UPDATES, LOCKED_OUT_CLIENTS, STRANDED_PODS]
-            .contains(&objective.measure.as_str())
+    objective.share_of_runs.is_some_and(|share| share < 1.0) && HarmKind::of_metric(&objective.measure).is_some()
 }
 
 /// Returns whether a scenario with service limits judges an objective by the worst zone failure for each pod placement.

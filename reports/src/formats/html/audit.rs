@@ -115,12 +115,7 @@ fn finding_entry(index: usize, finding: &AuditFinding, titles: &BTreeMap<&str, &
         harm: match finding.harm {
             Harm::Outage if finding.is_unfinished => format!("still down after {downtime}"),
             Harm::Outage => format!("down for {downtime}"),
-            Harm::BlockedOperation => "blocks the operation".to_owned(),
-            Harm::LostRequests => "loses requests".to_owned(),
-            Harm::StrandedPods => "has a pod that stays Pending".to_owned(),
-            Harm::LostData => "loses its data".to_owned(),
-            Harm::Restarts => "keeps restarting".to_owned(),
-            Harm::Defect => "is broken already".to_owned(),
+            harm => harm.words().1.to_owned(),
         },
         chance: format_chance(finding.chance),
         explanation: harmless(&finding.explanation),

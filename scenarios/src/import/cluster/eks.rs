@@ -3,6 +3,7 @@
 use super::fargate::Fargate;
 use super::vpc_cni::VpcCni;
 use super::{Object, coredns, format_taint};
+use crate::diagnostics::FoundDefect;
 use crate::diagnostics::{Diagnostic, Diagnostics, Impact};
 use crate::problem::quoted;
 use crate::scenario::format::scoring_strategy::{RESOURCE_WEIGHT_KEYS, STRATEGY_TYPES};
@@ -10,6 +11,7 @@ use crate::scenario::table_builder::Table;
 use crate::scenario::tree::{Line, Node};
 use sim_eks::Parameters;
 use sim_eks::objects::ScoringStrategy;
+use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The `aws eks` responses imported so far.
@@ -113,7 +115,7 @@ impl EksResponses {
                 _ => self.vpc_cni.import_addon(addon, diagnostics),
             }
         } else if response.get(&["insights"]).is_some() {
-            response.items(&["insights"]).for_each(|insight| warn_of_failed_insight(insight, diagnostics));
+            response.items(&["insights"]).for_each(|insight| report_failed_insight(insight, diagnostics));
         } else {
             return warn_if_list_response(response, diagnostics);
         }
@@ -148,15 +150,29 @@ impl EksResponses {
 }
 
 /// Reads an entry of `aws eks list-insights`.
-fn warn_of_failed_insight(insight: Object<'_>, diagnostics: &mut Diagnostics) {
+fn report_failed_insight(insight: Object<'_>, diagnostics: &mut Diagnostics) {
     let [name, version, category] =
         ["name", "kubernetesVersion", "category"].map(|key| insight.text(&[key]).unwrap_or("unknown"));
-    if insight.text(&["insightStatus", "status"]) == Some("ERROR") {
-        let effect =
-            if category == "MISCONFIGURATION" { String::new() } else { format!(" for an upgrade to {version}") };
-        let text = format!("EKS reports an error in \"{name}\"{effect}, which is not simulated");
-        diagnostics.warnings.push(Diagnostic { line: insight.line(), subject: "cluster insight".to_owned(), text });
+    if insight.text(&["insightStatus", "status"]) != Some("ERROR") {
+        return;
     }
+    let (line, text) = (insight.line(), format!("EKS reports an error in \"{name}\""));
+    if category == "MISCONFIGURATION" {
+        let text = format!("{text}, which is not simulated");
+        return diagnostics.warnings.push(Diagnostic { line, subject: "cluster insight".to_owned(), text });
+    }
+    let words = name.split(|it: char| !it.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    let object = Vec::from_iter(words).join("-").to_lowercase();
+    let object = if object.is_empty() { "insight".to_owned() } else { object };
+    let mut defect = Defect::new(
+        DefectKind::BlockedUpgrade,
+        object,
+        Severity::Missed,
+        format!("{text} for an upgrade to {version}"),
+    );
+    defect.reason = Defect::INSIGHT.to_owned();
+    let since_version = version.strip_prefix("1.").and_then(|minor| minor.parse::<u8>().ok()).map_or(0, u32::from);
+    diagnostics.defects.push(FoundDefect { line, defect, since_version });
 }
 
 /// Warns if a response comes from an `aws eks list-*` command, and suggests the matching `describe-*` command. Returns

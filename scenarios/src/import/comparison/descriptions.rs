@@ -14,10 +14,11 @@ use sim_kernel::internal::CompactSort;
 /// The maximum number of values or names in one sentence.
 const LISTED_VALUES_MAX: usize = 3;
 /// The workload keys whose names differ from the manifest's fields, each with its Kubernetes name.
-const MANIFEST_NAMES: [(&str, &str); 21] = [
+const MANIFEST_NAMES: [(&str, &str); 22] = [
     ("answers_after", "startup time"),
     ("ends_after", "shutdown time"),
     ("pre_stop", "preStop"),
+    ("no_readiness_probe", "lack of a readiness probe"),
     ("pre_stop_script", "preStop script"),
     ("termination_grace", "terminationGracePeriodSeconds"),
     ("readiness_initial_delay", "readinessProbe.initialDelaySeconds"),

@@ -45,7 +45,9 @@ pub(super) struct Repository {
     terraform_roots: SortedSet<PathBuf>,
     /// The local modules that each directory calls.
     terraform_calls: SortedMap<PathBuf, Vec<PathBuf>>,
-    /// The directories with manifests of workloads or routes.
+    /// The values files outside the charts.
+    values_files: Vec<PathBuf>,
+    /// The directories with manifests of workloads or routes, and such files beside a chart.
     manifests: SortedSet<PathBuf>,
     /// The tools whose programs cannot be rendered.
     programs: SortedSet<&'static str>,
@@ -59,6 +61,10 @@ impl Repository {
             entries.compact_sort();
             examined += entries.len();
             if entries.iter().any(|path| path.ends_with("Chart.yaml")) {
+                let beside = entries.iter().filter(|it| {
+                    is_yaml(it) && start_of(it).contains("apiVersion:") && has_plain_manifests(&start_of(it))
+                });
+                repository.manifests.extend(beside.cloned());
                 entries.retain(|path| is_values_file(path));
                 let is_library = start_of(&directory.join("Chart.yaml")).contains("type: library");
                 repository.charts.extend((!is_library).then_some((directory, entries)));
@@ -102,7 +108,7 @@ impl Repository {
                     self.terraform_roots.extend(is_root.then(|| normalized(directory)));
                 }
             }
-            _ if name.ends_with(".yaml") || name.ends_with(".yml") => {
+            _ if is_yaml(&path) => {
                 let start = start_of(&path);
                 self.has_argo_cd |= start.contains("argoproj.io/") && start.contains("kind: Application");
                 if start.contains("kustomize.toolkit.fluxcd.io/") {
@@ -111,6 +117,10 @@ impl Repository {
                     self.eksctl_files.push(path);
                 } else if has_plain_manifests(&text()) {
                     self.manifests.insert(directory.to_owned());
+                } else if path.strip_prefix(root).is_ok_and(|it| it.to_string_lossy().contains("values"))
+                    && !start.contains("\nkind:")
+                {
+                    self.values_files.push(path);
                 }
             }
             _ => {}
@@ -165,7 +175,13 @@ impl Repository {
         let mut roots: Vec<&PathBuf> = self.kustomizations.iter().filter(is_root).collect();
         // A base that nothing includes is not deployed either, unless Flux names it or there is nothing else.
         let is_base = |root: &PathBuf| {
-            root.iter().any(|part| part == "base" || part == "bases") && !self.flux_paths.contains(&normalized(root))
+            // Without a kustomization of its own, a Flux path includes all those below it.
+            let deploys = |path: &PathBuf| {
+                *path == normalized(root)
+                    || normalized(root).starts_with(path)
+                        && self.kustomizations.iter().all(|it| normalized(it) != *path)
+            };
+            root.iter().any(|part| part == "base" || part == "bases") && !self.flux_paths.iter().any(deploys)
         };
         if !roots.iter().all(|root| is_base(root)) {
             roots.retain(|root| !is_base(root));
@@ -220,6 +236,7 @@ impl Repository {
             .filter(|it| !is_sample(it))
             .map(|it| format!("-f {}", shown(it)))
             .collect();
+        let values = self.values_files.iter().filter(|file| self.helmfiles.is_empty() && !is_sample(file));
         let eksctl = self.eksctl_files.iter().map(|file| format!("-f {}", shown(file))).collect();
         let states = self
             .terraform_roots_with_cluster()
@@ -230,7 +247,11 @@ impl Repository {
                 "Or render every root that runs in the cluster, with its values, and pass all of the output with -f:",
                 self.render_commands().into(),
             ),
-            ("These directories have plain manifests:", vec![manifests]),
+            (
+                "These look like Helm values, without which a chart may lack its routes:",
+                vec![values.map(|it| shown(it)).collect()],
+            ),
+            ("These have plain manifests:", vec![manifests]),
             ("These define a cluster:", vec![eksctl, states.collect()]),
         ] {
             lines.extend(lists.iter().any(|list: &Vec<String>| !list.is_empty()).then(|| heading.to_owned()));
@@ -246,7 +267,8 @@ impl Repository {
 
 /// Returns whether a text has a workload, a route or a release, and no template expressions.
 fn has_plain_manifests(text: &str) -> bool {
-    let others = ["Service", "Ingress", "Gateway", "HTTPProxy", "VirtualService", "Application", "HelmRelease"];
+    let others =
+        ["Namespace", "Service", "Ingress", "Gateway", "HTTPProxy", "VirtualService", "Application", "HelmRelease"];
     let is_wanted = |kind: &str| terraform::is_workload_kind(kind) || kind.ends_with("Route") || others.contains(&kind);
     let kinds = || text.lines().filter_map(|line| line.strip_prefix("kind:")).map(str::trim);
     // Argo CD expands the expressions of an ApplicationSet itself.
@@ -282,7 +304,11 @@ fn release_name_for(chart: &Path) -> String {
 
 fn is_values_file(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    name.contains("values") && name != "values.yaml" && (name.ends_with(".yaml") || name.ends_with(".yml"))
+    name.contains("values") && name != "values.yaml" && is_yaml(path)
+}
+
+fn is_yaml(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == "yaml" || extension == "yml")
 }
 
 /// Resolves `.` and `..` without asking the file system.

@@ -3,7 +3,7 @@
 
 use super::contradictions::{self, Client};
 use super::declarations::ObjectName;
-use super::{Resolver, RouteSummary, RouteTarget, Routes};
+use super::{ReferenceIndex, Resolver, RouteSummary, RouteTarget, Routes};
 use crate::account::Fate;
 use crate::diagnostics::Diagnostics;
 use crate::import::workloads::PodSet;
@@ -90,7 +90,7 @@ fn of_service(
         let mut declarations = resolver.index.declarations.iter();
         let remedy = match declarations.find(|(it, _)| it.kind == service.kind && it.name == service.name) {
             Some((_, namesake)) if namesake.lacks_namespace => namespace_remedy(service),
-            Some((other, _)) => format!("Add its manifest, or correct the metadata.namespace of {other}"),
+            Some((other, _)) => format!("Add its manifest, or check the namespace of {other}"),
             None => "Add its manifest, or use ekssim snapshot if an operator creates it".to_owned(),
         };
         return Outcome::Unresolved(format!(", which is not in the input. {remedy}"));
@@ -120,6 +120,25 @@ fn of_service(
                 false => "Add their manifest, or use ekssim snapshot if an operator creates them".to_owned(),
             };
             Outcome::Unresolved(format!(", which selects no pods in the input. {remedy}"))
+        }
+    }
+}
+
+/// Reports the calls that lead nowhere only because the Service of that name has no namespace.
+pub(super) fn add_misplaced_callees(caller: &PodSet, index: &ReferenceIndex, diagnostics: &mut Diagnostics) {
+    for address in caller.addresses.iter().filter(|it| it.service.is_none() && it.port.is_some()) {
+        let mut labels = address.host.split('.');
+        let (name, namespace) = (labels.next().unwrap_or_default(), labels.next().unwrap_or(&caller.namespace));
+        let namesake = index.declarations.get(&ObjectName::new("Service", "default", name));
+        if namespace == caller.namespace && namespace != "default" && namesake.is_some_and(|it| it.lacks_namespace) {
+            let (service, source) = (ObjectName::new("Service", namespace, name), caller.display_name());
+            let reason = format!("which is not in the input. {}", namespace_remedy(&service));
+            let text = format!("{source} calls {service}, {reason}");
+            diagnostics.add_defect(
+                address.line,
+                Defect::new(DefectKind::Unresolved, service.short_name(), Severity::Open, text),
+            );
+            diagnostics.account.add(format!("{source} -> {service}"), address.line, Fate::Unresolved, reason);
         }
     }
 }

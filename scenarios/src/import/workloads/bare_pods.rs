@@ -3,7 +3,7 @@
 
 use super::buffered_diagnostics::{BufferedDiagnostics, display_name};
 use super::field_cursor::FieldCursor;
-use super::observed_pods::ObservedPod;
+use super::observed_pods::{ObservedPod, mark_if_run_to_completion};
 use super::pod::Pod;
 use super::registry::{Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, WorkloadSource};
 use sim_kernel::internal::SortedMap;
@@ -25,6 +25,7 @@ impl BarePods {
     /// Adds a pod to the group of identical pods with the same name prefix, or starts a new group.
     pub fn import_pod(&mut self, object: FieldCursor<'_>, namespace: String, name: String) {
         let mut pod = Pod::read(object, &namespace, BufferedDiagnostics::new(display_name("Pod", &namespace, &name)));
+        mark_if_run_to_completion(&mut pod, object);
         let observed_pod = pod.has_passed_admission.then(|| ObservedPod::read(object, &pod));
         pod.observed_pods.extend(observed_pod);
         let stem = object.text("metadata.generateName").unwrap_or(name.trim_end_matches(|c: char| c.is_ascii_digit()));

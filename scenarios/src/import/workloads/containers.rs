@@ -79,6 +79,9 @@ pub(super) struct Containers {
     pub host_network: bool,
     /// Whether any container is privileged.
     has_privileged_container: bool,
+    pub has_pull_secrets: bool,
+    /// Whether an operator builds the pods, so that the input does not show their probes.
+    pub has_unknown_probes: bool,
     /// The annotation `kubectl.kubernetes.io/default-container`.
     default_container: Option<String>,
     /// The name of the container that runs the application.
@@ -112,6 +115,8 @@ impl Containers {
                 .items("initContainers")
                 .chain(spec.items("containers"))
                 .any(|container| container.is_true("securityContext.privileged")),
+            has_pull_secrets: spec.items("imagePullSecrets").filter_map(|secret| secret.text("name")).count() > 0,
+            has_unknown_probes: false,
             default_container: annotation(pod, "kubectl.kubernetes.io/default-container").map(str::to_owned),
             main: String::new(),
             source_line: SourceLine(spec.line()),

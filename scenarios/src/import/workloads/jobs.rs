@@ -8,6 +8,9 @@ use super::registry::{Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, Wor
 use super::timestamps::seconds_between;
 use sim_kernel::internal::SortedMap;
 
+/// The highest `backoff_limit` that a scenario accepts.
+const BACKOFF_LIMIT_MAX: u64 = 100_000;
+
 /// Imports Jobs, and records the run time of each CronJob in seconds, by the CronJob's namespace and name. The run time
 /// of a CronJob is that of its longest finished Job.
 #[derive(Debug, Default)]
@@ -124,11 +127,31 @@ fn add_job_workload(registry: &mut WorkloadRegistry, key: WorkloadKey, object: F
         line,
         parallelism.min(remaining),
     );
-    if let Some(limit) = job.count("spec.backoffLimit") {
-        pod.scenario_table.set_integer("backoff_limit", line, limit);
+    // With a limit for each index, that of the whole Job defaults to the largest integer.
+    let of_all_indexes = job.count("spec.backoffLimitPerIndex").map(|limit| limit.saturating_mul(completions));
+    if let Some(limit) = job.count("spec.backoffLimit").into_iter().chain(of_all_indexes).min() {
+        pod.scenario_table.set_integer("backoff_limit", line, limit.min(BACKOFF_LIMIT_MAX));
+    }
+    match job
+        .items("spec.podFailurePolicy.rules")
+        .find(|rule| matches_disruption(*rule))
+        .and_then(|rule| rule.text("action"))
+    {
+        Some("Ignore") => _ = pod.scenario_table.set_flag("ignores_disruptions", line, true),
+        Some("FailJob") => _ = pod.scenario_table.set_integer("backoff_limit", line, 0),
+        _ => {}
     }
     if let Some(ttl) = job.count("spec.ttlSecondsAfterFinished") {
         pod.scenario_table.set_text("ttl", line, format_seconds(ttl));
     }
     registry.add(key, Workload { source: WorkloadSource::Manifest, replicas: None, pod });
+}
+
+/// Returns whether a rule of a `podFailurePolicy` matches an evicted pod, by its condition or by the exit code of SIGKILL or
+/// SIGTERM. The first matching rule applies (`matchPodFailurePolicy` upstream).
+fn matches_disruption(rule: FieldCursor<'_>) -> bool {
+    let is_listed = |code: i64| rule.items("onExitCodes.values").any(|it| it.integer("") == Some(code));
+    let matches_code = |operator: &str| [137, 143].into_iter().any(|code| is_listed(code) == (operator == "In"));
+    rule.items("onPodConditions").any(|it| it.text("type") == Some("DisruptionTarget"))
+        || rule.text("onExitCodes.operator").is_some_and(matches_code)
 }

@@ -27,6 +27,11 @@ pub(super) fn write_startup_settings(containers: &Containers, table: &mut Table,
 fn write_images(containers: &Containers, table: &mut Table, remarks: &mut BufferedDiagnostics) {
     let Some(main) = containers.main() else { return };
     let line = main.source_line.0;
+    let is_logged_in = |image: &str| containers.has_pull_secrets && registry_kind(image) == "public";
+    if containers.all.iter().any(|container| is_logged_in(&container.image)) {
+        remarks.note_assumption(line, "its imagePullSecrets are assumed to lift Docker Hub's limit on pulls");
+    }
+    let registry_kind = |image: &str| if is_logged_in(image) { "internet" } else { registry_kind(image) };
     if !main.image.is_empty() {
         table.set_text("image", line, &main.image).set_text("registry", line, registry_kind(&main.image));
         // `Never` is treated as `IfNotPresent`, because a pod with `Never` can run only if its image is already on the

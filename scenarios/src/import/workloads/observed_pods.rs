@@ -101,9 +101,12 @@ impl ObservedPods {
             }
             return object.mark_all_read();
         }
-        let pod = Pod::read(object, namespace, BufferedDiagnostics::new(key.display_name()));
+        let mut pod = Pod::read(object, namespace, BufferedDiagnostics::new(key.display_name()));
         let (observed, age) = (ObservedPod::read(object, &pod), CreationSortKey::read(object));
         let is_operator_managed = key.kind == WorkloadKind::Deployment && !owner_kind.starts_with("Replica");
+        if is_operator_managed {
+            mark_if_run_to_completion(&mut pod, object);
+        }
         let template = if is_operator_managed { Template::of(object, &pod) } else { Template::default() };
         let templates = self.by_workload.entry(key).or_default();
         let Some(group) = templates.get_mut(&template) else {
@@ -158,6 +161,15 @@ impl ObservedPods {
                 pod: newest,
             });
         }
+    }
+}
+
+/// Notes that a pod without a built-in controller has work to finish. Operators also give `restartPolicy: Never` to
+/// servers that they restart themselves, and those have a readiness probe.
+pub(super) fn mark_if_run_to_completion(pod: &mut Pod, object: FieldCursor<'_>) {
+    let is_server = pod.containers.long_running().all(|container| container.readiness_probe.is_some());
+    if object.text("spec.restartPolicy").is_some_and(|policy| policy != "Always") && !is_server {
+        pod.scenario_table.set_flag("runs_to_completion", object.line(), true);
     }
 }
 

@@ -231,6 +231,7 @@ impl<'a> StatefulSetBuilder<'a> {
             BufferedDiagnostics::new(&self.display_name),
         );
         pod.labels = labels;
+        pod.containers.has_unknown_probes = true;
         pod.containers.pod_level_resources = Resources::default();
         if !pod.containers.has_container(container) {
             pod.containers.add(Container {

@@ -19,6 +19,12 @@ pub(super) const TOP_LEVEL_KEYS: &[Key] = &[
         Derived("1x"),
         "The factor by which the cluster has grown, such as \"2.5x\": its traffic, API load, churn, and the replicas and HPA bounds of its applications. Stores, singletons and add-ons keep their replicas.",
     ),
+    key(
+        "quiet_hour",
+        Flag,
+        Default("false"),
+        "Whether each autoscaled workload starts at its HPA's minimum, with little load. If its pods were measured over a day or more, their lowest number counts.",
+    ),
 ];
 
 const NOT_MEASURED: IfAbsent = Derived("not measured");
@@ -42,6 +48,9 @@ static MEASURED_API: TableSchema = TableSchema {
             Derived("the growth lasts"),
             "The length of time over which the growth was measured. It is extrapolated over at most 100 times as long.",
         ),
+        key("largest_resource", Text, NOT_MEASURED, "The resource with the most objects in etcd."),
+        key("largest_resource_objects", Count(0, BYTES_MAX), NOT_MEASURED, "The number of those objects."),
+        key("largest_resource_writer", Text, NOT_MEASURED, "The client that writes most of them."),
         key("pod_creations", Text, NOT_MEASURED, "The rate at which pods are created, such as \"2/s\"."),
         key(
             "harm_threshold",
@@ -54,13 +63,19 @@ static MEASURED_API: TableSchema = TableSchema {
 };
 
 static API_HARM: TableSchema = TableSchema {
-    description: "Measured harm to one group of API requests, in the window in which it was worst.",
+    description: "Measured harm to one group of API requests or DNS queries, in the window in which it was worst.",
     keys: &[
-        key("kind", OneOf(&["api-rejections", "api-errors", "slow-api"]), Required, "What happened to them."),
+        key(
+            "kind",
+            OneOf(&["api-rejections", "api-errors", "slow-api", "dns-failures"]),
+            Required,
+            "What happened to them.",
+        ),
         key("of", Text, Required, "The group: a priority level, reads, writes or requests."),
         key("harmed", Count(1, BYTES_MAX), Required, "The number of harmed requests."),
         key("total", Count(1, BYTES_MAX), Required, "The number of all requests of the group."),
         key("window", Duration, Derived("since the API server started"), "The length of the window."),
+        key("recent", Flag, Default("false"), "Whether the counts are those between two scrapes that state no time."),
         key("client", Text, Derived("not known"), "Who sent most of the harmed requests."),
         key("source", Text, Default("measurements"), "Where the counts come from."),
     ],

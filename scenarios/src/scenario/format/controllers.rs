@@ -85,6 +85,18 @@ pub(super) const DEPLOYMENT_KEYS: &[Key] = &[
         Default("false"),
         "Whether the entry represents pods without a controller. A lost pod is not replaced, and a PodDisruptionBudget counts no desired replicas for them.",
     ),
+    key(
+        "runs_to_completion",
+        Flag,
+        Default("false"),
+        "Whether the pods have work to finish, as those of a CI runner do, so that an eviction loses it. They do not end within a run.",
+    ),
+    key(
+        "no_readiness_probe",
+        Flag,
+        Default("false"),
+        "Whether the pods have neither a readiness probe nor a startup probe. They are then Ready at once, and refuse requests until answers_after.",
+    ),
 ];
 
 /// The keys that this module adds to a Job.

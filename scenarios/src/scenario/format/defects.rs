@@ -19,6 +19,7 @@ pub(super) static DEFECT: TableSchema = TableSchema {
                 "model-gap",
                 "unresolved",
                 "unknown-dependency",
+                "blocked-upgrade",
             ]),
             Required,
             "What is wrong.",

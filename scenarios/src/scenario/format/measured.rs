@@ -37,6 +37,7 @@ static WORKLOAD_MEASUREMENTS: TableSchema = TableSchema {
         key("window", Duration, Derived("not stated"), "The length of time that the values cover."),
         key("peak_interval", Duration, Derived("not stated"), "The length of time over which each peak is averaged."),
         key("pods", Count(1, COUNT_MAX), Derived("the workload's replicas"), "The mean number of pods."),
+        key("fewest_pods", Count(0, COUNT_MAX), NOT_MEASURED, "The lowest number of pods."),
         key("rate", Text, NOT_MEASURED, "The mean request rate of all pods together, such as \"200/s\"."),
         key("peak_rate", Text, NOT_MEASURED, "The highest request rate of all pods together."),
         key("cpu", Cpu, NOT_MEASURED, "The mean CPU usage of all pods together."),

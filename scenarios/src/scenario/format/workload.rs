@@ -349,6 +349,12 @@ const JOB_KEYS: &[Key] = &[
         "The number of failed pods above which the Job fails (backoffLimit).",
     ),
     key(
+        "ignores_disruptions",
+        Flag,
+        Default("false"),
+        "Whether the podFailurePolicy ignores the condition DisruptionTarget, so that an evicted or lost pod does not count as failed.",
+    ),
+    key(
         "run_time",
         Text,
         Default("1m"),

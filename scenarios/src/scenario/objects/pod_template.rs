@@ -77,6 +77,15 @@ fn read_template(table: &WorkloadTable<'_>, errors: &mut Errors) -> PodTemplate 
     template.safe_to_evict = fields.flag("safe_to_evict").copied();
     template.safe_to_evict_on_completion =
         template.safe_to_evict.is_none() && is_flag_set(fields, "safe_to_evict_on_completion");
+    template.runs_to_completion = is_flag_set(fields, "runs_to_completion");
+    template.ignores_disruptions = is_flag_set(fields, "ignores_disruptions");
+    let probe_keys = ["readiness_probe", "startup_probe", "readiness_initial_delay", "readiness_period"];
+    template.lacks_readiness_probe = is_flag_set(fields, "no_readiness_probe")
+        && !probe_keys.iter().any(|key| fields.has(key))
+        && !template
+            .containers
+            .iter()
+            .any(|it| it.is_main && (it.readiness_probe.is_some() || it.startup_probe.is_some()));
     template.has_local_storage = is_flag_set(fields, "local_storage");
     let storage = &mut template.ephemeral_storage;
     storage.used_mib = fields.count("ephemeral_storage_used").copied().unwrap_or(0);

@@ -28,6 +28,8 @@ pub(crate) struct Harm {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Window {
     Seconds(f64),
+    /// The time between two scrapes of CoreDNS, which have no clock.
+    BetweenScrapes,
     /// The counters of a scrape, which began with its server.
     SinceStart,
 }

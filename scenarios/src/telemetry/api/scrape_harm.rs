@@ -4,15 +4,12 @@ use super::harm::{Harm, Window, slow_on_average};
 use super::scrape::{DNS_RESPONSES, Labels, REJECTIONS, REQUESTS, Scrape};
 use super::scrape_pairs::{Pair, by_process, kind_of, mean_requests, sum_rates};
 use super::{SCRAPES, is_dns_label};
-use crate::scenario::defects::HARMED_REQUESTS_MIN;
 use sim_eks::objects::DefectKind;
 use sim_kernel::internal::SortedMap;
 
 /// The histograms of latency. The second leaves out the time in queues and webhooks.
 const HISTOGRAMS: [&str; 2] =
     ["apiserver_request_duration_seconds_bucket", "apiserver_request_sli_duration_seconds_bucket"];
-/// The fraction of failed lookups that gets a warning. The value is an assumption.
-const NOTABLE_DNS_FAILURES: f64 = 0.01;
 
 /// Returns the harm in each of `windows`, and that since the start of each process in `latest`.
 pub(super) fn harms<'s>(windows: &[Pair<'s>], latest: impl Iterator<Item = &'s Scrape>) -> Vec<Harm> {
@@ -89,8 +86,8 @@ fn rejections_by_level(pair: &[Pair<'_>], all: f64, window: Window) -> Vec<Harm>
     by_level.into_iter().map(harm).collect()
 }
 
-/// Returns a warning if CoreDNS answers many queries with SERVFAIL, between the scrapes of a pod or since its start.
-pub(super) fn dns_warning(scrapes: &[Scrape]) -> Option<String> {
+/// Returns the queries that each CoreDNS pod answered with SERVFAIL, between its scrapes or since its start.
+pub(super) fn dns_harms(scrapes: &[Scrape]) -> Vec<Harm> {
     let start = Scrape::default();
     let count = |pod: Vec<&Scrape>| {
         let total = |scrape: &Scrape| scrape.series(DNS_RESPONSES).map(|(_, count)| count).sum::<f64>();
@@ -98,13 +95,14 @@ pub(super) fn dns_warning(scrapes: &[Scrape]) -> Option<String> {
         let first = pod.iter().copied().min_by(by_total).filter(|_| pod.len() > 1).unwrap_or(&start);
         let pair = Pair { first, last: pod.iter().copied().max_by(by_total)?, seconds: 1.0 };
         let counts = sum_rates(&[pair], DNS_RESPONSES, |labels| Some(labels.get("rcode") == "SERVFAIL"));
-        let failed = counts.get(&true).copied().filter(|failed| *failed >= HARMED_REQUESTS_MIN)?;
-        Some(failed / counts.values().sum::<f64>())
+        let window = if pod.len() > 1 { Window::BetweenScrapes } else { Window::SinceStart };
+        Some(Harm::new(
+            DefectKind::DnsFailures,
+            "queries",
+            [*counts.get(&true)?, counts.values().sum()],
+            window,
+            SCRAPES,
+        ))
     };
-    let pods = by_process(scrapes.iter().filter(|scrape| scrape.has(DNS_RESPONSES)));
-    let worst = pods.into_iter().filter_map(count).reduce(f64::max).filter(|it| *it >= NOTABLE_DNS_FAILURES)?;
-    Some(format!(
-        "a CoreDNS pod answers {:.0} % of its queries with SERVFAIL, which the simulation does not",
-        100.0 * worst
-    ))
+    by_process(scrapes.iter().filter(|scrape| scrape.has(DNS_RESPONSES))).into_iter().filter_map(count).collect()
 }

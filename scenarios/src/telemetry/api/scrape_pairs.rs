@@ -99,13 +99,13 @@ fn windows<'s>(scrapes: &[&'s Scrape]) -> Vec<Pair<'s>> {
 
 pub(super) fn measure(all_scrapes: &[Scrape]) -> ApiMeasurements {
     let mut measured = ApiMeasurements::default();
-    measured.warnings.extend(scrape_harm::dns_warning(all_scrapes));
     let scrapes: Vec<&Scrape> = all_scrapes.iter().filter(|scrape| scrape.has(REQUESTS)).collect();
     let processes = by_process(scrapes.iter().copied());
     let pairs = processes.iter().map(|all| Pair::of(all[0], all[all.len() - 1]));
     let (all_pairs, unpaired): (Vec<Pair<'_>>, Vec<Pair<'_>>) = pairs.partition(|pair| pair.seconds >= WINDOW_MIN_S);
     let windows: Vec<Pair<'_>> = processes.iter().flat_map(|all| windows(all)).collect();
     measured.harms = scrape_harm::harms(&windows, processes.iter().map(|all| all[all.len() - 1]));
+    measured.harms.extend(scrape_harm::dns_harms(all_scrapes));
     // A process that was last seen before another started may have been replaced by it, so their rates do not add up.
     let running_at = |time: f64| {
         let is_running =

@@ -178,6 +178,16 @@ fn observations_table(api: &ApiMeasurements, inventory: &Inventory) -> Table {
     if let Some((_, seconds)) = api.etcd_growth {
         table.set_text("etcd_window", line, format_window(seconds));
     }
+    let sizes =
+        api.resources.iter().filter_map(|(resource, size)| Some((resource, size.objects?.clamp(0.0, 1e15) as u64)));
+    if let Some((resource, objects)) = sizes.max_by_key(|(_, objects)| *objects).filter(|_| api.etcd_bytes.is_some()) {
+        table.set_text("largest_resource", line, resource).set_integer("largest_resource_objects", line, objects);
+        let writes = api.requests.iter().filter(|it| it.kind.resource == *resource && it.kind.verb.is_write());
+        let adding = writes.filter(|it| it.kind.verb != Verb::Delete && !it.kind.sender.is_empty());
+        if let Some(busiest) = adding.max_by_key(|it| (it.kind.verb == Verb::Create, (it.mean * 1e6) as u64)) {
+            table.set_text("largest_resource_writer", line, &busiest.kind.sender);
+        }
+    }
     table.set_table_list("harm", line, api.harms.iter().map(|harm| harm_table(harm, inventory)));
     if let Some(cores) = server.used_cores {
         table.set_text("cpu", line, format_cores(cores.min(128.0)));
@@ -200,6 +210,9 @@ fn harm_table(harm: &Harm, inventory: &Inventory) -> Table {
     }
     if !harm.client.is_empty() {
         table.set_text("client", line, &harm.client);
+    }
+    if harm.window == HarmWindow::BetweenScrapes {
+        table.set_flag("recent", line, true);
     }
     if let HarmWindow::Seconds(seconds) = harm.window {
         table.set_text("window", line, format_seconds(seconds.round().clamp(1.0, 365.0 * 86_400.0)));

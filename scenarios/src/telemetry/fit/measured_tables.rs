@@ -59,6 +59,11 @@ pub(super) fn measurements_table(
     }
     if let Some(usage) = measurements.usage {
         usage::rounded_pod_count(usage).into_iter().for_each(|pods| _ = table.set_integer("pods", line, pods));
+        let counts = usage.pods.iter().filter(|pods| pods.values.len() > 1).flat_map(|pods| &pods.values);
+        // An interval without data may have had no pod.
+        if let Some(fewest) = counts.map(|pods| pods.unwrap_or(0.0).clamp(0.0, 1e5) as u64).min() {
+            table.set_integer("fewest_pods", line, fewest);
+        }
         set_mean_and_peak(&mut table, "cpu", usage.cpu_cores.as_ref(), format_cores);
         set_mean_and_peak(&mut table, "memory", usage.pod_memory_bytes.as_ref(), format_memory);
         let containers = usage.container_memory_bytes.iter().filter(|_| usage.container_memory_bytes.len() > 1);

@@ -59,7 +59,10 @@ fn node_name_pins_the_pods_and_bypasses_no_schedule_taints() {
 fn only_a_plain_zone_constraint_on_its_own_workload_is_imported_as_spread_zones() {
     let web = web_deployment(&zone_spread_constraint("app: web", "whenUnsatisfiable: DoNotSchedule"));
     let shorthand = import_model(&with_replicas(&web, 1));
-    assert!(find_workload(&shorthand, "web").spread_zones && shorthand.objects.is_empty());
+    assert!(
+        find_workload(&shorthand, "web").spread_zones
+            && pod_template_of(&shorthand, "web").scheduling.topology_spread.is_empty()
+    );
 
     let shared =
         import_model(&(web_deployment(&zone_spread_constraint("tier: front", "")) + &workload("Job", "batch", "")));

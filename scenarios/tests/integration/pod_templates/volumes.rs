@@ -83,7 +83,7 @@ fn file_systems_and_ephemeral_volumes_do_not_pin_pods_to_a_zone() {
         assert_eq!(claim_summaries(&import_model(&(web_deployment(&volumes_field("data")) + &more))), [], "{more}");
     }
     let ephemeral = "volumes: [{name: data, ephemeral: {volumeClaimTemplate: {spec: {storageClassName: gp3}}}}]";
-    assert!(import_model(&with_replicas(&web_deployment(ephemeral), 1)).objects.is_empty());
+    assert_eq!(claim_summaries(&import_model(&with_replicas(&web_deployment(ephemeral), 1))), []);
 }
 
 #[test]

@@ -85,6 +85,12 @@ pub struct ObservedControlPlane {
     /// The number of pods created per second.
     #[serde(skip_serializing_if = "is_default")]
     pub pod_creations_per_s: Option<f64>,
+    /// The resource with the most objects in etcd, and their number.
+    #[serde(skip_serializing_if = "is_default")]
+    pub largest_resource: Option<(String, u64)>,
+    /// Who writes most objects of that resource; empty if unknown.
+    #[serde(skip_serializing_if = "is_default")]
+    pub largest_resource_writer: String,
 }
 
 impl ApiLoad {
@@ -131,6 +137,17 @@ impl ApiRequests {
 impl ObservedControlPlane {
     /// The number of windows over which a measured growth of etcd is extrapolated. The value is an assumption.
     pub const EXTRAPOLATED_WINDOWS: f64 = 100.0;
+
+    /// Returns a clause on what fills etcd, if that was measured.
+    pub fn describe_largest_resource(&self) -> Option<String> {
+        let (resource, objects) = self.largest_resource.as_ref()?;
+        Some(match self.largest_resource_writer.as_str() {
+            "" => format!(
+                "its largest resource is {resource}, with {objects} objects, whose writer an audit log would show"
+            ),
+            writer => format!("its largest resource is {resource}, with {objects} objects, which {writer} writes"),
+        })
+    }
 
     /// Returns the growth of etcd in bytes per second, unless it was measured too briefly to tell when it will have
     /// used up `free_bytes`.

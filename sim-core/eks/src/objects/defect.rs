@@ -57,6 +57,12 @@ pub enum DefectKind {
     Unresolved,
     /// A user-facing service uses a host or a volume whose zones are unknown, or a route leaves the cluster.
     UnknownDependency,
+    /// CoreDNS answered measured queries with SERVFAIL.
+    DnsFailures,
+    /// An EKS insight or a removed API version stands in the way of the next Kubernetes version.
+    BlockedUpgrade,
+    /// A limit of the cluster, such as etcd's quota or a subnet, is nearly used up.
+    ThinMargin,
 }
 
 /// What a [`Defect`] does to a verdict, the most severe first.
@@ -75,7 +81,7 @@ pub enum Severity {
 
 impl DefectKind {
     /// The name of each kind in scenario files and in the names of weaknesses.
-    pub const NAMES: [(DefectKind, &'static str); 12] = [
+    pub const NAMES: [(DefectKind, &'static str); 15] = [
         (DefectKind::NotReady, "not-ready"),
         (DefectKind::PendingPods, "pending-pods"),
         (DefectKind::FailedCreate, "failed-create"),
@@ -88,6 +94,9 @@ impl DefectKind {
         (DefectKind::ModelGap, "model-gap"),
         (DefectKind::Unresolved, "unresolved"),
         (DefectKind::UnknownDependency, "unknown-dependency"),
+        (DefectKind::DnsFailures, "dns-failures"),
+        (DefectKind::BlockedUpgrade, "blocked-upgrade"),
+        (DefectKind::ThinMargin, "thin-margin"),
     ];
 
     /// Returns the kind's entry in [`DefectKind::NAMES`].
@@ -102,6 +111,9 @@ impl DefectKind {
 }
 
 impl Defect {
+    /// The `reason` of a blocked upgrade that an EKS insight reports.
+    pub const INSIGHT: &str = "Insight";
+
     /// Creates a defect without a reason or a source.
     pub fn new(kind: DefectKind, object: impl Into<String>, severity: Severity, text: impl Into<String>) -> Defect {
         Defect { kind, object: object.into(), severity, text: text.into(), ..Defect::default() }

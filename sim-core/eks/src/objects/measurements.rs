@@ -26,6 +26,9 @@ pub struct Measurements {
     /// The account's EC2 quotas in vCPUs, by class of instance, such as `standard`, `g` or `spot-standard`.
     #[serde(skip_serializing_if = "is_default")]
     pub ec2_quotas: BTreeMap<String, u64>,
+    /// The free addresses that EC2 reported for each subnet, by name.
+    #[serde(skip_serializing_if = "is_default")]
+    pub available_addresses: BTreeMap<String, u32>,
 }
 
 /// How one container of a workload has started and failed in the real cluster.
@@ -89,6 +92,9 @@ pub struct MeasuredWorkload {
     /// The mean number of pods, at least 1.
     #[serde(skip_serializing_if = "is_default")]
     pub pods: Option<u32>,
+    /// The lowest number of pods in `window`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub fewest_pods: Option<u32>,
     /// The request rate, summed over all pods, in requests per second.
     #[serde(skip_serializing_if = "is_default")]
     pub requests_per_s: MeanAndPeak,

@@ -31,6 +31,12 @@ impl AmiFamily {
         }
     }
 
+    /// Returns whether EKS publishes AMIs of this family for a minor version of Kubernetes. Source:
+    /// <https://docs.aws.amazon.com/eks/latest/userguide/eks-ami-deprecation-faqs.html>.
+    pub fn is_published_for(self, minor: u32) -> bool {
+        self != AmiFamily::AmazonLinux2 || minor <= 32
+    }
+
     /// Whether this is the default family.
     pub fn is_default(&self) -> bool {
         *self == AmiFamily::default()

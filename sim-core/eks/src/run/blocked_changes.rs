@@ -1,32 +1,66 @@
-//! Finds the planned changes that can never succeed, from the record of a finished run.
+//! Counts the harms other than outages, such as changes that can never succeed, from the record of a finished run.
 
 use crate::measures::count_metric;
 use crate::model::Model;
 use crate::objects::pod_wait_thresholds::PROGRESS_DEADLINE;
 use crate::objects::{Rollout, UpdateStrategy};
 use crate::plan::WorkloadKind;
-use crate::record::{
-    ClientReachability, DEADLOCKED_ROLLOUTS, DRAIN_BLOCKERS, DetailedRecord, EventKind, FAILED_NODE_GROUP_UPDATES,
-    LOCKED_OUT_CLIENTS, STRANDED_PODS, WaitPhase, WaitStep, WorkloadWaits,
-};
+use crate::plan::workload_names::workloads_with_full_name;
+use crate::record::harm::HarmKind;
+use crate::record::{ClientReachability, DetailedRecord, EventKind, TimelineEvent, WaitPhase, WaitStep, WorkloadWaits};
 use crate::spec::Spec;
 use sim_kernel::{SimDuration, SimTime};
 
-/// Adds the metrics that count blocked changes, such as deadlocked rollouts. A metric is added only if an objective
-/// refers to it. `end` is the end of the run.
+/// Adds the metric of each harm that an objective refers to. `end` is the end of the run.
 pub(super) fn add_metrics(model: &Model, record: &mut DetailedRecord, end: SimTime) {
-    let counts = [
-        (DEADLOCKED_ROLLOUTS, deadlocked_rollouts(model, record, end) + record.details.rejected_releases.len()),
-        (STRANDED_PODS, record.details.stranded_pods.iter().map(|stranded| stranded.pods as usize).sum()),
-        (FAILED_NODE_GROUP_UPDATES, record.timeline.iter().filter(|event| event.is(EventKind::UpdateFails)).count()),
-        (DRAIN_BLOCKERS, record.details.drain_blockers.len()),
-        (LOCKED_OUT_CLIENTS, record.places.iter().filter(|client| is_locked_out(model, client)).count()),
-    ];
-    for (name, count) in counts {
-        if model.objectives.iter().any(|objective| objective.measure == name) {
-            record.record.measures.push(count_metric(name, count as u64));
-        }
+    for harm in HarmKind::ALL.into_iter().filter(|harm| harm.is_judged(model)) {
+        let details = &record.details;
+        let count = match harm {
+            // The service graph's collector counts those.
+            HarmKind::Outage => continue,
+            HarmKind::DeadlockedRollout => deadlocked_rollouts(model, record, end) + details.rejected_releases.len(),
+            HarmKind::StrandedPods => details.stranded_pods.iter().map(|stranded| stranded.pods as usize).sum(),
+            HarmKind::BlockedDrain => details.drain_blockers.len(),
+            HarmKind::LockedOutClient => record.places.iter().filter(|client| is_locked_out(model, client)).count(),
+            HarmKind::FailedNodeGroupUpdate
+            | HarmKind::FailedLookups
+            | HarmKind::FailedJob
+            | HarmKind::LostBarePod
+            | HarmKind::BlockedDaemonPods
+            | HarmKind::RefusedOperation => harm.events(model, record).map(|event| event.count as usize).sum(),
+        };
+        record.record.measures.push(count_metric(harm.metric(), count as u64));
     }
+}
+
+impl HarmKind {
+    /// Returns whether an objective of the model judges the harm.
+    pub fn is_judged(self, model: &Model) -> bool {
+        model.objectives.iter().any(|objective| objective.measure == self.metric())
+    }
+
+    /// Returns the events of a run that are this harm.
+    pub fn events<'r>(self, model: &Model, record: &'r DetailedRecord) -> impl Iterator<Item = &'r TimelineEvent> {
+        let all = record.timeline.iter().filter(move |event| HarmKind::of_event(event) == Some(self));
+        all.filter(move |event| !is_repeated_by_cron_job(model, record, event))
+    }
+}
+
+/// Returns whether an event is the failure of a Job whose CronJob completes a later one, so that no work is lost.
+fn is_repeated_by_cron_job(model: &Model, record: &DetailedRecord, event: &TimelineEvent) -> bool {
+    let owner = |event: &TimelineEvent| {
+        let job = workloads_with_full_name(model, record.details.of(event)?.workload.as_ref()?).next()?;
+        Some(Spec::of(model).workload(job).declared_name())
+    };
+    let Some(failed) = event.is(EventKind::JobFailed).then(|| owner(event)) else { return false };
+    // A pod on a failed node counts as failed only once it is evicted, and the next Job may be complete by then.
+    let created = record.timeline.iter().find(|it| it.is(EventKind::JobCreated) && is_same_job(record, it, event));
+    let is_later = |it: &&TimelineEvent| it.is(EventKind::JobComplete) && it.cause > Some(created.unwrap_or(event).id);
+    record.timeline.iter().filter(is_later).any(|completion| owner(completion) == failed)
+}
+
+fn is_same_job(record: &DetailedRecord, one: &TimelineEvent, other: &TimelineEvent) -> bool {
+    record.details.of(one).map(|it| &it.workload) == record.details.of(other).map(|it| &it.workload)
 }
 
 fn deadlocked_rollouts(model: &Model, record: &DetailedRecord, end: SimTime) -> usize {

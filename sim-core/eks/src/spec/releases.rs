@@ -34,6 +34,17 @@ impl<'m> WorkloadSpec<'m> {
         self.object().template.containers.iter().find(|container| container.is_main)?.probe_at_start()
     }
 
+    /// Returns whether the pods are known to have neither a readiness probe nor a startup probe.
+    pub fn lacks_readiness_probe(&self) -> bool {
+        self.object().template.lacks_readiness_probe
+    }
+
+    /// Returns the time for which a new pod is Ready but does not answer, if it has no probe and its startup time is known.
+    pub fn premature_readiness(&self) -> Option<sim_kernel::SimDuration> {
+        let startup = self.spec.plan.deployments.get(self.index)?.control.start.readiness?.answers_after;
+        (startup > sim_kernel::SimDuration::ZERO && self.lacks_readiness_probe()).then_some(startup)
+    }
+
     /// Returns [`Self::probe_at_start`] if it reaches its failure threshold in every start, even on an idle node.
     pub fn probe_that_kills_every_start(&self) -> Option<(&'m Probe, &'static str)> {
         let startup = self.spec.plan.deployments.get(self.index)?.control.start.readiness?.answers_after;

@@ -165,6 +165,29 @@ impl ServiceGraph {
         affected
     }
 
+    /// Returns the calls, as pairs of services, that are not certain on a shortest chain from `caller` to `callee`.
+    pub fn uncertain_calls(&self, caller: usize, callee: usize) -> Vec<[usize; 2]> {
+        let mut is_reached = vec![false; self.member_count()];
+        let mut queue: VecDeque<(usize, Vec<[usize; 2]>)> =
+            self.services[callee].members.iter().map(|it| (*it, Vec::new())).collect();
+        while let Some((member, calls)) = queue.pop_front() {
+            if self.services[caller].members.contains(&member) {
+                return calls;
+            } else if std::mem::replace(&mut is_reached[member], true) {
+                continue;
+            }
+            queue.extend(self.needs_by_callee[member].iter().map(|need| (self.needs[*need].caller, calls.clone())));
+            for &possible in &self.possible_callers[member] {
+                let call = self.services_of(possible).first().zip(self.services_of(member).first());
+                queue.push_back((
+                    possible,
+                    call.map(|(from, to)| [*from, *to]).into_iter().chain(calls.clone()).collect(),
+                ));
+            }
+        }
+        Vec::new()
+    }
+
     /// Returns whether a route or another workload sends requests to a workload, even if the call is only guessed.
     pub fn receives_requests(&self, workload: usize) -> bool {
         let callers = self.needs_by_callee[workload].iter().map(|need| &self.needs[*need].caller);

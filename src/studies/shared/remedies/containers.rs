@@ -77,6 +77,13 @@ pub(super) const READINESS_PROBE: RemedyKind = RemedyKind {
     },
 };
 
+pub(super) const PROBE_FOR_STARTUP: RemedyKind = RemedyKind {
+    compute_edits: |target| {
+        target.workload_edits(|it| it.spec().lacks_readiness_probe().then(|| it.edit(["no_readiness_probe=false"])))
+    },
+    ..READINESS_PROBE
+};
+
 pub(super) const HIGHER_MEMORY_REQUEST: RemedyKind = RemedyKind {
     title: "set a memory request that matches the usage of",
     traits: &[Trait::RaisesRequests],
@@ -170,11 +177,7 @@ pub(super) const IMAGES_FROM_ECR: RemedyKind = RemedyKind {
     traits: &[],
     effort: Effort::Rework,
     drawback: "The images need a copy or a pull-through cache in ECR, whose storage is not included in this cost",
-    compute_edits: |target| {
-        let elsewhere = target.workloads_at_risk().into_iter();
-        let elsewhere = elsewhere.filter(|workload| workload.control.start.image.registry != Registry::Ecr);
-        elsewhere.map(|workload| workload.edit(["registry=ecr"])).collect()
-    },
+    compute_edits: images_from_ecr,
 };
 
 pub(super) const SMALLER_IMAGE: RemedyKind = RemedyKind {
@@ -268,6 +271,26 @@ fn lengthen_probe_timeout(workload: Workload<'_>, cause: Cause) -> Option<Edit> 
 
 /// Lets the pods of the diagnosed DaemonSets preempt any application.
 fn raise_daemon_set_priorities(target: &Target<'_>) -> Vec<Edit> {
+    diagnosed_daemon_sets(target)
+        .into_iter()
+        .map(|set| daemon_set_edit(target.model, set, ["priority=system-node-critical"]))
+        .collect()
+}
+
+/// If DaemonSets cannot pull, moves only those. They pull on every node, and so use up a registry's limit.
+fn images_from_ecr(target: &Target<'_>) -> Vec<Edit> {
+    let model = target.model;
+    let mut sets = diagnosed_daemon_sets(target);
+    sets.retain(|set| model.cluster.daemon_sets[set - model.deployments.len()].start.image.registry != Registry::Ecr);
+    if !sets.is_empty() {
+        return sets.into_iter().map(|set| daemon_set_edit(model, set, ["registry=ecr"])).collect();
+    }
+    let elsewhere =
+        target.workloads_at_risk().into_iter().filter(|it| it.control.start.image.registry != Registry::Ecr);
+    elsewhere.map(|workload| workload.edit(["registry=ecr"])).collect()
+}
+
+fn diagnosed_daemon_sets(target: &Target<'_>) -> Vec<usize> {
     let (model, spec) = (target.model, Spec::of(target.model));
     let is_diagnosed =
         |index: &usize| target.diagnosed_subjects.contains(&Subject::Workload(model.workload_full_name(*index)));
@@ -275,8 +298,7 @@ fn raise_daemon_set_priorities(target: &Target<'_>) -> Vec<Edit> {
         true => spec.workload(index).served_daemon_set().map(|set| set.index()),
         false => Some(index),
     };
-    let sets = (0..model.workload_count()).filter(is_diagnosed).filter_map(daemon_set_of);
-    sets.map(|set| daemon_set_edit(model, set, ["priority=system-node-critical"])).collect()
+    (0..model.workload_count()).filter(is_diagnosed).filter_map(daemon_set_of).collect()
 }
 
 /// Returns an edit of the DaemonSet with the workload index `set`. One behind a Service also has an entry in `deployments`.

@@ -57,6 +57,18 @@ pub(super) const ZONAL_AUTOSHIFT: RemedyKind = RemedyKind {
     },
 };
 
+pub(super) const ZONAL_SHIFT_IN_KARPENTER: RemedyKind = RemedyKind {
+    title: "enable zonal autoshift, and zonal shift in Karpenter 1.12 or later",
+    compute_edits: |target| {
+        let settings = [
+            (target.model.cluster.zonal_shift, "cluster.zonal_shift=true"),
+            (target.model.parameters.karpenter.zonal_shift, "karpenter.zonal_shift=true"),
+        ];
+        vec![Edit::for_cluster(settings.into_iter().filter(|(is_set, _)| !is_set).map(|(_, set)| set))]
+    },
+    ..ZONAL_AUTOSHIFT
+};
+
 pub(super) const FEWER_WARM_IP_ADDRESSES: RemedyKind = RemedyKind {
     title: "keep fewer warm IP addresses",
     traits: &[],

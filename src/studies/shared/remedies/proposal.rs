@@ -39,6 +39,8 @@ pub(super) enum Caution {
     EvictsNeededPod,
     SharedBudget,
     UnknownMemoryUsage,
+    RepeatsWork,
+    OtherOperatingSystem,
 }
 
 impl Caution {
@@ -63,6 +65,10 @@ impl Caution {
             Caution::VolumesStay => format!("existing volumes of {names} stay in their zones until you move the data"),
             Caution::VolumesMustMove => format!("first move the data of {names}, whose volumes stay in their zones"),
             Caution::WeakensSafeguard => format!("check first that {names} can do without that safeguard"),
+            Caution::RepeatsWork => format!("check first that the work of {names} is safe to repeat"),
+            Caution::OtherOperatingSystem => {
+                format!("check first that the user data and the pods of {names} work there")
+            }
             Caution::OverlappingPods => format!("check first that an old and a new pod of {names} may run at once"),
             Caution::InterruptsWork => format!("check first that a short node outage may abort the work of {names}"),
             Caution::SharedBudget => {
@@ -180,6 +186,12 @@ impl Edit {
     /// Makes the edit use the `--set` arguments of `other` if its own are invalid for the user's files.
     pub(super) fn with_fallback(self, other: Edit) -> Edit {
         Edit { fallback_sets: other.sets, ..self }
+    }
+
+    /// Adds a caution about the edited object.
+    pub(super) fn with_caution(mut self, caution: Caution) -> Edit {
+        self.cautions.push((caution, self.object.label.clone()));
+        self
     }
 
     /// Adds a caution about `workload` if `applies` is true.

@@ -193,7 +193,9 @@ fn can_use_more_replicas(target: &Target<'_>, workload: Workload<'_>) -> bool {
 /// Returns the settings that make a workload run at least `replicas` replicas. They also adjust the minimum and maximum
 /// of its HorizontalPodAutoscaler.
 pub(super) fn replica_count_settings(workload: Workload<'_>, replicas: u32) -> Vec<String> {
-    let mut keys = Vec::from_iter((workload.replicas < replicas).then(|| format!("replicas={replicas}")));
+    let declared = workload.model.objects.replicas_outside_quiet_hour.get(&workload.full_name());
+    let mut keys =
+        Vec::from_iter((*declared.unwrap_or(&workload.replicas) < replicas).then(|| format!("replicas={replicas}")));
     if let Some(hpa) = workload.hpa() {
         keys.push(format!("hpa_min={replicas}"));
         keys.extend((hpa.max_replicas < replicas).then(|| format!("hpa_max={replicas}")));

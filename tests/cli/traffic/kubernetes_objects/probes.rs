@@ -44,7 +44,8 @@ const LIVENESS_PROBE: &str = "livenessProbe: {tcpSocket: {port: 80}, initialDela
 
 #[test]
 fn initial_delay_extends_the_startup_time_that_a_liveness_probe_allows() {
-    let (model, record) = run_rollout_from_manifest(LIVENESS_PROBE);
+    let (model, record) =
+        run_rollout_from_manifest(&format!("{LIVENESS_PROBE}, readinessProbe: {{tcpSocket: {{port: 80}}}}"));
     assert!(has_warning(&model, "its liveness probe allows 40s"), "{:?}", model.notes);
     assert!(metric(&record, "deployments.rollout") > 285.0);
     let (_, record) = run_rollout_from_manifest(&LIVENESS_PROBE.replace("20", "60"));

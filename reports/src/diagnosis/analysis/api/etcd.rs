@@ -58,7 +58,10 @@ pub(in crate::diagnosis::analysis) fn full_database_cause(model: &Model) -> Part
             let text = format!("objects from {} are never deleted, and {effect}", names.join(" and "));
             (Subject::Client((*first).to_owned()), text)
         }
-        (None, None) => (Subject::Cluster, effect),
+        (None, None) => match model.objects.api_load.observed.describe_largest_resource() {
+            Some(largest) => (Subject::Cluster, format!("{effect}; {largest}")),
+            None => (Subject::Cluster, effect),
+        },
     };
     Part::new(Stage::Serving, Cause::EtcdQuota, subject, 1.0, text)
 }

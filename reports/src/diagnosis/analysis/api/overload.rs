@@ -63,11 +63,13 @@ pub(super) fn overload_cause(model: &Model, record: &DetailedRecord, full_level:
     let all: f64 = users.iter().map(|user| user.cpu_s).sum();
     let planned_client =
         |user: &ApiUser| model.workloads.iter().find(|client| user.client.as_ref() == Some(&client.name));
-    // If a priority level rejected requests, blame a client at that level even if its requests used little CPU.
-    let is_to_blame = |user: &ApiUser, client| {
-        user.cpu_s >= HEAVY_CLIENT_CPU_FRACTION * all || full_level == Some(priority_level_of(client))
-    };
-    let client = users.iter().find_map(|user| planned_client(user).filter(|client| is_to_blame(user, *client)));
+    let full_level = full_level.or_else(|| level_with_highest(record, "api.rejected"));
+    // A client that takes much of the CPU slows every level. Otherwise, blame the client that fills the rejecting level.
+    let heavy = users.iter().filter(|user| user.cpu_s >= HEAVY_CLIENT_CPU_FRACTION * all).find_map(planned_client);
+    let at_full_level = users.iter().filter_map(planned_client).find(|it| full_level == Some(priority_level_of(it)));
+    let lacks_cpu = metric_value(record, &format!("limit.{}", Resource::ApiServerCpu.name()))
+        >= Some(OVERLOAD_UTILIZATION_THRESHOLD);
+    let client = if lacks_cpu { heavy.or(at_full_level) } else { at_full_level.or(heavy) };
     // Records that earlier ekssim versions wrote have no CPU time per client. In that case, blame the scenario's API
     // client if there is only one.
     let client = client.or_else(|| model.workloads.first().filter(|_| users.is_empty() && model.workloads.len() == 1));
@@ -91,7 +93,7 @@ pub(super) fn overload_cause(model: &Model, record: &DetailedRecord, full_level:
             let sender = users.first().map(|user| user.client.as_deref().unwrap_or(user.class.name()));
             let source = sender
                 .map_or_else(|| "the cluster's own requests".to_owned(), |sender| format!("requests from {sender}"));
-            let level = full_level.or_else(|| level_with_longest_queue_wait(record));
+            let level = full_level.or_else(|| level_with_highest(record, "api.queue_wait.p99"));
             let level =
                 level.map_or_else(String::new, |level| format!(", and priority level {} is full", level.name()));
             Part::new(
@@ -108,11 +110,11 @@ pub(super) fn overload_cause(model: &Model, record: &DetailedRecord, full_level:
     Part { detail: describe_peak_demand(record), ..part }.with_events(reached.take(2).map(|event| event.id))
 }
 
-/// Returns the priority level whose requests waited longest for seats, if any waited.
-fn level_with_longest_queue_wait(record: &DetailedRecord) -> Option<Level> {
-    let wait = |level: Level| Some((level, metric_value(record, &format!("api.queue_wait.p99.{}", level.name()))?));
-    let waits = Level::ALL.into_iter().filter_map(wait).filter(|(_, seconds)| *seconds > 0.0);
-    waits.max_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(level, _)| level)
+/// Returns the priority level with the highest value of a metric, if any is above zero.
+fn level_with_highest(record: &DetailedRecord, metric: &str) -> Option<Level> {
+    let value = |level: Level| Some((level, metric_value(record, &format!("{metric}.{}", level.name()))?));
+    let values = Level::ALL.into_iter().filter_map(value).filter(|(_, value)| *value > 0.0);
+    values.max_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(level, _)| level)
 }
 
 fn priority_level_of(client: &WorkloadClient) -> Level {

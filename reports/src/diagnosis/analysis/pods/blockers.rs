@@ -7,8 +7,10 @@ use super::phases::part_blaming_cluster;
 use crate::diagnosis::analysis::{api, baseline, events, faults, ip_addresses};
 use crate::diagnosis::{Cause, Part, Stage, Subject};
 use sim_eks::api_op::ClientClass;
+use sim_eks::plan::Change;
 use sim_eks::plan::{AutoscalerKind, NodeAutoscaler};
 use sim_eks::record::{BlockedPath, EventKind, PodWait, SUBNET_IS_FULL, TimelineEvent, WaitPhase};
+use sim_eks::spec::StepSpec;
 use sim_kernel::SimDuration;
 use sim_kernel::internal::CompactSort;
 
@@ -35,9 +37,28 @@ fn injected_fault_part(run: &IndexedRun<'_>, event: &TimelineEvent) -> Part {
     part_blaming_cluster(Cause::Fault, &fault.text).with_events(run.causal_chain_ids(Some(event.id)))
 }
 
-/// Returns the cause of an API outage that covered more than half of `window`. Two kinds of outage count: etcd had no
+/// Blames a full etcd if it rejected writes for more than half of `window`.
+pub(super) fn full_etcd_cause(run: &IndexedRun<'_>, window: TimeWindow) -> Option<Part> {
+    let rejections = || run.events_in_window(EventKind::EtcdNoSpace, window);
+    let seconds: f64 = rejections().map(|event| event_overlap_seconds(event, window)).sum();
+    let first = rejections().next().filter(|_| 2.0 * seconds > window_seconds(window))?;
+    Some(api::full_database_cause(run.model).with_events(run.causal_chain_ids(Some(first.id))))
+}
+
+/// Blames the only NAT gateway, if it is down during `window`.
+pub(super) fn lost_egress_cause(run: &IndexedRun<'_>, window: TimeWindow) -> Option<Part> {
+    let [gateway] = &run.model.cluster.network.nat_gateways[..] else { return None };
+    let fails = |step: StepSpec<'_>| matches!(step.as_change(), Some(Change::NatLoss { zone, .. }) if zone.is_none_or(|it| it == gateway.zone));
+    let is_down = run.has_zone_failed(gateway.zone, window) || run.describe_active_fault(window, fails).is_some();
+    is_down.then(|| failed_nat_gateway_cause(run, run.zone_name(gateway.zone)))
+}
+
+/// Returns the cause of an API outage that covered more than half of `window`. These kinds count: etcd was full or had no
 /// leader, or nodes in healthy zones could not reach the API server.
 pub(super) fn api_outage_cause(run: &IndexedRun<'_>, window: TimeWindow) -> Option<Part> {
+    if let Some(full) = full_etcd_cause(run, window) {
+        return Some(full);
+    }
     let has_long_election =
         run.metric_value("etcd.election").is_some_and(|longest| 2.0 * longest > window_seconds(window));
     let leaderless =

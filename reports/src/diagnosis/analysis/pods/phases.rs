@@ -22,6 +22,8 @@ const NORMAL_LONG_PHASE_S: f64 = 60.0;
 const NORMAL_SHORT_PHASE_S: f64 = 40.0;
 /// The normal time for a step that consists only of API requests, in seconds.
 const NORMAL_API_PHASE_S: f64 = 15.0;
+/// An assumed bound, well above the time that an NLB takes to register a target.
+const REGISTRATION_MAX: SimDuration = SimDuration::from_mins(5);
 
 /// Returns the cause of one phase of a pod's replacement. The `Part` has an amount of one second, and the caller scales
 /// it. A second `Part` may name a precondition, such as a topology spread constraint.
@@ -385,8 +387,6 @@ pub(super) fn diagnose_restarts(run: &IndexedRun<'_>, restarts: f64) -> Vec<Part
 
 /// Blames a load balancer's zones for a long wait at its readiness gate, which never opens for a pod outside them.
 fn closed_gate_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Option<Part> {
-    /// An assumed bound, well above the time that an NLB takes to register a target.
-    const REGISTRATION_MAX: SimDuration = SimDuration::from_mins(5);
     let waited = span.wait.until.saturating_since(span.wait.from());
     if waited < REGISTRATION_MAX || run.model.objects.traffic.load_balancers.is_empty() {
         return None;
@@ -438,7 +438,13 @@ fn failing_container_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Part {
     let Some(event) = run.most_frequent_workload_event(workload, kinds, (since, span.window.1)) else {
         let text = format!("{name} pods wait for their load balancer's readiness gate");
         return if is_unready {
+            // The load balancer controller opens a gate only if it reaches the ELB API.
+            let lacks_egress = || {
+                blockers::lost_egress_cause(run, span.window)
+                    .filter(|_| span.duration_s() > REGISTRATION_MAX.as_secs_f64())
+            };
             closed_gate_cause(run, span)
+                .or_else(lacks_egress)
                 .unwrap_or_else(|| part_blaming_workload(run, span, Cause::StartupTime, text).into_ordinary())
         } else {
             injected_fault_cause(run, span)

@@ -233,6 +233,24 @@ pub(in crate::diagnosis::analysis) fn only_fails_probes(wait: &PodWait) -> bool 
     wait.steps.first().is_some_and(|first| matches!(first.phase, WaitPhase::Unready | WaitPhase::Restarting))
 }
 
+/// Returns whether a rollout or a budget would have kept old pods until the new ones answer, if those had a probe.
+fn is_ready_too_early(run: &IndexedRun<'_>, loss: &MissingReplicas<'_>, reason: PodRemovalReason) -> bool {
+    let index = loss.workload_waits.workload;
+    let workload = run.spec().workload(index);
+    workload.premature_readiness().is_some()
+        && match reason {
+            PodRemovalReason::Rollout => {
+                let can_overlap = loss.desired > 1
+                    || run.model.deployments[index].control.kind == sim_eks::plan::WorkloadKind::Deployment;
+                can_overlap && workload.rollout_settings().strategy != UpdateStrategy::Recreate
+            }
+            PodRemovalReason::Drain | PodRemovalReason::Consolidation | PodRemovalReason::ZoneRebalancing => {
+                loss.missing > 1 && run.spec().disruption_budgets_of(index).next().is_some()
+            }
+            _ => false,
+        }
+}
+
 fn find_preconditions(run: &IndexedRun<'_>, loss: &MissingReplicas<'_>, at: SimTime) -> Vec<Part> {
     let Some(first) = loss.latest_wait.steps.first() else { return Vec::new() };
     let trigger = find_removal_reason(run, loss.workload_waits, loss.latest_wait);
@@ -248,6 +266,12 @@ fn find_preconditions(run: &IndexedRun<'_>, loss: &MissingReplicas<'_>, at: SimT
     let mut parts = match trigger.map(|(trigger, _)| trigger) {
         // The pod that hangs one node can hang the next, wherever the replicas are.
         Some(PodRemovalReason::NodeHang) => Vec::new(),
+        Some(reason) if is_ready_too_early(run, loss, reason) => {
+            let (workload, name) =
+                (loss.workload_waits.workload, run.workload_display_name(loss.workload_waits.workload));
+            let text = format!("{name} has no readiness probe, so its new pods are Ready before they can answer");
+            vec![run.workload_part(workload, Stage::Precondition, Cause::NoReadinessProbe, text)]
+        }
         Some(PodRemovalReason::Rollout) if unreplaced.is_some() => {
             vec![rollout_strategy_cause(run, loss.workload_waits.workload)]
         }

@@ -94,7 +94,8 @@ fn scheduling_failure_causes(run: &IndexedRun<'_>, span: &PhaseSpan<'_>, failure
         span.next_phase().is_some_and(|next| next == WaitPhase::NodeLaunch || next == WaitPhase::Unschedulable)
             && span.duration_s() <= NORMAL_SCALE_UP_DECISION_S;
     if failure.is_autoscaled && (is_prompt || is_brief) && failure.limited_group.is_none_or(|_| is_brief) {
-        return vec![normal_launch_time_cause(run, span).into_ordinary()];
+        let blocker = karpenter::failed_zone_cause(run, span);
+        return vec![blocker.unwrap_or_else(|| normal_launch_time_cause(run, span).into_ordinary())];
     }
     if failure.groups.is_empty() {
         return vec![constraint.unwrap_or_else(|| no_fitting_node_group_cause(run, span, failure))];
@@ -218,7 +219,7 @@ fn no_scale_up_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>, failure: &Sched
                 let cause = if is_limited { Cause::NodeGroupMaximum } else { Cause::AutoscalerUnavailable };
                 part_blaming_cluster(cause, &event.text).with_events([event.id])
             }
-            (None, _) => mark_ordinary_if_brief(NORMAL_LAUNCH_S, span, normal_launch_time_cause(run, span)),
+            (None, _) => launch_delay_cause(run, span),
         };
     }
     let unusable = failure.groups.iter().find_map(|group| explain_unscalable_node_group(run, span.workload(), *group));
@@ -301,6 +302,11 @@ fn format_pool_limits(run: &IndexedRun<'_>, pool: &str, cpus: Option<u64>) -> St
     format!("limits ({})", limits.into_iter().flatten().collect::<Vec<_>>().join(", "))
 }
 
+fn launch_delay_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Part {
+    let blocker = karpenter::failed_zone_cause(run, span);
+    blocker.unwrap_or_else(|| mark_ordinary_if_brief(NORMAL_LAUNCH_S, span, normal_launch_time_cause(run, span)))
+}
+
 /// Returns a `Part` that blames the normal launch time of a new node. The `Part` names the first NodePool that the pod
 /// fits, or else the first node group that the pod fits.
 fn normal_launch_time_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Part {
@@ -360,8 +366,6 @@ pub(super) fn node_launch_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> P
     let launch = [EventKind::AutoscalerDecides, EventKind::KarpenterProvisions, EventKind::NodeReady];
     let events =
         launch.into_iter().filter_map(|kind| run.events_in_window(kind, (span.wait.from(), span.window.1)).next());
-    let part = reason
-        .filter(|part| !part.is_ordinary)
-        .unwrap_or_else(|| mark_ordinary_if_brief(NORMAL_LAUNCH_S, span, normal_launch_time_cause(run, span)));
+    let part = reason.filter(|part| !part.is_ordinary).unwrap_or_else(|| launch_delay_cause(run, span));
     part.with_events(events.map(|event| event.id))
 }

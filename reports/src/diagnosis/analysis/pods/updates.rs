@@ -137,10 +137,12 @@ pub(super) fn diagnose_node_group_update(run: &IndexedRun<'_>, value: f64) -> Ve
     let drains_begin = next(EventKind::UpdateUpgrade, update).map_or(ends(update), |event| event.first);
     let (launching, draining) = ((update.first, drains_begin), (drains_begin, ends(update)));
     let text = format!("EKS launches new {} nodes before it drains the old ones", group.name);
-    let launch = blockers::scale_up_blocker(run, launching, &[index]).unwrap_or_else(|| Part {
-        is_ordinary: window_seconds(draining) > 0.0,
-        ..group_part(Stage::Other, Cause::NodeLaunchTime, text)
-    });
+    let launch = blockers::full_etcd_cause(run, launching)
+        .or_else(|| blockers::scale_up_blocker(run, launching, &[index]))
+        .unwrap_or_else(|| Part {
+            is_ordinary: window_seconds(draining) > 0.0,
+            ..group_part(Stage::Other, Cause::NodeLaunchTime, text)
+        });
     let mut parts = vec![Part { stage: Stage::NodeLaunch, ..launch.scaled(window_seconds(launching)) }];
     let mut blocked = blocked_drain_causes(run, draining, failure);
     let blocked_s = blocked.iter().map(|part| part.amount).sum::<f64>().min(window_seconds(draining));
@@ -228,6 +230,14 @@ pub(super) fn diagnose_drain_blockers(run: &IndexedRun<'_>, blockers: &[String])
             );
             let part = run.workload_part(workload, Stage::Eviction, Cause::DisruptionBudget, text);
             return part.with_source_location(&budget.source);
+        }
+        // A budget may block only at the replicas that an HPA has chosen.
+        let is_annotated = run
+            .model
+            .workload(workload)
+            .is_some_and(|it| it.template.do_not_disrupt || it.template.do_not_disrupt_for.is_some());
+        if !is_annotated && run.spec().disruption_budgets_of(workload).next().is_some() {
+            return disruption_budget_cause(run, workload, None);
         }
         let text = format!("Karpenter may not evict {} pods (do-not-disrupt)", run.workload_display_name(workload));
         run.workload_part(workload, Stage::Eviction, Cause::DisruptionBudget, text)

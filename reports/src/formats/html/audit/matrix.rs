@@ -145,12 +145,7 @@ fn cell_text(finding: &AuditFinding) -> String {
     match finding.harm {
         Harm::Outage if finding.is_unfinished => format!(">{}", show(Unit::Seconds, finding.downtime_s)),
         Harm::Outage => show(Unit::Seconds, finding.downtime_s),
-        Harm::BlockedOperation => "blocks".to_owned(),
-        Harm::LostRequests => "errors".to_owned(),
-        Harm::StrandedPods => "Pending".to_owned(),
-        Harm::LostData => "data".to_owned(),
-        Harm::Restarts => "restarts".to_owned(),
-        Harm::Defect => "broken".to_owned(),
+        harm => harm.words().0.to_owned(),
     }
 }
 

@@ -58,6 +58,19 @@ impl Containers {
                 table.set_subtable(key, probe.timing_table());
             }
         }
+        // The probe of a mesh's proxy says nothing about the application, while that of any other sidecar may.
+        // Istio adds a probe to a gateway, whose image is `auto`.
+        let mut own = self
+            .long_running()
+            .filter(|it| !["istio-proxy", "linkerd-proxy"].contains(&it.name.as_str()) || it.name == main.name);
+        let serves = matches!(kind, WorkloadKind::Deployment | WorkloadKind::StatefulSet);
+        if serves
+            && !self.has_unknown_probes
+            && main.image != "auto"
+            && own.all(|it| it.readiness_probe.is_none() && it.startup_probe.is_none())
+        {
+            table.set_flag("no_readiness_probe", line, true);
+        }
         if self.can_omit_container_list(main, kind) {
             self.write_limits(main, table);
         } else {

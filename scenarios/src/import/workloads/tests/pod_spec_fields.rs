@@ -14,12 +14,15 @@ fn import_pod_spec(fields: &str) -> ImportResult {
 
 /// Imports each case, compares the result with the expected one, and checks that the scenario loads. A case consists of
 /// the pod spec fields, the expected scenario keys and the expected diagnostics. The requests that `import_pod_spec`
-/// adds are not compared.
+/// adds are not compared, nor is its lack of a probe.
 fn assert_import_cases(cases: &[(&str, &str, &str)]) {
     for (fields, expected, diagnostics) in cases {
         let imported = import_pod_spec(fields);
         let lines = imported.workload_toml_lines();
-        let lines: Vec<&str> = lines.lines().filter(|line| !line.starts_with("namespace")).collect();
+        let lines: Vec<&str> = lines
+            .lines()
+            .filter(|line| !line.starts_with("namespace") && *line != "no_readiness_probe = true")
+            .collect();
         let lines = lines.join("\n").replace("cpu = \"100m\"\nmemory = \"64Mi\"", "");
         assert_eq!(lines.trim(), *expected, "{fields}");
         assert_eq!(imported.messages(), *diagnostics, "{fields}");

@@ -18,6 +18,7 @@ use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::plan::ZoneId;
 use crate::record::{EventKind, LastPod, Weight};
+use crate::spec::Spec;
 use sim_kernel::SimTime;
 
 impl World {
@@ -154,6 +155,16 @@ impl World {
     fn update_pod_statistics_and_gc(&mut self, now: SimTime, pod: PodId, change: PodChange) {
         let state = &mut self.cluster.pods[pod.index()];
         let (created, workload) = (state.created, state.deployment);
+        // A bare pod has no run time, so it reaches a terminal phase only by failing.
+        if matches!(change, PodChange::Deleted | PodChange::Finished | PodChange::Gone(PodObjectState::Bound)) {
+            let spec = Spec::of(&self.model).workload(workload.index());
+            if spec.has_bare_pods() && spec.runs_to_completion() {
+                let node = state.node.map(|node| &self.cluster.nodes[node.index()]);
+                let cause = node.filter(|it| !it.lives() || !it.is_schedulable()).map_or(state.story, |it| it.story);
+                let text = || format!("the bare pod {} is stopped before it has finished", spec.declared_name());
+                self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodWorkLost, workload, text);
+            }
+        }
         match change {
             PodChange::Runs => state.way.runs = now,
             PodChange::Readiness(true) => state.ready_since = Some(now),

@@ -4,7 +4,7 @@
 //! a backoff that doubles with each consecutive failure. The Job fails once its pod failures exceed `backoffLimit`.
 //! Pods are created in slow-start batches of 1, 2, 4 and so on.
 //!
-//! Left out: indexed Jobs, success and failure policies, active deadlines.
+//! Left out: indexed Jobs, success policies, failure policies other than one that ignores disruptions, active deadlines.
 
 use crate::cause::Cause;
 use crate::ids::{PodId, WorkloadId};
@@ -160,6 +160,11 @@ impl Job {
             self.phase = Phase::Failed(now);
         }
         true
+    }
+
+    /// Records the end of a pod that the `podFailurePolicy` ignores. Returns `false` if its end was already recorded.
+    pub(crate) fn ignore_failure(&mut self, pod: PodId) -> bool {
+        self.active_pod_ids.remove(&pod) && self.finished_pod_ids.insert(pod)
     }
 
     /// Stops tracking a pod whose object was removed.

@@ -6,6 +6,7 @@ use crate::engine::cluster::pod::Pod;
 use crate::engine::traffic::state::Prober;
 use crate::model::Model;
 use crate::plan::Readiness;
+use crate::spec::Spec;
 use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 
 const STARTUP_DURATIONS_STREAM: StreamId = StreamId::new("pod/start");
@@ -46,7 +47,11 @@ impl PodStartup<'_> {
             sandbox_creation: sandbox,
             registry_latency: registry,
             container_start: start,
-            time_to_ready: readiness.map_or(default_delay, |readiness| readiness.passes_after()),
+            time_to_ready: match readiness {
+                Some(readiness) if self.is_ready_prematurely() => readiness.answers_after,
+                Some(readiness) => readiness.passes_after(),
+                None => default_delay,
+            },
         }
     }
 
@@ -63,6 +68,12 @@ impl PodStartup<'_> {
             }
             (StartOutcome::Started(after), _) => after.max(readiness),
         }
+    }
+
+    /// Returns whether the kubelet finds the pod Ready while its application is still starting, because it has no probe
+    /// (`UpdatePodStatus` in upstream's `prober_manager.go`).
+    pub(crate) fn is_ready_prematurely(&self) -> bool {
+        Spec::of(self.model).workload(self.pod.deployment.index()).premature_readiness().is_some()
     }
 
     /// Returns the pod's readiness settings, with `delay` added to the application's startup time.

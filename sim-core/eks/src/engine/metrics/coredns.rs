@@ -2,6 +2,7 @@
 
 use crate::engine::network::coredns::QueryOutcome;
 use crate::measures::build_metric;
+use crate::objects::ServiceLimits;
 use crate::parameters::CorednsParameters;
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::Metric;
@@ -40,6 +41,8 @@ pub struct CoreDnsMetrics {
     retries: DnsRetries,
     /// Whether queries were being lost at the previous sample.
     is_losing_queries: bool,
+    /// Since when queries have been lost to an overload, and whether that has been reported.
+    overload: Option<(SimTime, bool)>,
     peak_utilization: f64,
     failed_lookups: f64,
     dropped_packets: f64,
@@ -55,6 +58,7 @@ impl CoreDnsMetrics {
             sampled_at,
             retries,
             is_losing_queries: is_losing,
+            overload: None,
             peak_utilization: 0.0,
             failed_lookups: 0.0,
             dropped_packets: 0.0,
@@ -89,6 +93,16 @@ impl CoreDnsMetrics {
         }
         let is_losing = outcome.lost > 0.0;
         (std::mem::replace(&mut self.is_losing_queries, is_losing) != is_losing).then_some(is_losing)
+    }
+
+    /// Returns true once for each overload, when it has lasted for longer than a public service may be down by default.
+    pub(crate) fn has_new_lasting_overload(&mut self, now: SimTime, is_overloaded: bool) -> bool {
+        if !is_overloaded || now < self.counted_from {
+            self.overload = None;
+            return false;
+        }
+        let (since, is_reported) = self.overload.get_or_insert((now, false));
+        now.saturating_since(*since) > ServiceLimits::DEFAULT_PUBLIC && !std::mem::replace(is_reported, true)
     }
 
     /// Returns the mean delay that lost responses add to a lookup. Each lost attempt costs one timeout.

@@ -5,10 +5,14 @@ use crate::api_op::ClientClass;
 pub use crate::cause::{Cause, TimelineEventId};
 use crate::ids::{GroupId, NodeId, WorkloadId};
 use crate::plan::{Plan, ZoneId};
+use crate::record::event_kind::Consequence;
 use crate::record::{EventDetails, EventKind, Record, TimelineEvent, Weight};
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
+
+/// The last entries of a timeline take only harmful events, so that a busy run cannot hide them from the verdict.
+const ENTRIES_RESERVED_FOR_HARM: usize = 100;
 
 /// The objects that an event is about. Events of the same kind and cause share one timeline entry if they involve the
 /// same objects.
@@ -181,7 +185,10 @@ impl Timeline {
         if self.is_disabled {
             return ControlFlow::Break(None);
         }
-        let is_full = self.events.len() >= Record::FACTS_MAX;
+        let is_harmful =
+            || matches!(EventKind::from_name(identity.2).map(Consequence::of), Some(Consequence::Harmful(_)));
+        let free = Record::FACTS_MAX.saturating_sub(self.events.len());
+        let is_full = free == 0 || free <= ENTRIES_RESERVED_FOR_HARM && !is_harmful();
         match self.latest_event_by_key.get(&identity).copied() {
             Some(previous) if weight < Weight::Turn || is_full => {
                 ControlFlow::Break(Some(self.increment_count(now, previous)))

@@ -140,7 +140,7 @@ fn envoy_manifests(gateway: &Gateway, spec: &Value, line: Line, notes: &mut Note
     let resources = or(&workload["container"]["resources"], json!({"requests": {"cpu": "100m", "memory": "512Mi"}}));
     // The shutdown manager drains for at least 10 s.
     let lifecycle = json!({"preStop": {"sleep": {"seconds": 10}}});
-    let container = json!({"name": "envoy", "image": "envoyproxy/envoy:distroless", "resources": resources, "lifecycle": lifecycle});
+    let container = json!({"name": "envoy", "image": "envoyproxy/envoy:distroless", "resources": resources, "lifecycle": lifecycle, "readinessProbe": {"tcpSocket": {"port": 19003}}});
     let mut pod = json!({"containers": [container], "terminationGracePeriodSeconds": 360});
     ENVOY_POD_FIELDS.into_iter().for_each(|field| pod[field] = workload["pod"][field].clone());
     let controller = json!({

@@ -14,14 +14,17 @@ use crate::engine::api_server::fleet::{ApiServerSpec, RollingUpdate, RollingUpda
 use crate::engine::cluster::ClusterState;
 use crate::engine::ec2::auto_scaling_group::NodeGroup;
 use crate::engine::event::{Calendar, Event};
+use crate::engine::metrics::timeline::{InvolvedObjects, Message};
 use crate::engine::settings::control_plane_scaling_step;
 use crate::engine::world::World;
 use crate::ids::ApiServerId;
+use crate::ids::GroupId;
 use crate::model::Model;
 use crate::parameters::Parameters;
 use crate::plan::Support;
 use crate::quantity::Tier;
 use crate::quantity::{BYTES_PER_GB, format_elapsed};
+use crate::record::SUBNET_IS_FULL;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 
@@ -78,11 +81,41 @@ impl World {
                     spec.minor
                 )
             };
-            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneRefused, subject, text);
+            self.metrics.timeline.record(
+                now,
+                Weight::Turn,
+                None,
+                EventKind::ControlPlaneRefused,
+                InvolvedObjects::from(GroupId(group as _)).with_dedup_key(subject),
+                text,
+            );
             return;
         }
         let text = format!("control plane upgrade to 1.{} begins", spec.minor);
-        self.try_start_control_plane_update(now, RollingUpdateReason::Upgrade, spec, text, calendar);
+        if self.try_start_control_plane_update(now, RollingUpdateReason::Upgrade, spec, text, calendar) {
+            for group in 0..self.cluster.node_groups.len() {
+                self.record_missing_ami(now, GroupId(group as _), spec.minor);
+            }
+        }
+    }
+
+    /// Returns whether the AMI family of a group's nodes ends before the version `minor`, and records that. Nodes that
+    /// already run a version without published AMIs have a custom one.
+    pub(crate) fn record_missing_ami(&mut self, now: SimTime, group: GroupId, minor: u32) -> bool {
+        let (planned, state) =
+            (&self.model.cluster.node_groups[group.index()], &self.cluster.node_groups[group.index()]);
+        let is_missing =
+            state.has() > 0 && planned.ami.is_published_for(state.kubelet) && !planned.ami.is_published_for(minor);
+        if is_missing {
+            let text = || {
+                format!(
+                    "node group {} cannot be updated to 1.{minor}, for which Amazon Linux 2 has no AMI",
+                    planned.name
+                )
+            };
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::GroupNoAmi, group, text);
+        }
+        is_missing
     }
 
     /// Starts a change of the control plane's tier.
@@ -151,8 +184,17 @@ impl World {
             (false, None) => return false,
         };
         let subject = u64::from(self.api.fleet.rolls()) + 1;
-        let text = || format!("control plane update is rejected: {reason}");
-        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneRefused, subject, text);
+        let is_busy = is_rolling || self.vpc.update().is_some();
+        let mut message = Message::from(format!("control plane update is rejected: {reason}"));
+        let kind = if !is_busy && no_change.is_some() {
+            EventKind::ControlPlaneUnchanged
+        } else {
+            EventKind::ControlPlaneRefused
+        };
+        if !is_busy && no_change.is_none() {
+            message = message.with_reason(SUBNET_IS_FULL);
+        }
+        self.metrics.timeline.record(now, Weight::Turn, None, kind, subject, || message);
         true
     }
 

@@ -18,6 +18,7 @@ use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{Controller, PodId, WorkloadId};
 use crate::record::{EventKind, Weight};
+use crate::spec::Spec;
 use sim_kernel::{SimTime, StreamId};
 
 const JOB_CONTROLLER: Controller = Controller::Job;
@@ -196,13 +197,20 @@ impl World {
 
     fn record_job_pod_result(&mut self, now: SimTime, pod: PodId, succeeded: bool, calendar: &mut Calendar) {
         let id = self.cluster.pods[pod.index()].deployment;
-        let pod_cause = self.cluster.pods[pod.index()].story;
+        let state = &self.cluster.pods[pod.index()];
+        let pod_cause = state.story;
+        let is_disrupted = !succeeded && (state.has_failed || state.object() != PodObjectState::Finished);
+        let is_ignored = is_disrupted && Spec::of(&self.model).workload(id.index()).ignores_disruptions();
+        let lost_node =
+            state.node.map(|node| &self.cluster.nodes[node.index()]).filter(|it| !it.lives() || !it.is_schedulable());
+        let disruption = lost_node.filter(|_| is_disrupted).and_then(|node| node.story);
         let Some(job) = self.cluster.job_mut(id) else { return };
         let previous_phase = job.phase();
-        if !job.ends(now, pod, succeeded) {
+        let is_new = if is_ignored { job.ignore_failure(pod) } else { job.ends(now, pod, succeeded) };
+        if !is_new {
             return;
         }
-        let (phase, cause) = (job.phase(), job.story);
+        let (phase, cause) = (job.phase(), disruption.or(job.story));
         if phase != previous_phase {
             self.controller_event_recorder().record_job_finished(now, id, phase, cause);
             if let Some(cron_job) = self.controllers.cron_jobs.owner_of_job(id) {

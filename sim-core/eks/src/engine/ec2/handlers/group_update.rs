@@ -47,6 +47,9 @@ impl World {
                 "node group update is rejected: another update is in progress",
             );
         }
+        if self.record_missing_ami(now, group, self.api.fleet.kind().minor) {
+            return;
+        }
         let is_member = |node: &Node| node.group == group && is_in_service(node);
         let nodes = (0..).map(NodeId).zip(&self.cluster.nodes);
         let mut old: Vec<NodeId> = nodes.filter(|(_, node)| is_member(node)).map(|(id, _)| id).collect();

@@ -77,6 +77,13 @@ impl World {
         }
         match (state.object(), state.containers()) {
             (PodObjectState::Bound, Containers::Absent) => self.start_pod(now, pod, node, calendar),
+            (PodObjectState::Bound, Containers::Started)
+                if !state.is_ready()
+                    && self.kubelet_view().pod_startup(pod).is_ready_prematurely()
+                    && !self.is_held_unready(pod) =>
+            {
+                self.report_pod_status(now, pod, node, ApiOp::ReportPodReady(pod), calendar);
+            }
             (PodObjectState::Bound, Containers::Started) if !state.start_is_told() => {
                 self.report_pod_status(now, pod, node, ApiOp::ReportPodStarted(pod), calendar);
             }

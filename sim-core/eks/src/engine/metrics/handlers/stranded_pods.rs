@@ -1,15 +1,16 @@
-//! Finds the pods that stay Pending indefinitely at the end of a run. Nothing here affects the simulation.
+//! Finds the pods that stay Pending indefinitely at the end of a run, with or without a node.
+//! Nothing here affects the simulation.
 //!
 //! Only pods that cannot go elsewhere count: those of a DaemonSet, and those with a zonal volume. Nothing moves other
 //! pods out of their way. A pod does not count while a fault lasts, or while a node may still come for it.
 
 use crate::engine::cluster::node::{Instance, Node};
-use crate::engine::cluster::pod::{Owner, PodObjectState};
+use crate::engine::cluster::pod::{Containers, Owner, PodObjectState};
 use crate::engine::world::World;
 use crate::ids::{PodId, WorkloadId};
-use crate::objects::pod_wait_thresholds::BLOCKED_AFTER;
+use crate::objects::pod_wait_thresholds::{BLOCKED_AFTER, PROGRESS_DEADLINE};
 use crate::plan::ZoneId;
-use crate::record::{StrandedPods, StrandingReason};
+use crate::record::{EventKind, StrandedPods, StrandingReason, Weight};
 use crate::spec::Spec;
 use sim_kernel::SimTime;
 use sim_kernel::internal::SortedMap;
@@ -41,6 +42,26 @@ impl World {
             }
         }
         counts.into_iter().map(|((workload, reason), pods)| StrandedPods { workload, pods, reason }).collect()
+    }
+
+    /// Records the pods of DaemonSets that still lack their image or address at `end`, although their node works.
+    pub(crate) fn record_blocked_daemon_pods(&mut self, end: SimTime) {
+        let faults = Spec::of(&self.model).steps().filter(|step| step.is_fault());
+        let healed_at = faults.map(|it| it.start_time() + it.duration().unwrap_or_default()).max().unwrap_or_default();
+        for pod in self.cluster.pods.iter() {
+            let Owner::DaemonSet(node) = pod.owner() else { continue };
+            let is_blocked = pod.object() == PodObjectState::Bound
+                && matches!(pod.containers(), Containers::Absent | Containers::Starting)
+                && (pod.way.kept_by.is_some() || pod.lacks_address)
+                && end.saturating_since(pod.created.max(healed_at)) >= PROGRESS_DEADLINE
+                && is_in_service(&self.cluster.nodes[node.index()]);
+            if is_blocked {
+                let set = self.model.deployments.len() + self.cluster.daemon_set_index(pod.deployment);
+                let text = || format!("a pod of the DaemonSet {} cannot start", self.model.workload_name(set));
+                let (cause, set) = (pod.way.kept_by, WorkloadId(set as u32));
+                self.metrics.timeline.record(end, Weight::Step, cause, EventKind::DaemonsetBlocked, set, text);
+            }
+        }
     }
 
     /// Returns whether a zone works, and every fault and change has been over for long enough to request a node.

@@ -215,6 +215,18 @@ impl World {
         let (replicas, outcome) = self.evaluate_dns_load(lookups);
         let lookups = split_lookups(lookups, parameters);
         let (delay, errors) = (self.dns_delay_and_loss().delay, self.dns_error_rate());
+        // A fault that drops queries also multiplies them, because clients retry.
+        let is_overloaded = (outcome.dropped > 0.0 || outcome.utilization > 1.0)
+            && self.faults.find(Target::UpstreamDns, Effect::Stop).is_none()
+            && self.fault_dropping_dns_queries().is_none();
+        if self.metrics.coredns.has_new_lasting_overload(now, is_overloaded) {
+            let limit = match outcome.dropped > 0.0 {
+                true => "exceeds the VPC resolver's packet limit per network interface",
+                false => "gets more queries than its replicas can answer",
+            };
+            let text = || format!("DNS lookups fail, because CoreDNS {limit}");
+            self.metrics.timeline.record(now, Weight::Step, None, EventKind::DnsOverloaded, (), text);
+        }
         let Some(is_losing) = self.metrics.coredns.look(now, lookups, outcome, delay, errors) else { return };
         let running = replicas.iter().filter(|replica| replica.answers).count();
         let upstream = self.faults.find(Target::UpstreamDns, Effect::Stop).map(|fault| fault.cause);

@@ -140,7 +140,8 @@ impl Karpenter {
             let blocks = view.has_active_do_not_disrupt(id, now)
                 || (pdbs.is_never_evictable(pod.deployment) || pdbs.budget_holding_primary(id).is_some())
                     && !view.tolerates_disrupted_taint(pod);
-            let name = (pod.is_served() && !pod.is_daemon() && pod.is_active() && blocks)
+            let ends = || crate::spec::Spec::of(view.model).workload(pod.deployment.index()).runs_to_completion();
+            let name = (pod.is_served() && !pod.is_daemon() && pod.is_active() && blocks && !ends())
                 .then(|| view.model.workload_full_name(pod.deployment.index()));
             blockers.extend(name.filter(|name| !blockers.contains(name)));
         }

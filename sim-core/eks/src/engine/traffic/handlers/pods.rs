@@ -49,6 +49,11 @@ impl World {
             (_, Containers::Running) if self.is_pod_blocked_on_volume(pod) => Process::Frozen,
             (_, Containers::Running) => Process::Serving,
             (_, Containers::Stopping) => before,
+            (_, Containers::Started)
+                if (PodStartup { model: &self.model, key: self.key, pod: state }).is_ready_prematurely() =>
+            {
+                Process::Down
+            }
             // A failed node cannot reset connections, so its clients notice no change.
             _ if before == Process::Gone || !self.cluster.nodes[node.index()].lives() => before,
             _ => Process::Down,

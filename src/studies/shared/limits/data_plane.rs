@@ -17,7 +17,7 @@ const PODS_STAY_PENDING: &str = "pods stay Pending";
 type QuotaCounter = dyn Fn(&[u32], u64) -> Vec<QuotaUse> + Sync;
 
 /// What does not change as the cluster grows.
-pub(super) struct DataPlane {
+pub(crate) struct DataPlane {
     packer: Packer,
     quotas: Box<QuotaCounter>,
     /// The Fargate profile and the millicores of each workload that runs on Fargate.
@@ -125,7 +125,9 @@ fn ec2_quota_usage(model: &Model, loads: &[GroupLoad]) -> Vec<Usage> {
         let launched = groups().map(|(group, load)| (&group.offerings[load.offering], u64::from(load.nodes())));
         let vcpus: u64 = launched.filter(|(it, _)| quota_key(it) == *key).map(|(it, nodes)| it.vcpu() * nodes).sum();
         let name = format!("EC2 quota, {key} vCPUs");
-        Some(Usage::new(Kind::Ec2Quota, name, vcpus as f64, *quota as f64, "no node launches; pods stay Pending"))
+        let usage =
+            Usage::new(Kind::Ec2Quota, name, vcpus as f64, *quota as f64, "no node launches; pods stay Pending");
+        Some(Usage { object: format!("{key}-vcpus"), ..usage })
     };
     model.objects.measured.ec2_quotas.iter().filter_map(usage).collect()
 }
@@ -141,7 +143,7 @@ fn quota_key(offering: &Offering) -> String {
 }
 
 /// Returns whether the user has set a parameter.
-pub(super) fn is_set(model: &Model, path: &str) -> bool {
+pub(crate) fn is_set(model: &Model, path: &str) -> bool {
     model.settings.iter().any(|setting| setting.path == path)
 }
 
@@ -174,6 +176,13 @@ fn subnet_usage(model: &Model, groups: &[GroupLoad], fargate: &[(usize, u64)]) -
         let subnet = &cluster.network.subnets[index];
         let (name, free) = (format!("addresses in {}", subnet.name), subnet.free.unwrap_or(subnet.usable()));
         let usage = Usage::new(Kind::Subnet, name, needed?, free.into(), "new pods do not start");
+        let available = model.objects.measured.available_addresses.get(&subnet.name);
+        // A large subnet that others have nearly filled may still hold this cluster twice.
+        let observed = available.map(|count| f64::from(*count)).map(|available| match available < usage.needed {
+            true => 1.0 - available / f64::from(subnet.size().max(1)),
+            false => usage.needed / (usage.needed + available).max(1.0),
+        });
+        let usage = Usage { object: subnet.name.clone(), observed, ..usage };
         Some(usage.known_if(!is_subnet_size_assumed(model, index) && !cni.custom_networking))
     };
     addresses.into_iter().enumerate().filter_map(usage).collect()

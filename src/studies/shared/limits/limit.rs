@@ -9,7 +9,7 @@ const BISECTIONS: usize = 7;
 
 /// What runs out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     /// The nodes of the group with this index.
     NodeGroup(usize),
     /// A limit of the NodePool with this index, with its scenario key.
@@ -39,7 +39,7 @@ pub(super) enum Kind {
 
 /// Where the demand on a limit comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Basis {
+pub(crate) enum Basis {
     /// From the user's files or measurements.
     Known,
     /// From a default. Such a limit never reassures, and never makes the verdict MISSED.
@@ -48,13 +48,17 @@ pub(super) enum Basis {
 
 /// The use of a limit at one growth factor.
 #[derive(Clone, Debug)]
-pub(super) struct Usage {
+pub(crate) struct Usage {
     pub kind: Kind,
     /// A noun phrase, such as `pod addresses, eu-west-1a`.
     pub name: String,
+    /// The name of the subnet or the quota; empty for the other kinds.
+    pub object: String,
     pub basis: Basis,
     /// The fraction that is used.
     pub used: f64,
+    /// The fraction that is used today, according to what AWS reports as free.
+    pub observed: Option<f64>,
     /// Whether the demand does not fit. Pods may not fit although not everything is used.
     pub is_exceeded: bool,
     /// The value that the limit would need, in the unit of its setting.
@@ -65,7 +69,7 @@ pub(super) struct Usage {
 
 /// A limit with its use today.
 #[derive(Clone, Debug)]
-pub(super) struct Limit {
+pub(crate) struct Limit {
     pub today: Usage,
     /// The position in the lists of usage; `None` for a limit that only a simulation found.
     pub index: Option<usize>,
@@ -129,7 +133,17 @@ impl Usage {
     pub fn new(kind: Kind, name: impl Into<String>, demand: f64, capacity: f64, effect: impl Into<String>) -> Usage {
         let used = if demand > 0.0 { demand / capacity.max(f64::MIN_POSITIVE) } else { 0.0 };
         let (name, effect) = (name.into(), effect.into());
-        Usage { kind, name, basis: Basis::Known, used: used.min(1e6), is_exceeded: used > 1.0, needed: demand, effect }
+        Usage {
+            kind,
+            name,
+            object: String::new(),
+            observed: None,
+            basis: Basis::Known,
+            used: used.min(1e6),
+            is_exceeded: used > 1.0,
+            needed: demand,
+            effect,
+        }
     }
 
     pub fn known_if(self, is_known: bool) -> Usage {

@@ -12,11 +12,11 @@ use sim_kernel::internal::SortedMap;
 
 const SECONDS_PER_DAY: f64 = 86_400.0;
 /// The fewest days until etcd is full that count as enough time to act. The value is an assumption.
-pub(super) const ETCD_DAYS_MIN: f64 = 30.0;
+pub(crate) const ETCD_DAYS_MIN: f64 = 30.0;
 
 /// How long etcd has until its quota.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum EtcdOutlook {
+pub(crate) enum EtcdOutlook {
     FullInDays(f64),
     /// It lasts for at least [`ETCD_DAYS_MIN`].
     Lasts,
@@ -24,26 +24,26 @@ pub(super) enum EtcdOutlook {
 }
 
 /// Returns whether the user has measured or stated any API load.
-pub(super) fn is_load_known(model: &Model) -> bool {
+pub(crate) fn is_load_known(model: &Model) -> bool {
     let is_stated =
         |client: &WorkloadClient| client.does != WorkloadCall::Watch && !client.name.starts_with("add-ons-");
     model.workloads.iter().any(is_stated) || !model.objects.api_load.observed.source.is_empty()
 }
 
 /// Returns the rate at which pods are created after `growth`, if it is stated or measured.
-pub(super) fn pod_creations_per_s(model: &Model, growth: f64) -> Option<f64> {
+pub(crate) fn pod_creations_per_s(model: &Model, growth: f64) -> Option<f64> {
     let stated = (model.churn > 0.0).then_some(model.churn / 2.0);
     stated.or(model.objects.api_load.observed.pod_creations_per_s).map(|rate| rate * growth)
 }
 
-pub(super) fn demand(model: &Model, tier: Tier, size: ClusterSize) -> (Vec<RequestStream>, ControlPlaneDemand) {
+pub(crate) fn demand(model: &Model, tier: Tier, size: ClusterSize) -> (Vec<RequestStream>, ControlPlaneDemand) {
     let streams = RequestStream::of_model(model, size);
     let demand = ControlPlaneDemand::of(model, &control_plane_parameters(model, tier, size.nodes), &streams, size);
     (streams, demand)
 }
 
 /// Returns the client or the kind of request with the most CPU time among those that `is_counted`, and its share.
-pub(super) fn busiest(
+pub(crate) fn busiest(
     streams: &[RequestStream],
     demand: &ControlPlaneDemand,
     is_counted: impl Fn(&RequestStream) -> bool,
@@ -71,7 +71,7 @@ fn describe_sender(stream: &RequestStream) -> String {
     }
 }
 
-pub(super) fn usage(model: &Model, tier: Tier, size: ClusterSize) -> Vec<Usage> {
+pub(crate) fn usage(model: &Model, tier: Tier, size: ClusterSize) -> Vec<Usage> {
     let ((streams, demand), parameters) =
         (demand(model, tier, size), control_plane_parameters(model, tier, size.nodes));
     let by_seats = Level::ALL.into_iter().max_by(|a, b| demand.seats[a.index()].total_cmp(&demand.seats[b.index()]));
@@ -123,7 +123,7 @@ pub(super) fn usage(model: &Model, tier: Tier, size: ClusterSize) -> Vec<Usage> 
 }
 
 /// Extrapolates the growth of etcd at today's load.
-pub(super) fn etcd_outlook(model: &Model, tier: Tier, size: ClusterSize) -> EtcdOutlook {
+pub(crate) fn etcd_outlook(model: &Model, tier: Tier, size: ClusterSize) -> EtcdOutlook {
     let ((streams, demand), observed) = (demand(model, tier, size), &model.objects.api_load.observed);
     let free_bytes =
         (demand.etcd_quota_bytes - observed.etcd_bytes.map_or(demand.etcd_bytes, |bytes| bytes as f64)).max(0.0);
