@@ -125,6 +125,8 @@ fn redact_field(key: &str, value: &mut Value, enclosing: &EnclosingObject<'_>) -
         },
         "configurationValues" => *value = vpc_cni_settings(value).into(),
         "userData" | "expression" | "url" => *value = REDACTED.into(),
+        "imagePullSecrets" if value[0]["name"].is_string() => *value = json!([{ "name": REDACTED }]),
+        "imagePullSecrets" => return false,
         "volumeAttributes" => *value = storage_location(value),
         "env" | "args" | "command" | "ephemeralContainers" | "data" | "stringData" | "binaryData" | "options" => {
             return false;

@@ -169,6 +169,8 @@ pub enum Harm {
     EarlyRequests,
     /// A Job or bare pod fails permanently.
     LostWork,
+    /// A node's CPU is saturated for long in normal operation.
+    SaturatedCpu,
     /// Replicas are missing for long, while their service stays up.
     MissingReplicas,
     /// Healthy zones cannot reach the internet.
@@ -193,6 +195,7 @@ impl Harm {
             Harm::RefusedOperation => ("refused", "cannot be upgraded"),
             Harm::EarlyRequests => ("probe", "may lose requests"),
             Harm::LostWork => ("work", "loses its work"),
+            Harm::SaturatedCpu => ("CPU", "saturates a node for over 5m"),
             Harm::MissingReplicas => ("replicas", "lacks replicas for over 10m"),
             Harm::LostEgress => ("egress", "cannot reach the internet"),
             Harm::ProbableOutage => ("likely", "probably goes down"),

@@ -127,7 +127,9 @@ impl Releases {
             .iter()
             .filter(|(namespace, numbers)| namespace.is_some() && has_objects_in(directory, numbers));
         let stated: Vec<_> = stated.map(|(namespace, _)| namespace).collect();
-        (target.is_none() || stated.is_empty() || stated.contains(&target)).then_some(directory)
+        // Many repositories have a directory such as `k8s`, so one name alone is no evidence.
+        let is_distinctive = suffix.iter().filter(|part| *part != ".").count() > 1;
+        (stated.contains(&target) || is_distinctive && (target.is_none() || stated.is_empty())).then_some(directory)
     }
 
     /// Returns the releases that are not read. The objects of one name and namespace account for one release.

@@ -24,9 +24,10 @@ pub(super) fn build(survey: &Survey) -> Table {
 }
 
 fn row(event: Option<Event>, cases: &[usize], survey: &Survey) -> TableRow {
-    let lesser = survey.dropped.iter().filter(|it| it.usual_fix.is_some());
-    let findings: Vec<&Finding> =
-        survey.findings.iter().chain(lesser).filter(|it| cases.contains(&it.run.case)).collect();
+    let mut findings: Vec<&Finding> = survey.findings.iter().filter(|it| cases.contains(&it.run.case)).collect();
+    if findings.is_empty() {
+        findings.extend(survey.dropped.iter().filter(|it| it.usual_fix.is_some() && cases.contains(&it.run.case)));
+    }
     let services: SortedSet<&str> = findings.iter().map(|finding| &finding.impact.service[..]).collect();
     let is_impossible = cases.iter().any(|case| survey.impossible.contains_key(case));
     let runs = || survey.runs.iter().filter(|(run, _)| cases.contains(&run.case));

@@ -29,6 +29,7 @@ const AT_REST: &[(&str, f64, Harm)] = &[
     ("pods.restarts.max", 1.0, Harm::Restarts),
     ("memory.evicted", 0.0, Harm::Restarts),
     ("disk.evicted", 0.0, Harm::Restarts),
+    ("cpu.saturated", 300.0, Harm::SaturatedCpu),
 ];
 /// Likewise of `zone-outage`.
 const IN_FAILURE: &[(&str, f64, Harm)] = &[(SERVICE_RECOVERY, 600.0, Harm::MissingReplicas)];
@@ -91,7 +92,7 @@ fn simulated(survey: &Survey) -> Vec<Finding> {
             let explanation = format!("in {title}, {service} {}: {}", harm.words().1, cause.text);
             let objectives =
                 (if *case == 0 { AT_REST } else { IN_FAILURE }).iter().filter(|(.., beyond)| beyond == harm);
-            let suffix = if *harm == Harm::MissingReplicas { "s" } else { " if measured" };
+            let suffix = if *harm == Harm::Restarts { " if measured" } else { "s" };
             let mut run = run.clone();
             run.sets.extend(objectives.map(|(metric, most, _)| format!("objectives+={metric}<={most}{suffix}")));
             findings.push(named(survey, Impact { explanation, ..impact.clone() }, run, chance, None));

@@ -237,7 +237,9 @@ fn outage_near_its_limit_is_followed_into_other_placements() {
     assert!(findings_of(&result).contains(&lost_dns), "{:?}", findings_of(&result));
     let weaknesses = result["audit"]["weaknesses"].as_array().expect("a list").iter();
     let names: Vec<&Value> = weaknesses
-        .filter(|it| !only_drops_requests(it) && it["is_rare"] == false && it["cause"] != "topology-spread")
+        .filter(|it| {
+            !only_drops_requests(it) && it["is_rare"] == false && !it["effect"].to_string().contains("lacks replicas")
+        })
         .map(|it| &it["name"])
         .collect();
     assert_eq!(names, ["slow-failover:default/weak0", "one-node-group:general", "one-node-group:weak1"]);

@@ -91,9 +91,9 @@ fn reference_that_may_work_is_no_defect() {
     for edits in cases {
         assert_eq!(defects_in(&dir_with(&shop(&edits)), FILES), [""; 0], "{edits:?}");
     }
-    for edits in [vec![nginx, by_target_port], vec![("/2/spec/defaultBackend/service/name", json!("elsewhere"))]] {
-        let found = defects_in(&dir_with(&shop(&edits)), FILES);
-        assert!(found.iter().all(|it| it.starts_with("unresolved:")), "{found:?}");
+    let elsewhere = ("/2/spec/defaultBackend/service/name", json!("elsewhere"));
+    for (edits, absent) in [(vec![nginx, by_target_port], "nginx"), (vec![elsewhere], "shop/elsewhere")] {
+        assert_eq!(defects_in(&dir_with(&shop(&edits)), FILES), [format!("unresolved:{absent} open")]);
     }
 }
 

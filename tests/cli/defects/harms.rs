@@ -70,6 +70,16 @@ fn evicted_job_is_missed_unless_it_retries_or_runs_again() {
     let ignore = json!({ "action": "Ignore", "onPodConditions": [{ "type": "DisruptionTarget" }] });
     let fail = json!({ "action": "FailJob", "onExitCodes": { "operator": "NotIn", "values": [0] } });
     assert_eq!(verdict("@daily", "50m", json!({ "backoffLimit": 0 })), "missed");
+    let on_code =
+        |action: &str, code: u8| json!({ "action": action, "onExitCodes": { "operator": "In", "values": [code] } });
+    for (retries, rules) in
+        [(0, json!([on_code("Ignore", 143)])), (6, json!([on_code("Ignore", 137), on_code("FailIndex", 143)]))]
+    {
+        assert_eq!(
+            verdict("@daily", "50m", json!({ "backoffLimit": retries, "podFailurePolicy": { "rules": rules } })),
+            "missed"
+        );
+    }
     assert_eq!(verdict("@daily", "50m", json!({})), "met");
     assert_eq!(verdict("*/10 * * * *", "9m", json!({ "backoffLimit": 0 })), "met");
     assert_eq!(
@@ -126,7 +136,9 @@ fn daemon_set_that_cannot_pull_is_moved_to_ecr_unless_it_logs_in() {
         result_of(&dir, &format!("{AUDIT_WITH_FIXES} --set image.public_pulls=1"))
     };
     assert_found_and_fixed(&audit(json!([])), "image-registry:logs", "daemon_sets.logs.registry=ecr");
-    assert_eq!(audit(json!([{ "name": "docker-hub" }]))["verdict"], "met");
+    let logged_in = audit(json!([{ "name": "docker-hub" }]));
+    assert_eq!(logged_in["verdict"], "met");
+    assert!(says(&logged_in, "assumed to lift"), "{}", logged_in["short_answer"]);
 }
 
 #[test]
@@ -269,4 +281,13 @@ fn webhook_that_blocks_its_own_pods_must_exempt_them() {
     );
     assert_found_and_fixed(&result, "admission-webhook:policy.example.com", "exempts_itself=true");
     assert!(says(&result, "the run ends first"));
+}
+
+#[test]
+fn audit_names_a_node_that_is_saturated_at_rest() {
+    for (cpu, is_named) in [("3", true), ("200m", false)] {
+        let result =
+            result_of(&dir_with(&shop(&[])), &format!("{AUDIT} --traffic web=1/s --set deployments.web.cpu_use={cpu}"));
+        assert_eq!(says(&result, "saturates a node"), is_named, "{}", result["short_answer"]);
+    }
 }

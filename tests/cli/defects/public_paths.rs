@@ -529,6 +529,15 @@ fn application_of_plain_manifests_is_read_with_its_whole_directory() {
 }
 
 #[test]
+fn directory_with_a_common_name_and_no_namespace_is_not_an_application() {
+    let spec = json!({ "source": { "path": "k8s" }, "destination": { "namespace": "payments" } });
+    let (dir, mut web) = (dir_with(&[object("argoproj.io/v1alpha1", "Application", "payments", spec)]), deployment());
+    web["metadata"] = json!({ "name": "web" });
+    write_below(&dir, "web/k8s/web.json", &web.to_string());
+    assert_eq!(result_of(&dir, "headroom -f cluster.yaml -f in.json -f web/k8s")["verdict"], "open");
+}
+
+#[test]
 fn inventory_lists_what_flux_deploys_and_what_lies_outside_a_chart() {
     let dir = TestDir::new();
     for (file, text) in [

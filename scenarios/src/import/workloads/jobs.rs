@@ -129,17 +129,13 @@ fn add_job_workload(registry: &mut WorkloadRegistry, key: WorkloadKey, object: F
     );
     // With a limit for each index, that of the whole Job defaults to the largest integer.
     let of_all_indexes = job.count("spec.backoffLimitPerIndex").map(|limit| limit.saturating_mul(completions));
-    if let Some(limit) = job.count("spec.backoffLimit").into_iter().chain(of_all_indexes).min() {
+    let actions = EVICTION_EXIT_CODES.map(|code| action_on_eviction(job, code));
+    let of_policy = actions.iter().any(|action| matches!(action, Some("FailJob" | "FailIndex"))).then_some(0);
+    if let Some(limit) = [job.count("spec.backoffLimit"), of_all_indexes, of_policy].into_iter().flatten().min() {
         pod.scenario_table.set_integer("backoff_limit", line, limit.min(BACKOFF_LIMIT_MAX));
     }
-    match job
-        .items("spec.podFailurePolicy.rules")
-        .find(|rule| matches_disruption(*rule))
-        .and_then(|rule| rule.text("action"))
-    {
-        Some("Ignore") => _ = pod.scenario_table.set_flag("ignores_disruptions", line, true),
-        Some("FailJob") => _ = pod.scenario_table.set_integer("backoff_limit", line, 0),
-        _ => {}
+    if actions == [Some("Ignore"); 2] {
+        pod.scenario_table.set_flag("ignores_disruptions", line, true);
     }
     if let Some(ttl) = job.count("spec.ttlSecondsAfterFinished") {
         pod.scenario_table.set_text("ttl", line, format_seconds(ttl));
@@ -147,11 +143,16 @@ fn add_job_workload(registry: &mut WorkloadRegistry, key: WorkloadKey, object: F
     registry.add(key, Workload { source: WorkloadSource::Manifest, replicas: None, pod });
 }
 
-/// Returns whether a rule of a `podFailurePolicy` matches an evicted pod, by its condition or by the exit code of SIGKILL or
-/// SIGTERM. The first matching rule applies (`matchPodFailurePolicy` upstream).
-fn matches_disruption(rule: FieldCursor<'_>) -> bool {
-    let is_listed = |code: i64| rule.items("onExitCodes.values").any(|it| it.integer("") == Some(code));
-    let matches_code = |operator: &str| [137, 143].into_iter().any(|code| is_listed(code) == (operator == "In"));
-    rule.items("onPodConditions").any(|it| it.text("type") == Some("DisruptionTarget"))
-        || rule.text("onExitCodes.operator").is_some_and(matches_code)
+/// The exit codes after SIGKILL and SIGTERM. Either may end an evicted pod, so the worse outcome counts.
+const EVICTION_EXIT_CODES: [i64; 2] = [137, 143];
+
+/// Returns the action of the first rule of a `podFailurePolicy` that matches an evicted pod (`matchPodFailurePolicy`
+/// upstream).
+fn action_on_eviction(job: FieldCursor<'_>, exit_code: i64) -> Option<&str> {
+    let matches = |rule: &FieldCursor<'_>| {
+        let is_listed = rule.items("onExitCodes.values").any(|it| it.integer("") == Some(exit_code));
+        rule.items("onPodConditions").any(|it| it.text("type") == Some("DisruptionTarget"))
+            || rule.text("onExitCodes.operator").is_some_and(|operator| is_listed == (operator == "In"))
+    };
+    job.items("spec.podFailurePolicy.rules").find(matches)?.text("action")
 }

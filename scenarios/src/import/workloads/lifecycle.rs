@@ -29,7 +29,10 @@ fn write_images(containers: &Containers, table: &mut Table, remarks: &mut Buffer
     let line = main.source_line.0;
     let is_logged_in = |image: &str| containers.has_pull_secrets && registry_kind(image) == "public";
     if containers.all.iter().any(|container| is_logged_in(&container.image)) {
-        remarks.note_assumption(line, "its imagePullSecrets are assumed to lift Docker Hub's limit on pulls");
+        remarks.warn(
+            line,
+            "its imagePullSecrets are assumed to lift Docker Hub's limit on pulls; if not, set registry=public",
+        );
     }
     let registry_kind = |image: &str| if is_logged_in(image) { "internet" } else { registry_kind(image) };
     if !main.image.is_empty() {

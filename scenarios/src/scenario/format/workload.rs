@@ -352,7 +352,7 @@ const JOB_KEYS: &[Key] = &[
         "ignores_disruptions",
         Flag,
         Default("false"),
-        "Whether the podFailurePolicy ignores the condition DisruptionTarget, so that an evicted or lost pod does not count as failed.",
+        "Whether the podFailurePolicy ignores the condition DisruptionTarget, or the exit codes 137 and 143, so that an evicted or lost pod does not count as failed.",
     ),
     key(
         "run_time",

@@ -14,6 +14,7 @@ use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
 use sim_eks::Model;
 use sim_eks::internal::NoteTopic;
+use sim_eks::internal::disruptions_allowed;
 use sim_eks::plan::RouteTarget;
 use sim_eks::spec::Spec;
 use sim_kernel::internal::SortedSet;
@@ -90,13 +91,15 @@ fn evictable_work(survey: &Survey, simulator: &Simulator<'_>) -> Vec<Finding> {
     findings
 }
 
-/// Returns whether long work runs in one of `groups` whose drains no annotation stops, and has no budget.
+/// Returns whether long work runs in one of `groups` whose drains no annotation stops, and no budget protects its last pod.
 fn is_exposed_to_upgrades(model: &Model, workload: usize, groups: &[usize]) -> bool {
     /// Upgrades are rare, so they hardly meet a shorter Job. The value is an assumption.
     const LONG_RUN_S: f64 = 600.0;
     model.deployments[workload].control.job.as_ref().is_none_or(|job| job.run_time.mean() >= LONG_RUN_S)
         && groups.iter().any(|group| model.cluster.node_groups[*group].pool.is_none())
-        && Spec::of(model).disruption_budgets_of(workload).next().is_none()
+        && Spec::of(model)
+            .disruption_budgets_of(workload)
+            .all(|it| it.limit().is_some_and(|limit| disruptions_allowed(limit, 1, 1) > 0))
 }
 
 /// Finds a public workload without a readiness probe, unless its startup time is known and the runs have judged it.

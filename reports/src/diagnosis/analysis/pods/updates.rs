@@ -236,7 +236,8 @@ pub(super) fn diagnose_drain_blockers(run: &IndexedRun<'_>, blockers: &[String])
             .model
             .workload(workload)
             .is_some_and(|it| it.template.do_not_disrupt || it.template.do_not_disrupt_for.is_some());
-        if !is_annotated && run.spec().disruption_budgets_of(workload).next().is_some() {
+        let has_karpenter = run.model.cluster.node_groups.iter().any(|group| group.pool.is_some());
+        if !(is_annotated && has_karpenter) && run.spec().disruption_budgets_of(workload).next().is_some() {
             return disruption_budget_cause(run, workload, None);
         }
         let text = format!("Karpenter may not evict {} pods (do-not-disrupt)", run.workload_display_name(workload));
