@@ -8,17 +8,16 @@ Each case checks that its cluster is MET, changes one thing, and then expects:
 - assumption: without a replica count or a node group's maximum, the verdict is MET or OPEN.
 """
 
-import argparse
 import json
 import random
 import subprocess
 import sys
 import tempfile
-from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+import cases
 import objects as k8s
 from objects import Object
 
@@ -214,23 +213,11 @@ CHECKS: list[Callable[[Program, Cluster], list[str]]] = [
 ]
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("program", type=Path, help="the ekssim to test")
-    parser.add_argument("--first", type=int, default=0, help="the first seed (default: 0)")
-    parser.add_argument("--count", type=int, default=len(CHECKS), help="the number of cases (default: one per check)")
-    arguments = parser.parse_args()
-    program = Program(arguments.program.resolve())
-    counts: Counter[str] = Counter()
-    for seed in range(arguments.first, arguments.first + arguments.count):
-        check = CHECKS[seed % len(CHECKS)]
-        healthy = [f"the healthy twin: {it}" for it in program.expect(Cluster(seed), {"met"}, COMMANDS)]
-        problems = healthy + check(program, Cluster(seed))
-        counts["failed" if problems else "passed"] += 1
-        print(f"{'FAILED' if problems else 'passed'} {seed} {check.__name__}", *problems, sep="\n  ", flush=True)
-    print(f"{counts.total()} cases: {dict(sorted(counts.items()))}")
-    return int(counts["failed"] > 0)
+def check(path: Path, seed: int) -> list[str]:
+    program = Program(path)
+    healthy = [f"the healthy twin: {it}" for it in program.expect(Cluster(seed), {"met"}, COMMANDS)]
+    return healthy + CHECKS[seed % len(CHECKS)](program, Cluster(seed))
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(cases.main(__doc__, [it.__name__ for it in CHECKS], check))

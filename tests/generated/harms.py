@@ -7,17 +7,16 @@ Each case plants one flaw in a healthy cluster that has an HPA, a CronJob, Daemo
 - the healthy twin: both commands are MET, and the audit names nothing.
 """
 
-import argparse
 import json
 import random
 import subprocess
 import sys
 import tempfile
-from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+import cases
 import objects as k8s
 from objects import Object
 
@@ -148,21 +147,5 @@ def check(program: Path, seed: int) -> list[str]:
     return [problem for problem, holds in expected.items() if not holds]
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("program", type=Path, help="the ekssim to test")
-    parser.add_argument("--first", type=int, default=0, help="the first seed (default: 0)")
-    parser.add_argument("--count", type=int, default=len(FLAWS), help="the number of cases (default: one per flaw)")
-    arguments = parser.parse_args()
-    counts: Counter[str] = Counter()
-    for seed in range(arguments.first, arguments.first + arguments.count):
-        problems = check(arguments.program.resolve(), seed)
-        counts["failed" if problems else "passed"] += 1
-        name = FLAWS[seed % len(FLAWS)].__name__
-        print(f"{'FAILED' if problems else 'passed'} {seed} {name}", *problems, sep="\n  ", flush=True)
-    print(f"{counts.total()} cases: {dict(sorted(counts.items()))}")
-    return int(counts["failed"] > 0)
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(cases.main(__doc__, [it.__name__ for it in FLAWS], check))

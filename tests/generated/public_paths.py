@@ -7,7 +7,6 @@ Each case builds one kind of path, checks that it is MET without a caveat, and t
 - no cluster: the workloads alone are OPEN, whatever nodes they ask for.
 """
 
-import argparse
 import copy
 import json
 import random
@@ -15,10 +14,10 @@ import string
 import subprocess
 import sys
 import tempfile
-from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 
+import cases
 import objects as k8s
 from objects import Object
 
@@ -125,21 +124,5 @@ def check(program: Path, seed: int) -> list[str]:
     return problems
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("program", type=Path, help="the ekssim to test")
-    parser.add_argument("--first", type=int, default=0, help="the first seed (default: 0)")
-    parser.add_argument("--count", type=int, default=len(PATHS), help="the number of cases (default: one per path)")
-    arguments = parser.parse_args()
-    counts: Counter[str] = Counter()
-    for seed in range(arguments.first, arguments.first + arguments.count):
-        problems = check(arguments.program.resolve(), seed)
-        counts["failed" if problems else "passed"] += 1
-        name = PATHS[seed % len(PATHS)].__name__
-        print(f"{'FAILED' if problems else 'passed'} {seed} {name}", *problems, sep="\n  ", flush=True)
-    print(f"{counts.total()} cases: {dict(sorted(counts.items()))}")
-    return int(counts["failed"] > 0)
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(cases.main(__doc__, [it.__name__ for it in PATHS], check))
