@@ -33,7 +33,6 @@ impl StudyResult {
                 "tool": {"driver": {
                     "name": "ekssim",
                     "version": self.program.trim_start_matches("ekssim "),
-                    "informationUri": env!("CARGO_PKG_REPOSITORY"),
                     "rules": causes.into_iter().map(rule).collect::<Vec<_>>(),
                 }},
                 "invocations": [{

@@ -4,6 +4,7 @@
 //!
 //! - a URL;
 //! - a GitHub file, issue or pull request, such as `kubernetes/kubernetes pkg/kubelet/kubelet.go`;
+//! - a file of this project, which gets no link;
 //! - `assumed: `, followed by a reason.
 
 use super::Declaration;
@@ -87,6 +88,8 @@ mod tests {
     use crate::parameters::{Confidence, DECLARATIONS};
     use std::path::Path;
 
+    const OWN_FILE_PREFIX: &str = "sim-core/";
+
     #[test]
     fn citation_parser_finds_urls_and_github_references() {
         let found = |source: &str| -> Vec<String> {
@@ -114,12 +117,12 @@ mod tests {
     }
 
     #[test]
-    fn every_source_starts_with_a_link_or_is_marked_assumed() {
+    fn every_source_starts_with_a_link_or_a_file_or_is_marked_assumed() {
         for declared in DECLARATIONS {
             let (path, source) = (declared.path, declared.source);
             if source.starts_with(ASSUMED) {
                 assert_eq!(declared.confidence, Confidence::Inferred, "{path}: {source}");
-            } else {
+            } else if !source.starts_with(OWN_FILE_PREFIX) {
                 assert!(declared.source_parts()[0].address.is_some(), "{path}: no link at the start of: {source}");
             }
         }
@@ -128,10 +131,8 @@ mod tests {
     #[test]
     fn cited_files_of_this_repository_exist() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-        let repository_prefix = concat!(env!("CARGO_PKG_REPOSITORY"), "/blob/HEAD/");
-        let addresses = DECLARATIONS.iter().flat_map(Declaration::source_parts).filter_map(|part| part.address);
-        let files: Vec<String> =
-            addresses.filter_map(|cited| cited.strip_prefix(repository_prefix).map(str::to_owned)).collect();
+        let words = DECLARATIONS.iter().flat_map(|declared| declared.source.split(' '));
+        let files: Vec<&str> = words.filter(|word| word.starts_with(OWN_FILE_PREFIX)).map(trim_punctuation).collect();
         assert!(!files.is_empty() && files.iter().all(|file| root.join(file).is_file()), "{files:?}");
     }
 }
