@@ -37,7 +37,6 @@ class Crate:
     version: str
     license: str
     description: str
-    repository: str
     directory: Path
     is_ours: bool
 
@@ -73,7 +72,6 @@ def linked_crates(target: str) -> list[Crate]:
             version=version,
             license=package["license"] or "see its files",
             description=package["description"] or "",
-            repository=package["repository"] or "",
             directory=Path(package["manifest_path"]).parent,
             is_ours=package["source"] is None,
         )
@@ -158,7 +156,6 @@ def wheel_metadata(ekssim: Crate, licenses: list[Path]) -> str:
         f"Name: {ekssim.name}",
         f"Version: {ekssim.version}",
         f"Summary: {ekssim.description}",
-        f"Project-URL: Repository, {ekssim.repository}",
         f"License-Expression: {ekssim.license}",
         *(f"License-File: {path.name}" for path in licenses),
         "Description-Content-Type: text/markdown",
