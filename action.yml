@@ -43,7 +43,7 @@ runs:
 
     - id: cache
       if: inputs.program == ''
-      uses: actions/cache/restore@v4
+      uses: actions/cache/restore@v5
       with:
         path: ${{ steps.locate.outputs.program }}
         key: ${{ steps.locate.outputs.key }}
@@ -56,7 +56,7 @@ runs:
     # actions/cache would save only after a successful job, and a MISSED verdict fails the job.
     - id: save
       if: inputs.program == '' && steps.cache.outputs.cache-hit != 'true'
-      uses: actions/cache/save@v4
+      uses: actions/cache/save@v5
       with:
         path: ${{ steps.locate.outputs.program }}
         key: ${{ steps.locate.outputs.key }}

@@ -1,5 +1,7 @@
-# Audits the cluster in each pull request, and shows the weaknesses in code scanning.
+# Audits the cluster in each pull request.
 # Copy this file to .github/workflows/. Replace OWNER and COMMIT with the repository and the commit of ekssim, and set your paths.
+# To show the weaknesses in code scanning, set the repository variable EKSSIM_CODE_SCANNING to true. In a private repository,
+# that needs GitHub Code Security.
 name: ekssim audit
 
 on:
@@ -19,7 +21,7 @@ jobs:
       contents: read
       security-events: write
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           persist-credentials: false
 
@@ -32,13 +34,13 @@ jobs:
           arguments: --omit-accepted
 
       # A MISSED verdict fails the step above, and its results matter most.
-      - if: ${{ !cancelled() && steps.ekssim.outputs.verdict != '' }}
-        uses: github/codeql-action/upload-sarif@v3
+      - if: ${{ !cancelled() && steps.ekssim.outputs.verdict != '' && vars.EKSSIM_CODE_SCANNING == 'true' }}
+        uses: github/codeql-action/upload-sarif@v4
         with:
           sarif_file: ekssim-report/results.sarif
 
       - if: ${{ !cancelled() }}
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: ekssim-audit
           path: ekssim-report/
