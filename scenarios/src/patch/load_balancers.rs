@@ -107,7 +107,8 @@ impl ManifestEditor<'_> {
                 ]));
                 self.add_note(format!(
                     "The Namespace {namespace} is not in the input, so it is added as a new resource. If it is managed \
-                 elsewhere, add the label {label}=enabled there instead."
+                 elsewhere, add the label {label}=enabled there instead: deleting or pruning this resource deletes \
+                 everything in the namespace."
                 ));
                 self.objects.len() - 1
             });

@@ -75,14 +75,20 @@ fn pod_whose_containers_share_files_is_doubled_only_by_its_owner() {
             "replicas=2",
         )
     };
-    assert_eq!(shared("flags", ""), [false, true]);
+    assert_eq!([shared("flags", ""), shared("upload-cache", "")], [[false, true]; 2]);
     assert_eq!([shared("flags", ", readOnly: true"), shared("app-logs", "")], [[true, false]; 2]);
 }
 
 #[test]
 fn pod_with_an_identity_key_is_doubled_only_by_its_owner() {
-    let volume = "      volumes: [{name: identity, secret: {secretName: peer}}]\n";
-    assert_eq!(offered(&audit_of(&[NODES, WEB, volume, SERVICE, INGRESS]).1, "replicas=2"), [false, true]);
+    for (name, is_edit) in [("identity", false), ("validator-key", false), ("wallet", false), ("tls-certs", true)] {
+        let volume = format!("      volumes: [{{name: {name}, secret: {{secretName: peer}}}}]\n");
+        assert_eq!(
+            offered(&audit_of(&[NODES, WEB, &volume, SERVICE, INGRESS]).1, "replicas=2"),
+            [is_edit, !is_edit],
+            "{name}"
+        );
+    }
 }
 
 #[test]

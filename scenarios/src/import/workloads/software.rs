@@ -256,7 +256,7 @@ impl Candidate<'_> {
             }
             _ if has_data_mount => ("unknown", "it mounts a data directory"),
             None if self.replicas <= 1 && pod.volumes.has_identity => {
-                ("unknown", "its pods would share one identity key")
+                ("unknown", "its pods would share a Secret that may be an identity key")
             }
             None if self.replicas <= 1 && pod.volumes.has_shared_files => {
                 ("unknown", "its containers share files that each pod keeps to itself")

@@ -24,6 +24,13 @@ const UNBOUND_CLAIM_WARNING: &str = "a volume claim is not bound and no volume i
 /// The most pods that are assumed to share one node for the sake of an EBS volume.
 const PODS_ON_ONE_VOLUME_MAX: u64 = 2;
 
+// The words in the names of volumes that several replicas can safely have. All are assumed.
+const SOCKET_AND_LOG_WORDS: &str = "run sock socket log shm";
+const SCRATCH_WORDS: &str = "tmp temp cache";
+const FILLER_WORDS: &str = "app var dir vol volume shared";
+const SHAREABLE_SECRET_WORDS: &str =
+    "tls ssl cert certificate ca truststore config conf setting env credential cred token password auth";
+
 /// The volumes of a pod that affect scheduling or node scale-down.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Volumes {
@@ -37,7 +44,7 @@ pub(super) struct Volumes {
     pub has_local_storage: bool,
     /// Whether two containers may write to the same `emptyDir`, so that each replica has files of its own.
     pub has_shared_files: bool,
-    /// Whether a volume is named as the key by which peers know the pod.
+    /// Whether a Secret volume may hold the key by which peers know the pod.
     pub has_identity: bool,
     /// The sum of the `sizeLimit` of the `emptyDir` volumes on disk, in bytes, if there are some and all have one.
     pub empty_dir_limit: Option<u64>,
@@ -52,11 +59,22 @@ pub(super) struct Volumes {
     pub classless_ephemeral_volume_line: Option<SourceLine>,
 }
 
+fn has_word(name: &str, words: &str) -> bool {
+    name.split('-').any(|word| {
+        words.split(' ').any(|known| word.strip_prefix(known).is_some_and(|rest| ["", "s"].contains(&rest)))
+    })
+}
+
 /// Returns whether two containers mount a volume writably. Its name tells one for sockets, logs or temporary files.
 fn is_written_by_two_containers(spec: FieldCursor<'_>, volume: &str) -> bool {
-    const SCRATCH: [&str; 10] = ["tmp", "temp", "run", "sock", "socket", "sockets", "log", "logs", "cache", "shm"];
     let writes = |mount: FieldCursor<'_>| mount.text("name") == Some(volume) && mount.flag("readOnly") != Some(true);
-    !volume.split('-').any(|word| SCRATCH.contains(&word))
+    let is_container = |word: &str| spec.items("containers").any(|container| container.text("name") == Some(word));
+    // A further word, as in `upload-cache`, says that the files matter to someone.
+    let is_scratch = has_word(volume, SCRATCH_WORDS)
+        && volume
+            .split('-')
+            .all(|word| has_word(word, SCRATCH_WORDS) || has_word(word, FILLER_WORDS) || is_container(word));
+    !(is_scratch || has_word(volume, SOCKET_AND_LOG_WORDS))
         && spec.items("containers").filter(|container| container.items("volumeMounts").any(writes)).count() > 1
 }
 
@@ -96,7 +114,7 @@ impl Volumes {
             // Cluster Autoscaler's utils/drain.
             let is_on_disk = volume.get("emptyDir").is_some_and(|dir| dir.text("medium") != Some("Memory"));
             volumes.has_shared_files |= volume.get("emptyDir").is_some() && is_written_by_two_containers(spec, name);
-            volumes.has_identity |= ["identity", "node-key", "nodekey"].iter().any(|it| name.ends_with(it))
+            volumes.has_identity |= (has_word(name, "identity key") || !has_word(name, SHAREABLE_SECRET_WORDS))
                 && volume.node.peek("secret").is_some();
             size_limits.extend(is_on_disk.then(|| empty_dir_size_limit(volume)));
             let is_local = volume.get("hostPath").inspect(|path| path.mark_all_read()).is_some() || is_on_disk;
