@@ -109,22 +109,29 @@ fn write_readiness_delay(containers: &Containers, table: &mut Table) {
     }
 }
 
-/// Writes the termination grace period and the duration of the longest preStop hook.
-pub(super) fn write_termination_settings(spec: FieldCursor<'_>, table: &mut Table, remarks: &mut BufferedDiagnostics) {
+/// Writes the termination grace period and the duration of the main container's preStop hook. Each container gets
+/// SIGTERM when its own hook ends, so a sidecar's sleep does not keep the application serving.
+pub(super) fn write_termination_settings(
+    spec: FieldCursor<'_>,
+    containers: &Containers,
+    table: &mut Table,
+    remarks: &mut BufferedDiagnostics,
+) {
     let given = spec.get("terminationGracePeriodSeconds");
     let grace = spec.count("terminationGracePeriodSeconds").unwrap_or(DEFAULT_GRACE_PERIOD_S);
-    let hooks = spec.items("containers").filter_map(|container| container.at("lifecycle.preStop"));
-    let mut longest = None;
-    for hook in hooks {
+    let mut sleep = None;
+    for container in spec.items("containers") {
+        let Some(hook) = container.at("lifecycle.preStop") else { continue };
+        let is_main = containers.main().is_none_or(|main| container.text("name").is_none_or(|name| name == main.name));
         match hook_sleep_seconds(hook) {
-            Some(seconds) => longest = longest.max(Some((seconds, hook.line()))),
+            Some(seconds) => sleep = sleep.or(is_main.then_some((seconds, hook.line()))),
             None => {
                 table.set_flag("pre_stop_script", hook.line(), true);
                 remarks.add_unmodelled_feature("Pod.spec.containers.lifecycle.preStop (other than sleep)", hook.line());
             }
         }
     }
-    if let Some((hook, line)) = longest.filter(|(hook, _)| *hook > 0) {
+    if let Some((hook, line)) = sleep.filter(|(hook, _)| *hook > 0) {
         if hook >= grace {
             let text = format!(
                 "the preStop hook sleeps {hook}s but terminationGracePeriodSeconds is {grace}, so the container is \

@@ -115,7 +115,7 @@ impl Pod {
         let is_pod = pod.text("kind") == Some("Pod");
         let owner = controller_reference(pod).map(|(kind, _)| kind);
         let containers = Containers::read(pod, spec, &mut remarks);
-        write_termination_settings(spec, &mut table, &mut remarks);
+        write_termination_settings(spec, &containers, &mut table, &mut remarks);
         write_disruption_annotations(pod, &mut table, &mut remarks);
         // Ignore the `pod-deletion-cost` annotation of a pod that has a controller. The cost can differ from pod to
         // pod, but all pods of a workload are imported as one template.

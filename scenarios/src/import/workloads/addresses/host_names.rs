@@ -75,7 +75,9 @@ fn parse_host(word: &str, is_address: bool) -> Option<Host> {
 fn split_host_and_port(authority: &str) -> Option<(&str, Option<&str>)> {
     let (name, port) = authority.split_once(':').map_or((authority, None), |(name, port)| (name, Some(port)));
     let is_port = |port: &str| port == UNKNOWN_VALUE_PLACEHOLDER || port.len() > 1 && port.parse::<u16>().is_ok();
+    // A number is no host, but for example the hour of `21:30`.
     let is_name = name.len() <= 253
+        && name.parse::<u64>().is_err()
         && name.starts_with(|first: char| first.is_ascii_alphanumeric())
         && name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-.".contains(letter));
     (is_name && port.is_none_or(is_port)).then_some((name, port))
@@ -91,6 +93,7 @@ mod tests {
             ("A", "cart:7070", "cart"),
             ("A", "http://Cart.shop./items?next=1", "cart.shop"),
             ("A", "cart", ""),
+            ("A", "21:30", ""),
             ("CART_HOST", "cart", "cart"),
             ("KAFKA_BROKERS", "a,b", "a b"),
             ("A", "cart.shop.svc.cluster.local", "cart.shop.svc.cluster.local"),
