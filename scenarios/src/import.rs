@@ -44,7 +44,8 @@ use crate::scenario::{defects, import_notes, user_input};
 use crate::telemetry::Telemetry;
 use crate::yaml::{Node, Redaction};
 pub use comparison::{
-    BrokenReference, Change, Comparison, Transition, TransitionVariant, UnsimulatedChange, image_repository,
+    BrokenReference, Change, Comparison, EditEffect, EditedObject, Transition, TransitionVariant, UnsimulatedChange,
+    image_repository,
 };
 pub use experiment::import_experiment;
 pub use fields::trim_object;

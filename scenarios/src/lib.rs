@@ -110,8 +110,11 @@ pub mod internal {
     pub use crate::growth::{
         ASSUMED_RESPONSE_TIME_S, GrowingWorkloads, RequestLoad, WorkloadGrowth, parse_factor, serves_daemon_set,
     };
-    pub use crate::import::{BrokenReference, InputFiles, image_repository, import_experiment};
+    pub use crate::import::{
+        BrokenReference, EditEffect, EditedObject, InputFiles, image_repository, import_experiment,
+    };
     pub use crate::library::find_built_in;
+    pub use crate::lint::new_single_replica_warnings;
     pub use crate::patch::manifest_diff::{Diffs, MANIFESTS_DIFF, NoDiff};
     pub use crate::platform_limits::{LARGEST_SUBNET_PREFIX, PlatformLimit, quota_command};
     pub use crate::quantity::show_memory;

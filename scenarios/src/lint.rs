@@ -14,6 +14,7 @@ mod volumes;
 mod workloads;
 
 pub use findings::{Finding, findings};
+pub use workloads::new_single_replica_warnings;
 
 use crate::scenario::SourcePositions;
 use sim_eks::Model;

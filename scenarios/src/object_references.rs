@@ -18,6 +18,8 @@ pub(crate) struct References {
     pub workload_reachability: SortedMap<String, bool>,
     /// The Services that have a selector.
     pub selecting_services: SortedSet<String>,
+    /// Those among them that clients outside the cluster can reach.
+    pub exposed_services: SortedSet<String>,
     /// The workloads that each Ingress, route or load balancer leads to.
     pub workloads_by_entry_point: SortedMap<String, SortedSet<String>>,
     /// Whether a Terraform plan has routes that are unknown until apply.

@@ -26,15 +26,19 @@ pub struct Diff {
     #[arg(help_heading = help::INPUT)]
     pub after: Vec<PathBuf>,
 
-    /// Run this built-in scenario or scenario file instead of the suite (repeatable)
+    /// Run this built-in scenario or scenario file instead of the audit's incidents (repeatable)
     #[arg(long = "scenario", value_name = "NAME|FILE", value_hint = ValueHint::FilePath, value_parser = scenario_name_parser())]
     #[arg(help_heading = help::SCENARIO)]
     pub scenarios: Vec<String>,
 
-    /// The suite of scenarios, as for benchmark [default: 2, unless you name scenarios]
+    /// Also run this suite of scenarios, as for benchmark
     #[arg(long, value_name = "N")]
     #[arg(help_heading = help::SCENARIO)]
     pub suite: Option<u32>,
+
+    /// Run every incident and compare every service, whatever the change can reach
+    #[arg(long, hide_short_help = true, help_heading = help::SCENARIO)]
+    pub exhaustive: bool,
 
     /// How much a metric may worsen, such as the failed requests or a downtime [default: 50%]
     #[arg(long, value_name = "PERCENT", value_parser = parse_threshold, allow_hyphen_values = true)]
@@ -49,7 +53,7 @@ pub struct Diff {
     pub fail_on_deletion: bool,
 
     /// Accept a broken reference, deletion or regression, named as in the result, such as 'Service shop/cart' or
-    /// regression:zone-lost:shop/cart (repeatable)
+    /// regression:zone-outage:shop/cart (repeatable)
     #[arg(long, value_name = "NAME")]
     pub accept: Vec<String>,
 

@@ -9,8 +9,6 @@ use ekssim::studies::{self, DiffScenarios, FitCheck, Limits, StudyDefinition};
 use scenarios::{Comparison, Suite};
 use std::path::{Path, PathBuf};
 
-/// The default for `--suite`. The scenarios of suite 2 measure user requests.
-const DEFAULT_SUITE: u32 = 2;
 /// The maximum number of scenarios in one diff.
 const SCENARIOS_MAX: usize = 100;
 
@@ -82,7 +80,8 @@ fn select_scenarios(arguments: &Diff) -> Result<DiffScenarios, Failure> {
     };
     let is_default = arguments.scenarios.is_empty();
     let mut scenarios = DiffScenarios::default();
-    scenarios.suite = arguments.suite.or(is_default.then_some(DEFAULT_SUITE)).map(suite).transpose()?;
+    scenarios.suite = arguments.suite.map(suite).transpose()?;
+    (scenarios.follows_change, scenarios.is_exhaustive) = (is_default, arguments.exhaustive);
     scenarios.named.clone_from(&arguments.scenarios);
     let scenario_file = |path: &PathBuf| {
         let is_toml = path.extension().is_some_and(|extension| extension == "toml") && path.is_file();

@@ -15,17 +15,18 @@
 //! | Files | Contents |
 //! | --- | --- |
 //! | `incidents`, `pinned_scenario` | the incidents, and their models before and after the change |
-//! | `derived_incidents` | the incidents of an audit that the change can affect |
+//! | `reach`, `scarcity`, `derived_incidents` | the services and the incidents of an audit that the change can affect |
+//! | `existing_volumes`, `presence`, `renames` | what carries over from the running cluster |
 //! | `metric_selection`, `metric`, `impairment` | the metrics that are compared for an incident |
 //! | `incident_comparison`, `runs` | the runs of an incident |
-//! | `screening` | the incidents that may end after a few replications |
+//! | `first_look` | the incidents that may end after a few replications |
 //! | `classification`, `statistics`, `limits`, `cost` | the tests for a regression and for a change in cost |
 //! | `margins` | the margins of memory and startup time |
 //! | `transitions` | when applying the change fails, and how to apply it safely |
 //! | `acceptance`, `trade_offs` | the regressions that pass |
 //! | `attribution`, `delta_debugging` | the search for the responsible changes |
 //! | `removals`, `defects` | the broken references, unchecked deletions and new defects |
-//! | `output`, `headline`, `table_lines`, `caveats` | the result |
+//! | `output`, `headline`, `table_lines`, `caveats`, `new_warnings` | the result |
 
 mod acceptance;
 mod attribution;
@@ -35,6 +36,8 @@ mod cost;
 mod defects;
 mod delta_debugging;
 mod derived_incidents;
+mod existing_volumes;
+mod first_look;
 mod headline;
 mod impairment;
 mod incident_comparison;
@@ -43,12 +46,15 @@ mod limits;
 mod margins;
 mod metric;
 mod metric_selection;
+mod new_warnings;
 mod output;
 mod pinned_scenario;
+mod presence;
+mod reach;
 mod removals;
 mod renames;
 mod runs;
-mod screening;
+mod scarcity;
 mod statistics;
 mod table_lines;
 mod trade_offs;
@@ -58,8 +64,9 @@ pub use limits::{CostLimit, Limits};
 
 use super::shared::{Runner, Source};
 use super::{StudyDefinition, StudyResult};
-use crate::{PlannedRuns, RunOptions, Store};
+use crate::{PlannedRuns, RunOptions, StoppingRule, Store};
 use derived_incidents::ClusterAtRest;
+use first_look::FirstLook;
 use incident_comparison::IncidentResult;
 use incidents::{Incident, IncidentLoader};
 use scenarios::{Comparison, InputErrors, Suite};
@@ -77,6 +84,16 @@ pub struct DiffScenarios {
     /// The paths of the two compared files, before and after the change. This is set only if they are scenario files.
     /// Any faults or scheduled changes that they define are simulated as one more incident.
     pub of_sides: Option<[String; 2]>,
+    /// Whether to run the incidents of an audit that the change can reach. A `suite` implies this.
+    pub follows_change: bool,
+    /// Whether to run all those incidents, and to compare all services, whatever the change can reach.
+    pub is_exhaustive: bool,
+}
+
+impl DiffScenarios {
+    fn has_derived_incidents(&self) -> bool {
+        self.follows_change || self.is_exhaustive || self.suite.is_some()
+    }
 }
 
 /// A study that finds the incidents that a change to the cluster makes worse or better, and the part of the change that
@@ -94,8 +111,8 @@ pub struct Diff<'s> {
     /// The cluster without an incident. `None` unless the cluster exists both before and after the change, and the
     /// change alters its model.
     at_rest: Option<ClusterAtRest>,
-    /// Whether `incidents` has a suite and the derived incidents, and not only the scenarios that the user names.
-    has_suite: bool,
+    /// Whether `incidents` has the derived incidents, and not only the scenarios that the user names.
+    has_derived_incidents: bool,
     /// What is wrong after the change before any incident.
     defects: Vec<Defect>,
 }
@@ -112,19 +129,28 @@ impl<'s> Diff<'s> {
         scenarios: &DiffScenarios,
         limits: Limits,
     ) -> Result<Self, InputErrors> {
-        let (has_suite, defects) = (scenarios.suite.is_some(), defects::of_change(comparison, source));
+        let (has_derived_incidents, defects) =
+            (scenarios.has_derived_incidents(), defects::of_change(comparison, source));
         // The new model would lack the broken routes and calls, and so look healthier and cheaper than the cluster.
         if !comparison.broken_references().is_empty() {
-            return Ok(Diff { comparison, source, limits, incidents: Vec::new(), at_rest: None, has_suite, defects });
+            return Ok(Diff {
+                comparison,
+                source,
+                limits,
+                incidents: Vec::new(),
+                at_rest: None,
+                has_derived_incidents,
+                defects,
+            });
         }
-        let loader = IncidentLoader::new(comparison, source);
+        let loader = IncidentLoader::new(comparison, source, scenarios.is_exhaustive);
         Ok(Diff {
             comparison,
             source,
             limits,
             incidents: loader.load_all(scenarios)?,
             at_rest: loader.at_rest,
-            has_suite,
+            has_derived_incidents,
             defects,
         })
     }
@@ -135,11 +161,14 @@ impl<'s> Diff<'s> {
     }
 
     fn run_incidents(&self, runner: &Runner<'_>) -> Result<Vec<IncidentResult>, StudyError> {
-        let screening = self.screening(runner)?;
+        let mut diff = self.clone();
+        let at_rest = diff.at_rest.as_mut().filter(|_| self.has_derived_incidents && self.needs_runs());
+        let first_look = at_rest.map(|at_rest| FirstLook::of(at_rest, runner)).transpose()?.flatten();
+        let first_look = first_look.filter(|_| !matches!(runner.options.runs, StoppingRule::Exactly(_)));
         let mut rows = runner.parallel_map(&self.incidents, |incident| {
-            self.run_incident(incident, screening.replications_for(incident), runner)
+            diff.run_incident(incident, first_look.as_ref().and_then(|it| it.replications_to_pass(incident)), runner)
         })?;
-        self.mark_trade_offs(&mut rows, runner)?;
+        diff.mark_trade_offs(&mut rows, runner)?;
         Ok(rows)
     }
 }
@@ -163,9 +192,14 @@ impl StudyDefinition for Diff<'_> {
         let rows = self.run_incidents(&runner)?;
         // The user's scenarios may show only the downside of a trade-off, so look for its benefit in the derived
         // incidents.
-        if !self.has_suite && !self.comparison.edits_only_workloads() && trade_offs::has_only_small_losses(&rows) {
+        if !self.has_derived_incidents
+            && !self.comparison.edits_only_workloads()
+            && trade_offs::has_only_small_losses(&rows)
+        {
             let mut wider = self.clone();
-            wider.incidents.extend(IncidentLoader::new(self.comparison, self.source).load_derived());
+            let named: Vec<&str> =
+                self.incidents[1..].iter().filter_map(|it| Some(&*it.newest_model()?.scenario)).collect();
+            wider.incidents.extend(IncidentLoader::new(self.comparison, self.source, false).load_derived(&named));
             let rows = wider.run_incidents(&runner)?;
             if rows.iter().any(|row| row.trade_off.is_some()) {
                 return Ok(wider.build_output(&rows, study));

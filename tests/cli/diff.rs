@@ -1,8 +1,9 @@
 //! Tests `ekssim diff`. A real regression must fail, with its cause named in the output. A harmless change must pass.
 
 mod derived_incidents;
+mod reach;
 mod references;
-mod screening;
+mod running_cluster;
 mod terraform_plans;
 mod trade_offs;
 mod transitions;
@@ -211,7 +212,7 @@ fn scenario_that_the_change_makes_invalid_is_reported() {
     let result = run_diff(&dir, "old.toml new.toml --scenario kill.toml --scenario suite-2/spot-wave --replications 1");
     let text = summary_text(&result);
     assert!(result["verdict"] == "open" && text.contains("cannot be run after the change"), "{text}");
-    assert!(text.contains("default/cart is removed or renamed"), "{text}");
+    assert!(text.contains("stops default/cart, starts default/basket"), "{text}");
 }
 
 #[test]

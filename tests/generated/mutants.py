@@ -4,6 +4,9 @@ A mutant is harmful if `run az-failure` or `audit` misses something that it does
 harmful mutant must fail `diff`. A mutant is harmless if it is not harmful and only adds capacity or changes a label,
 a tag or an image tag. At most 1 of 100 harmless ones may fail. The others take something away whose loss neither
 study need see, such as a route, so they are only counted.
+
+Neither study applies a change to a running cluster. So the edits of the subject `running` carry their own labels, and
+all of them are tested.
 """
 
 import argparse
@@ -86,6 +89,7 @@ class Mutant:
     location: Location
     value: Any
     is_benign: bool
+    is_labelled: bool = False
 
     def content(self) -> Any:
         parent = content = copy.deepcopy(self.subject.changed)
@@ -128,6 +132,37 @@ def subjects() -> list[Subject]:
         *(Subject(name, state, web) for name, state in states().items()),
         *(Subject(name, [config(), *stack], []) for name, stack in stacks.items()),
     ]
+
+
+def labelled_mutants() -> list[Mutant]:
+    zone_a, zone_b = ({k8s.ZONE_LABEL: f"us-east-1{zone}"} for zone in "ab")
+    index, store = k8s.workload("index", 1), k8s.workload("store", 3, "StatefulSet")
+    index["spec"]["strategy"] = {"type": "Recreate"}
+    volume = {"name": "data", "persistentVolumeClaim": {"claimName": "index"}}
+    k8s.pod_of(index).update(nodeSelector=zone_a, volumes=[volume])
+    store["spec"]["volumeClaimTemplates"] = k8s.volume_claim_templates()
+    k8s.pod_of(store)["nodeSelector"] = zone_a
+    workers = [k8s.workload("mailer", 1), k8s.workload("paused", 0), k8s.service("mailer")]
+    cluster = [k8s.cluster_config("abc", [k8s.node_group("core", 6, 6, 6)]), k8s.ingress("web")]
+    subject = Subject("running", [index, store, *workers, *well_built_service("web"), *cluster], [])
+    selector, replicas = ("spec", "template", "spec", "nodeSelector"), ("spec", "replicas")
+    harmful: list[tuple[Location, Any]] = [
+        ((0, *selector), zone_b),
+        ((1, *selector), zone_b),
+        ((4, "spec", "selector"), {"app": "miler"}),
+        ((5, *selector), zone_a),
+        ((5, *replicas), 0),
+        ((5,), DELETE),
+    ]
+    harmless: list[tuple[Location, Any]] = [
+        ((0, *selector), DELETE),
+        ((2, *replicas), 0),
+        ((2, *replicas), 2),
+        ((2,), DELETE),
+        ((3, *replicas), 1),
+        ((4,), DELETE),
+    ]
+    return [Mutant(subject, *edit, edit in harmless, is_labelled=True) for edit in harmful + harmless]
 
 
 def attributes(value: Any, location: Location) -> Iterator[tuple[Location, Any]]:
@@ -186,10 +221,12 @@ class Tester:
         subject.write(self.directory / old, subject.changed)
         subject.write(self.directory / new, mutant.content())
         (self.directory / "shared.yaml").write_text(k8s.to_yaml(subject.shared))
-        if subject.name not in self.misses_by_subject:
-            self.misses_by_subject[subject.name] = self.misses(subject, old)
         code, diff = self.call(subject, f"diff {old} {new}")
         verdict = "rejected" if code == INVALID_INPUT else str(diff.get("verdict"))
+        if mutant.is_labelled:
+            return "harmless" if mutant.is_benign else "harmful", verdict, set()
+        if subject.name not in self.misses_by_subject:
+            self.misses_by_subject[subject.name] = self.misses(subject, old)
         # Equal models give equal results, and the benign edits that keep the model are the most common ones.
         is_same = mutant.is_benign and verdict == "met" and diff["runs"] == 0
         misses = set() if is_same else self.misses(subject, new)
@@ -207,7 +244,7 @@ def main() -> int:
     parser.add_argument("--only", default="", help="test only the drawn mutants whose description has this text")
     arguments = parser.parse_args()
     every = [mutant for subject in subjects() for mutant in mutants_of(subject)]
-    drawn = random.Random(arguments.seed).sample(every, arguments.count)
+    drawn = labelled_mutants() + random.Random(arguments.seed).sample(every, arguments.count)
     counts: Counter[tuple[str, str]] = Counter()
     with tempfile.TemporaryDirectory() as directory:
         replications = ["--replications", arguments.replications] if arguments.replications else []
@@ -217,7 +254,7 @@ def main() -> int:
             counts[kind, verdict] += 1
             print(f"{kind:8} {verdict:8} {mutant}", *sorted(added)[:3], sep="; ", flush=True)
     print(
-        f"{counts.total()} of {len(every)} mutants:",
+        f"{counts.total()} of {len(every) + len(labelled_mutants())} mutants:",
         *(f"{n} {k} {v}" for (k, v), n in sorted(counts.items())),
         sep="\n",
     )

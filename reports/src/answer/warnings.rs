@@ -43,6 +43,11 @@ fn is_pinned(topic: NoteTopic<'_>) -> bool {
     matches!(topic, Fit | Unrendered(..) | BrokenReference | ServiceLimits | Replication)
 }
 
+/// Returns whether a warning that holds before and after a change can still hide a regression.
+fn limits_comparison(topic: NoteTopic<'_>) -> bool {
+    matches!(topic, NoteTopic::Fit | NoteTopic::Unrendered(..) | NoteTopic::NoWorkloads | NoteTopic::ExampleInput)
+}
+
 /// A warning about the input, with the number of plans in a study that produce it.
 struct InputWarning<'p> {
     note: &'p Note,
@@ -230,11 +235,17 @@ impl StudyResult {
         self.extend_scope(|scope| scope.add_plans(plans));
         let warnings = distinct_warnings(plans, true);
         let texts = input_warning_texts(&warnings, plans.len());
+        // A diff reports the warnings that are new on its own, so these were there before the change.
+        let is_of_change = self.study == "diff";
         self.edit_answer(|answer| {
             let is_missed = answer.screen.verdict == Some(VerdictStatus::Missed);
             let names_outages = answer.screen.remarks.iter().any(|it| matches!(it.topic, Topic::Down | Topic::Left));
             let plays_a_part = |note: &Note| !(names_outages && NoteTopic::of(note) == NoteTopic::SingleReplicas);
-            answer.extend(input_warning_entries(texts, is_missed, plays_a_part));
+            let topics: Vec<NoteTopic<'_>> = texts.iter().map(|(note, _)| NoteTopic::of(note)).collect();
+            for (at, entry) in input_warning_entries(texts, is_missed, plays_a_part).into_iter().enumerate() {
+                let is_folded = is_of_change && topics.get(at).is_some_and(|topic| !limits_comparison(*topic));
+                answer.extend([if is_folded { entry.weighing(Weight::Background) } else { entry }]);
+            }
         });
         self.add_json_warnings(warnings.iter().map(input_warning_json));
         self

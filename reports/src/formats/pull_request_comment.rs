@@ -1,7 +1,7 @@
 //! Renders the result of `ekssim diff` as a pull request comment.
 
 use super::markdown::escape_markdown;
-use crate::results::short_answer::{Remark, ShortAnswer, Topic};
+use crate::results::short_answer::{Remark, ShortAnswer, Topic, Weight};
 use crate::results::study_result::BorrowedTable;
 use crate::results::text::{harmless, truncate};
 use crate::results::{Row, StudyResult};
@@ -28,7 +28,7 @@ const SHOWN_WARNINGS_MAX: usize = 5;
 fn remarks_by_section(answer: &ShortAnswer) -> [Vec<String>; 3] {
     let fixes = answer.actions.iter().map(|action| format!("Fix: {}", action.text));
     let (mut sections, mut warnings) = ([Vec::new(), fixes.collect(), Vec::new()], 0..SHOWN_WARNINGS_MAX);
-    for Remark { topic, text, .. } in &answer.remarks {
+    for Remark { topic, text, weight, .. } in &answer.remarks {
         let (section, heading) = match topic {
             // The table already lists the causes.
             Topic::Cause => continue,
@@ -36,7 +36,7 @@ fn remarks_by_section(answer: &ShortAnswer) -> [Vec<String>; 3] {
             Topic::Removed => (0, "Not checked".to_owned()),
             // The assumed traffic is the same in every comment.
             Topic::Assumed => (2, Topic::Warning.heading()),
-            Topic::Warning if warnings.next().is_none() => (2, topic.heading()),
+            Topic::Warning if *weight == Weight::Background || warnings.next().is_none() => (2, topic.heading()),
             _ => (1, topic.heading()),
         };
         sections[section].push(format!("{heading}: {text}"));

@@ -14,6 +14,7 @@
 
 mod broken_references;
 mod descriptions;
+mod edited_parts;
 mod edits;
 mod eksctl;
 mod grouping;
@@ -23,6 +24,7 @@ mod sides;
 mod transitions;
 mod undone_edits;
 mod unsimulated_changes;
+mod unused_objects;
 
 use super::InputFiles;
 use super::terraform::{self, ResourceChange};
@@ -30,6 +32,7 @@ use super::{Filenames, Imported};
 use crate::problem::InputErrors;
 pub use broken_references::BrokenReference;
 use broken_references::settings_files_valid_only_for;
+pub use edited_parts::{EditEffect, EditedObject};
 use edits::Edit;
 use inputs::ParsedFiles;
 use scenario_trees::ScenarioTrees;
@@ -51,6 +54,7 @@ pub struct Comparison {
     transitions: Vec<Transition>,
     broken_references: Vec<BrokenReference>,
     undone_edits: Vec<String>,
+    emptied_services: Vec<String>,
     /// The broken references and removals that the user accepts, as sentences.
     accepted: Vec<String>,
     /// The names passed to `accept` that match no broken reference or removal.
@@ -83,6 +87,8 @@ pub struct UnsimulatedChange {
     /// Whether the change deletes or replaces the subject.
     #[doc(hidden)]
     pub is_removal: bool,
+    /// Whether the subject is deleted, and nothing in the input uses it.
+    pub is_unused: bool,
 }
 
 impl Comparison {
@@ -147,6 +153,8 @@ impl Comparison {
                 if sides.cluster_deletion_or_replacement().is_none() {
                     (comparison.broken_references, comparison.unsimulated) =
                         broken_references::compare(&before.references, after);
+                    comparison.emptied_services =
+                        broken_references::emptied_services(&before.references, &after.references);
                 }
                 for subject in settings_files_valid_only_for(before, after) {
                     let problem = "is invalid after the change. For details, pass it with -f".to_owned();
@@ -181,10 +189,16 @@ impl Comparison {
         unsimulated_changes.extend(unsimulated_changes::overridden_changes(sides, self));
         unsimulated_changes.extend(unsimulated_changes::endpoint_lockout_risk(self));
         unsimulated_changes.extend(unsimulated_changes::kubernetes_version_change(self));
+        unsimulated_changes.extend(unsimulated_changes::moves_of_idle_volume_users(self));
         unsimulated_changes.append(&mut self.unsimulated);
         // If a subject has several entries, keep the entry that reports its removal.
         unsimulated_changes.compact_sort_by(|a, b| {
-            (&a.subject, !a.is_removal, &a.reason).cmp(&(&b.subject, !b.is_removal, &b.reason))
+            (&a.subject, a.is_unused, !a.is_removal, &a.reason).cmp(&(
+                &b.subject,
+                b.is_unused,
+                !b.is_removal,
+                &b.reason,
+            ))
         });
         unsimulated_changes.dedup_by(|next, first| next.subject == first.subject);
         self.unsimulated = unsimulated_changes;
@@ -232,6 +246,12 @@ impl Comparison {
     #[doc(hidden)]
     pub fn broken_references(&self) -> &[BrokenReference] {
         &self.broken_references
+    }
+
+    /// Returns the Services that stay although the change removes their workloads.
+    #[doc(hidden)]
+    pub fn emptied_services(&self) -> &[String] {
+        &self.emptied_services
     }
 
     /// Describes the edits that an autoscaler undoes.
@@ -308,8 +328,11 @@ impl Comparison {
 fn edited_workload(edit: &Edit) -> Option<String> {
     match edit.path_segments()[..] {
         ["deployments", _, "observed_pods" | "container_history", ..] => None,
-        ["deployments", id, ..] if id.contains('/') => Some(id.to_owned()),
-        ["deployments", id, ..] => Some(format!("default/{id}")),
+        ["deployments", id, ..] => Some(with_namespace(id)),
         _ => None,
     }
+}
+
+fn with_namespace(id: &str) -> String {
+    if id.contains('/') { id.to_owned() } else { format!("default/{id}") }
 }

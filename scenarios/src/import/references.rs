@@ -29,7 +29,7 @@ use crate::yaml::{Node, parse_fragment};
 use components::Component;
 use contradictions::Client;
 use declarations::{Declaration, Need, ObjectName};
-pub(super) use declarations::{is_cluster_scoped, nodes_at, text_at};
+pub(super) use declarations::{is_cluster_scoped, is_exposed, nodes_at, text_at};
 use listings::Listings;
 pub(super) use reporting::warn_of_broken_references;
 use services::Services;
@@ -239,6 +239,7 @@ impl<'a> Resolver<'a> {
             }
         }
         if !declaration.selector.is_empty() {
+            self.references.exposed_services.extend(declaration.is_exposed.then_some(source));
             self.add_selection(name, line);
         }
     }

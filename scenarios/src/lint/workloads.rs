@@ -8,6 +8,7 @@ use sim_eks::internal::disruptions_allowed;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::{DisruptionBudget, Note, PlannedWorkload};
 use sim_eks::spec::{ServiceGraph, Spec};
+use sim_kernel::internal::SortedSet;
 
 /// Returns whether a workload has pods on EC2 nodes when the run starts. The lint rules about nodes skip Fargate pods,
 /// because AWS manages Fargate nodes.
@@ -69,6 +70,20 @@ pub(super) fn blocking_pdb_warnings(model: &Model, positions: &SourcePositions<'
 /// - Bare pods, which have no replica count.
 /// - Node autoscalers, because leader election keeps only one replica active anyway.
 pub(super) fn single_replica_warnings(model: &Model) -> Vec<Note> {
+    warn_of_single_replicas(model, single_replicas(model))
+}
+
+/// Warns about the workloads that have a single replica, or one with a zonal volume, only after a change.
+pub fn new_single_replica_warnings([before, after]: [&Model; 2]) -> Vec<Note> {
+    let identity =
+        |model: &Model, index| (model.workload_full_name(index), Spec::of(model).workload(index).has_zonal_volume());
+    let earlier: SortedSet<_> = single_replicas(before).into_iter().map(|index| identity(before, index)).collect();
+    let mut later = single_replicas(after);
+    later.retain(|index| !earlier.contains(&identity(after, *index)));
+    warn_of_single_replicas(after, later)
+}
+
+fn single_replicas(model: &Model) -> Vec<usize> {
     let node_autoscalers = model.autoscaler.iter().chain(&model.objects.node_autoscaling.second);
     let exempt: Vec<usize> = node_autoscalers.filter_map(|autoscaler| autoscaler.deployment).collect();
     let is_single = |index: &usize| {
@@ -77,9 +92,12 @@ pub(super) fn single_replica_warnings(model: &Model) -> Vec<Note> {
         let is_fixed = deployment.control.job.is_none() && !workload.has_hpa() && workload.has_managed_replicas();
         deployment.replicas == 1 && is_fixed && !exempt.contains(index) && runs_on_ec2_nodes(model, deployment)
     };
-    let (with_volume, stateless): (Vec<usize>, Vec<usize>) = (0..model.deployments.len())
-        .filter(is_single)
-        .partition(|index| Spec::of(model).workload(*index).has_zonal_volume());
+    (0..model.deployments.len()).filter(is_single).collect()
+}
+
+fn warn_of_single_replicas(model: &Model, workloads: Vec<usize>) -> Vec<Note> {
+    let (with_volume, stateless): (Vec<usize>, Vec<usize>) =
+        workloads.into_iter().partition(|index| Spec::of(model).workload(*index).has_zonal_volume());
     let warn = |indices: &[usize], rest: &str| {
         let names: Vec<String> = indices.iter().map(|index| model.workload_full_name(*index)).collect();
         let verb = if names.len() == 1 { "has" } else { "each have" };

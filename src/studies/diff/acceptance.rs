@@ -1,6 +1,6 @@
 //! The names of regressions, and the regressions that a team accepts.
 //!
-//! `regression:zone-lost:shop/cart` names the metrics of one service in one incident, and `regression:zone-lost` all
+//! `regression:zone-outage:shop/cart` names the metrics of one service in one incident, and `regression:zone-outage` all
 //! metrics of the incident. Names come from `--accept` and from the table `service_limits.accepted`.
 
 use super::Diff;
@@ -9,6 +9,7 @@ use super::incident_comparison::IncidentResult;
 use super::incidents::Incident;
 use super::table_lines::TableLine;
 use crate::studies::shared::REGRESSION_PREFIX;
+use crate::studies::shared::cluster_incidents::Event;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::SortedSet;
 
@@ -27,9 +28,37 @@ impl Diff<'_> {
             if subject.is_empty() { of_incident.clone() } else { format!("{of_incident}:{subject}") };
         let is_accepted =
             |name: &String| self.comparison.other_accepted_names().contains(name) || self.reason_for(name).is_some();
-        let name = [line.regression_name.clone(), of_incident].into_iter().find(is_accepted)?;
+        let upgrades_all = incident.event == Some(Event::NodeUpgrade) && incident.name.ends_with("node-upgrade");
+        let groups =
+            incident.newest_model().into_iter().filter(|_| upgrades_all).flat_map(|it| &it.cluster.node_groups);
+        let of_groups = groups.map(|group| format!("{}:{}", incident.name, group.name));
+        let former = self
+            .former_names_of(incident)
+            .iter()
+            .map(|name| (*name).to_owned())
+            .chain(of_groups)
+            .map(|name| format!("{REGRESSION_PREFIX}{name}"));
+        let name = std::iter::once(of_incident)
+            .chain(former)
+            .flat_map(|it| [format!("{it}:{subject}"), it])
+            .find(is_accepted)?;
         line.finding = MetricFinding::Accepted;
         Some(name)
+    }
+
+    /// Returns the scenarios of suite 2 under whose names earlier releases reported the regressions of an incident.
+    fn former_names_of(&self, incident: &Incident) -> &'static [&'static str] {
+        let had_own_row = !self.comparison.edits_only_workloads()
+            || self.at_rest.as_ref().is_some_and(|at_rest| at_rest.reach.is_cluster_wide);
+        match incident.event {
+            Some(Event::ZoneOutage) => &["zone-lost"],
+            // For an edit of existing applications, the loss of a zone stood for these too.
+            Some(Event::SubnetCut) if !had_own_row => &["zone-lost"],
+            Some(Event::NatOutage) if !had_own_row => &["zone-lost", "peak-nat-lost"],
+            Some(Event::NodeFailure) => &["node-lost"],
+            Some(Event::NodeUpgrade) => &["node-upgrade"],
+            _ => &[],
+        }
     }
 
     fn reason_for(&self, name: &str) -> Option<&String> {

@@ -2,7 +2,7 @@
 
 use super::Diff;
 use super::incident_comparison::IncidentResult;
-use super::incidents::{Incident, IncidentKind};
+use super::incidents::Incident;
 use super::renames::former_names;
 use super::statistics::MIN_RUNS_FOR_INTERVAL;
 use reports::internal::answer::{Entry, Label};
@@ -11,7 +11,7 @@ use scenarios::UnsimulatedChange;
 use sim_eks::Model;
 use sim_eks::internal::NoteTopic;
 use sim_eks::internal::{ListStyle, short_list};
-use sim_eks::plan::{Note, NoteKind};
+use sim_eks::plan::{NodeGroup, Note, Subnet};
 use sim_eks::quantity::counted;
 use sim_kernel::internal::SortedSet;
 use sim_study::Unit;
@@ -19,12 +19,13 @@ use sim_study::Unit;
 /// The maximum number of unsimulated changes, and of new warnings, that each get their own sentence. Any others are
 /// summarized as a count.
 const LISTED_CAVEATS_MAX: usize = 5;
+const ADDRESSES_PER_PREFIX: u64 = 16;
 
 impl Diff<'_> {
     /// Describes the parts of the change that could matter but were not simulated. If there are any, the diff cannot
     /// pass: its verdict is at best inconclusive.
     pub(super) fn unsimulated_changes(&self) -> Vec<String> {
-        self.unsimulated_changes_where(|_| true)
+        self.unsimulated_changes_where(|change| !change.is_unused)
     }
 
     fn unsimulated_changes_where(&self, is_included: fn(&UnsimulatedChange) -> bool) -> Vec<String> {
@@ -32,7 +33,13 @@ impl Diff<'_> {
         let has_both_clusters = self.comparison.before().is_some() && self.comparison.after().is_some();
         let uncompared =
             self.incidents.iter().filter(|_| has_both_clusters).filter_map(|it| self.reason_not_compared(it));
-        uncompared.chain(unsimulated).collect()
+        let volumes = self.at_rest.iter().flat_map(|at_rest| &at_rest.volumes.doubtful_workloads).map(|name| {
+            format!(
+                "{name} can no longer run in every zone that its volume may be in, and would then stay Pending. Pass its \
+                 PersistentVolume with -f"
+            )
+        });
+        volumes.chain(self.prefix_delegation_risk()).chain(uncompared).chain(unsimulated).collect()
     }
 
     fn reason_not_compared(&self, incident: &Incident) -> Option<String> {
@@ -66,7 +73,7 @@ impl Diff<'_> {
             )
         }));
         texts.extend(self.unjudged_margins_caveat());
-        texts.extend(self.renamed_services_caveat().into_iter().chain(self.removed_services_caveat()));
+        texts.extend(self.renamed_services_caveat());
         // An incident whose comparison stops early has fewer replications by design.
         let most_replications = rows.iter().map(|row| row.replications).filter(|count| *count > 0).max();
         let has_both_clusters = self.comparison.before().is_some() && self.comparison.after().is_some();
@@ -80,40 +87,9 @@ impl Diff<'_> {
         texts.extend(assumed.collect::<SortedSet<String>>());
         let qualifications = texts.into_iter().map(|text| Label::Caveat.entry(text));
         let warnings =
-            self.new_warnings().into_iter().map(|note| format!("new with this change: {}", warning_text(note)));
+            self.new_warnings().into_iter().map(|note| format!("new with this change: {}", warning_text(&note)));
         let warnings = truncate_and_note_remainder(warnings.collect(), "new warning", "new warnings").into_iter();
         qualifications.chain(warnings.map(|text| Label::Warning.entry(text))).collect()
-    }
-
-    /// Returns the input warnings that the change introduces: those that appear after the change but not before it.
-    pub(super) fn new_warnings(&self) -> Vec<&Note> {
-        let mut new: Vec<&Note> = Vec::new();
-        for incident in self.incidents.iter().filter(|incident| !matches!(incident.kind, IncidentKind::Transition(_))) {
-            let [Ok(before), Ok(after)] = &incident.models else { continue };
-            let known: SortedSet<String> = input_warnings(before).chain(new.iter().copied()).map(warning_key).collect();
-            new.extend(input_warnings(after).filter(|note| !known.contains(&warning_key(note))));
-        }
-        new
-    }
-
-    /// Returns the model of the changed cluster in normal operation, with the input warnings from all incidents added
-    /// to its `notes`. Warnings that the change introduces are left out, because they are reported separately.
-    pub(super) fn model_with_preexisting_warnings(&self) -> Option<Model> {
-        let mut model = Model::clone(self.incidents.first()?.models[1].as_ref().ok()?);
-        let mut known: SortedSet<String> = input_warnings(&model).map(warning_key).collect();
-        let faults = self
-            .incidents
-            .iter()
-            .filter(|incident| incident.kind == IncidentKind::Fault && incident.needs_simulation());
-        let fault_warnings = faults.flat_map(|incident| &incident.models[1]).flat_map(|model| input_warnings(model));
-        model.notes.extend(fault_warnings.filter(|note| known.insert(warning_key(note))).cloned());
-        let new: SortedSet<String> = self.new_warnings().into_iter().map(warning_key).collect();
-        let runs_own_scenario =
-            self.incidents.iter().any(|it| it.kind == IncidentKind::Fault && it.pinned_scenario.is_none());
-        // If the compared files are scenarios, their faults and changes are simulated after all.
-        let is_outdated = |note: &Note| runs_own_scenario && NoteTopic::of(note) == NoteTopic::IgnoredSteps;
-        model.notes.retain(|note| !new.contains(&warning_key(note)) && !is_outdated(note));
-        Some(model)
     }
 
     /// Returns a sentence that lists the services that are compared under two names.
@@ -129,36 +105,44 @@ impl Diff<'_> {
         })
     }
 
-    /// Returns a sentence that lists the services that exist only before the change, and so cannot be compared.
-    fn removed_services_caveat(&self) -> Option<String> {
-        let [Ok(before), Ok(after)] = &self.incidents.first()?.models else { return None };
-        let names = |model: &Model| model.monitored_services().into_iter().map(|it| it.name).collect::<SortedSet<_>>();
-        let mut removed: Vec<String> = names(before).difference(&names(after)).cloned().collect();
-        let renamed: SortedSet<String> = former_names([before, after]).into_values().collect();
-        removed.retain(|name| !renamed.contains(name));
-        removed.retain(|name| !self.deletions().any(|deletion| deletion.subject.ends_with(&format!(" {name}"))));
-        let verb = if removed.len() == 1 { "is" } else { "are" };
-        (!removed.is_empty()).then(|| {
+    /// The model counts a subnet's free addresses, but not its free blocks. In the worst case, each address in use takes
+    /// another block, and so do those that AWS reserves at both ends.
+    fn prefix_delegation_risk(&self) -> Option<String> {
+        let [before, after] = &self.at_rest.as_ref()?.models;
+        let is_enabled = !before.parameters.vpc_cni.prefix_delegation && after.parameters.vpc_cni.prefix_delegation;
+        let may_lack_blocks = |(index, subnet): &(usize, &Subnet)| {
+            let size = 1_u64 << (32 - subnet.cidr.prefix_len());
+            let of_others = subnet.free.map_or(0, |free| size.saturating_sub(free.into()));
+            let old_index = before.cluster.network.subnets.iter().position(|old| old.cidr == subnet.cidr);
+            let used = of_others + old_index.map_or(0, |index| addresses_of_nodes(before, index));
+            addresses_of_nodes(after, *index) > 0 && used + 2 >= size / ADDRESSES_PER_PREFIX
+        };
+        let subnets = after.cluster.network.subnets.iter().enumerate().filter(|_| is_enabled).filter(may_lack_blocks);
+        let names: Vec<&String> = subnets.map(|(_, subnet)| &subnet.name).collect();
+        (!names.is_empty()).then(|| {
             format!(
-                "{} {verb} removed or renamed, and not compared",
-                short_list(removed, LISTED_CAVEATS_MAX, ListStyle::AndAllowingOneExtra)
+                "prefix delegation needs free /28 blocks, and the addresses in use may leave none in {}. New pods would \
+                 then get no address. Check that, or use new subnets or a subnet CIDR reservation",
+                short_list(names, LISTED_CAVEATS_MAX, ListStyle::AndAllowingOneExtra)
             )
         })
     }
 }
 
+/// Returns the most addresses that the nodes in a subnet hold without prefixes. A NodePool's nodes are not known yet, so it
+/// counts with all pods, and as many addresses again in its warm pools.
+fn addresses_of_nodes(model: &Model, subnet: usize) -> u64 {
+    let pods: u64 = model.deployments.iter().map(|workload| u64::from(workload.replicas)).sum();
+    let addresses = |group: &NodeGroup| {
+        let per_node = u64::from(group.preferred().max_enis * group.preferred().ipv4_per_eni);
+        let total = if group.pool.is_some() { 2 * pods + per_node } else { u64::from(group.desired.max(1)) * per_node };
+        total.div_ceil(group.subnets.len() as u64)
+    };
+    model.cluster.node_groups.iter().filter(|group| group.subnets.contains(&subnet)).map(addresses).sum()
+}
+
 pub(super) fn describe_unsimulated(change: &UnsimulatedChange) -> String {
     format!("{}: {}", change.subject, change.reason)
-}
-
-fn input_warnings(model: &Model) -> impl Iterator<Item = &Note> {
-    model.notes.iter().filter(|note| note.kind == NoteKind::Warning)
-}
-
-/// Returns a key that identifies the same warning before and after the change. It omits the source position and all
-/// digits, because counts and line numbers may differ.
-fn warning_key(note: &Note) -> String {
-    format!("{}: {}", note.field, note.text.replace(|letter: char| letter.is_ascii_digit(), ""))
 }
 
 /// Formats a warning, prefixed with the input field that it concerns. The prefix is omitted for `deployments`, whose

@@ -102,8 +102,13 @@ impl Diff<'_> {
                     less if less <= -REPORTED_DIFFERENCE_MIN_USD => Some(format!("saves {} a month{scope}", usd(less))),
                     _ => Some(format!("costs the same{scope}")),
                 };
-                let clauses: Vec<String> =
-                    deletion_clause.into_iter().chain(cost).chain(self.effect_clauses(rows)).collect();
+                let clauses: Vec<String> = self
+                    .presence_clauses()
+                    .into_iter()
+                    .chain(deletion_clause)
+                    .chain(cost)
+                    .chain(self.effect_clauses(rows))
+                    .collect();
                 format!("This change {}", join_with_and(&clauses))
             }
         }
@@ -115,7 +120,7 @@ impl Diff<'_> {
         let count = |finding| self.count_incidents(rows, |row| row.most_severe_finding() == finding);
         let ((worse, all), (better, _)) = (count(MetricFinding::Worse), count(MetricFinding::Better));
         let (inconclusive, slightly) = (count(MetricFinding::Inconclusive).0, count(MetricFinding::SlightlyWorse).0);
-        let (is_single, all) = (all == 1, counted(all, "incident"));
+        let (total, all) = (all, counted(all, "incident"));
         let mut clauses = Vec::new();
         clauses.extend(match rows[0].most_severe_finding() {
             MetricFinding::Worse | MetricFinding::Accepted => Some("harms normal operation".to_owned()),
@@ -141,7 +146,8 @@ impl Diff<'_> {
         let changed: Vec<String> =
             first.into_iter().chain(counts.map(|(count, how)| format!("{count} {how}"))).collect();
         match (changed.is_empty(), inconclusive) {
-            (true, 0) if is_single => clauses.push("does not make the incident worse".to_owned()),
+            (true, 0) if total == 0 => clauses.push("affects no incident".to_owned()),
+            (true, 0) if total == 1 => clauses.push("does not make the incident worse".to_owned()),
             (true, 0) => clauses.push(format!("makes none of {all} worse")),
             (true, _) => clauses.push(format!("is inconclusive in {inconclusive} of {all}")),
             (false, 0) => clauses.push(format!("makes {}", join_with_and(&changed))),

@@ -2,12 +2,13 @@
 //! their limit is reached.
 
 use super::classification::MetricFinding;
+use super::first_look::{FEW_REPLICATIONS, is_settled};
 use super::impairment::Impairment;
 use super::incidents::{Incident, IncidentKind};
 use super::metric::{Aggregation, Metric, ValueSource};
 use super::metric_selection::{metrics_to_compare, metrics_without_comparison};
+use super::reach::Reach;
 use super::runs::{RunsByZone, is_suite_scenario};
-use super::screening::agrees;
 use super::statistics::{FALSE_POSITIVE_RATE, FalsePositiveRates};
 use super::table_lines::{ComparedMetric, TableLine, mean_cell};
 use super::trade_offs::GainsAndLosses;
@@ -25,7 +26,9 @@ use sim_study::{AnalysisSchedule, StudyError};
 use std::sync::Arc;
 
 /// The default maximum number of replications for an incident whose comparison stays inconclusive.
-pub(super) const DEFAULT_REPLICATIONS_MAX: u32 = 4 * StoppingRule::FIRST;
+const DEFAULT_REPLICATIONS_MAX: u32 = 4 * StoppingRule::FIRST;
+/// The fraction of the regression threshold up to which two means count as equal.
+const NEGLIGIBLE_FRACTION: f64 = 0.1;
 /// The minimum request success rate and replica availability of a healthy cluster. The value is an assumption.
 const HEALTHY_AVAILABILITY_MIN: f64 = 0.99;
 
@@ -91,12 +94,12 @@ impl Diff<'_> {
         self.comparison.transitions().get(index)
     }
 
-    /// Compares an incident before and after the change. Stops early if the results match at one of the replication
-    /// counts in `screenings`.
+    /// Compares an incident before and after the change. With `passes_after`, it can end before the first analysis: after that
+    /// many replications if the two sides agree, or after a few if the change is clearly worse.
     pub(super) fn run_incident(
         &self,
         incident: &Incident,
-        screenings: &[u32],
+        passes_after: Option<u32>,
         runner: &Runner<'_>,
     ) -> Result<IncidentResult, StudyError> {
         let transition = self.transition_of(incident);
@@ -108,7 +111,9 @@ impl Diff<'_> {
             }
             _ if incident.kind == IncidentKind::Margins => self.compare_margins(incident),
             _ if !incident.needs_simulation() => IncidentResult::default(),
-            [Ok(before), Ok(after)] => self.compare_before_and_after(incident, [before, after], screenings, runner)?,
+            [Ok(before), Ok(after)] => {
+                self.compare_before_and_after(incident, [before, after], passes_after, runner)?
+            }
             _ => self.run_without_comparison(incident, runner)?,
         };
         if let Some(transition) = transition {
@@ -121,32 +126,45 @@ impl Diff<'_> {
         &self,
         incident: &Incident,
         models: [&Arc<Model>; 2],
-        screenings: &[u32],
+        passes_after: Option<u32>,
         runner: &Runner<'_>,
     ) -> Result<IncidentResult, StudyError> {
         let analyses = self.replications_per_interim_analysis(incident, runner.options);
         let is_routine = self.transition_of(incident).is_some_and(|transition| transition.is_routine);
-        // The checks for an early stop never report a regression, so they use none of the allowed false positive rate.
-        let mut counts = screenings.iter().filter(|count| **count < analyses[0]).chain(&analyses).copied().peekable();
+        let early = passes_after.into_iter().flat_map(|count| [count, FEW_REPLICATIONS]).filter(|it| *it < analyses[0]);
+        let counts: SortedSet<u32> = early.chain(analyses.iter().copied()).collect();
+        let tests = counts.iter().filter(|count| **count >= FEW_REPLICATIONS.min(analyses[0])).count();
+        let mut counts = counts.into_iter().peekable();
+        let stops_services = !self.stopped_and_started()[0].is_empty();
         let cluster = PreparedCluster::of(models[1]);
         let (replications, sides, mut compared, accepted_names, doubt) = loop {
             let count = counts.next().expect("the last analysis ends the loop");
             let mut sides = runner.parallel_map(&models, |model| RunsByZone::run(model, count, runner))?.into_iter();
             let sides = [(); 2].map(|()| sides.next().expect("both models were run"));
-            let mut compared = self.compare_metrics(incident.kind, &sides, analyses.len());
+            let mut compared = self.compare_metrics(incident, &sides, tests);
+            if counts.peek().is_none() {
+                self.dismiss_noise(&mut compared);
+            }
+            // A total over all services improves if a weak one is gone.
+            for each in compared.iter_mut().filter(|it| stops_services && it.line.finding == MetricFinding::Better) {
+                if !matches!(each.metric.value_source, ValueSource::PerWorkload(..)) {
+                    each.line.finding = MetricFinding::Same;
+                }
+            }
             let accept = |it: &mut ComparedMetric| self.name_and_accept(incident, it.metric.subject(), &mut it.line);
             let accepted_names: Vec<String> = compared.iter_mut().filter_map(accept).collect();
             let doubt = doubt_regressions_of_assumed_replicas(&mut compared, &sides[1], &cluster);
             if is_routine {
                 excuse_disruption_within_limits(&mut compared);
             }
+            let worst = compared.iter().map(|each| each.line.finding).min();
             let is_decided = match count < analyses[0] {
-                true => compared.iter().all(|each| agrees(each, self.limits.threshold)),
-                // More runs cannot tell the replica count.
-                false => {
-                    doubt.is_some()
-                        || compared.iter().map(|each| each.line.finding).min() != Some(MetricFinding::Inconclusive)
+                true if worst == Some(MetricFinding::Worse) => {
+                    count >= FEW_REPLICATIONS && has_no_other_suspect(&compared)
                 }
+                true => passes_after <= Some(count) && compared.iter().all(|it| is_settled(it, self.limits.threshold)),
+                // More runs cannot tell the replica count.
+                false => doubt.is_some() || worst != Some(MetricFinding::Inconclusive),
             };
             if is_decided || counts.peek().is_none() {
                 break (count, sides, compared, accepted_names, doubt);
@@ -180,6 +198,19 @@ impl Diff<'_> {
         })
     }
 
+    /// Passes the metrics that stay inconclusive although their means are equal, or the change cannot reach their service.
+    fn dismiss_noise(&self, compared: &mut [ComparedMetric]) {
+        for ComparedMetric { metric, pairs, line } in compared {
+            let negligible = NEGLIGIBLE_FRACTION * self.limits.threshold * metric.reference_loss(pairs.means()[0]);
+            let is_unreached = matches!(metric.value_source, ValueSource::PerWorkload(..))
+                && self.at_rest.as_ref().is_some_and(|it| !it.reach.has(metric.subject()));
+            let is_equal = !pairs.0.is_empty() && pairs.mean_increase() <= negligible;
+            if line.finding == MetricFinding::Inconclusive && (is_equal || is_unreached) {
+                (line.finding, line.cells[1].difference) = (MetricFinding::Same, None);
+            }
+        }
+    }
+
     /// Compares all metrics of an incident.
     ///
     /// The allowed false positive rate is divided evenly among three groups: the metrics with an objective, those of the
@@ -187,18 +218,14 @@ impl Diff<'_> {
     /// tests of the first two groups too insensitive.
     pub(super) fn compare_metrics(
         &self,
-        kind: IncidentKind,
+        incident: &Incident,
         sides: &[RunsByZone; 2],
         analyses: usize,
     ) -> Vec<ComparedMetric> {
-        let is_edited =
-            |metric: &Metric| self.at_rest.as_ref().is_some_and(|it| it.edited_services.contains(metric.subject()));
-        let metrics = metrics_to_compare(
-            kind,
-            sides,
-            &is_edited,
-            self.at_rest.as_ref().is_some_and(|it| it.edits_only_applications),
-        );
+        let everything = Reach::of_everything();
+        let reach = self.at_rest.as_ref().map_or(&everything, |at_rest| &at_rest.reach);
+        let is_edited = |metric: &Metric| reach.edited_services.contains(metric.subject());
+        let metrics = metrics_to_compare(incident, sides, reach);
         let incident_count = self.incidents.iter().filter(|incident| incident.needs_simulation()).count();
         let group_of =
             |metric: &Metric| if metric.objective.is_some() { 0 } else { 2 - usize::from(is_edited(metric)) };
@@ -247,6 +274,12 @@ impl Diff<'_> {
             ..IncidentResult::default()
         })
     }
+}
+
+/// Returns whether more runs would name no further regression, so that accepting those found is enough.
+fn has_no_other_suspect(compared: &[ComparedMetric]) -> bool {
+    let subjects = |finding| compared.iter().filter(move |it| it.line.finding == finding).map(|it| it.metric.subject());
+    subjects(MetricFinding::Inconclusive).all(|suspect| subjects(MetricFinding::Worse).any(|it| it == suspect))
 }
 
 /// Selects and sorts the metrics to report for an incident. Only the metrics with the most severe finding are kept. If

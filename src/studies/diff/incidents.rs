@@ -6,7 +6,7 @@ use super::DiffScenarios;
 use super::derived_incidents::ClusterAtRest;
 use super::pinned_scenario::{PinnedScenario, fingerprint, with_imported_files};
 use crate::studies::shared::Source;
-use crate::studies::shared::cluster_incidents::SCENARIO as AUDIT_SCENARIO;
+use crate::studies::shared::cluster_incidents::{Event, SCENARIO as AUDIT_SCENARIO};
 use scenarios::{Comparison, Imported, InputErrors, Suite, Transition, TransitionVariant};
 use sim_eks::Model;
 use sim_eks::plan::NodeGroup;
@@ -46,6 +46,10 @@ pub(super) struct Incident {
     pub name: String,
     pub title: String,
     pub kind: IncidentKind,
+    /// What happens, if the diff has chosen the incident.
+    pub event: Option<Event>,
+    /// Whether the node of an edited workload fails. Which other pods it holds is then a matter of chance.
+    pub is_aimed_at_edit: bool,
     /// The models before and after the change.
     pub models: [ModelOrError; 2],
     /// Whether runs are unnecessary, because the model is the same before and after the change, or the faults affect
@@ -67,7 +71,16 @@ impl Incident {
     ) -> Incident {
         let is_unaffected = matches!(&sides, [Ok(before), Ok(after)] if fingerprint(before) == fingerprint(after));
         let name = Path::new(scenario).file_stem().unwrap_or_default().to_string_lossy().into_owned();
-        Incident { name, title, kind, models: sides, is_unaffected, pinned_scenario }
+        Incident {
+            name,
+            title,
+            kind,
+            event: None,
+            is_aimed_at_edit: false,
+            models: sides,
+            is_unaffected,
+            pinned_scenario,
+        }
     }
 
     pub fn needs_simulation(&self) -> bool {
@@ -96,19 +109,30 @@ pub(super) struct LoadedIncident {
 }
 
 impl<'s> IncidentLoader<'s> {
-    pub fn new(comparison: &'s Comparison, source: Source<'s>) -> IncidentLoader<'s> {
+    pub fn new(comparison: &'s Comparison, source: Source<'s>, is_exhaustive: bool) -> IncidentLoader<'s> {
         let (files, edited_workloads) = ([comparison.before(), comparison.after()], comparison.edited_workloads());
         let mut loader = IncidentLoader { comparison, source, files, edited_workloads, at_rest: None };
-        loader.at_rest = loader.load_at_rest();
+        loader.at_rest = loader.load_at_rest(is_exhaustive);
         loader
     }
 
     pub fn load_all(&self, scenarios: &DiffScenarios) -> Result<Vec<Incident>, InputErrors> {
-        let suite = scenarios.suite.iter().flat_map(|suite| suite.questions).map(|question| question.name);
+        // A new cluster has nothing to compare with, so it is benchmarked.
+        let benchmark = (scenarios.follows_change && self.comparison.before().is_none()).then(Suite::second);
+        let suite = scenarios
+            .suite
+            .as_ref()
+            .or(benchmark.as_ref())
+            .into_iter()
+            .flat_map(|suite| suite.questions)
+            .map(|question| question.name);
         let names: Vec<&str> = suite.chain(scenarios.named.iter().map(String::as_str)).collect();
-        let Some(normal) = self.load_normal_operation(&names)? else { return Ok(Vec::new()) };
-        let needs_scale_out =
-            scenarios.suite.is_some() && !names.contains(&SCALE_OUT_SCENARIO) && lowers_max_cpu_capacity(&normal);
+        let bases = if names.is_empty() && scenarios.follows_change { &[AUDIT_SCENARIO] } else { &names[..] };
+        let Some(mut normal) = self.load_normal_operation(bases)? else { return Ok(Vec::new()) };
+        normal.event = names.is_empty().then_some(Event::SteadyState);
+        let needs_scale_out = scenarios.has_derived_incidents()
+            && !names.contains(&SCALE_OUT_SCENARIO)
+            && lowers_max_cpu_capacity(&normal);
         let mut incidents = vec![normal];
         if self.comparison.after().is_none() {
             return Ok(incidents);
@@ -127,8 +151,8 @@ impl<'s> IncidentLoader<'s> {
         if needs_scale_out {
             incidents.push(self.load(SCALE_OUT_SCENARIO, IncidentKind::ScaleOut, Vec::new()).incident);
         }
-        if scenarios.suite.is_some() {
-            incidents.extend(self.load_derived());
+        if scenarios.has_derived_incidents() {
+            incidents.extend(self.load_derived(&names));
         }
         // Without a change, the models differ at most in image tags and in the order of their objects.
         if self.comparison.changes().is_empty() {
@@ -148,6 +172,11 @@ impl<'s> IncidentLoader<'s> {
         // Suite 1 gets no limits, because they would change the meaning of its objectives on recovery.
         if kind == IncidentKind::Derived || Suite::second().questions.iter().any(|it| it.name == scenario) {
             pinned_scenario.service_limits = self.at_rest.as_ref().and_then(ClusterAtRest::service_limits).cloned();
+        }
+        if let Some(ClusterAtRest { reach, volumes, .. }) = &self.at_rest {
+            pinned_scenario.volumes = volumes.clone();
+            let is_narrow = scenario == AUDIT_SCENARIO && !reach.has_all_services();
+            pinned_scenario.services_with_requests = is_narrow.then(|| reach.services.clone());
         }
         let loaded = pinned_scenario.load_before_and_after(self.source, self.files);
         let errors = loaded.each_ref().map(|side| side.as_ref()?.as_ref().err().cloned());

@@ -82,6 +82,8 @@ pub(super) fn incident(at_rest: &ClusterAtRest) -> Option<Incident> {
         name: "margins".to_owned(),
         title: "margins".to_owned(),
         kind: IncidentKind::Margins,
+        event: None,
+        is_aimed_at_edit: false,
         models: at_rest.models.clone().map(Ok),
         is_unaffected: true,
         pinned_scenario: None,

@@ -2,14 +2,17 @@
 //! metrics that detect regressions which the objectives would miss.
 
 use super::impairment::{Impairment, drain_blocking_workloads};
-use super::incidents::IncidentKind;
+use super::incidents::{Incident, IncidentKind};
 use super::metric::{Aggregation, FLOOR_DOWNTIME_S, FLOOR_FAILED_REQUEST_FRACTION, Metric, ValueSource};
+use super::presence::{present_services, running_services};
+use super::reach::Reach;
 use super::renames::former_names;
 use super::runs::{RunsByZone, ZoneRuns, is_suite_scenario};
+use crate::studies::shared::cluster_incidents::Event;
 use sim_eks::Model;
 use sim_eks::internal::HarmKind;
 use sim_eks::record::{service_downtime_metric, service_measures_of};
-use sim_eks::spec::{Spec, StepSpec};
+use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::internal::FAILING_FRACTION_MAX;
 use sim_study::{Objective, Unit};
@@ -31,25 +34,18 @@ const FLOOR_PODS: f64 = 1.0;
 const FLOOR_UNFINISHED_RUN_FRACTION: f64 = 0.5;
 /// The [`Metric::min_reference_loss`] for the fraction of runs in which a service exceeds its limit. The default
 /// threshold then allows 1 in 10 pod placements, as the limits do.
-pub(super) const FLOOR_OVER_LIMIT_FRACTION: f64 = 2.0 * FAILING_FRACTION_MAX;
+const FLOOR_OVER_LIMIT_FRACTION: f64 = 2.0 * FAILING_FRACTION_MAX;
 
 /// Returns the metrics to compare for an incident. The metrics of the scenario's objectives come first.
-/// `is_edited` tells whether a metric is about a service that the change edits, and `edits_only_applications` whether
-/// the change leaves the load balancers and proxies of the other services as they are.
-pub(super) fn metrics_to_compare(
-    kind: IncidentKind,
-    sides: &[RunsByZone; 2],
-    is_edited: &dyn Fn(&Metric) -> bool,
-    edits_only_applications: bool,
-) -> Vec<Metric> {
-    let models = models_of(sides);
+pub(super) fn metrics_to_compare(incident: &Incident, sides: &[RunsByZone; 2], reach: &Reach) -> Vec<Metric> {
+    let (kind, models) = (incident.kind, models_of(sides));
     let mut metrics = objective_metrics(models[0], &sides[1]);
     let additional = match kind {
         IncidentKind::NormalOperation => {
             [success_rate_metrics(models), api_access_metrics(models), workload_health_metrics(sides)].concat()
         }
         IncidentKind::Fault if is_suite_traffic_peak(models[1]) => success_rate_metrics(models),
-        IncidentKind::Fault => {
+        IncidentKind::Fault if incident.event.is_none() => {
             let recovery = vec![Metric::new("workload.recovery", FLOOR_RECOVERY_S)];
             // Compare each service separately, because a service that never recovers would hide all others in the
             // cluster-wide recovery time. Do this only for a zone failure, because a node failure hits different
@@ -64,9 +60,7 @@ pub(super) fn metrics_to_compare(
             ]
             .concat()
         }
-        IncidentKind::Derived => {
-            downtime_metrics(sides).into_iter().filter(is_edited).chain(blocked_drain_metrics(models)).collect()
-        }
+        IncidentKind::Fault | IncidentKind::Derived => derived_incident_metrics(incident, sides, reach),
         IncidentKind::Margins => Vec::new(),
         IncidentKind::ScaleOut => vec![Metric::new("pods.pending.end", FLOOR_PODS)],
         IncidentKind::Transition(_) => outage_metrics(sides),
@@ -74,11 +68,29 @@ pub(super) fn metrics_to_compare(
     let objective_metric_names: SortedSet<String> = metrics.iter().map(|metric| metric.name.clone()).collect();
     metrics.extend(additional.into_iter().filter(|metric| !objective_metric_names.contains(&metric.name)));
     if matches!(kind, IncidentKind::Fault | IncidentKind::Derived) {
-        metrics
-            .extend(dropped_request_metrics(sides).into_iter().filter(|it| is_edited(it) || !edits_only_applications));
+        metrics.extend(dropped_request_metrics(sides).into_iter().filter(|it| reach.has(it.subject())));
     }
-    metrics.extend(over_limit_metrics(sides));
+    let is_compared = |metric: &Metric| !incident.is_aimed_at_edit || reach.services.contains(metric.subject());
+    metrics.extend(over_limit_metrics(sides).into_iter().filter(is_compared));
     with_former_names(metrics, models)
+}
+
+/// In the common losses of nodes, any longer downtime counts. In the other incidents, only that of an edited service does,
+/// and the rest is judged by its limits.
+fn derived_incident_metrics(incident: &Incident, sides: &[RunsByZone; 2], reach: &Reach) -> Vec<Metric> {
+    let models = models_of(sides);
+    let mut metrics = downtime_metrics(sides);
+    match incident.event.filter(|_| !incident.is_aimed_at_edit) {
+        Some(Event::ZoneOutage | Event::NodeUpgrade | Event::SpotWave | Event::NodeFailure | Event::PeakLoad) => {
+            metrics.retain(|metric| reach.has(metric.subject()));
+            metrics.extend(success_rate_metrics(models));
+        }
+        _ => metrics.retain(|metric| reach.edited_services.contains(metric.subject())),
+    }
+    if incident.event == Some(Event::ZoneOutage) && (reach.is_cluster_wide || reach.is_capacity_scarce()) {
+        metrics.extend(degraded_time_metrics(models));
+    }
+    [metrics, blocked_drain_metrics(models)].concat()
 }
 
 fn models_of(sides: &[RunsByZone; 2]) -> [&Model; 2] {
@@ -116,7 +128,13 @@ fn dropped_request_metrics(sides: &[RunsByZone; 2]) -> Vec<Metric> {
         unit: Unit::Seconds,
         ..Metric::new("", FLOOR_DROPPED_REQUESTS_S)
     };
-    services_in_both_models(models).filter(|(service, _)| losing.contains(&service)).map(metric).collect()
+    // A service that becomes public had no requests to lose.
+    let graph = ServiceGraph::of(models[0]);
+    let had_requests = |service: &str| graph.find(service).is_none_or(|index| graph.services()[index].is_public);
+    services_in_both_models(models)
+        .filter(|(service, _)| losing.contains(&service) && had_requests(service))
+        .map(metric)
+        .collect()
 }
 
 /// Returns a metric for each service or dependency that exceeds its limit in any run of either side.
@@ -129,7 +147,7 @@ fn over_limit_metrics(sides: &[RunsByZone; 2]) -> Vec<Metric> {
     let models = models_of(sides);
     let names = names_in_both_models(models, |model| {
         let dependencies = model.objects.dependencies.iter().map(|it| it.name.clone());
-        model.monitored_services().into_iter().map(|it| it.name).chain(dependencies).collect()
+        running_services(model).into_iter().chain(dependencies).collect()
     });
     let metric = |name| Metric {
         value_source: ValueSource::PerWorkload(Impairment::OverLimit, name),
@@ -245,7 +263,7 @@ fn degraded_time_metrics(models: [&Model; 2]) -> Vec<Metric> {
 type ServiceMetricName = (String, String);
 
 fn metric_names_by_service(model: &Model) -> SortedMap<String, String> {
-    let services = model.monitored_services().into_iter().filter(|service| service.is_service);
+    let services = present_services(model).into_iter().filter(|service| service.is_service);
     services.map(|service| (service.name, service.metric_name)).collect()
 }
 

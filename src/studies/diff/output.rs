@@ -193,6 +193,7 @@ impl Diff<'_> {
         });
         let warning =
             |note: &sim_eks::plan::Note| json!({ "place": note.place, "field": note.field, "text": note.text });
+        let [stopped, started] = self.stopped_and_started();
         let fields = [
             ("regressions", json!(count(MetricFinding::Worse))),
             ("regression_names", json!(regression_names(rows))),
@@ -206,8 +207,10 @@ impl Diff<'_> {
             ("undone_edits", json!(self.comparison.undone_edits())),
             ("not_simulated", json!(self.unsimulated_changes())),
             ("broken_references", json!(self.broken_references())),
-            ("deletions", self.deletions().map(describe_unsimulated).collect()),
-            ("new_warnings", self.new_warnings().into_iter().map(warning).collect()),
+            ("deletions", self.all_deletions().map(describe_unsimulated).collect()),
+            ("stopped", json!(stopped)),
+            ("started", json!(started)),
+            ("new_warnings", self.new_warnings().iter().map(warning).collect()),
         ];
         fields.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
     }

@@ -1,7 +1,9 @@
 //! Loads an incident's model from the user's files, as they are before or after the change. Also detects whether two
 //! models behave the same.
 
+use super::existing_volumes::ExistingVolumes;
 use super::incidents::IncidentKind;
+use super::reach::keep_requests_to;
 use crate::studies::shared::Source;
 use scenarios::{Extras, Imported, InputErrors};
 use sim_eks::Model;
@@ -10,6 +12,7 @@ use sim_eks::internal::TrafficGuess;
 use sim_eks::objects::ServiceLimits;
 use sim_eks::plan::Note;
 use sim_eks::record::SERVICES_OVER_LIMIT;
+use sim_kernel::internal::SortedSet;
 use sim_kernel::{Digest, SimDuration};
 
 /// The warm-up time when normal operation is simulated. It lets a node autoscaler add nodes for Pending pods before
@@ -27,6 +30,9 @@ pub(super) struct PinnedScenario {
     /// The workloads that the change edits. They are placed last, so that the others start on the same nodes on both
     /// sides.
     pub edited_workloads: Vec<String>,
+    pub volumes: ExistingVolumes,
+    /// The services that get synthetic requests, unless all do.
+    pub services_with_requests: Option<SortedSet<String>>,
     /// The limits that replace those of the scenario.
     pub service_limits: Option<ServiceLimits>,
     /// The warnings about choices that the scenario made automatically, such as which workload receives requests. Once
@@ -43,6 +49,8 @@ impl PinnedScenario {
             sets,
             edited_workloads: Vec::new(),
             service_limits: None,
+            volumes: ExistingVolumes::default(),
+            services_with_requests: None,
             automatic_choice_warnings: Vec::new(),
         }
     }
@@ -107,6 +115,8 @@ impl PinnedScenario {
         if self.service_limits.is_some() {
             model.objects.service_limits.clone_from(&self.service_limits);
         }
+        self.volumes.apply_to(&mut model);
+        self.services_with_requests.iter().for_each(|services| keep_requests_to(services, &mut model));
         match self.kind {
             IncidentKind::NormalOperation => convert_to_normal_operation(&mut model),
             IncidentKind::ScaleOut => model.objectives.clear(),

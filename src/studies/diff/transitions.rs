@@ -118,7 +118,7 @@ impl Diff<'_> {
                 let sides = [runs(unchanged)?, runs(&model)?];
                 let is_new = variant != TransitionVariant::Planned || !sets.is_empty();
                 result.total_runs += if is_new { sides[1].run_count() } else { 0 };
-                let compared = self.compare_metrics(incident.kind, &sides, 1);
+                let compared = self.compare_metrics(incident, &sides, 1);
                 harmed = services_over_limit(&compared);
                 if harmed.is_empty() {
                     let mut lines = compared.iter().map(|each| &each.line);

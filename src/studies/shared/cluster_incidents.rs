@@ -207,6 +207,14 @@ impl Incident {
         }
     }
 
+    /// Makes the incident also act on the target of another one with the same event.
+    pub fn join(&mut self, other: &Incident) {
+        let added = other.sets.iter().filter(|set| !self.sets.contains(set));
+        let sets = self.sets.iter().chain(added).filter(|set| *set != QUIET_HOUR).cloned().collect();
+        let joined = Incident { sets, ..Incident::new(self.event, Scope::Cluster, &[]) };
+        *self = if self.is_in_quiet_hour { joined.in_quiet_hour() } else { joined };
+    }
+
     /// Returns the incident that uses up a margin. Its `--set` arguments are those of the margin's rehearsal.
     pub fn of_margin(event: Event) -> Incident {
         Incident::new(event, Scope::Cluster, &[])

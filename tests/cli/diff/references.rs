@@ -101,12 +101,11 @@ fn traffic_does_not_bypass_a_broken_ingress_through_an_assumed_load_balancer() {
 }
 
 #[test]
-fn deletion_is_listed_first_and_fails_the_diff_on_request() {
+fn deletion_is_listed_and_fails_the_diff_on_request() {
     let dir = shop_with_edit("# Renders", "apiVersion: v1\nkind: Secret\nmetadata: {name: token}\n---\n# Renders");
     let result = run_diff(&dir, "new.yaml old.yaml -f cluster.yaml");
-    let start = "This change removes 1 resource whose loss is not checked, and nothing was simulated\n\
-        not checked: Secret default/token is deleted";
-    assert!(result["verdict"] == "open" && summary_text(&result).starts_with(start), "{result}");
+    let line = "nothing in the input uses Secret default/token (deleted)";
+    assert!(result["verdict"] == "met" && summary_text(&result).contains(line), "{result}");
     let result = run_diff(&dir, "new.yaml old.yaml -f cluster.yaml --fail-on-deletion");
     assert!(result["verdict"] == "missed" && result["deletions"].as_array().unwrap().len() == 1, "{result}");
 }
@@ -168,7 +167,7 @@ fn every_deletion_and_misspelled_reference_in_the_shop_fails() {
 #[test]
 fn renamed_workload_is_matched_with_its_old_name() {
     let cart = |name: &str, replicas: u32| format!("name: {name}\n  namespace: shop\nspec:\n  replicas: {replicas}");
-    for (replicas, verdict) in [(3, "open"), (1, "missed")] {
+    for (replicas, verdict) in [(3, "met"), (1, "missed")] {
         let dir = shop_with_edit(&cart("cart", 3), &cart("cart-v2", replicas));
         dir.write("new.yaml", &dir.read("new.yaml").replace("app: cart", "app: cart-v2").replace("1.4.2", "2.0.0"));
         dir.write("outage.toml", super::OUTAGE);

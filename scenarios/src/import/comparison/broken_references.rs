@@ -93,6 +93,15 @@ pub(super) fn compare(before: &References, new_side: &Imported) -> (Vec<BrokenRe
     (broken.chain(lost_entry_points(before, after)).collect(), unverified)
 }
 
+/// Returns the Services that select pods only before the change.
+pub(super) fn emptied_services(before: &References, after: &References) -> Vec<String> {
+    let [earlier, later] = [before, after].map(|side| {
+        let working = side.all.iter().filter(|it| it.kind == ReferenceKind::Selection && it.problem.is_none());
+        working.map(|it| &it.source).collect::<SortedSet<_>>()
+    });
+    after.selecting_services.iter().filter(|it| earlier.contains(it) && !later.contains(it)).cloned().collect()
+}
+
 fn group_by_source(references: &References) -> ReferencesBySource<'_> {
     let mut groups = ReferencesBySource::new();
     references.all.iter().for_each(|it| groups.entry((it.source.as_str(), it.kind)).or_default().push(it));
@@ -104,10 +113,9 @@ impl<'r> Sides<'r> {
         let group = (reference.source.as_str(), reference.kind);
         let (old, new) = (self.old_by_source.get(&group).map_or(&[][..], Vec::as_slice), &self.new_by_source[&group]);
         if reference.kind == ReferenceKind::Selection {
-            let still_exists = |it: &&Reference| self.after.workload_reachability.contains_key(&it.target);
-            // If the input shows no caller of a Service, the Service's address is probably hard-coded in its callers.
-            let has_unknown_callers = |it: &&Reference| {
-                self.after.selecting_services.contains(&it.source)
+            let still_exists = |it: &Reference| self.after.workload_reachability.contains_key(&it.target);
+            let has_unknown_callers = |it: &Reference| {
+                self.after.exposed_services.contains(&it.source)
                     && self.before.workload_reachability.get(&it.target) == Some(&false)
             };
             let loses_workload =

@@ -57,7 +57,7 @@ impl Edit {
     }
 }
 
-fn collect_strings<'i>(item: &'i Item, texts: &mut SortedSet<&'i str>) {
+pub(super) fn collect_strings<'i>(item: &'i Item, texts: &mut SortedSet<&'i str>) {
     match &item.node {
         Node::Text(text) => _ = texts.insert(text),
         Node::List(items) => items.iter().for_each(|item| collect_strings(item, texts)),

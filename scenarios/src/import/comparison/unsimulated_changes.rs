@@ -6,17 +6,21 @@ use super::edits::{self, Edit};
 use super::grouping::{EditTopic, topics_of_edit};
 use super::scenario_trees::{EKSCTL_KEY, ScenarioTrees, key_segment};
 use super::sides::{AFTER, BEFORE, ComparisonInputs, is_equivalent};
+use super::unused_objects::RemainingObjects;
 use super::{Comparison, UnsimulatedChange};
 use crate::diagnostics::{Diagnostics, Impact};
 use crate::import::Importer;
 use crate::import::fields::{self};
-use crate::import::references::is_cluster_scoped;
+use crate::import::references::{is_cluster_scoped, nodes_at, text_at};
 use crate::import::releases::is_live;
 use crate::import::terraform::{Action, ChangeVerb, ResourceChange, text_in};
+use crate::quantity::parse_milli_units;
 use crate::scenario::network::NAT_GATEWAYS_KEYWORD;
 use crate::scenario::tree::Node as Toml;
 use crate::yaml::Node;
+use ipnet::IpNet;
 use sim_kernel::internal::SortedSet;
+use std::net::IpAddr;
 
 /// The kinds whose objects change between two snapshots without user action.
 const TRANSIENT_KINDS: [&str; 6] = ["Pod", "Node", "NodeClaim", "ReplicaSet", "Job", "PersistentVolume"];
@@ -38,12 +42,24 @@ const RISKY_TO_CHANGE_FIELDS: &str = "httpGet exec grpc tcpSocket command securi
 /// The suffixes of the annotations that decide which IAM role a pod has, or who can reach a load balancer.
 const ACCESS_ANNOTATION_SUFFIXES: &str = "/role-arn /scheme -scheme load-balancer-internal /certificate-arn -ssl-cert \
     /inbound-cidrs security-groups /subnets -subnets /listen-ports /group.name -source-range -source-ranges";
+/// The fields of a running object that an update cannot change. Source: kubernetes/kubernetes,
+/// `pkg/apis/{apps,core}/validation/validation.go`.
+const IMMUTABLE_FIELDS: [(&str, &str); 8] = [
+    ("Deployment", "spec.selector"),
+    ("DaemonSet", "spec.selector"),
+    ("StatefulSet", "spec.selector"),
+    ("StatefulSet", "spec.serviceName"),
+    ("StatefulSet", "spec.podManagementPolicy"),
+    ("StatefulSet", "spec.volumeClaimTemplates.spec.resources.requests.storage"),
+    ("StatefulSet", "spec.volumeClaimTemplates.spec.storageClassName"),
+    ("PersistentVolumeClaim", "spec.storageClassName"),
+];
 const UNKNOWN_USERS_REASON: &str = "and only the references to it in the input are checked";
 /// The fields of an eksctl file that concern only descriptions, logs and logins.
 const HARMLESS_EKSCTL_FIELDS: [&str; 5] = ["tags", "annotations", "cloudWatch", "ssh", "propagateASGTags"];
 
 pub(super) fn unsimulated_change(subject: &str, reason: impl Into<String>) -> UnsimulatedChange {
-    UnsimulatedChange { subject: subject.to_owned(), reason: reason.into(), is_removal: false }
+    UnsimulatedChange { subject: subject.to_owned(), reason: reason.into(), is_removal: false, is_unused: false }
 }
 
 fn change_with_verb(subject: &str, verb: ChangeVerb, reason: &str) -> UnsimulatedChange {
@@ -127,7 +143,7 @@ fn unsimulated_reason(resource: &ResourceChange, effect: SimulatedAs) -> Option<
 /// files that both share.
 pub(super) fn kubernetes_object_changes(sides: &ComparisonInputs<'_>) -> Vec<UnsimulatedChange> {
     let [before, after] = [BEFORE, AFTER].map(|side| sides.objects_by_identity(side));
-    let mut changes = Vec::new();
+    let (remaining, mut changes) = (RemainingObjects::of(sides), Vec::new());
     for identity @ (kind, name) in before.keys().chain(after.keys()).collect::<SortedSet<_>>() {
         let [old, new] = [&before, &after].map(|side| side.get(identity).map(|(_, object)| object));
         let Some(either) =
@@ -142,7 +158,12 @@ pub(super) fn kubernetes_object_changes(sides: &ComparisonInputs<'_>) -> Vec<Uns
             None if old.is_some() => ChangeVerb::Deleted,
             None => ChangeVerb::Created,
         };
+        let immutable = old.zip(new).and_then(|(old, new)| changed_immutable_field(kind, old, new));
         let reason = match [old, new].map(|object| object.map_or(Some(SortedSet::new()), unsimulated_field_paths)) {
+            _ if immutable.is_some() => format!(
+                "but {} cannot change in place. The API server refuses the update, and deleting the object first is not simulated",
+                immutable.unwrap_or_default()
+            ),
             _ if annotation.is_some() => {
                 format!("and the effect of {} is not simulated", annotation.unwrap_or_default())
             }
@@ -161,7 +182,8 @@ pub(super) fn kubernetes_object_changes(sides: &ComparisonInputs<'_>) -> Vec<Uns
             _ => "and such objects are not simulated".to_owned(),
         };
         let name = name.strip_prefix("default/").filter(|_| is_cluster_scoped(kind)).unwrap_or(name);
-        changes.push(change_with_verb(&format!("{kind} {name}"), verb, &reason));
+        let is_unused = verb == ChangeVerb::Deleted && remaining.can_do_without(either);
+        changes.push(UnsimulatedChange { is_unused, ..change_with_verb(&format!("{kind} {name}"), verb, &reason) });
     }
     changes
 }
@@ -175,6 +197,23 @@ fn is_safely_deleted(kind: &str, object: &Node) -> bool {
 fn is_risky(kind: &str, verb: ChangeVerb) -> bool {
     has_any_suffix(kind, RISKY_TO_CREATE_KIND_SUFFIXES)
         || verb != ChangeVerb::Created && has_any_suffix(kind, RISKY_TO_CHANGE_KIND_SUFFIXES)
+}
+
+/// A field that one side omits may have its default value on the other, so it does not count.
+fn changed_immutable_field(kind: &str, old: &Node, new: &Node) -> Option<&'static str> {
+    let amount = |node: &Node| Some(parse_milli_units(node.text()?)?.0);
+    let differ =
+        |(old, new): (&Node, &Node)| !is_equivalent(old, new) && (amount(old).is_none() || amount(old) != amount(new));
+    let mut paths = IMMUTABLE_FIELDS.into_iter().filter(|(owner, _)| *owner == kind).map(|(_, path)| path);
+    paths.find(|path| nodes_at(old, path).into_iter().zip(nodes_at(new, path)).any(differ))
+}
+
+/// Returns whether a `tcpSocket` probe connects to a port that the pod declares.
+fn probes_declared_port(probe: &Node, object: &Node) -> bool {
+    let ports = nodes_at(object, "spec.template.spec.containers.ports").into_iter();
+    let ports = ports.filter(|port| matches!(text_at(port, "protocol"), None | Some("TCP")));
+    let mut declared = ports.flat_map(|port| ["name", "containerPort"].map(|key| text_at(port, key))).flatten();
+    declared.any(|port| text_at(probe, "port") == Some(port))
 }
 
 /// Returns the first of [`RISKY_TO_CHANGE_FIELDS`] whose values differ, at any depth of the objects' `spec`.
@@ -191,13 +230,22 @@ fn changed_risky_field(old: &Node, new: &Node) -> Option<&'static str> {
         node.peek_items().iter().for_each(|item| collect(item, key, found));
     }
     RISKY_TO_CHANGE_FIELDS.split_whitespace().find(|key| {
+        let liveness = [old, new].map(|it| nodes_at(it, &format!("spec.template.spec.containers.livenessProbe.{key}")));
         let [old, new] = [old, new].map(|object| {
             let mut found = Vec::new();
             object.peek("spec").into_iter().for_each(|spec| collect(spec, key, &mut found));
-            found.retain(|value| !value.is_null());
+            found.retain(|value| !(value.is_null() || *key == "tcpSocket" && probes_declared_port(value, object)));
             found
         });
-        old.len() != new.len() || !old.iter().all(|old| new.iter().any(|new| is_equivalent(old, new)))
+        let has_all =
+            |these: &[&Node], those: &[&Node]| those.iter().all(|that| these.iter().any(|it| is_equivalent(it, that)));
+        match *key {
+            // The loss of a probe is simulated, and a check that the pods already pass is safe in another probe,
+            // unless that one restarts them.
+            "httpGet" | "grpc" => !has_all(&old, &new) || !has_all(&liveness[0], &liveness[1]),
+            "tcpSocket" => !has_all(&old, &new),
+            _ => old.len() != new.len() || !has_all(&new, &old),
+        }
     })
 }
 
@@ -206,10 +254,21 @@ fn has_any_suffix(name: &str, endings: &str) -> bool {
 }
 
 fn changed_access_annotation<'n>(old: &'n Node, new: &'n Node) -> Option<&'n str> {
-    let value = |object, key| text_in(object, &["metadata", "annotations", key]);
+    let value = |object, key| text_in(object, &["metadata", "annotations", key]).filter(|text| !text.is_empty());
     let annotations = [old, new].into_iter().filter_map(|object| object.peek("metadata")?.peek("annotations"));
     let mut keys = annotations.flat_map(Node::peek_entries).map(|entry| entry.key.as_str());
-    keys.find(|&key| has_any_suffix(key, ACCESS_ANNOTATION_SUFFIXES) && value(old, key) != value(new, key))
+    keys.find(|&key| {
+        let (old, new) = (value(old, key), value(new, key));
+        let is_wider = !key.contains("denylist") && old.zip(new).is_some_and(|(old, new)| covers_ranges(new, old));
+        has_any_suffix(key, ACCESS_ANNOTATION_SUFFIXES) && old != new && !is_wider
+    })
+}
+
+/// Returns whether both are valid lists of address ranges, and `new` allows every address that `old` does.
+fn covers_ranges(new: &str, old: &str) -> bool {
+    let parse = |text: &str| text.parse::<IpNet>().ok().or_else(|| text.parse::<IpAddr>().ok().map(IpNet::from));
+    let ranges = |list: &str| list.split(',').map(|text| parse(text.trim())).collect::<Option<Vec<IpNet>>>();
+    ranges(new).zip(ranges(old)).is_some_and(|(new, old)| old.iter().all(|old| new.iter().any(|new| new.contains(old))))
 }
 
 fn has_same_content(old: &Node, new: &Node) -> bool {
@@ -274,6 +333,24 @@ pub(super) fn overridden_changes(sides: &ComparisonInputs<'_>, comparison: &Comp
     hidden
         .map(|edit| unsimulated_change(&edit.path_segments().join("."), "is changed, but a shared file overrides it"))
         .collect()
+}
+
+/// Reports the workloads that keep a volume and get other nodes, but have no running pod to show the volume's zone.
+pub(super) fn moves_of_idle_volume_users(comparison: &Comparison) -> Vec<UnsimulatedChange> {
+    let check = |edit: &Edit| {
+        let [list, name, "node_selector" | "node_affinity" | "node_affinity_terms", ..] = edit.path_segments()[..]
+        else {
+            return None;
+        };
+        let trees = comparison.scenario_trees.as_ref()?;
+        let (old, new) =
+            (edits::get_at_path(&trees.before, &edit.path[..2])?, edits::get_at_path(&trees.after, &edit.path[..2])?);
+        let is_idle = list == "jobs" || old.get("replicas").is_some_and(|it| it.node == Toml::Integer("0".to_owned()));
+        let keeps_volume = ["volume_claims", "volume"].iter().any(|key| old.get(key).and(new.get(key)).is_some());
+        let reason = "moves to other nodes, and stays Pending if its volume already exists in another zone";
+        (is_idle && keeps_volume && !edit.after.is_empty()).then(|| unsimulated_change(name, reason))
+    };
+    comparison.edits().filter_map(check).collect()
 }
 
 /// Reports a Kubernetes version change. The simulation covers only the price of the new version. Removed APIs and the

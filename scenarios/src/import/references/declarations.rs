@@ -76,6 +76,7 @@ pub(super) struct Declaration {
     pub has_selector: bool,
     /// Whether a Service's `externalName` is that of another Service.
     pub is_alias: bool,
+    pub is_exposed: bool,
     /// Whether the object's manifest has no namespace.
     pub lacks_namespace: bool,
     pub rejections: Vec<Rejection>,
@@ -153,6 +154,12 @@ pub(in crate::import) fn nodes_at<'n>(node: &'n Node, path: &str) -> Vec<&'n Nod
 /// Returns the first scalar at a dotted path, unless it is empty.
 pub(in crate::import) fn text_at<'n>(node: &'n Node, path: &str) -> Option<&'n str> {
     nodes_at(node, path).first().copied()?.text().filter(|text| !text.is_empty())
+}
+
+/// Returns whether clients outside the cluster can reach a Service, so that no manifest shows them.
+pub(in crate::import) fn is_exposed(service: &Node) -> bool {
+    matches!(text_at(service, "spec.type"), Some("NodePort" | "LoadBalancer"))
+        || text_at(service, "spec.externalIPs").is_some()
 }
 
 fn string_map<'n>(node: &'n Node, path: &str) -> Vec<(&'n String, &'n str)> {
@@ -355,6 +362,7 @@ impl Reader<'_> {
             self.declaration.is_alias = host.split('.').nth(2) == Some("svc");
             return;
         }
+        self.declaration.is_exposed = is_exposed(object);
         self.declaration.has_selector = !string_map(object, "spec.selector").is_empty();
         self.read_selector("spec.selector");
         let read_port = |port| {

@@ -3,7 +3,7 @@
 use super::Placement;
 use sim_eks::internal::ServingPod;
 use sim_eks::spec::GraphService;
-use sim_kernel::internal::{CompactSort, SortedMap};
+use sim_kernel::internal::SortedMap;
 use std::cmp::Reverse;
 
 /// A set of nodes that fail together.
@@ -12,7 +12,6 @@ pub(crate) enum FailureDomain {
     Node,
     SpotInstances,
     Zone,
-    TwoZones,
 }
 
 /// The worst-case impact of losing one failure domain on a service, in one pod placement.
@@ -30,27 +29,24 @@ impl FailureDomain {
         match self {
             FailureDomain::Node => Some(pod.node as usize),
             FailureDomain::SpotInstances => pod.is_on_spot.then_some(0),
-            FailureDomain::Zone | FailureDomain::TwoZones => Some(pod.zone.index()),
+            FailureDomain::Zone => Some(pod.zone.index()),
         }
     }
 
-    /// Returns the places that one failure must hit to take down as many of `pods` as it can.
-    fn fullest_places(self, pods: &[&ServingPod]) -> Vec<usize> {
+    /// Returns the place that one failure must hit to take down as many of `pods` as it can.
+    fn fullest_place(self, pods: &[&ServingPod]) -> Option<usize> {
         let mut counts: SortedMap<usize, usize> = SortedMap::new();
         pods.iter().filter_map(|pod| self.place_of(pod)).for_each(|place| *counts.entry(place).or_default() += 1);
-        let mut places: Vec<usize> = counts.keys().copied().collect();
-        places.compact_sort_by_key(|place| Reverse(counts[place]));
-        places.truncate(if matches!(self, FailureDomain::TwoZones) { 2 } else { 1 });
-        places
+        counts.into_iter().min_by_key(|(_, count)| Reverse(*count)).map(|(place, _)| place)
     }
 }
 
 impl Placement {
-    /// Returns what a service loses if the failure hits the node or zones that have most of its pods.
+    /// Returns what a service loses if the failure hits the node or zone that has most of its pods.
     pub fn exposure(&self, service: &GraphService, domain: FailureDomain) -> Exposure {
         let pods = self.pods_needed_by(service);
-        let places = domain.fullest_places(&pods);
-        let is_lost = |pod: &ServingPod| domain.place_of(pod).is_some_and(|place| places.contains(&place));
+        let fullest = domain.fullest_place(&pods);
+        let is_lost = |pod: &ServingPod| domain.place_of(pod).is_some_and(|place| Some(place) == fullest);
         Exposure {
             lost_fraction: pods.iter().filter(|pod| is_lost(pod)).count() as f64 / pods.len().max(1) as f64,
             is_down: pods.is_empty() || self.puts_at_risk(service, &is_lost),

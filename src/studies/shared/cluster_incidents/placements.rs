@@ -6,6 +6,7 @@
 use super::INCIDENT_DELAY;
 use crate::studies::shared::Runner;
 use sim_eks::internal::{ServingPod, instances, node_with_most_pods, serving_pods_with_ordinals};
+use sim_eks::plan::ZoneId;
 use sim_eks::spec::{GraphService, Spec, StoreMember, StoreSpec};
 use sim_eks::{Model, Run};
 use sim_kernel::SimTime;
@@ -19,7 +20,7 @@ pub(crate) struct Placement {
     /// The ordinals of those pods, in the same order.
     ordinals_by_workload: Vec<Vec<u32>>,
     /// For each workload, what it needs in addition to a serving pod.
-    stores: Arc<[Option<StoreSpec>]>,
+    stores: Vec<Option<StoreSpec>>,
     /// The node groups and NodePools that have an instance.
     groups_with_instances: SortedSet<usize>,
     has_spot_instances: bool,
@@ -50,10 +51,15 @@ pub(crate) fn draw_placements(
     count: u32,
     runner: &Runner<'_>,
 ) -> Result<Vec<Placement>, StudyError> {
-    let workloads = Spec::of(model).workloads().take(model.deployments.len());
-    let stores: Arc<[Option<StoreSpec>]> = workloads.map(|workload| workload.store()).collect();
-    let seed = runner.options.seed;
     runner.parallel_map(&Vec::from_iter(0..count), |&replication| {
+        Placement::draw(model, runner.options.seed, replication)
+    })
+}
+
+impl Placement {
+    pub fn draw(model: &Arc<Model>, seed: u64, replication: u32) -> Result<Placement, StudyError> {
+        let workloads = Spec::of(model).workloads().take(model.deployments.len());
+        let stores: Vec<Option<StoreSpec>> = workloads.map(|workload| workload.store()).collect();
         let mut run = Run::of_model(model, seed, replication);
         let until = SimTime::ZERO + model.warm_up + INCIDENT_DELAY;
         run.run_until(until.min(model.end())).map_err(|stuck| StudyError::Stuck { replication, stuck })?;
@@ -68,14 +74,20 @@ pub(crate) fn draw_placements(
         Ok(Placement {
             pods_by_workload,
             ordinals_by_workload,
-            stores: Arc::clone(&stores),
+            stores,
             groups_with_instances: instances(&run).map(|(group, _)| group).collect(),
             has_spot_instances: instances(&run).any(|(_, is_spot)| is_spot),
         })
-    })
-}
+    }
 
-impl Placement {
+    /// Returns the ordinal and the zone of each serving pod of a workload.
+    pub fn zones_of(&self, workload: usize) -> impl Iterator<Item = (u32, ZoneId)> {
+        self.ordinals_by_workload[workload]
+            .iter()
+            .zip(self.pods_of(workload))
+            .map(|(ordinal, pod)| (*ordinal, pod.zone))
+    }
+
     /// Returns a pod of the service on the node that `node.stop` would select. The fault must name that pod's workload.
     pub fn busiest_node_of(&self, service: &GraphService) -> Option<ServingPod> {
         let pods = service.members.iter().map(|member| self.pods_of(*member)).find(|pods| !pods.is_empty())?;
