@@ -2,10 +2,10 @@
 //! objective, its monthly cost, and the cause of its verdict.
 
 mod comparison;
-mod pareto_frontier;
+mod cost_charts;
 
 pub use comparison::pairs;
-pub use pareto_frontier::{by_interest, frontiers};
+pub use cost_charts::{by_interest, frontiers};
 
 use crate::diagnosis::variants::survivor_bias;
 use crate::diagnosis::{Diagnosis, Report, Verdict};

@@ -1,4 +1,4 @@
-//! Pareto frontier charts of alternatives: each objective's metric against the monthly cost.
+//! Charts of alternatives: each objective's metric against the monthly cost.
 
 use crate::results::diagram::{Axis, Curve, Diagram, Dot, Scatter};
 use crate::results::{Column, Row};
@@ -10,11 +10,11 @@ use sim_study::{Objective, Unit, VerdictStatus};
 const LABELED_ROWS_MAX: usize = 12;
 
 /// Returns one chart for each objective, which plots the objective's metric against the monthly cost. The most
-/// informative chart comes first. `rows` must come from [`diagnosed_row`](super::diagnosed_row). A line joins the
-/// Pareto-optimal rows.
+/// informative chart comes first. `rows` must come from [`diagnosed_row`](super::diagnosed_row). No line joins the
+/// points, because nothing between two alternatives was tested.
 pub fn frontiers(objectives: &[Objective], rows: &[Row]) -> Vec<Diagram> {
     let order = by_interest(objectives.len(), rows.iter());
-    order.into_iter().filter_map(|index| frontier_chart(&objectives[index], [index, objectives.len()], rows)).collect()
+    order.into_iter().filter_map(|index| cost_chart(&objectives[index], [index, objectives.len()], rows)).collect()
 }
 
 /// Ranks the first `columns` columns of a table by how informative they are, and returns their indices in that order.
@@ -33,27 +33,22 @@ pub fn by_interest<'r>(columns: usize, rows: impl Iterator<Item = &'r Row> + Clo
     order
 }
 
-fn frontier_chart(objective: &Objective, [column, price]: [usize; 2], rows: &[Row]) -> Option<Diagram> {
+fn cost_chart(objective: &Objective, [column, price]: [usize; 2], rows: &[Row]) -> Option<Diagram> {
     let dot = |row: &Row| {
         let label = if rows.len() <= LABELED_ROWS_MAX || !row.is_minor { row.name.clone() } else { String::new() };
         let dot = Dot::of(row.cells[price].value?, &row.cells[column])?;
-        // A row can be rejected although the runs leave this objective open.
+        // A row can be rejected although its point is on the good side of the target.
+        let is_surprising = row.outcome == Some(VerdictStatus::Missed) && dot.y.is_some_and(|y| objective.keeps(y));
+        let label = if is_surprising { format!("{} (misses another check)", row.name) } else { label };
         Some(Dot { label, verdict: row.outcome.or(dot.verdict), ..dot })
     };
     let mut dots: Vec<Dot> = rows.iter().filter_map(dot).collect();
-    let badness = |dot: &Dot| dot.y.map_or(f64::INFINITY, |y| if objective.is_upper() { y } else { -y });
-    dots.compact_sort_by(|a, b| a.x.round().total_cmp(&b.x.round()).then(badness(a).total_cmp(&badness(b))));
-    let mut best = f64::INFINITY;
-    let (front, dominated) = dots.into_iter().partition(|dot| {
-        let is_best = badness(dot) < best;
-        best = best.min(badness(dot));
-        is_best
-    });
+    dots.compact_sort_by(|a, b| a.x.total_cmp(&b.x));
     let heading = Column::of_measure(&objective.measure).heading;
     Some(Diagram::Scatter(Scatter {
         title: format!("{heading} by monthly cost"),
         x: Axis::new("monthly cost", Unit::Usd),
         y: Axis::of_objective(objective, rows.iter().find_map(|row| row.cells[column].unit)?),
-        curves: vec![Curve::line("frontier", front), Curve { label: String::new(), is_joined: false, dots: dominated }],
+        curves: vec![Curve { label: String::new(), is_joined: false, dots }],
     }))
 }
