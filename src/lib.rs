@@ -195,7 +195,7 @@ fn run_study(
         on_verdict(&mut report);
     }
     if let Some(replays) = replays {
-        report.replays = replays.record(study)?;
+        (report.replays, report.replay_outages) = replays.record(study)?;
     }
     Ok(report)
 }

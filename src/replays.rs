@@ -1,6 +1,6 @@
 //! Selects and records the runs that the HTML report can replay.
 //!
-//! The replications to replay are selected by their metric values alone. Each selected replication is then simulated
+//! The replications to replay are selected by their metrics and outages. Each selected replication is then simulated
 //! again with the replay recorder enabled. If a study has very few runs, these reruns would increase its total time
 //! noticeably. Such a study therefore enables the recorder for every run, and needs no reruns.
 //!
@@ -13,6 +13,7 @@ use crate::RunOptions;
 use crate::run_source::RunSource;
 use crate::studies::Runner;
 use crate::trial::Trial;
+use reports::internal::ReplayOutage;
 use selection::ReplaySelection;
 use sim_eks::record::DetailedRecord;
 use sim_eks::replay::{Limit, MetricValue, Replay, Role};
@@ -142,18 +143,18 @@ pub(crate) fn plan_replays<'s>(
     sources: &'s [Vec<RunSource<'s>>],
     trials: &[Trial],
 ) -> PlannedReplays<'s> {
-    let selection = ReplaySelection::from_trial(&trials[0]);
+    let (leading, selection) = ReplaySelection::from_trials(&trials[..trials.len().min(1 + REPLAYED_VARIANTS_MAX)]);
     let source = |plan: usize| {
-        let model = match plan {
-            0 => selection.model,
-            _ => trials[plan].model_and_findings_for_metric(selection.ranking_metric.as_deref()).0,
+        let model = match plan == leading {
+            true => selection.model,
+            false => trials[plan].model_and_findings_for_metric(selection.ranking_metric.as_deref()).0,
         };
         sources[plan].iter().find(|source| Arc::ptr_eq(&source.model, model)).expect("a trial ran one of its sources")
     };
     let request = |plan, variant, role, replication| ReplayRequest { source: source(plan), variant, role, replication };
     let mut requests = vec![request(0, None, Role::Representative, selection.median_replication)];
     let mut limits = Vec::new();
-    match selection.worst_replication {
+    match selection.worst_replication.filter(|_| leading == 0) {
         Some(replication) if is_second_replay_affordable(&trials[0], source(0)) => {
             requests.push(request(0, None, Role::Worst, replication));
         }
@@ -168,12 +169,13 @@ pub(crate) fn plan_replays<'s>(
 }
 
 impl PlannedReplays<'_> {
-    pub fn record(self, options: &RunOptions<'_>) -> Result<Vec<Replay>, StudyError> {
+    /// Returns the replays, and the outages in each.
+    pub fn record(self, options: &RunOptions<'_>) -> Result<(Vec<Replay>, Vec<Vec<ReplayOutage>>), StudyError> {
         let options = RunOptions { threads: Some(options.max_threads().min(self.requests.len())), ..*options };
         let mut replays = Runner::new(&options)?
             .parallel_map(&self.requests, |request| request.record_replay(self.ranking_metric.as_deref()))?;
-        replays[0].limits.extend(self.limits);
-        Ok(replays)
+        replays[0].0.limits.extend(self.limits);
+        Ok(replays.into_iter().unzip())
     }
 }
 
@@ -184,9 +186,9 @@ pub(crate) fn record_for_audit(
     replication: u32,
     options: &RunOptions<'_>,
 ) -> Result<serde_json::Value, StudyError> {
-    let (_, mut replay) = record_replay(model, seed, replication, AUDIT_REPLAY_BYTES_MAX, options.stop)?;
+    let (record, mut replay) = record_replay(model, seed, replication, AUDIT_REPLAY_BYTES_MAX, options.stop)?;
     replay.run.role = Role::Worst;
-    Ok(reports::internal::replay_to_store(model, replay))
+    Ok(reports::internal::replay_to_store(model, replay, ReplayOutage::all_of(&record)))
 }
 
 fn is_second_replay_affordable(trial: &Trial, source: &RunSource<'_>) -> bool {
@@ -200,7 +202,7 @@ fn is_second_replay_affordable(trial: &Trial, source: &RunSource<'_>) -> bool {
 }
 
 impl ReplayRequest<'_> {
-    fn record_replay(&self, metric: Option<&str>) -> Result<Replay, StudyError> {
+    fn record_replay(&self, metric: Option<&str>) -> Result<(Replay, Vec<ReplayOutage>), StudyError> {
         let RunSource { model, seed, fault_zone: zone, recorder, .. } = self.source;
         let recorder = recorder.as_ref().expect("a source with a replay has a recorder");
         let Recording { record, mut replay } = recorder.take_recording_or_rerun(model, *seed, self.replication)?;
@@ -210,6 +212,6 @@ impl ReplayRequest<'_> {
         replay.run.variant.clone_from(&self.variant);
         replay.run.role = self.role;
         replay.run.zone.clone_from(zone);
-        Ok(replay)
+        Ok((replay, ReplayOutage::all_of(&record)))
     }
 }

@@ -9,6 +9,7 @@ mod defects;
 mod entry;
 mod from_report;
 pub(crate) mod headline;
+pub(crate) mod leading_outage;
 mod question;
 mod run;
 pub(crate) mod scope;

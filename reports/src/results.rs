@@ -4,6 +4,7 @@ pub(crate) mod audit;
 pub(crate) mod diagram;
 pub(crate) mod numbers;
 pub(crate) mod question;
+pub(crate) mod replay_outage;
 pub(crate) mod run_results;
 pub(crate) mod sentence_format;
 pub(crate) mod short_answer;

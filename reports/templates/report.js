@@ -4,7 +4,6 @@
     var section = hash && document.getElementById(hash.slice(1));
     if (section && section.classList.contains("folded")) { section.firstElementChild.open = true; }
   }
-  document.querySelectorAll("nav a").forEach(function (link) { link.addEventListener("click", function () { unfold(link.hash); }); });
   unfold(location.hash);
 
   // One tab of charts at a time; without this script all are shown below each other.

@@ -1,9 +1,9 @@
 //! Selects the replications that the HTML report replays: the median one and the worst one. If an objective is
-//! missed, both are chosen among the runs that miss it.
+//! missed, both are chosen among the runs that miss it. If the conclusion states an outage, the median run has it.
 
 use crate::trial::Trial;
-use reports::internal::reported_metric;
-use reports::{Judgement, Verdict, judge_all};
+use reports::internal::{leading_outage, reported_metric};
+use reports::{Verdict, judge_all};
 use sim_eks::Model;
 use sim_kernel::internal::CompactSort;
 use sim_study::internal::RunStatus;
@@ -15,6 +15,8 @@ const DEFAULT_METRICS: [&str; 4] = ["traffic.availability", "workload.recovery",
 /// The minimum relative difference between the worst and the median value of the metric. At or below it, the worst run
 /// is normally not replayed.
 const RELATIVE_DIFFERENCE_THRESHOLD: f64 = 0.1;
+/// A run shows the outage that the conclusion states if it lasts at least this fraction of the stated time.
+const STATED_OUTAGE_FRACTION_MIN: f64 = 0.8;
 
 pub(super) struct ReplaySelection<'t> {
     /// The model of the selected runs. Its faults target the zone that failed in those runs.
@@ -26,6 +28,8 @@ pub(super) struct ReplaySelection<'t> {
     pub median_replication: u32,
     /// The replication with the worst value, or `None` if that value is close to the median.
     pub worst_replication: Option<u32>,
+    /// Whether the median run shows the outage that the conclusion states.
+    shows_outage: bool,
 }
 
 /// The runs among which the replays are chosen.
@@ -34,6 +38,14 @@ enum Candidates {
     All,
     /// The runs whose value misses the objective.
     Misses,
+}
+
+/// The runs whose faults target one zone.
+struct ZoneRuns<'t> {
+    model: &'t Arc<Model>,
+    findings: &'t Findings,
+    /// The replications that show the outage that the conclusion states.
+    with_outage: Vec<u32>,
 }
 
 /// The value of the ranking metric in one replication.
@@ -45,30 +57,50 @@ struct ReplicationValue {
 }
 
 impl<'t> ReplaySelection<'t> {
-    pub fn from_trial(trial: &'t Trial) -> ReplaySelection<'t> {
-        let verdict = Verdict { objectives: judge_all(&trial.model.objectives, &trial.findings), missed: false };
-        let deciding = verdict.deciding();
-        let select_by_objective = |judgement: &&Judgement| {
+    /// Selects among the runs of the plan that decides the verdict, and returns its index too. `trials` has the base
+    /// plan and then its variants.
+    pub fn from_trials(trials: &'t [Trial]) -> (usize, ReplaySelection<'t>) {
+        let (mut plans, mut verdict) = (Vec::new(), Verdict { objectives: Vec::new(), missed: false });
+        for (plan, trial) in trials.iter().enumerate() {
+            let mut judgements = judge_all(&trial.model.objectives, &trial.findings);
+            judgements.retain(|it| plan == 0 || it.objective.variant.is_some() && it.outcome != VerdictStatus::Met);
+            plans.extend(judgements.iter().map(|it| (it.objective.variant.clone(), plan)));
+            verdict.objectives.extend(judgements);
+        }
+        for judgement in verdict.deciding() {
             let objective = &judgement.objective;
-            let reported = trial.model_and_findings_for_metric(Some(&objective.measure));
-            // The verdict uses the worst zone of each pod placement, so the run that misses the objective may be in
-            // another zone than the reported one.
-            let others = trial.other_zones.iter().map(|zone| (&zone.model, &zone.findings));
-            let mut zones = std::iter::once(reported).chain(others);
-            let select = |zone, runs| ReplaySelection::from_metric(&objective.measure, Some(objective), zone, runs);
-            let miss = (judgement.outcome == VerdictStatus::Missed)
-                .then(|| zones.find_map(|zone| select(zone, Candidates::Misses)));
-            miss.flatten().or_else(|| select(reported, Candidates::All))
-        };
-        let select_by_metric =
-            |metric| ReplaySelection::from_metric(metric, None, (&trial.model, &trial.findings), Candidates::All);
-        let selection = deciding.iter().find_map(select_by_objective);
-        selection.or_else(|| DEFAULT_METRICS.into_iter().find_map(select_by_metric)).unwrap_or(ReplaySelection {
-            model: &trial.model,
+            let plan = plans.iter().find(|(variant, _)| *variant == objective.variant).map_or(0, |(_, plan)| *plan);
+            let zones = zones_of(&trials[plan], &objective.measure, verdict.outcome());
+            let select = |runs| ReplaySelection::from_zones(&objective.measure, Some(objective), &zones, runs);
+            let miss = (judgement.outcome == VerdictStatus::Missed).then(|| select(Candidates::Misses));
+            if let Some(selection) = miss.flatten().or_else(|| select(Candidates::All)) {
+                return (plan, selection);
+            }
+        }
+        let by_default = DEFAULT_METRICS.into_iter().find_map(|metric| {
+            ReplaySelection::from_zones(metric, None, &zones_of(&trials[0], metric, verdict.outcome()), Candidates::All)
+        });
+        let first_run = ReplaySelection {
+            model: &trials[0].model,
             ranking_metric: None,
             median_replication: 0,
             worst_replication: None,
-        })
+            shows_outage: false,
+        };
+        (0, by_default.unwrap_or(first_run))
+    }
+
+    /// Selects in the first zone that shows the stated outage, or else in the first that has a candidate. The verdict
+    /// uses the worst zone of each pod placement, so that may be another zone than the reported one.
+    fn from_zones(
+        metric: &str,
+        objective: Option<&Objective>,
+        zones: &[ZoneRuns<'t>],
+        candidates: Candidates,
+    ) -> Option<ReplaySelection<'t>> {
+        let selections =
+            zones.iter().filter_map(|zone| ReplaySelection::from_metric(metric, objective, zone, candidates));
+        selections.min_by_key(|selection| !selection.shows_outage)
     }
 
     /// Ranks the replications of one zone by a metric, and selects the median and the worst replication. Returns `None`
@@ -76,7 +108,7 @@ impl<'t> ReplaySelection<'t> {
     fn from_metric(
         metric: &str,
         objective: Option<&Objective>,
-        (model, findings): (&'t Arc<Model>, &Findings),
+        ZoneRuns { model, findings, with_outage }: &ZoneRuns<'t>,
         candidates: Candidates,
     ) -> Option<ReplaySelection<'t>> {
         let metric = reported_metric(metric, findings);
@@ -96,7 +128,10 @@ impl<'t> ReplaySelection<'t> {
         }
         let badness = |run: &ReplicationValue| if is_lower_better { run.value } else { -run.value };
         values.compact_sort_by(|a, b| a.is_unfinished.cmp(&b.is_unfinished).then(badness(a).total_cmp(&badness(b))));
-        let (median, worst) = (*values.get(values.len() / 2)?, *values.last()?);
+        let worst = *values.last()?;
+        let shows_outage = values.iter().any(|run| with_outage.contains(&run.replication));
+        values.retain(|run| !shows_outage || with_outage.contains(&run.replication));
+        let median = *values.get(values.len() / 2)?;
         let differs = median.is_unfinished != worst.is_unfinished
             || objective.is_some_and(|it| it.keeps(median.value) != it.keeps(worst.value))
             || differs_materially(estimate, median.value, worst.value);
@@ -106,8 +141,28 @@ impl<'t> ReplaySelection<'t> {
             ranking_metric: Some(metric.to_owned()),
             median_replication: median.replication,
             worst_replication: worst,
+            shows_outage,
         })
     }
+}
+
+/// Returns the runs of each zone, starting with the zone for which `metric` is reported.
+fn zones_of<'t>(trial: &'t Trial, metric: &str, verdict: Option<VerdictStatus>) -> Vec<ZoneRuns<'t>> {
+    let others = trial.other_zones.iter().map(|zone| (&zone.model, &zone.findings));
+    let all = std::iter::once((&trial.model, &trial.findings)).chain(others);
+    let stated = leading_outage(&trial.blast_radius, verdict);
+    let mut zones = Vec::new();
+    for ((model, findings), runs) in all.zip(trial.outcomes.by_zone()) {
+        let with_outage = runs.iter().filter_map(|(replication, run)| {
+            let (service, stated_s) = stated?;
+            let down_s = run.get(service)?.down.total.as_secs_f64();
+            (down_s >= STATED_OUTAGE_FRACTION_MIN * stated_s).then_some(*replication)
+        });
+        zones.push(ZoneRuns { model, findings, with_outage: with_outage.collect() });
+    }
+    let (reported, _) = trial.model_and_findings_for_metric(Some(metric));
+    zones.compact_sort_by_key(|zone| !Arc::ptr_eq(zone.model, reported));
+    zones
 }
 
 /// Returns whether `worst` differs from `median` by more than [`RELATIVE_DIFFERENCE_THRESHOLD`]. Success rates are

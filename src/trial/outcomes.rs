@@ -43,6 +43,11 @@ impl Outcomes {
         self.zones.iter().flat_map(|zone| zone.values()).map(|run| &**run)
     }
 
+    /// Returns the runs of each zone: first the worst zone of the trial, and then its other zones.
+    pub fn by_zone(&self) -> &[ZoneOutcomes] {
+        &self.zones
+    }
+
     /// Returns each service and dependency that was down in any run, with its cause and as reports show it. The most
     /// harmful outage comes first.
     pub fn results(&self) -> &[ServiceResult] {

@@ -1,11 +1,13 @@
-// Opens each kind of page on a desktop, on a phone and on paper, and checks the frame that they share.
+// Opens each kind of page on a desktop, on a phone and on paper, and checks its frame and its opening picture.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { ekssim, launchChromium, openReport, watchForProblems } from "./harness.js";
+import { SHOP, ekssim, launchChromium, openReport, shopFile, watchForProblems } from "./harness.js";
+import { faintTexts, layoutFaults } from "./legibility.js";
+import * as pictures from "./picture-checks.js";
 
 const root = mkdtempSync(join(tmpdir(), "ekssim-frame-"));
 const browser = await launchChromium();
@@ -14,44 +16,81 @@ after(async () => {
   rmSync(root, { recursive: true });
 });
 
-const SHOP = ["cluster.yaml", "manifests"].flatMap((name) => ["-f", join(import.meta.dirname, "../../examples/shop", name)]);
 /** The printable area of an A4 sheet with margins of 12 mm, in CSS pixels. */
 const SHEET = { width: 703, height: 1032 };
 const PHONE = { width: 390, height: 844 };
+const DESKTOP = { width: 1280, height: 900 };
 
-/** Each command, with the parts that its page must have between the answer and the scope. */
+const changed = join(root, "changed");
+cpSync(shopFile("manifests"), changed, { recursive: true });
+writeFileSync(join(changed, "cart.yaml"), readFileSync(join(changed, "cart.yaml"), "utf8").replace("replicas: 3", "replicas: 1"));
+
+const OUTAGE = [shopFile("zone-outage.toml"), ...SHOP];
+const NO_CAPACITY = ["suite-1/zone-lost-no-capacity", ...SHOP, "--set", "network.nat=HighlyAvailable", "--replications", "4"];
+/** Each command, with the check of its picture and the parts that its page must have between the verdict and the scope. */
 const PAGES = [
-  { command: ["run", "zone-outage"], parts: ["actions", "incidents", "replay"] },
-  { command: ["audit", "--set", "service_limits.other=10s", "--replications", "6"], parts: ["actions", "incidents", "weaknesses", "matrix"] },
-  { command: ["advise", "zone-outage", "--replications", "6"], parts: ["actions", "incidents", "pictures", "table-1"] },
-  { command: ["size", "zone-outage", "--nodes", "6..9", "--replications", "2"], parts: ["pictures", "table-1"] },
-  { command: ["headroom"], parts: ["actions", "pictures", "table-1"] },
+  { command: ["run", ...OUTAGE, "--sensitivity", "off"], check: pictures.replay, parts: ["replay", "findings", "actions", "incidents"] },
+  {
+    command: ["audit", ...SHOP, "--set", "service_limits.other=10s", "--replications", "6"],
+    check: pictures.matrix,
+    parts: ["picture", "findings", "actions", "incidents", "weaknesses", "matrix"],
+  },
+  { command: ["advise", ...OUTAGE, "--replications", "6"], check: pictures.alternatives, parts: ["picture", "actions", "incidents", "table-1"] },
+  { command: ["compare", ...OUTAGE, "--try", "network.nat=HighlyAvailable", "--replications", "4"], check: pictures.alternatives },
+  { command: ["size", ...NO_CAPACITY, "--nodes", "6..9"], check: pictures.costSteps },
+  { command: ["sweep", ...NO_CAPACITY, "nodes=5,9"], check: pictures.sweep },
+  { command: ["headroom", ...SHOP, "--traffic-grows", "3x"], check: pictures.limits, parts: ["picture", "actions", "table-1"] },
+  { command: ["benchmark", "three-zones", "single-nat", "--replications", "2"], check: pictures.benchmark },
+  { command: ["diff", shopFile("manifests"), changed, "-f", shopFile("cluster.yaml"), "--scenario", "zone-outage"], check: pictures.diff },
+  { command: ["availability", ...SHOP, "--target", "99.99%", "--replications", "2"], check: pictures.availability },
+  { command: ["calibrate", ...OUTAGE, "workload.recovery=8m", "--set", "network.nat=HighlyAvailable", "--replications", "2"], check: pictures.calibration, parts: ["picture"] },
 ];
 
-for (const { command, parts } of PAGES) {
-  test(`the page of ${command[0]} has the frame, fits a phone, and prints its answer on one sheet`, async () => {
+for (const { command, check, parts = ["picture", "table-1"] } of PAGES) {
+  test(`the page of ${command[0]} opens with its picture, fits a phone, and prints its answer on one sheet`, async (context) => {
     const folder = join(root, command[0]);
-    await ekssim(...command, ...SHOP, "--quiet", "--out", folder);
-    const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
+    await ekssim(...command, "--quiet", "--out", folder);
+    const page = await browser.newPage({ viewport: DESKTOP });
+    context.after(() => page.close());
     const problems = watchForProblems(page);
     await openReport(page, folder);
 
     const expected = ["identity", "verdict", ...parts, "reproduce"];
     const found = await page.locator("main > header, main > section").evaluateAll((all) => all.map((part) => part.id));
-    assert.deepEqual(found.filter((id) => expected.includes(id)), expected);
-    assert.match(await page.locator("#identity").innerText(), /Cluster shop, eu-west-1, Kubernetes 1\.\d+, 9 nodes.*manifests \(hash \w{12}\)/s);
+    assert.deepEqual(found.filter((id, at) => at < 3 || expected.includes(id)), expected);
+    if (parts.includes("actions")) {
+      assert.match(await page.locator("#identity").innerText(), /Cluster shop, eu-west-1, Kubernetes 1\.\d+, 9 nodes.*manifests \(hash \w{12}\)/s);
+    }
     assert.match(await page.locator("#reproduce").innerText(), /No real zone outage has been compared with the model/);
+    await check(page, JSON.parse(readFileSync(join(folder, "result.json"), "utf8")));
 
-    const scrolling = () => page.locator("html, #verdict .scroll, #actions .scroll, #incidents .scroll, .matrix.folded, #pictures figure")
-      .evaluateAll((all) => all.filter((it) => it.scrollWidth > it.clientWidth + 1).map((it) => it.closest("section")?.id ?? it.tagName));
-    assert.deepEqual(await scrolling(), []);
-    await page.setViewportSize(PHONE);
-    assert.deepEqual(await scrolling(), []);
+    /** @param {string} selector @param {"top" | "bottom"} side */
+    const edge = (selector, side) => page.locator(selector).last().evaluate((part, side) => part.getBoundingClientRect()[side] + scrollY, side);
+    const end = await edge("#picture, main > #replay .rp-diagram", "bottom");
+    assert.ok(end <= DESKTOP.height, `the picture ends at ${end} px`);
+    for (const colorScheme of /** @type {const} */ (["dark", "light"])) {
+      await page.emulateMedia({ colorScheme });
+      assert.deepEqual(await page.evaluate(faintTexts), [], colorScheme);
+    }
 
-    await page.setViewportSize(SHEET);
     await page.emulateMedia({ media: "print" });
-    const bottom = await page.locator("#verdict, #actions").last().evaluate((part) => part.getBoundingClientRect().bottom + scrollY);
+    await resize(page, SHEET);
+    const bottom = await edge("#findings, #actions", "bottom");
     assert.ok(bottom <= SHEET.height, `the answer and the actions end at ${bottom} px`);
+
+    await page.emulateMedia({ media: "screen" });
+    await page.locator(".folded > details, .rest").evaluateAll((all) => all.forEach((it) => it.setAttribute("open", "")));
+    for (const size of [DESKTOP, PHONE]) {
+      await resize(page, size);
+      assert.deepEqual(await page.evaluate(layoutFaults), [], `at ${size.width} px`);
+    }
+    assert.ok((await edge(`#${parts[0]}`, "top")) < PHONE.height * 0.6);
     assert.deepEqual(problems, []);
   });
+}
+
+/** @param {import("playwright-core").Page} page @param {{width: number, height: number}} size */
+async function resize(page, size) {
+  await page.setViewportSize(size);
+  await page.evaluate(() => dispatchEvent(new Event("resize")));
 }

@@ -9,6 +9,10 @@ import { chromium } from "playwright-core";
 /** The exit status of a run that misses an objective. */
 const MISSED = 99;
 
+/** @param {string} name */
+export const shopFile = (name) => join(import.meta.dirname, "../../examples/shop", name);
+export const SHOP = ["cluster.yaml", "manifests"].flatMap((name) => ["-f", shopFile(name)]);
+
 /** @param {string[]} args @returns {Promise<void>} */
 export function ekssim(...args) {
   const program = process.env.EKSSIM;

@@ -1,10 +1,10 @@
-// Makes docs/replay.png: the replay of az-failure as it opens, in the middle of the outage.
+// Makes docs/audit.png and docs/replay.png: the verdict and the opening picture of two pages of the example shop.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32, deflateSync } from "node:zlib";
-import { ekssim, launchChromium, openReport } from "./harness.js";
+import { SHOP, ekssim, launchChromium, openReport, shopFile } from "./harness.js";
 
 /** Runs in the page. Returns PNG scanlines without a filter, with six bits for each color. @param {string} base64 */
 async function decode(base64) {
@@ -37,13 +37,16 @@ function encode({ width, height, scanlines }) {
 const folder = mkdtempSync(join(tmpdir(), "ekssim-picture-"));
 const browser = await launchChromium();
 try {
-  await ekssim("run", "az-failure", "--sensitivity", "off", "--quiet", "--out", join(folder, "run"));
-  const page = await browser.newPage({ viewport: { width: 1280, height: 1400 } });
-  await openReport(page, join(folder, "run"));
-  await page.addStyleTag({ content: "main #replay { margin: 0 -16px; padding: 12px 16px } #rp-keys, .rp-hint { display: none }" });
-  const screenshot = await page.locator("#replay").screenshot();
-  const pixels = await page.evaluate(decode, screenshot.toString("base64"));
-  writeFileSync(join(import.meta.dirname, "../../docs/replay.png"), encode(pixels));
+  const page = await browser.newPage({ viewport: { width: 1120, height: 1400 } });
+  for (const [name, ...command] of [["audit", "audit"], ["replay", "run", shopFile("zone-outage.toml"), "--sensitivity", "off"]]) {
+    await ekssim(...command, ...SHOP, "--quiet", "--out", join(folder, name));
+    await openReport(page, join(folder, name));
+    await page.addStyleTag({ content: "main { padding: 1px 12px 12px } main > :not(#verdict, #picture, #replay), #rp-keys, .rp-hint { display: none }" });
+    await page.evaluate(() => dispatchEvent(new Event("resize")));
+    const screenshot = await page.locator("main").screenshot();
+    const pixels = await page.evaluate(decode, screenshot.toString("base64"));
+    writeFileSync(join(import.meta.dirname, `../../docs/${name}.png`), encode(pixels));
+  }
 } finally {
   await browser.close();
   rmSync(folder, { recursive: true });

@@ -24,10 +24,11 @@ after(async () => {
   rmSync(scratch, { recursive: true });
 });
 
-/** @param {string} name */
-async function simulate(name) {
-  const folder = join(scratch, name);
-  await ekssim("run", join(import.meta.dirname, `${name}.toml`), "--replications", "1", "--sensitivity", "off", "--quiet", "--out", folder);
+/** @param {string} name @param {string[]} settings */
+async function simulate(name, ...settings) {
+  const folder = join(scratch, [name, ...settings].join("-"));
+  const options = [...settings.flatMap((setting) => ["--set", setting]), "--replications", "1", "--sensitivity", "off"];
+  await ekssim("run", join(import.meta.dirname, `${name}.toml`), ...options, "--quiet", "--out", folder);
   return folder;
 }
 
@@ -261,8 +262,18 @@ pageTest("markup in names stays text, and the worst run can be chosen", editedRe
   await page.locator("#rp-run").selectOption({ label: "Worst run: single zone" });
   assert.match(await textOf(page, ".rp-title"), /^Worst run.* replication 7/);
   assert.equal(await sliderSeconds(page), UNSCHEDULABLE);
-  await page.locator("#replay").getByLabel("Aggregate by node group").check();
-  assert.equal(await page.locator(".rp-group").count(), await page.locator(".rp-node").count());
+});
+
+pageTest("a cluster with many nodes opens aggregated, and can show each node", simulate("zone-outage", "nodes=51", "duration=3m"), async (page) => {
+  assert.equal(await page.locator(".rp-node").count(), 3);
+  await page.locator("#replay").getByLabel("Aggregate by node group").uncheck();
+  assert.ok((await page.locator(".rp-node").count()) >= 51);
+});
+
+pageTest("the replay opens at the variant that misses, and shows a caller with running pods as down", simulate("missed-variant"), async (page) => {
+  assert.match(await textOf(page, ".rp-title"), /^Variant: one replica/);
+  assert.equal(await textOf(page, '[data-count="down"]'), "2");
+  assert.equal(await button(page, "default/web: down, 2 of 3 serving").count(), 1);
 });
 
 const oldRecord = renderRecord("old", gunzipSync(readFileSync(join(import.meta.dirname, "../released/records/plain.json.gz"))));

@@ -318,6 +318,20 @@ fn replay_of_a_missed_verdict_shows_a_run_that_misses() {
 }
 
 #[test]
+fn replay_shows_the_stated_outage_although_another_metric_decides() {
+    let rest = "[[deployments]]\nname = \"db\"\nreplicas = 1\n[objectives]\n\"api.availability\" = \">= 1%\"\n";
+    for seed in 1..=4 {
+        let dir = TestDir::new();
+        let simulation = simulation(&dir, &[NAT_IN_EACH_ZONE, ZONE_A_POWER_LOSS, rest]).set("duration=2m");
+        let report = simulation.set("faults.0.zone=every").seed(seed).replications(5).run().expect("a report");
+        assert_eq!(report.blast_radius.down[0].name, "default/db");
+        let db = report.replays[0].workloads.iter().find(|it| it.name == "default/db").expect("the workload");
+        assert_eq!(state_at(&db.replicas, 110).serving, 0, "seed {seed}");
+        assert_eq!(Report::from_json(&report.to_json()).expect("a record").replay_outages, report.replay_outages);
+    }
+}
+
+#[test]
 fn corrupt_replay_is_an_error_but_a_missing_one_is_not() {
     let dir = TestDir::new();
     let report = simulation(&dir, &[NAT_IN_EACH_ZONE]).set("duration=60s").replications(1).run().expect("a report");

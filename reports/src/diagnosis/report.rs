@@ -10,6 +10,7 @@ use crate::diagnosis::Diagnosis;
 use crate::diagnosis::blast_radius::BlastRadius;
 use crate::diagnosis::fit::Fit;
 use crate::diagnosis::sensitivity::Sensitivity;
+use crate::results::replay_outage::ReplayOutage;
 use crate::results::short_answer::ShortAnswer;
 use crate::results::{Question, ReadError, RunResults, summary};
 use serde::Deserialize;
@@ -52,6 +53,9 @@ pub struct Report {
     /// The runs that the HTML report can replay. The most typical run comes first. Empty if `record.json` was written
     /// by an earlier version of ekssim.
     pub replays: Vec<Replay>,
+    /// The outages in each of `replays`.
+    #[doc(hidden)]
+    pub replay_outages: Vec<Vec<ReplayOutage>>,
     /// The tested changes that would help, but that only the owner can tell are safe.
     pub questions: Vec<Question>,
     /// The parts of the short answer that the results do not give: the steps of the fix, the input and the next command.
@@ -77,6 +81,7 @@ struct AdditionalRecordFields {
     /// The blast radius of the base plan, followed by the blast radius of each variant.
     blast_radii: Vec<BlastRadius>,
     replays: Vec<Replay>,
+    replay_outages: Vec<Vec<ReplayOutage>>,
     questions: Vec<Question>,
     prepared_answer: ShortAnswer,
 }
@@ -277,6 +282,10 @@ impl Report {
             let replays = serde_json::to_string(&self.replays).expect("replays are serializable");
             entries.push_str(&format!(",\n\"replays\":{replays}"));
         }
+        if self.replay_outages.iter().any(|outages| !outages.is_empty()) {
+            let outages = serde_json::to_string(&self.replay_outages).expect("outages are serializable");
+            entries.push_str(&format!(",\n\"replay_outages\":{outages}"));
+        }
         if !self.questions.is_empty() {
             let questions = serde_json::to_string(&self.questions).expect("questions are serializable");
             entries.push_str(&format!(",\n\"questions\":{questions}"));
@@ -303,6 +312,7 @@ impl Report {
             fit,
             blast_radii,
             replays,
+            replay_outages,
             questions,
             prepared_answer,
         } = serde_json::from_str(text).map_err(ReadError::Damaged)?;
@@ -324,6 +334,7 @@ impl Report {
             sensitivity,
             fit,
             replays,
+            replay_outages,
             questions,
             prepared_answer,
             ..Report::from(document)
@@ -347,6 +358,7 @@ impl From<RunResults> for Report {
             blast_radius: BlastRadius::default(),
             variant_blast_radii: Vec::new(),
             replays: Vec::new(),
+            replay_outages: Vec::new(),
             questions: Vec::new(),
             prepared_answer: ShortAnswer::default(),
             variant_warnings: Vec::new(),

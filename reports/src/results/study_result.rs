@@ -54,7 +54,7 @@ pub struct StudyResult {
     pub details: Vec<Detail>,
     /// Footnotes to the tables.
     pub notes: Vec<String>,
-    /// The charts for the HTML report.
+    /// The charts in `plots/`. The HTML report shows those that add to its opening picture.
     pub pictures: Vec<Diagram>,
 }
 

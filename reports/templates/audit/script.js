@@ -49,8 +49,10 @@ function setUpWeaknesses() {
   for (const weakness of document.querySelectorAll("details")) {
     if (weakness.matches(".weakness")) weakness.addEventListener("toggle", () => weakness.open && openWeakness(weakness));
   }
-  document.getElementById("matrix")?.addEventListener("click", (event) => {
+  document.addEventListener("click", (event) => {
     if (!(event.target instanceof HTMLAnchorElement) || event.ctrlKey || event.metaKey) return;
+    if (event.target.hash === "#matrix") document.getElementById("whole-matrix")?.setAttribute("open", "");
+    if (!/^#(finding|weakness)-/.test(event.target.hash)) return;
     // The browser would scroll to the finding, and past the title and fix of its weakness.
     event.preventDefault();
     history.pushState(null, "", event.target.hash);

@@ -2,6 +2,7 @@
 
 /** Larger clusters open grouped by node group, because their nodes would not fit on a screen or two. */
 const UNGROUPED_MAX = { nodes: 48, pods: 900 };
+const FULL_SIZE_PODS_MAX = 150;
 const SIZE_SAMPLES = 20;
 /** A grouped diagram has about this many pod marks when the cluster is largest. */
 const MARKS_MAX = 450;
@@ -60,17 +61,20 @@ function prepareRun(embedded) {
   const { replay } = embedded;
   replay.events = replay.events.filter((event) => event.weight !== "detail").sort((a, b) => a.first - b.first);
   const size = peakSize(replay);
+  const isLarge = size.nodes > UNGROUPED_MAX.nodes || size.pods > UNGROUPED_MAX.pods;
   return {
     ...embedded,
-    changes: changeTimes(replay),
-    services: rankedServices(replay),
-    isGrouped: replay.is_aggregated || size.nodes > UNGROUPED_MAX.nodes || size.pods > UNGROUPED_MAX.pods,
+    isLarge,
+    isCrowded: size.pods > FULL_SIZE_PODS_MAX,
+    changes: changeTimes(embedded),
+    services: rankedServices(embedded),
+    isGrouped: replay.is_aggregated || isLarge,
     podsPerMark: roundUp(Math.max(1, size.pods / MARKS_MAX)),
   };
 }
 
-/** @param {Replay} replay */
-function changeTimes(replay) {
+/** @param {EmbeddedRun} run */
+function changeTimes({ replay, outages }) {
   const { control_plane: plane, network } = replay;
   const stateful = [
     ...[replay.zones, plane.balancers, plane.servers, plane.etcd_members, network.interfaces, network.nat_gateways],
@@ -86,19 +90,20 @@ function changeTimes(replay) {
   ];
   const times = new Set([0, replay.end_ms, ...replay.events.map(eventMs)]);
   for (const track of tracks) track.forEach(([ms]) => times.add(ms));
+  for (const outage of outages) outage.periods_ms.flat().forEach((ms) => times.add(ms ?? replay.end_ms));
   return [...times].sort((a, b) => a - b);
 }
 
-/** @param {Replay} replay @returns {Service[]} */
-function rankedServices(replay) {
+/** @param {EmbeddedRun} run @returns {Service[]} */
+function rankedServices({ replay, focus }) {
   const covered = new Set(replay.services.flatMap((service) => service.workloads));
   const withPods = new Set([...replay.pods, ...replay.pod_counts].map((pods) => pods.workload));
   const others = replay.workloads
     .map((workload, index) => ({ name: workload.name, workloads: [index] }))
     .filter((_, index) => withPods.has(index) && !covered.has(index));
   return [...replay.services, ...others]
-    .map((service) => ({ service, ...impactOn(replay, service) }))
-    .sort((a, b) => b.downMs - a.downMs || b.missingMs - a.missingMs)
+    .map((service) => ({ service, lead: Number(service.name === focus?.service), ...impactOn(replay, service) }))
+    .sort((a, b) => b.lead - a.lead || b.downMs - a.downMs || b.missingMs - a.missingMs)
     .map(({ service }) => service);
 }
 
@@ -143,11 +148,13 @@ function hasPower(replay, zone, ms) {
   return valueAt(replay.zones[zone].states, ms)?.status !== "power-loss";
 }
 
-/** @param {Frame} frame */
-function servicesDown({ replay, ms }) {
+/** The services without a serving pod, and those that do not work for another reason. @param {Frame} frame */
+function servicesDown({ run, replay, ms }) {
+  const ongoing = run.outages.filter((outage) => outage.periods_ms.some(([from, until]) => from <= ms && ms < (until ?? Infinity)));
+  const names = new Set(ongoing.map((outage) => outage.service));
   return replay.services.filter((service) => {
     const { desired, serving } = replicasAt(replay, service.workloads, ms);
-    return desired > 0 && serving === 0;
+    return names.has(service.name) || (desired > 0 && serving === 0);
   });
 }
 
@@ -225,21 +232,27 @@ function isKeyEvent(event) {
   return event.weight === "turn" || event.weight === "outcome";
 }
 
+/** The first and last millisecond of the longest period of the outage that the run is about. @param {Run} run */
+function focusedPeriod({ outages, focus, replay }) {
+  const periods = outages.find((outage) => outage.service === focus?.service)?.periods_ms ?? [];
+  return periods.map(([from, until]) => [from, (until ?? replay.end_ms) - 1]).sort((a, b) => b[1] - b[0] - (a[1] - a[0])).at(0);
+}
+
 /**
- * Shortly before the middle of the longest stretch with the highest score.
+ * Shortly before the middle of the longest stretch with the highest score, within the outage that the run is about.
  * The failure has spread by then, and the recovery is still to come.
  * @param {Run} run
  * @param {(frame: Frame) => number} score
  */
 function peakMoment(run, score) {
-  const { warm_up_ms: start, end_ms: end } = run.replay;
+  const [start, end] = focusedPeriod(run) ?? [run.replay.warm_up_ms, run.replay.end_ms];
   const even = Array.from({ length: OPENING_CANDIDATES }, (_, at) => start + ((end - start) * at) / OPENING_CANDIDATES);
   // A short incident in a long run falls between the even instants.
   const afterSteps = run.steps.flatMap((step) => [0, 10_000].map((delay) => step.at_ms + delay));
-  const times = [...even, ...afterSteps].map((ms) => Math.ceil(ms / 1000) * 1000).filter((ms) => ms <= end).sort((a, b) => a - b);
+  const times = [...even, ...afterSteps].map((ms) => Math.ceil(ms / 1000) * 1000).filter((ms) => ms <= end && (!run.focus || ms >= start)).sort((a, b) => a - b);
   const scores = times.map((ms) => score(frameAt(run, ms)));
   const highest = Math.max(...scores);
-  if (highest <= 0) return run.steps[0]?.at_ms ?? start;
+  if (highest <= 0) return run.focus ? start : (run.steps[0]?.at_ms ?? start);
   /** @type {number[][]} */
   const stretches = [];
   times.forEach((ms, at) => {

@@ -45,6 +45,9 @@ class Player {
     const runs = [this.first.value, this.second.value].filter(Boolean).map((index) => this.runs[Number(index)]);
     this.grouped.disabled = runs.every((run) => run.replay.is_aggregated);
     this.grouped.checked = (runs.find((run) => !run.replay.is_aggregated) ?? runs[0]).isGrouped;
+    find(this.root, ".rp-grouping", HTMLElement).hidden = this.grouped.disabled || !runs.some((run) => run.isLarge);
+    const summary = runs.length === 1 && [runs[0].focus?.text, runs[0].result].filter(Boolean).join("; ");
+    render(find(this.root, "#rp-heading", HTMLElement), summary ? `Replay of one run: ${summary}` : "Replay");
     const service = this.stages.map((stage) => stage.selected).find((key) => key?.startsWith("service:"));
     const parent = find(this.root, ".rp-stages", HTMLElement);
     parent.replaceChildren();

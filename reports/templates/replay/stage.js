@@ -32,6 +32,7 @@ class Stage {
       (this.selected?.startsWith("service:") ? this.services : this.diagram).tabStop?.focus({ preventScroll: true });
       actions?.select(this, null);
     });
+    this.root.classList.toggle("rp-crowded", run.isCrowded);
     this.root.setAttribute("aria-label", run.label);
     render(this.element("title"), h("b", {}, run.label), ` replication ${run.replay.run.replication}`, run.result && `, ${run.result}`);
     const scale = run.isGrouped && run.podsPerMark > 1 ? [`One mark stands for up to ${counted(run.podsPerMark, "pod")}.`] : [];
@@ -120,7 +121,9 @@ function drawTile(name, label, value, suffix, isNormal) {
 }
 
 /** @param {Frame} frame @param {Highlighted} highlight */
-function drawServices({ run, replay, ms, pods }, highlight) {
+function drawServices(frame, highlight) {
+  const { run, replay, ms, pods } = frame;
+  const down = new Set(servicesDown(frame).map((service) => service.name));
   const podsOf = groupBy(pods, (pod) => pod.workload);
   return run.services.map(({ name, workloads }) => {
     let { desired, serving } = replicasAt(replay, workloads, ms);
@@ -132,8 +135,10 @@ function drawServices({ run, replay, ms, pods }, highlight) {
     /** @type {Tone} */
     let tone = desired === 0 ? "off" : "ok";
     if (serving < desired) tone = serving === 0 ? "bad" : "warn";
-    const label = `${name}: ${formatCount(serving)} of ${formatCount(desired)} serving`;
-    const figures = h("span", {}, `${formatCount(serving)}/${formatCount(desired)}`);
+    if (down.has(name)) tone = "bad";
+    const state = down.has(name) ? "down, " : "";
+    const label = `${name}: ${state}${formatCount(serving)} of ${formatCount(desired)} serving`;
+    const figures = h("span", {}, `${state}${formatCount(serving)}/${formatCount(desired)}`);
     return selectable(`service:${name}`, highlight, label, {}, badge(tone), h("span", { class: "rp-name" }, name), figures);
   });
 }

@@ -75,6 +75,10 @@ interface EmbeddedRun {
   result: string | null;
   steps: { at_ms: number; until_ms: number | null; is_fault: boolean }[];
   replay: Replay;
+  /** When each service did not work, for any reason. Empty in the records of earlier releases. */
+  outages: { service: string; periods_ms: [number, number | null][] }[];
+  /** The outage at which the run opens. */
+  focus?: { service: string; text: string };
 }
 
 // What the scripts derive from it.
@@ -85,7 +89,11 @@ interface Run extends EmbeddedRun {
   changes: number[];
   /** The services and the workloads that belong to none, the most affected first. */
   services: Service[];
-  /** Whether nodes and pods are drawn as counts by node group. The reader can change it, unless the replay is aggregated. */
+  /** Whether the nodes would not fit on a screen or two. */
+  isLarge: boolean;
+  /** Whether the pods are so many that their marks are smaller. */
+  isCrowded: boolean;
+  /** Whether nodes and pods are drawn as counts by node group. The reader can change it in a large replay that is not aggregated. */
   isGrouped: boolean;
   /** The number of pods that one mark then stands for. */
   podsPerMark: number;

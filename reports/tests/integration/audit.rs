@@ -58,8 +58,8 @@ fn sarif_results(audit: &AuditData) -> Value {
     serde_json::from_str::<Value>(&result_of(audit).to_sarif().unwrap()).unwrap()["runs"][0]["results"].take()
 }
 
-fn matrix_rows<'p>(page: &'p str, matrix: &str) -> Vec<&'p str> {
-    let (_, rest) = page.split_once(&format!("<div class=\"matrix {matrix}")).expect("a matrix");
+fn matrix_rows(page: &str) -> Vec<&str> {
+    let (_, rest) = page.split_once("<div class=\"matrix").expect("a matrix");
     let table = rest.lines().take_while(|line| !line.starts_with("</table>"));
     table.filter(|line| line.starts_with("<tr data-service")).collect()
 }
@@ -112,7 +112,7 @@ fn audit_directory_has_the_sarif_log_and_can_be_replaced() {
 #[test]
 fn matrix_lists_findings_first_and_stays_small_with_1000_services() {
     let page = result_of(&audit(1000)).to_html();
-    let rows = matrix_rows(&page, "whole");
+    let rows = matrix_rows(&page);
     assert_eq!(rows.len(), 1000);
     assert!(
         rows[0].contains("s999") && rows[0].contains("<td></td><td class=\"decides\"><a href=\"#finding-0\">5m40s")
@@ -124,17 +124,17 @@ fn matrix_lists_findings_first_and_stays_small_with_1000_services() {
 }
 
 #[test]
-fn matrix_of_findings_folds_like_services_and_leaves_out_the_others() {
-    let mut audit = audit(40);
+fn opening_matrix_accounts_for_every_service_in_a_few_rows() {
+    let mut audit = audit(140);
     let first = audit.findings[0].clone();
     let like = |service: &AuditedService| AuditFinding { service: service.name.clone(), ..first.clone() };
-    audit.findings = audit.services.iter().filter(|service| !service.is_public).take(31).map(like).collect();
+    audit.findings = audit.services.iter().take(31).map(like).collect();
+    audit.services[30].is_public = true;
     let page = result_of(&audit).to_html();
-    let rows = matrix_rows(&page, "folded");
-    assert!(
-        rows.len() == 1 && rows[0].contains("31 services, such as") && rows[0].matches("<td").count() == 2,
-        "{rows:?}"
-    );
+    let rows = Vec::from_iter(page.lines().filter_map(|line| line.split_once("data-services=\"")?.1.split_once('"')));
+    assert_eq!(Vec::from_iter(rows.iter().map(|(count, _)| *count)), ["1", "1", "1", "1", "1", "26", "109"]);
+    assert!(rows[0].1.contains(">s30<"), "the public service comes first: {rows:?}");
+    assert_eq!(rows.iter().filter(|(_, row)| row.contains("class=\"missed\"")).count(), 6);
 }
 
 #[test]
@@ -142,7 +142,7 @@ fn matrix_has_a_row_for_a_blocking_workload_without_a_limit() {
     let mut audit = audit(4);
     (audit.findings[0].service, audit.findings[0].harm) = ("batch".to_owned(), Harm::BlockedOperation);
     let page = result_of(&audit).to_html();
-    let first = matrix_rows(&page, "whole")[0];
+    let first = matrix_rows(&page)[0];
     assert!(first.contains(">batch<") && first.contains(">blocks<"), "{first}");
 }
 

@@ -5,6 +5,7 @@ mod charts;
 mod common;
 mod html_report;
 mod output_directory;
+mod pictures;
 mod request_diagnosis;
 mod short_summary;
 mod stored_records;

@@ -20,7 +20,7 @@ pub(super) fn build(survey: &Survey) -> Table {
         }
     }
     let rows = groups.iter().map(|(event, cases)| row(*event, cases, survey)).collect();
-    Table::new("incident", &["incident", "what happens", "services harmed", "worst harm"], 0..0, rows)
+    Table::new("incident", &["incident", "what happens", "services with a finding", "worst harm"], 0..0, rows)
 }
 
 fn row(event: Option<Event>, cases: &[usize], survey: &Survey) -> TableRow {

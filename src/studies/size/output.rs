@@ -119,6 +119,8 @@ pub(super) fn build_result(
     let rows = table_rows(searcher, comparisons);
     let mut named = BTreeMap::from([("best".to_owned(), Value::Null)]);
     named.extend(chosen.map(|chosen| (if is_met { "best" } else { "capacity" }.to_owned(), chosen.json())));
+    let current_cost = comparisons.current_cluster.as_ref().and_then(|trial| monthly_cost(&trial.findings));
+    named.extend(current_cost.map(|usd| ("current_usd_a_month".to_owned(), json!((usd * 100.0).round() / 100.0))));
     named.extend(comparisons.fargate.iter().map(|fargate| ("fargate".to_owned(), fargate.json())));
     named.extend(comparisons.request_range.iter().map(|range| ("range".to_owned(), range.json())));
     if !search.assumed_replicas.is_empty() {

@@ -2,21 +2,20 @@
 //! fixes and replays.
 
 mod matrix;
+mod overview;
 
 use super::{render_template, replay};
 use crate::results::audit::{AuditData, AuditFinding, Harm, Weakness};
 use crate::results::numbers::{format_chance, show};
 use crate::results::text::harmless;
 use serde::Serialize;
-use sim_study::Unit;
+use serde_json::json;
+use sim_study::{Unit, VerdictStatus};
 use std::collections::BTreeMap;
 
 #[derive(Serialize)]
 struct AuditSection {
-    style: &'static str,
     script: &'static str,
-    /// The services and incidents that have findings, with like services folded.
-    findings: matrix::Matrix,
     matrix: matrix::Matrix,
     /// The weaknesses of each cause, the most harmful first.
     causes: Vec<Vec<WeaknessEntry>>,
@@ -53,7 +52,8 @@ struct FindingEntry {
     command: String,
 }
 
-pub(super) fn render_audit_section(audit: &AuditData) -> String {
+/// Returns the HTML of the opening picture, and that of the evidence.
+pub(super) fn render_audit(audit: &AuditData, verdict: Option<VerdictStatus>) -> (String, String) {
     let titles: BTreeMap<&str, &str> =
         audit.incidents.iter().map(|incident| (incident.name.as_str(), incident.title.as_str())).collect();
     let mut findings: BTreeMap<&str, Vec<FindingEntry>> = BTreeMap::new();
@@ -62,8 +62,9 @@ pub(super) fn render_audit_section(audit: &AuditData) -> String {
     }
     let (mut causes, mut runs) = (Vec::<Vec<WeaknessEntry>>::new(), Vec::new());
     for (weakness, number) in audit.weaknesses.iter().zip(1..) {
-        let run = weakness.replay.as_ref().and_then(replay::stored_run);
         let findings = findings.remove(weakness.name.as_str()).unwrap_or_default();
+        let service = findings.first().map(|finding| finding.service.as_str());
+        let run = weakness.replay.as_ref().and_then(|stored| replay::stored_run(stored, service));
         let entry = weakness_entry(weakness, number, run.is_some().then_some(runs.len()), findings);
         match causes.iter_mut().find(|it| (&it[0].cause, it[0].decides) == (&entry.cause, entry.decides)) {
             Some(entries) => entries.push(entry),
@@ -72,15 +73,20 @@ pub(super) fn render_audit_section(audit: &AuditData) -> String {
         runs.extend(run);
     }
     let matrix = matrix::build_matrix(audit);
+    let picture = json!({
+        "style": include_str!("../../../templates/audit/style.css"),
+        "overview": overview::build_overview(&matrix),
+        "verdict": verdict,
+        "cause": causes.iter().find(|weaknesses| weaknesses[0].decides),
+    });
+    let picture = render_template("overview.html", include_str!("../../../templates/audit/overview.html"), &picture);
     let section = AuditSection {
-        style: include_str!("../../../templates/audit/style.css"),
         script: include_str!("../../../templates/audit/script.js"),
-        findings: matrix.findings_only(),
         matrix,
         causes,
         replay: replay::render_player(&runs),
     };
-    render_template("section.html", include_str!("../../../templates/audit/section.html"), &section)
+    (picture, render_template("section.html", include_str!("../../../templates/audit/section.html"), &section))
 }
 
 fn weakness_entry(

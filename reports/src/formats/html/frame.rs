@@ -1,5 +1,5 @@
-//! The frame of every page: the cluster, the answer, the actions and the incidents, then the page's own evidence, and
-//! last the scope with the model's accuracy. Long lists are folded, so that the first three parts print on one sheet.
+//! The frame of every page: the cluster, the verdict and its picture, the findings, the actions and the incidents, then
+//! the page's own evidence, and last the scope with the model's accuracy. Long lists are folded.
 
 use super::render_template;
 use crate::results::sentence_format::{capitalized, format_sentence};
@@ -36,19 +36,21 @@ pub(super) struct Page {
     pub fixes: Option<Table>,
 }
 
-/// Renders a page around `evidence`, which is HTML. `script` runs after it.
-pub(super) fn render(page: &Page, answer: &ShortAnswer, evidence: &str, script: &str) -> String {
+/// Renders a page around `picture` and `evidence`, which are HTML. `script` runs after them.
+pub(super) fn render(page: &Page, answer: &ShortAnswer, picture: &str, evidence: &str, script: &str) -> String {
     let data = json!({
         "page": sanitized(json!(page)),
         "answer": sanitized(answer_parts(answer, page.fixes.clone())),
-        "style": include_str!("../../../templates/report.css"),
+        "style": concat!(include_str!("../../../templates/report.css"), include_str!("../../../templates/picture.css")),
+        "picture": picture,
         "evidence": evidence,
-        "script": format!("{}{script}", include_str!("../../../templates/columns.js")),
+        "script": format!("{}{script}", include_str!("../../../templates/layout.js")),
     });
     render_template("frame.html", include_str!("../../../templates/frame.html"), &data)
 }
 
-fn sanitized(value: Value) -> Value {
+/// Replaces the control characters in every text.
+pub(super) fn sanitized(value: Value) -> Value {
     match value {
         Value::String(text) => harmless(&text).into(),
         Value::Array(items) => items.into_iter().map(sanitized).collect(),
@@ -113,7 +115,7 @@ fn table(table: &Table, limit: usize) -> Value {
     })
 }
 
-/// The edit comes before its weakness, because the first column is the wide one.
+/// The edit comes before its weakness, because the first column is the title of a row.
 pub(super) fn fixes_table(fixes: &Detail) -> Option<Table> {
     fn with_weakness<'t>(mut cells: impl Iterator<Item = &'t str>, weakness: &'t str) -> Vec<&'t str> {
         cells.next().into_iter().chain([weakness]).chain(cells).collect()
@@ -131,6 +133,6 @@ fn actions_table(actions: &[Action]) -> Option<Table> {
         let cells = [&capitalized(text), protects, before, after, cost, &format_sentence(check)];
         TableRow::new(None, Weight::Essential, cells.map(String::clone).into())
     };
-    let headings = ["change", "protects", "before", "after all changes", "cost", "what to check"];
+    let headings = ["change", "protects", "before", "with all changes", "cost", "what to check"];
     Table::new("change", &headings, 0..0, actions.iter().map(row).collect()).without_empty_columns()
 }

@@ -11,6 +11,7 @@ mod control_plane_placements;
 mod costs;
 mod frame;
 mod network;
+mod picture;
 mod replay;
 mod sensitivity;
 mod study;
@@ -35,7 +36,6 @@ use serde::Serialize;
 #[derive(Serialize)]
 struct ReportPage {
     summary: summary::SummarySection,
-    replay: String,
     sensitivity: Option<sensitivity::SensitivitySection>,
     fit: Option<FitTable>,
     variants: Option<variants::VariantsSection>,
@@ -54,7 +54,6 @@ impl Report {
         let charts = charts::charts_section(self);
         let evidence = ReportPage {
             summary: summary::summary_section(self),
-            replay: replay::render_replay_section(self),
             sensitivity: self.sensitivity.as_ref().map(sensitivity::sensitivity_section),
             fit: self.fit.as_ref().map(Fit::display_table),
             variants: variants::variants_section(self),
@@ -82,7 +81,8 @@ impl Report {
             command: self.command.clone(),
             ..frame::Page::default()
         };
-        frame::render(&page, &answer, &evidence, include_str!("../../../templates/report.js"))
+        let replay = replay::render_replay_section(self);
+        frame::render(&page, &answer, &replay, &evidence, include_str!("../../../templates/report.js"))
     }
 }
 

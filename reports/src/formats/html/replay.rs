@@ -4,8 +4,12 @@
 //! The player is plain JavaScript, and the data is escaped JSON. The player and the page's charts exchange the DOM
 //! events `ekssim:time` and `ekssim:seek`. The page of an audit chooses the run with `ekssim:choose`.
 
-use crate::diagnosis::Report;
+use crate::answer::leading_outage::leading_outage;
+use crate::diagnosis::blast_radius::format_outage_duration;
+use crate::diagnosis::verdict::{limits::is_limit, verdict};
+use crate::diagnosis::{Report, Verdict};
 use crate::results::numbers::show;
+use crate::results::replay_outage::ReplayOutage;
 use crate::results::summary;
 use crate::results::text::harmless;
 use serde::{Deserialize, Serialize};
@@ -14,6 +18,7 @@ use sim_eks::Model;
 use sim_eks::objects::ScheduledStep;
 use sim_eks::replay::{MetricValue, Replay, Role, RunLabel};
 use sim_kernel::SimTime;
+use sim_study::{Unit, VerdictStatus};
 
 /// The concatenated scripts of the replay player. They share one JavaScript scope, so no bundler is needed.
 const PLAYER_SCRIPT: &str = concat!(
@@ -47,6 +52,29 @@ pub(super) struct EmbeddedRun {
     result: Option<String>,
     steps: Vec<SliderMark>,
     replay: Replay,
+    #[serde(default)]
+    outages: Vec<ReplayOutage>,
+    /// The outage at which the run opens.
+    #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
+    focus: Option<FocusedOutage>,
+}
+
+#[derive(Serialize)]
+struct FocusedOutage {
+    service: String,
+    text: String,
+}
+
+impl EmbeddedRun {
+    fn focused_on(self, service: Option<&str>) -> EmbeddedRun {
+        let focus = self.outages.iter().find(|it| Some(it.service.as_str()) == service).map(|outage| {
+            let time = format_outage_duration(outage.down_s, outage.is_unfinished);
+            let limit = outage.limit_s.map(|limit| format!(" (limit {})", show(Unit::Seconds, limit)));
+            let text = format!("{} is down for {time}{}", outage.service, limit.unwrap_or_default());
+            FocusedOutage { service: outage.service.clone(), text }
+        });
+        EmbeddedRun { focus, ..self }
+    }
 }
 
 /// A fault or planned change, as marked on the time slider.
@@ -59,21 +87,42 @@ struct SliderMark {
 
 /// Renders the replay with its style, data and script. Returns an empty string if the record has no replay.
 pub fn render_replay_section(report: &Report) -> String {
-    let embed = |replay: &Replay| {
-        embedded_run(run_label(report, &replay.run), &faults_and_changes(report, &replay.run), replay.clone())
-    };
-    render_player(&report.replays.iter().map(embed).collect::<Vec<_>>())
+    let verdict = verdict(report);
+    let unmet = verdict.deciding().first().copied().filter(|it| it.outcome != VerdictStatus::Met);
+    let variant = unmet.and_then(|judgement| judgement.objective.variant.as_ref());
+    let position = report.variants.iter().position(|it| Some(&it.name) == variant);
+    let radius = position.and_then(|at| report.variant_blast_radii.get(at)).unwrap_or(&report.blast_radius);
+    let service = leading_outage(radius, verdict.outcome()).map(|(service, _)| service);
+    let mut runs = Vec::new();
+    for (index, replay) in report.replays.iter().enumerate() {
+        let outages = report.replay_outages.get(index).cloned().unwrap_or_default();
+        let steps = faults_and_changes(report, &replay.run);
+        let mut run = embedded_run(run_label(report, &replay.run), &steps, replay.clone(), outages);
+        run.result = run.result.map(|result| result + &describe_target(&verdict, &replay.run).unwrap_or_default());
+        // The player opens with its first run, which has to be the one that the conclusion is about.
+        let is_deciding = variant.is_some() && replay.run.variant.as_ref() == variant;
+        runs.insert(if is_deciding { 0 } else { index }, run.focused_on(service));
+    }
+    render_player(&runs)
+}
+
+fn describe_target(verdict: &Verdict, run: &RunLabel) -> Option<String> {
+    let metric = &run.metric.as_ref()?.name;
+    let mut objectives = verdict.objectives.iter().map(|judgement| &judgement.objective);
+    let objective = objectives.find(|it| it.measure == *metric && it.variant == run.variant && !is_limit(it))?;
+    Some(format!(" (target {})", objective.text))
 }
 
 /// Serializes a replay of `model`, so that an audit's result can store it for the HTML report.
-pub fn replay_to_store(model: &Model, replay: Replay) -> Value {
-    let run = embedded_run("Worst run".to_owned(), &model.objects.schedule(&model.plan), replay);
+pub fn replay_to_store(model: &Model, replay: Replay, outages: Vec<ReplayOutage>) -> Value {
+    let run = embedded_run("Worst run".to_owned(), &model.objects.schedule(&model.plan), replay, outages);
     serde_json::to_value(run).expect("a replay is serializable")
 }
 
-/// Deserializes a value that [`replay_to_store`] returned. Returns `None` if the value is corrupt.
-pub(super) fn stored_run(value: &Value) -> Option<EmbeddedRun> {
-    EmbeddedRun::deserialize(value).ok()
+/// Deserializes a value that [`replay_to_store`] returned, to open at the outage of `service`. Returns `None` if the
+/// value is corrupt.
+pub(super) fn stored_run(value: &Value, service: Option<&str>) -> Option<EmbeddedRun> {
+    Some(EmbeddedRun::deserialize(value).ok()?.focused_on(service))
 }
 
 /// Renders the player for `runs`. Returns an empty string if there are none.
@@ -89,7 +138,7 @@ pub(super) fn render_player(runs: &[EmbeddedRun]) -> String {
     super::render_template("section.html", include_str!("../../../templates/replay/section.html"), &section)
 }
 
-fn embedded_run(label: String, steps: &[ScheduledStep], mut replay: Replay) -> EmbeddedRun {
+fn embedded_run(label: String, steps: &[ScheduledStep], mut replay: Replay, outages: Vec<ReplayOutage>) -> EmbeddedRun {
     // Keep only the success rate series, because the replay player uses no others. The report's charts embed their own
     // copy of the data.
     replay
@@ -100,6 +149,8 @@ fn embedded_run(label: String, steps: &[ScheduledStep], mut replay: Replay) -> E
         result: replay.run.metric.as_ref().and_then(format_metric),
         steps: steps.iter().map(slider_mark).collect(),
         replay,
+        outages,
+        focus: None,
     }
 }
 

@@ -1,8 +1,7 @@
-//! The HTML report of a study, such as a parameter sweep. Its evidence is the charts and the full tables. For
-//! each setting that the study varies, an input control selects the value to show.
+//! The HTML report of a study, such as a parameter sweep. Its evidence is the full tables, and any further charts.
 
 use super::charts::NARROW_CHART_SIZE;
-use super::{frame, render_template};
+use super::{audit, frame, picture, render_template};
 use crate::formats::chart::{Gantt, render_inline_gantt};
 use crate::formats::drill_timeline;
 use crate::results::audit::AuditData;
@@ -11,31 +10,19 @@ use crate::results::study_result::BorrowedTable;
 use crate::results::text::harmless;
 use crate::results::{Cell, Row, StudyResult};
 use serde::Serialize;
-use sim_kernel::internal::CompactSort;
 use sim_study::VerdictStatus;
 
 #[derive(Serialize)]
 struct StudyPage {
-    /// The HTML of an audit's matrix and weaknesses; empty for other studies.
-    audit: String,
     /// The title of each chart, and its SVG for wide and for narrow screens.
     charts: Vec<(String, String, String)>,
-    controls: Vec<SettingControl>,
     tables: Vec<Table>,
-}
-
-/// An input control that selects one value of a setting that the study varies.
-#[derive(Serialize)]
-struct SettingControl {
-    path: String,
-    values: Vec<String>,
 }
 
 #[derive(Serialize)]
 struct Table {
     heading: String,
     has_verdicts: bool,
-    has_reasons: bool,
     /// The heading of each column, with a flag that is true if the column is numeric.
     columns: Vec<(String, bool)>,
     rows: Vec<TableRow>,
@@ -44,14 +31,10 @@ struct Table {
 #[derive(Serialize)]
 struct TableRow {
     name: String,
-    /// The key by which the page's script selects this row. The key is a comma-separated list with one number for each
-    /// `SettingControl`. That number is the index of the row's value among the control's values.
-    key: String,
     verdict: &'static str,
     is_chosen: bool,
     is_minor: bool,
     cells: Vec<TableCell>,
-    why: String,
     remarks: Vec<String>,
 }
 
@@ -65,22 +48,16 @@ struct TableCell {
 impl StudyResult {
     /// Renders the result as a single HTML page that works offline.
     pub fn to_html(&self) -> String {
-        let (answer, audit) = (self.short_answer(), AuditData::of(self));
-        // A scorecard's grid only repeats its table, and an audit's section has the contents of its tables.
-        let pictures = self.pictures.iter().filter(|it| !(self.is_scorecard() && matches!(it, Diagram::Grid(_))));
-        let pictures = pictures.map(|picture| (harmless(picture.title()), picture.inline_svg(), picture.narrow_svg()));
-        let timeline = drill_timeline::chart(self).map(|chart| {
-            let narrow = render_inline_gantt(&Gantt { width: NARROW_CHART_SIZE[0], ..chart.clone() }, false);
-            (chart.title.clone(), render_inline_gantt(&chart, false), narrow)
-        });
-        let controls = if audit.is_some() { Vec::new() } else { build_setting_controls(&self.rows) };
-        let shown = self.for_display();
-        let evidence = StudyPage {
-            audit: audit.as_ref().map(super::audit::render_audit_section).unwrap_or_default(),
-            charts: pictures.chain(timeline).collect(),
-            tables: shown.tables().filter(|_| audit.is_none()).map(|table| build_table(table, &controls)).collect(),
-            controls,
+        let (mut answer, audit) = (self.short_answer(), AuditData::of(self));
+        let (picture, evidence) = match &audit {
+            Some(audit) => audit::render_audit(audit, answer.verdict),
+            None => (picture::render(self).or_else(|| render_drill(self)).unwrap_or_default(), render_evidence(self)),
         };
+        if audit.is_none() && !picture.is_empty() {
+            // The picture has their values, and the full tables follow.
+            answer.tables.clear();
+            answer.figures.clear();
+        }
         let page = frame::Page {
             title: self.title.clone(),
             subject: self.study.clone(),
@@ -105,51 +82,50 @@ impl StudyResult {
             command: self.command.clone(),
             ..frame::Page::default()
         };
-        let evidence = render_template("study.html", include_str!("../../../templates/study.html"), &evidence);
-        frame::render(&page, &answer, &evidence, include_str!("../../../templates/study.js"))
+        frame::render(&page, &answer, &picture, &evidence, "")
     }
 }
 
-/// Returns the settings that identify a row, as pairs of path and value. If a row has a verdict but no settings, its
-/// name is returned as the value of a setting called `alternative`.
-fn row_settings(row: &Row) -> Vec<(String, String)> {
-    match &row.settings[..] {
-        [] if row.outcome.is_some() => vec![("alternative".to_owned(), harmless(&row.name))],
-        settings => settings.iter().map(|(path, value)| (harmless(path), harmless(value))).collect(),
+fn render_drill(result: &StudyResult) -> Option<String> {
+    let chart = drill_timeline::chart(result)?;
+    let wide = render_inline_gantt(&chart, false);
+    let narrow = render_inline_gantt(&Gantt { width: NARROW_CHART_SIZE[0], ..chart }, false);
+    let figure = format!(r#"<figure><div class="wide">{wide}</div><div class="narrow">{narrow}</div></figure>"#);
+    Some(format!(r#"<section id="picture" class="picture">{figure}</section>"#))
+}
+
+fn render_evidence(result: &StudyResult) -> String {
+    let charts = result.pictures.iter().filter(|chart| adds_to_picture(result, chart));
+    let evidence = StudyPage {
+        charts: charts.map(|chart| (harmless(chart.title()), chart.inline_svg(), chart.narrow_svg())).collect(),
+        tables: result.for_display().tables().map(build_table).collect(),
+    };
+    render_template("study.html", include_str!("../../../templates/study.html"), &evidence)
+}
+
+/// Returns whether a stored chart says more than the opening picture. `plots/` has all of them.
+fn adds_to_picture(result: &StudyResult, chart: &Diagram) -> bool {
+    match result.study.as_str() {
+        "advise" | "compare" | "size" => false,
+        "benchmark" => matches!(chart, Diagram::Scatter(_)),
+        // Without a measured client, the charts show an assumed load that the study does not judge.
+        "headroom" => result.named.get("headroom").is_some_and(|data| !data["busiest_client"].is_null()),
+        _ => true,
     }
 }
 
-fn build_setting_controls(rows: &[Row]) -> Vec<SettingControl> {
-    let mut setting_controls: Vec<SettingControl> = Vec::new();
-    for (path, value) in rows.iter().flat_map(row_settings) {
-        match setting_controls.iter_mut().find(|control| control.path == path) {
-            Some(control) if control.values.contains(&value) => {}
-            Some(control) => control.values.push(value),
-            None => setting_controls.push(SettingControl { path, values: vec![value] }),
-        }
-    }
-    setting_controls.retain(|control| control.values.len() > 1);
-    setting_controls
-        .iter_mut()
-        .for_each(|control| control.values.compact_sort_by_key(|value| value.parse::<u64>().ok()));
-    setting_controls
-}
-
-fn build_table(table_ref: BorrowedTable<'_>, setting_controls: &[SettingControl]) -> Table {
+fn build_table(table_ref: BorrowedTable<'_>) -> Table {
     let line = |row: &Row| TableRow {
         name: harmless(&row.name),
-        key: row_key(row, setting_controls),
         verdict: verdict_label(row.outcome),
         is_chosen: row.is_chosen,
         is_minor: row.is_minor,
         cells: row.cells.iter().take(table_ref.columns.len()).map(table_cell).collect(),
-        why: harmless(row.why.as_deref().unwrap_or_default()),
-        remarks: table_ref.cell_explanations(row).iter().map(|remark| harmless(remark)).collect(),
+        remarks: row.why.iter().chain(&table_ref.cell_explanations(row)).map(|remark| harmless(remark)).collect(),
     };
     Table {
         heading: harmless(table_ref.heading),
         has_verdicts: table_ref.has_verdicts(),
-        has_reasons: table_ref.rows.iter().any(|row| row.why.is_some()),
         columns: table_ref
             .columns
             .iter()
@@ -158,15 +134,6 @@ fn build_table(table_ref: BorrowedTable<'_>, setting_controls: &[SettingControl]
             .collect(),
         rows: table_ref.rows.iter().map(line).collect(),
     }
-}
-
-fn row_key(row: &Row, setting_controls: &[SettingControl]) -> String {
-    let settings = row_settings(row);
-    let position = |control: &SettingControl| {
-        let (_, value) = settings.iter().find(|(path, _)| *path == control.path)?;
-        Some(control.values.iter().position(|other| other == value)?.to_string())
-    };
-    setting_controls.iter().filter_map(position).collect::<Vec<_>>().join(",")
 }
 
 fn table_cell(cell: &Cell) -> TableCell {

@@ -78,6 +78,6 @@ impl Row {
 }
 
 /// Returns a cell's metric and target, such as `success rate >= 99%`.
-fn describe_target(cell: &Cell) -> Option<String> {
+pub(crate) fn describe_target(cell: &Cell) -> Option<String> {
     Some(format!("{} {}", Column::of_measure(cell.measure.as_ref()?).heading, cell.wanted.as_ref()?))
 }

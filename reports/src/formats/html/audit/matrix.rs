@@ -17,43 +17,40 @@ const COLUMNS_PER_KIND_MAX: usize = 2;
 #[derive(Serialize)]
 pub(super) struct Matrix {
     /// The single incidents, and then the pairs that have a finding.
-    columns: Vec<Column>,
-    rows: Vec<Row>,
+    pub columns: Vec<Column>,
+    pub rows: Vec<Row>,
 }
 
 #[derive(Clone, Serialize)]
-struct Column {
-    is_pair: bool,
-    heading: String,
+pub(super) struct Column {
+    pub heading: String,
+    pub is_simulated: bool,
     tooltip: String,
 }
 
-#[derive(Clone, Serialize)]
-struct Row {
-    /// The namespace; empty for a dependency or a DaemonSet.
-    namespace: String,
-    /// The name within the namespace, followed by those of the services that are folded into this row.
-    names: Vec<String>,
-    is_public: bool,
-    limit: String,
-    has_findings: bool,
-    cells: Vec<Option<Cell>>,
+#[derive(Serialize)]
+pub(super) struct Row {
+    pub name: String,
+    pub is_public: bool,
+    pub limit: String,
+    pub cells: Vec<Option<Cell>>,
 }
 
 #[derive(Clone, Serialize)]
-struct Cell {
-    severity: Severity,
+pub(super) struct Cell {
+    pub severity: Severity,
     text: String,
+    /// What `text` abbreviates, unless it is a downtime.
+    phrase: Option<&'static str>,
     /// The index in [`AuditData::findings_by_cause`].
     finding: Option<usize>,
-    #[serde(skip)]
-    downtime_s: f64,
+    pub downtime_s: f64,
 }
 
 /// How much a cell matters, in ascending order. It is also the cell's CSS class.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
-enum Severity {
+pub(super) enum Severity {
     WithinLimit,
     /// A finding that does not affect the verdict.
     Listed,
@@ -66,13 +63,16 @@ pub(super) fn build_matrix(audit: &AuditData) -> Matrix {
         audit.weaknesses.iter().filter(|weakness| weakness.decides).map(|weakness| weakness.name.as_str()).collect();
     let pauses = audit.within_limit.iter().map(|outage| {
         let text = show(Unit::Seconds, outage.downtime_s);
-        let cell = Cell { severity: Severity::WithinLimit, text, finding: None, downtime_s: outage.downtime_s };
+        let cell =
+            Cell { severity: Severity::WithinLimit, text, phrase: None, finding: None, downtime_s: outage.downtime_s };
         (&outage.service, std::slice::from_ref(&outage.incident), cell)
     });
     let findings = audit.findings_by_cause().enumerate().map(|(index, finding)| {
         let decides = finding.decides.unwrap_or(!finding.is_secondary && deciding.contains(finding.weakness.as_str()));
         let severity = if decides { Severity::Decides } else { Severity::Listed };
-        let cell = Cell { severity, text: cell_text(finding), finding: Some(index), downtime_s: finding.downtime_s };
+        let phrase = (finding.harm != Harm::Outage).then(|| finding.harm.words().1);
+        let cell =
+            Cell { severity, text: cell_text(finding), phrase, finding: Some(index), downtime_s: finding.downtime_s };
         (&finding.service, finding.incidents.as_slice(), cell)
     });
     let mut cells: BTreeMap<&str, BTreeMap<usize, Cell>> = BTreeMap::new();
@@ -89,54 +89,21 @@ pub(super) fn build_matrix(audit: &AuditData) -> Matrix {
     }
     // A workload without a downtime limit can still block an operation.
     rows.extend(cells.into_iter().map(|(name, cells)| build_row(name, None, cells, columns.list.len())));
-    rows.compact_sort_by_key(|row| {
-        (Reverse(row.cells.iter().flatten().map(|cell| cell.severity).max()), !row.is_public)
-    });
-    // A namespace comes as early as its most harmed service.
-    let order: Vec<String> = rows.iter().map(|row| row.namespace.clone()).collect();
-    rows.compact_sort_by_cached_key(|row| order.iter().position(|namespace| *namespace == row.namespace));
+    rows.compact_sort_by_key(|row| (Reverse(row.severity()), !row.is_public));
     Matrix { columns: columns.list, rows }
 }
 
-impl Matrix {
-    /// Returns the rows and columns that have findings. Services of a namespace with the same kinds of findings share a
-    /// row, which shows the longest downtimes.
-    pub fn findings_only(&self) -> Matrix {
-        let has_finding = |row: &Row, column: usize| row.cells[column].as_ref().is_some_and(|it| it.finding.is_some());
-        let kept: Vec<usize> =
-            (0..self.columns.len()).filter(|at| self.rows.iter().any(|row| has_finding(row, *at))).collect();
-        let pattern = |row: &Row| {
-            let severities = row.cells.iter().map(|cell| cell.as_ref().and_then(|it| it.finding.map(|_| it.severity)));
-            (row.namespace.clone(), row.limit.clone(), severities.collect::<Vec<_>>())
-        };
-        let mut rows: Vec<Row> = Vec::new();
-        for row in self.rows.iter().filter(|row| row.has_findings) {
-            let row = Row { cells: kept.iter().map(|at| row.cells[*at].clone()).collect(), ..row.clone() };
-            let Some(like) =
-                rows.iter_mut().find(|it| !(it.is_public || row.is_public) && pattern(it) == pattern(&row))
-            else {
-                rows.push(row);
-                continue;
-            };
-            like.names.extend(row.names);
-            for (cell, other) in like.cells.iter_mut().zip(row.cells) {
-                if other.as_ref().map(|it| it.downtime_s) > cell.as_ref().map(|it| it.downtime_s) {
-                    *cell = other;
-                }
-            }
-        }
-        Matrix { columns: kept.iter().map(|at| self.columns[*at].clone()).collect(), rows }
+impl Row {
+    pub fn severity(&self) -> Option<Severity> {
+        self.cells.iter().flatten().map(|cell| cell.severity).max()
     }
 }
 
 fn build_row(name: &str, service: Option<&AuditedService>, mut cells: BTreeMap<usize, Cell>, width: usize) -> Row {
-    let (namespace, name) = name.split_once('/').unwrap_or(("", name));
     Row {
-        namespace: harmless(namespace),
-        names: vec![harmless(name)],
+        name: harmless(name),
         is_public: service.is_some_and(|service| service.is_public),
         limit: service.map_or_else(String::new, |service| show(Unit::Seconds, service.limit_s)),
-        has_findings: cells.values().any(|cell| cell.finding.is_some()),
         cells: (0..width).map(|column| cells.remove(&column)).collect(),
     }
 }
@@ -174,6 +141,7 @@ impl<'a> Columns<'a> {
                 None => (harmless(&incident.title), incident.runs),
             };
             let index = columns.find_or_add(std::slice::from_ref(&incident.name));
+            columns.list[index].is_simulated = runs > 0;
             let runs = if runs == 0 { "not simulated".to_owned() } else { format_run_count(runs) };
             columns.list[index].tooltip = format!("{subject}, {runs}");
         }
@@ -191,15 +159,20 @@ impl<'a> Columns<'a> {
             return *index;
         }
         let describe = |key: &&str| match key.split_once(':') {
-            Some((kind, subject)) => format!("{}: {subject}", kind.replace('-', " ")),
-            None if self.shared_kinds.contains(key) => format!("any {}", key.replace('-', " ")),
-            None => key.replace('-', " "),
+            Some((kind, subject)) => format!("{}: {subject}", in_words(kind)),
+            None if self.shared_kinds.contains(key) => format!("any {}", in_words(key)),
+            None => in_words(key),
         };
         let heading = harmless(&keys.iter().map(describe).collect::<Vec<_>>().join(" + "));
         self.indices.insert(keys, self.list.len());
-        self.list.push(Column { is_pair: incidents.len() > 1, tooltip: heading.clone(), heading });
+        self.list.push(Column { is_simulated: true, tooltip: heading.clone(), heading });
         self.list.len() - 1
     }
+}
+
+fn in_words(kind: &str) -> String {
+    let word = |word: &str| if ["api", "dns", "nat"].contains(&word) { word.to_uppercase() } else { word.to_owned() };
+    Vec::from_iter(kind.split('-').map(word)).join(" ")
 }
 
 /// Returns the part of an incident's name before its subject: `rollout` for `rollout:shop/web`.
