@@ -70,7 +70,12 @@ pub(super) fn build_matrix(audit: &AuditData) -> Matrix {
     let findings = audit.findings_by_cause().enumerate().map(|(index, finding)| {
         let decides = finding.decides.unwrap_or(!finding.is_secondary && deciding.contains(finding.weakness.as_str()));
         let severity = if decides { Severity::Decides } else { Severity::Listed };
-        let phrase = (finding.harm != Harm::Outage).then(|| finding.harm.words().1);
+        let phrase = match finding.harm {
+            Harm::Outage => None,
+            // This includes what could not be judged, which need not be broken.
+            Harm::Defect => Some("problem in the input"),
+            harm => Some(harm.words().1),
+        };
         let cell =
             Cell { severity, text: cell_text(finding), phrase, finding: Some(index), downtime_s: finding.downtime_s };
         (&finding.service, finding.incidents.as_slice(), cell)

@@ -11,7 +11,7 @@ pub(super) fn cost_steps(result: &StudyResult) -> Picture {
     rows.compact_sort_by_key(|row| monthly_cost(result, row).map(|usd| usd as i64));
     let chosen = rows.iter().position(|row| row.is_chosen).unwrap_or(rows.len());
     let mut rows = keep_foremost(rows, |index, row| (row.is_minor, index.abs_diff(chosen)));
-    // The steps go down from the answer. The largest size that was too small to run stands for all such sizes.
+    // The steps go down from the answer. The largest size that failed the capacity check stands for all such sizes.
     rows.reverse();
     rows.dedup_by(|smaller, larger| monthly_cost(result, smaller).or(monthly_cost(result, larger)).is_none());
     let today = field(result, "current_usd_a_month").as_f64();
@@ -29,7 +29,7 @@ pub(super) fn cost_steps(result: &StudyResult) -> Picture {
 }
 
 fn line(result: &StudyResult, row: &Row) -> Line {
-    let cost = monthly_cost(result, row).map_or(Mark::words(None, "too small"), |usd| Mark::of(&Cell::usd(usd)));
+    let cost = monthly_cost(result, row).map_or(Mark::words(None, "ruled out"), |usd| Mark::of(&Cell::usd(usd)));
     let is_met = row.outcome == Some(VerdictStatus::Met);
     let tag = match (row.is_chosen, is_met) {
         (true, true) => "recommended",
