@@ -68,10 +68,12 @@ pub(crate) struct SkippedFile {
 }
 
 impl SkippedFile {
-    /// Returns the last two components of the path, such as `manifests/old.toml`. Run records do not store full paths.
+    /// Returns the last two components of the path, such as `manifests/old.toml` or `manifests/team/`.
+    /// Run records do not store full paths.
     pub fn short_name(&self) -> String {
         let name = |path: &Path| path.file_name().map_or(".".into(), |name| name.to_string_lossy().into_owned());
-        format!("{}/{}", name(self.path.parent().unwrap_or(Path::new(""))), name(&self.path))
+        let end = if self.path.is_dir() { "/" } else { "" };
+        format!("{}/{}{end}", name(self.path.parent().unwrap_or(Path::new(""))), name(&self.path))
     }
 }
 

@@ -175,7 +175,7 @@ fn skipped_file_is_reported_without_failing_the_command() {
         ("calls.toml", "[[calls]]\nname = \"a\"\nfrom = \"web\"\nto = \"gone\"\n", "is invalid for this input"),
         ("titled.toml", "title = \"a\"\n[[deployments]]\nname = \"web\"\n", "the scenario key title"),
         ("cluster.toml", "cluster = \"other.yaml\"\n", "it defines a cluster"),
-        ("question.toml", "duration = \"1m\"\n", "it is a scenario"),
+        ("question.toml", "duration = \"1m\"\n", "a scenario is for ekssim run"),
         ("broken.toml", "a = \n", "line 1 is invalid TOML"),
         ("top.txt", "Mon 09:15:00\nNAME CPU(cores) MEMORY(bytes)\nerror\n", "more than the output of kubectl top"),
         ("api.YAML", WEB, "looks like input"),
@@ -185,7 +185,7 @@ fn skipped_file_is_reported_without_failing_the_command() {
     ] {
         let (code, out, err) = manifest_dir(&[(name, text)]).run("check --strict -f in");
         let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
-        let named = format!("in/{}: not read", name.trim_end_matches("/api.yaml"));
+        let named = format!("in/{}: not read", name.trim_end_matches("api.yaml"));
         assert!(code == expected && words.contains(&named) && words.contains(reason), "{name}: {out}{err}");
     }
 }

@@ -8,7 +8,7 @@ use crate::diagnosis::Report;
 use crate::diagnosis::RunWarning;
 use crate::diagnosis::fit::Fit;
 use crate::diagnosis::run_warnings::is_same_warning;
-use crate::results::short_answer::{Topic, Weight};
+use crate::results::short_answer::{Topic, Weight, format_names};
 use crate::results::study_result::label::Label;
 use crate::results::summary::count_with_noun;
 use crate::results::{Sentence, StudyResult, VerdictStatus};
@@ -46,6 +46,15 @@ fn is_pinned(topic: NoteTopic<'_>) -> bool {
 /// Returns whether a warning that holds before and after a change can still hide a regression.
 fn limits_comparison(topic: NoteTopic<'_>) -> bool {
     matches!(topic, NoteTopic::Fit | NoteTopic::Unrendered(..) | NoteTopic::NoWorkloads | NoteTopic::ExampleInput)
+}
+
+/// Returns whether a note is about an entry of an input directory that was not read. Its field is then the path.
+fn is_skipped_path(note: &Note) -> bool {
+    note.place == "-f" && NoteTopic::of(note) == NoteTopic::Field
+}
+
+fn is_skipped_directory(note: &Note) -> bool {
+    is_skipped_path(note) && note.field.ends_with('/')
 }
 
 /// A warning about the input, with the number of plans in a study that produce it.
@@ -91,7 +100,7 @@ fn distinct_warnings<'p>(plans: &[&'p Plan], is_study: bool) -> Vec<InputWarning
     warnings.compact_sort_by_key(|warning| {
         let (rank, guess) = match NoteTopic::of(warning.note) {
             NoteTopic::NoWorkloads | NoteTopic::ExampleInput => (0, None),
-            topic if is_pinned(topic) => (1, None),
+            topic if is_pinned(topic) || is_skipped_directory(warning.note) => (1, None),
             NoteTopic::AssumedNat => (2, None),
             NoteTopic::AssumedTraffic(guess) => (3, Some(guess)),
             NoteTopic::Version | NoteTopic::SupportPeriod => (5, None),
@@ -121,6 +130,10 @@ fn input_warning_texts<'p>(warnings: &[InputWarning<'p>], plans: usize) -> Vec<(
                 note.text.clone()
             }
             (_, 0) => format!("{}: {}", note.field, note.text),
+            _ if is_skipped_path(note) => {
+                let paths = warnings.iter().filter(|it| it.note.text == note.text).map(|it| &it.note.field);
+                format!("{}: {}", format_names(&Vec::from_iter(paths)), note.text)
+            }
             (_, others) => format!("{} and {}: {}", note.field, count_with_noun(others as u64, "other"), note.text),
         };
         match warning.plan_count < plans {
@@ -143,7 +156,7 @@ fn input_warning_entries(
     for (note, text) in warnings {
         let topic = NoteTopic::of(note);
         let weight = match is_missed {
-            _ if is_pinned(topic) => Weight::Essential,
+            _ if is_pinned(topic) || is_skipped_directory(note) => Weight::Essential,
             _ if !plays_a_part(note) => Weight::Background,
             true => Weight::Useful,
             false => Weight::Important,

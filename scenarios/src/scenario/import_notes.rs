@@ -17,8 +17,7 @@ const TRAFFIC_WARNING_KIND: &str = "warning-with-traffic";
 /// The `Note::place` value of the warnings about skipped files in an input directory.
 pub const SKIPPED_FILE_PLACE: &str = "-f";
 /// The warning for a file in an input directory that is skipped because it is a scenario.
-pub(crate) const SKIPPED_SCENARIO_TEXT: &str =
-    "not read, because it is a scenario. To use its cluster and workloads, pass it with -f";
+pub(crate) const SKIPPED_SCENARIO_TEXT: &str = "not read, because a scenario is for ekssim run";
 
 /// The keys of a note that asks the user to add databases or caches to the scenario. Each key gives the expected
 /// number. For example, a note with `until_databases = 2` is dropped once `[[dependencies]]` has two databases.

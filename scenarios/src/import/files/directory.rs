@@ -3,7 +3,7 @@
 //! files of other tools are counted.
 
 use super::cluster_info_dump::is_cluster_info_dump;
-use super::format_detection::has_input_keys;
+use super::format_detection::{has_experiment_keys, has_input_keys};
 use super::repository::KUSTOMIZATION_FILES;
 use crate::diagnostics::SkippedFile;
 use crate::import::terraform;
@@ -14,7 +14,7 @@ use crate::scenario::{tree, user_input};
 use crate::source::{self, stream};
 use crate::telemetry::traces::Format;
 use crate::telemetry::{api, metrics};
-use crate::yaml::truncate_for_message;
+use crate::yaml::{parse_documents, truncate_for_message};
 use sim_kernel::internal::CompactSort;
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -132,6 +132,7 @@ fn action_for_file(path: &Path) -> FileAction {
                 FileAction::Ignore
             }
             () if is_own_result(path) => FileAction::Ignore,
+            () if is_experiment(path, &head) => FileAction::Warn(SKIPPED_SCENARIO_TEXT.to_owned()),
             () if is_unrelated(path) => FileAction::CountAsUnrelated,
             () => FileAction::Read,
         };
@@ -150,6 +151,13 @@ fn action_for_file(path: &Path) -> FileAction {
         true => FileAction::Warn("not read, but looks like input. To read it, pass it with -f".to_owned()),
         false => FileAction::Ignore,
     }
+}
+
+/// Whether a file holds nothing but an AWS FIS experiment. `head` is the start of its text.
+fn is_experiment(path: &Path, head: &str) -> bool {
+    let text = head.contains("actionId").then(|| source::read(path, TOML_SIZE_MAX_MIB, "an experiment").ok()).flatten();
+    let documents = text.and_then(|text| parse_documents(path, &text).ok()).map(|it| it.roots).unwrap_or_default();
+    matches!(&documents[..], [only] if has_experiment_keys(only) && only.peek("kind").is_none())
 }
 
 fn action_for_toml(path: &Path) -> FileAction {
@@ -275,6 +283,7 @@ pub(super) fn is_skipped_directory(path: &Path) -> bool {
 fn is_own_output_directory(path: &Path) -> bool {
     path.ends_with(DEFAULT_OUT_DIRECTORY)
         || start_of(&path.join("kustomization.yaml")).starts_with("# Written by ekssim ")
+        || start_of(&path.join("README.md")).starts_with("<!-- Written by ekssim ")
 }
 
 /// Whether a file is the JSON of a run or a study, such as `record.json`.

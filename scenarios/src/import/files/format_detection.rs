@@ -226,6 +226,11 @@ pub(super) fn has_input_keys(text: &str) -> bool {
     !is_cloudformation && ["apiVersion", "kind", "metadata", "items"].into_iter().chain(aws_keys).any(has_key)
 }
 
+/// Returns whether a document has a top-level key of an AWS FIS experiment.
+pub(super) fn has_experiment_keys(node: &Node) -> bool {
+    ["actions", "experiment", "experimentTemplate"].iter().any(|key| node.peek(key).is_some())
+}
+
 /// Wraps an AWS CLI item in the top-level key that `--query nodegroup` or `--query Subnets` removed. Returns any other
 /// document unchanged.
 pub(super) fn restore_aws_response_key(node: Node) -> Node {
@@ -297,7 +302,7 @@ pub(super) fn check_is_importable_object(path: &Path, node: &Node) -> Result<(),
                     "the file contains Helm values; render the chart with them: helm template -f VALUES CHART | \
                      ekssim ... -f -"
                 }
-                _ if ["actions", "experiment", "experimentTemplate"].iter().any(|key| node.peek(key).is_some()) => {
+                _ if has_experiment_keys(node) => {
                     "the file looks like an AWS FIS experiment, which is a scenario; pass it without -f: ekssim run \
                      FILE -f CLUSTER"
                 }
