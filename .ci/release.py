@@ -213,7 +213,7 @@ def main() -> None:
     if arguments.tag and arguments.tag != f"v{ekssim.version}":
         sys.exit(f"error: the tag is {arguments.tag}, but Cargo.toml has version {ekssim.version}")
     program = arguments.program.resolve() if arguments.program else compile_program()
-    if output_of(program, "--version").split() != ["ekssim", ekssim.version]:
+    if output_of(program, "--version").partition("+")[0].split() != ["ekssim", ekssim.version]:
         sys.exit(f"error: {program} is not ekssim {ekssim.version}")
 
     arguments.out.mkdir(parents=True, exist_ok=True)

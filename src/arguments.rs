@@ -6,6 +6,8 @@ mod diff;
 mod help;
 mod inputs;
 mod output_options;
+mod paths;
+mod short_help;
 mod snapshot;
 mod studies;
 
@@ -13,6 +15,7 @@ pub use common::{CommonArgs, Format, MergedShards};
 pub use diff::Diff;
 pub use inputs::{EXACT_OVERRIDE, InputFiles, Inputs, ScenarioArgs};
 pub use output_options::OutputOptions;
+pub use paths::{InputPaths, ScenarioOrPaths};
 pub use snapshot::{Snapshot, parse_aws_name};
 pub use studies::{Audit, Availability, Benchmark, Calibrate, Headroom, Merge, Size, Sweep};
 
@@ -30,7 +33,8 @@ use std::path::PathBuf;
 /// and what to change. It runs offline and needs no AWS account. The same input and seed give the same result on every
 /// machine.
 #[derive(Debug, Parser)]
-#[command(name = "ekssim", version, styles = help::STYLES, after_help = help::EXAMPLES, max_term_width = 100)]
+#[command(name = "ekssim", version = ekssim::PROGRAM.trim_start_matches("ekssim "), styles = help::STYLES)]
+#[command(after_help = help::EXAMPLES, max_term_width = 100)]
 pub struct Arguments {
     /// The subcommand.
     #[command(subcommand)]
@@ -45,13 +49,18 @@ pub struct Arguments {
 impl Arguments {
     /// Parses the command line. Exits after printing the help, the version or a usage error.
     pub fn parse_or_exit() -> Arguments {
-        let matches = command_list::with_grouped_subcommands(Arguments::command()).try_get_matches();
+        // clap has one layout for both kinds of help. The choice does not affect parsing.
+        let program = match std::env::args_os().any(|word| word == "--help" || word == "help") {
+            true => command_list::with_all_commands(Arguments::command()),
+            false => command_list::with_main_commands(short_help::shortened(Arguments::command())),
+        };
+        let matches = program.try_get_matches();
         let arguments = matches.and_then(|mut matches| Arguments::from_arg_matches_mut(&mut matches));
         arguments.unwrap_or_else(|error| with_input_hint(error).exit())
     }
 }
 
-/// Suggests `-f` if the error is about a stray word, as in `ekssim audit prod/`, and the subcommand has that option.
+/// Suggests `-f` if the error is about a stray word, as in `ekssim create prod/`, and the subcommand has that option.
 fn with_input_hint(mut error: clap::Error) -> clap::Error {
     let program = Arguments::command();
     let subcommand = std::env::args_os().skip(1).find_map(|word| program.find_subcommand(word));
@@ -100,10 +109,11 @@ pub enum Command {
     #[command(after_help = help::CREATE_HELP)]
     Create(Create),
     /// Show every resolved setting, with its source and confidence
+    #[command(after_help = help::SHOW_HELP)]
     Show(Show),
     /// List the built-in scenarios, or print one
     Scenarios(Scenarios),
-    /// Explain a weakness, an incident, a parameter or a metric
+    /// Explain a term, a weakness, an incident, a parameter or a metric
     Explain(Explain),
     /// Render the report of an earlier run without simulating again
     Report(Report),
@@ -258,6 +268,10 @@ pub struct Run {
     #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name_parser())]
     pub scenario: String,
 
+    /// The input paths.
+    #[command(flatten)]
+    pub paths: InputPaths,
+
     /// The input, replication and output options.
     #[command(flatten)]
     pub common: CommonArgs,
@@ -323,9 +337,9 @@ pub enum Timer {
 /// `ekssim check`.
 #[derive(Args, Debug)]
 pub struct Check {
-    /// A built-in scenario, a TOML scenario file, or an eksctl file (.yaml, .yml)
-    #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name_parser(), required_unless_present = "filenames")]
-    pub input: Option<String>,
+    /// The scenario and the input paths.
+    #[command(flatten)]
+    pub subject: ScenarioOrPaths,
 
     /// The input to check, with or without a scenario.
     #[command(flatten)]
@@ -360,17 +374,25 @@ pub enum CheckFormat {
 /// `ekssim show`.
 #[derive(Args, Debug)]
 pub struct Show {
-    /// The plan.
+    /// The scenario and the input paths.
     #[command(flatten)]
-    pub scenario_args: ScenarioArgs,
+    pub subject: ScenarioOrPaths,
+
+    /// The input files and settings.
+    #[command(flatten)]
+    pub inputs: Inputs,
 }
 
 /// `ekssim paths`.
 #[derive(Args, Debug)]
 pub struct Paths {
-    /// The plan.
+    /// The scenario and the input paths.
     #[command(flatten)]
-    pub scenario_args: ScenarioArgs,
+    pub subject: ScenarioOrPaths,
+
+    /// The input files and settings.
+    #[command(flatten)]
+    pub inputs: Inputs,
 
     /// Time in the run, such as 9m30s or end (repeatable) [default: just before the first fault or change]
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
@@ -462,9 +484,11 @@ pub struct Scenarios {
 /// `ekssim explain`.
 #[derive(Args, Debug)]
 pub struct Explain {
-    /// A weakness (single-replica:shop/payments), an incident (subnet-cut), a parameter (etcd.election_timeout) or a
-    /// metric (workload.recovery). `weaknesses`, `incidents` or a group (etcd) gives a list [default: list the groups]
-    pub name: Option<String>,
+    /// A term (OPEN), a weakness (single-replica:shop/payments), an incident (subnet-cut), a parameter
+    /// (etcd.election_timeout) or a metric (workload.recovery). `terms`, `weaknesses`, `incidents` or a group (etcd)
+    /// gives a list [default: list the groups]
+    #[arg(value_name = "NAME")]
+    pub words: Vec<String>,
 }
 
 /// `ekssim report`.
@@ -511,15 +535,15 @@ pub struct Compare {
 /// `ekssim advise`.
 #[derive(Args, Debug)]
 pub struct Advise {
-    /// A built-in scenario (see `ekssim scenarios`), a TOML scenario file or an AWS FIS experiment
-    #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name_parser())]
-    pub scenario: String,
+    /// The scenario and the input paths.
+    #[command(flatten)]
+    pub subject: ScenarioOrPaths,
 
     /// The input, replication and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 
-    /// Write the changes to DIR as Kustomize patches and a diff of the eksctl file. Your files are not modified
+    /// Write the fixes to DIR as diffs and Kustomize patches. Your files are not modified
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     pub patch: Option<PathBuf>,
 }

@@ -29,7 +29,7 @@ fn main() -> ExitCode {
     mimalloc::option_set(mimalloc::sys::mi_option_arena_purge_immediate_size, RETURNED_BLOCK_KIB_MIN);
     let mut arguments = Arguments::parse_or_exit();
     terminal::set_color_mode(arguments.color);
-    let checked = arguments.command.validate_output_options();
+    let checked = arguments.command.validate_output_options().and_then(|()| arguments.command.resolve_paths());
     match checked.and_then(|()| panics::catch_panics(|| dispatch(&arguments.command))) {
         Ok(completion) => completion.exit_code(),
         Err(failure) => {

@@ -1,6 +1,6 @@
 //! Writes the output files of a run or study, and prints its result.
 
-use crate::arguments::{Format, OutputOptions};
+use crate::arguments::{CommonArgs, Format, OutputOptions};
 use crate::exit::{Completion, Failure};
 use crate::signals::Signals;
 use crate::{shell, terminal};
@@ -140,7 +140,7 @@ pub fn print_and_write_stored(
 
 /// Returns the terminal's view of a result in `out`. A suggested `--patch` gets `--out` if it needs that to find the
 /// result. The files do not have it, because they are the same in any directory.
-fn view_in_directory(result: &StudyResult, out: Option<&Path>) -> View {
+pub fn view_in_directory(result: &StudyResult, out: Option<&Path>) -> View {
     let out =
         out.filter(|out| result.named.contains_key(PATCH_JSON_KEY) && out.parent() != Some(Path::new(DEFAULT_OUT_DIR)));
     let Some(out) = out.filter(|out| !out.starts_with(PATCH_DIR) && out.file_name().is_some()) else {
@@ -155,6 +155,14 @@ fn view_in_directory(result: &StudyResult, out: Option<&Path>) -> View {
         }
     });
     result.view()
+}
+
+/// Prints the short summary to stderr if the detailed one went to a pipe or a file, so that a log ends with it.
+pub fn end_log(common: &CommonArgs, out: &Path, view: impl FnOnce() -> View) {
+    let is_detailed = common.printing.format == Format::Text && !common.printing.is_brief();
+    if is_detailed && !common.quiet && !terminal::stdout_is_terminal() {
+        terminal::print_stderr(&format!("\n{}", format_brief(&view(), Some(out)).trim_end()));
+    }
 }
 
 /// Formats the short summary, with the path of the HTML report in `out`.

@@ -110,9 +110,30 @@ pub fn wrap_words(text: &str, width: usize) -> Vec<String> {
     lines
 }
 
+/// Wraps the lines that are wider than `width`, and indents what continues them. Lines with colors are kept.
+pub fn wrap_lines(text: &str, width: usize) -> String {
+    let mut wrapped = String::new();
+    for line in text.lines() {
+        let indent = &line[..line.len() - line.trim_start().len()];
+        if line.chars().count() <= width || line.contains('\u{1b}') {
+            wrapped += line;
+        } else {
+            wrapped += indent;
+            wrapped += &wrap_words(line, width.saturating_sub(indent.len() + 2)).join(&format!("\n{indent}  "));
+        }
+        wrapped.push('\n');
+    }
+    wrapped
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_long_lines_wrap_and_continue_indented() {
+        assert_eq!(wrap_lines("a   b\n  one two three\n", 11), "a   b\n  one two\n    three\n");
+    }
 
     #[test]
     fn lines_break_between_words() {

@@ -1,6 +1,7 @@
 //! Items that this crate exposes only for the `ekssim` crate. This module is not part of the public API, and may change
 //! in any release.
 
+pub use crate::answer::alternatives::{UNCHANGED, name_and_target};
 pub use crate::answer::leading_outage::leading_outage;
 pub use crate::diagnosis::run_warnings::{assumed_replicas_warning, is_met_on_average, is_same_warning};
 pub use crate::diagnosis::scope::{assumed_maximum, may_explain, only_name_if_gap};
@@ -11,6 +12,7 @@ pub use crate::formats::terminal::short_answer::brief_without_footer;
 pub use crate::formats::write::{ExclusiveList, FileList, NewFile, OutputDirectory, replace_file, start_of_file};
 pub use crate::results::replay_outage::ReplayOutage;
 pub use crate::results::study_result::scorecard::incident_name;
+pub use crate::results::summary::shell_quote;
 
 /// The data of an audit.
 pub mod audit {

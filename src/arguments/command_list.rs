@@ -1,6 +1,6 @@
 //! The top-level help's list of subcommands, grouped by task. clap itself has only one heading for subcommands.
 
-use super::help::STYLES;
+use super::help::{FIRST_EXAMPLES, STYLES};
 use crate::terminal;
 use clap::Command;
 
@@ -15,12 +15,27 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ("Look things up", &["explain", "scenarios", "reference", "schema", "completions", "help"]),
 ];
 
-/// Makes the help of `program` list its subcommands in groups.
-pub(super) fn with_grouped_subcommands(program: Command) -> Command {
+const MAIN_COMMANDS: [&str; 9] =
+    ["audit", "diff", "run", "headroom", "size", "compare", "snapshot", "check", "explain"];
+
+/// Makes the help of `program` list all its subcommands, in groups.
+pub(super) fn with_all_commands(program: Command) -> Command {
+    let header = STYLES.get_header().to_owned();
+    let list = format_list(&program, &GROUPS);
+    program.help_template(format!("{list}\n{header}Options:{header:#}\n{{options}}{{after-help}}"))
+}
+
+/// Makes the help of `program` list only the subcommands to start with.
+pub(super) fn with_main_commands(program: Command) -> Command {
+    let list = format_list(&program, &[("Commands", &MAIN_COMMANDS)]);
+    program.help_template(format!("{list}\n{FIRST_EXAMPLES}"))
+}
+
+fn format_list(program: &Command, groups: &[(&str, &[&str])]) -> String {
     let (header, literal) = (STYLES.get_header().to_owned(), STYLES.get_literal().to_owned());
     let width = terminal::width_capped_at(100).saturating_sub(NAME_COLUMNS + 2);
     let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
-    for (heading, names) in GROUPS {
+    for &(heading, names) in groups {
         template += &format!("\n{header}{heading}:{header:#}\n");
         for name in names {
             // clap adds `help` only while it parses.
@@ -30,5 +45,5 @@ pub(super) fn with_grouped_subcommands(program: Command) -> Command {
             template += &format!("  {literal}{name:NAME_COLUMNS$}{literal:#}{lines}\n");
         }
     }
-    program.help_template(format!("{template}\n{header}Options:{header:#}\n{{options}}{{after-help}}"))
+    template
 }

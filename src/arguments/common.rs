@@ -49,7 +49,7 @@ pub struct CommonArgs {
     #[arg(help_heading = help::OUTPUT)]
     pub out: Option<PathBuf>,
 
-    /// Do not print progress or the paths of output files
+    /// Do not print progress, the paths of output files, or the short summary that ends a log
     #[arg(long, short)]
     #[arg(help_heading = help::OUTPUT)]
     pub quiet: bool,

@@ -1,7 +1,6 @@
 //! The options of `ekssim diff`.
 
 use super::{CommonArgs, help, scenario_name_parser};
-use clap::builder::Resettable;
 use clap::{Arg, Args, ValueHint};
 use ekssim::studies::CostLimit;
 use std::path::PathBuf;
@@ -70,7 +69,7 @@ fn adapt_common_option(option: Arg) -> Arg {
         "max_replications" => option.help("Maximum number of runs of each side for an inconclusive row [default: 72]"),
         "replications" => option.help("Exact number of runs of each side [default: 18, more for an inconclusive row]"),
         "filenames" => option.help("Files that both sides share, such as your manifests or a snapshot (repeatable)"),
-        "recursive" => option.requires(Resettable::Reset).help("Read directories recursively"),
+        "recursive" => option.help("Read directories recursively"),
         _ => option,
     }
 }

@@ -25,6 +25,22 @@ pub const PRICES: &str = "Price options";
 pub const RUNS: &str = "Replication options";
 pub const OUTPUT: &str = "Output options";
 
+pub const OPTIONAL_SCENARIO: &str = "A built-in scenario or a scenario file. With your own files, you can leave it out";
+
+pub const FIRST_EXAMPLES: &str = concat!(
+    heading!("Examples:"),
+    "  ekssim audit .            find what can take down the cluster in this folder
+  ekssim run zone-outage    lose an Availability Zone of an example cluster
+
+`ekssim COMMAND -h` has the main options, and `ekssim --help` all commands."
+);
+
+pub const SHOW_HELP: &str = concat!(
+    heading!("Examples:"),
+    "  ekssim show .                in the scenario steady-state
+  ekssim show zone-outage ."
+);
+
 pub const EXAMPLES: &str = concat!(
     heading!("Examples:"),
     "  ekssim run zone-outage                       on an example cluster
@@ -50,7 +66,7 @@ pub const EXAMPLES: &str = concat!(
 
 pub const RUN_EXAMPLES: &str = concat!(
     heading!("Examples:"),
-    "  ekssim run zone-outage -f cluster.yaml -f manifests/
+    "  ekssim run zone-outage .
   ekssim run steady-state -f manifests/ --traffic web=200/s
   ekssim run steady-state --fault zone.cut_off,duration=10m --objective 'service.downtime<=30s'
   ekssim run rollout -f manifests/ --sensitivity full
@@ -78,7 +94,7 @@ doubles, up to 8 times the first number. Every variant gets the same number of r
 
 pub const CHECK_HELP: &str = concat!(
     heading!("Examples:"),
-    "  ekssim check -f cluster.yaml -f manifests/
+    "  ekssim check .
   ekssim check zone-outage -f prod/ --verbose
   ekssim check -f prod/ --fit
   ekssim check my-scenario.toml --strict"
@@ -110,7 +126,8 @@ Anything that cannot be collected is recorded, and runs that use the snapshot sh
 
 pub const PATHS_HELP: &str = concat!(
     heading!("Examples:"),
-    "  ekssim paths private-endpoint-switch                     before the first change
+    "  ekssim paths .                                           in steady state
+  ekssim paths private-endpoint-switch                     before the first change
   ekssim paths my.toml --cluster my.yaml --at 9m --at end  before and after
   ekssim paths my.toml --at end --closed                   closed flows and how to open them
   ekssim paths my.toml --from admin --format json
@@ -173,8 +190,9 @@ pub const MERGE_HELP: &str = concat!(
 
 pub const AUDIT_HELP: &str = concat!(
     heading!("Examples:"),
-    "  ekssim audit -f cluster.yaml -f manifests/
-  ekssim audit -f prod/ --patch fix/
+    "  ekssim audit .
+  ekssim audit . --patch fix/
+  ekssim audit -f cluster.yaml -f manifests/
 
 ",
     heading!("Incidents:"),
@@ -183,8 +201,9 @@ checks 18 placements of the pods, or as many as --replications says. A weakness 
 );
 
 pub const ADVISE_HELP: &str = concat!(
-    heading!("Example:"),
-    "  ekssim advise zone-outage -f cluster.yaml -f manifests/
+    heading!("Examples:"),
+    "  ekssim advise .                          for the scenario zone-outage
+  ekssim advise rollout . --patch fix/
 
 ",
     heading!("Search:"),
@@ -246,7 +265,7 @@ if you know that it is true for your cluster."
 
 pub const HEADROOM_HELP: &str = concat!(
     heading!("Examples:"),
-    "  ekssim headroom -f prod/
+    "  ekssim headroom .
   ekssim headroom -f prod/ --traffic-grows 3x
   ekssim headroom -f cluster.yaml -f manifests/ -f audit.log.gz
 
@@ -259,9 +278,9 @@ scrapes of /metrics, Prometheus or an audit log.
 
 pub const SIZE_HELP: &str = concat!(
     heading!("Examples:"),
-    "  ekssim size -f cluster.yaml -f manifests/
+    "  ekssim size .
+  ekssim size zone-outage . --traffic-grows 2x
   ekssim size zone-outage -f cluster.yaml -f manifests/ --nodes 6..12 --types m6i.large,m6i.xlarge
-  ekssim size zone-outage -f shop.toml --traffic-grows 4x
   ekssim size zone-outage -f shop.toml network.nat=Single,HighlyAvailable
 
 ",

@@ -1,6 +1,6 @@
 //! The options that select the scenario, the input files and the settings.
 
-use super::{help, parse_percent, scenario_name_parser};
+use super::{help, parse_percent};
 use clap::{Args, ValueHint};
 use scenarios::environment::Variables;
 use scenarios::{Filenames, Imported, InputErrors};
@@ -10,14 +10,11 @@ use sim_kernel::SimDuration;
 use std::path::PathBuf;
 
 /// A scenario with its input files and settings.
-#[derive(Args, Clone, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct ScenarioArgs {
-    /// A built-in scenario (see `ekssim scenarios`), a TOML scenario file or an AWS FIS experiment
-    #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name_parser())]
+    /// The name of a built-in scenario, or the path of a scenario file or an AWS FIS experiment.
     pub scenario: String,
-
     /// The input files and settings.
-    #[command(flatten)]
     pub inputs: Inputs,
 }
 
@@ -79,8 +76,8 @@ pub struct Inputs {
     #[arg(help_heading = help::PRICES)]
     pub savings_plans: Vec<String>,
 
-    /// Set a parameter or a scenario key, such as nodes, network.nat or deployments.web.replicas (repeatable, the last
-    /// value wins)
+    /// Set a parameter or a scenario key, such as nodes, network.nat or deployments.web.replicas. The last value
+    /// wins (repeatable)
     #[arg(long = "set", value_name = "PATH=VALUE")]
     #[arg(help_heading = help::SCENARIO)]
     pub sets: Vec<String>,
@@ -161,14 +158,15 @@ impl ScenarioAdditions {
 /// The user's input files.
 #[derive(Args, Clone, Debug, Default)]
 pub struct InputFiles {
-    /// Your cluster and workloads: manifests, output of kubectl, helm, the AWS CLI or terraform show -json, an eksctl
-    /// file, metrics, traces, a scenario, a directory of these, or - for standard input (repeatable)
+    /// A file or directory with your cluster or workloads. It takes manifests, output of kubectl, helm, the AWS CLI or
+    /// terraform show -json, an eksctl file, metrics, traces, a scenario, or - for standard input.
+    /// Subdirectories need -R (repeatable)
     #[arg(long = "filename", short = 'f', value_name = "FILE|DIR|-", value_hint = ValueHint::AnyPath)]
     #[arg(help_heading = help::INPUT)]
     pub filenames: Vec<PathBuf>,
 
     /// Read the directories in -f recursively
-    #[arg(long, short = 'R', requires = "filenames")]
+    #[arg(long, short = 'R')]
     #[arg(help_heading = help::INPUT)]
     pub recursive: bool,
 
@@ -176,6 +174,10 @@ pub struct InputFiles {
     #[arg(long, short = 'n', value_name = "NAME", value_parser = parse_namespace)]
     #[arg(help_heading = help::INPUT)]
     pub namespace: Option<String>,
+
+    /// How many of the first `filenames` a suggested command names without `-f`. They imply `recursive`.
+    #[arg(skip)]
+    pub positional_count: usize,
 }
 
 impl InputFiles {

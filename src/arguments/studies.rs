@@ -1,7 +1,7 @@
 //! The options of the study subcommands.
 
 use super::common::hide_verdict_option;
-use super::{CommonArgs, OutputOptions, help, scenario_name_parser};
+use super::{CommonArgs, InputPaths, OutputOptions, help, scenario_name_parser};
 use clap::{Args, ValueHint};
 use ekssim::studies::INCIDENTS;
 use scenarios::internal::parse_factor;
@@ -16,8 +16,9 @@ pub struct Size {
     #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name_parser())]
     pub scenario: Option<String>,
 
-    /// Other settings to choose, each with its allowed values, such as network.nat=Single,HighlyAvailable
-    #[arg(value_name = "PATH=VALUES")]
+    /// Your files or directories, and other settings to choose. A setting lists its allowed values, as in
+    /// network.nat=Single,HighlyAvailable
+    #[arg(value_name = "PATH|SETTING=VALUES")]
     pub paths: Vec<String>,
 
     /// Range of the total node count in the sized groups, such as 6..12 [default: from what the pods need to twice the
@@ -54,6 +55,10 @@ pub struct Size {
 #[derive(Args, Debug)]
 #[command(mut_args(hide_verdict_option))]
 pub struct Headroom {
+    /// The input paths.
+    #[command(flatten)]
+    pub paths: InputPaths,
+
     /// The growth that the cluster must bear, such as 3x [default: today's peak]
     #[arg(long = "traffic-grows", value_name = "FACTOR", value_parser = parse_factor)]
     pub traffic_growth: Option<f64>,
@@ -131,11 +136,15 @@ pub struct Benchmark {
 #[derive(Args, Debug)]
 #[command(mut_args(hide_verdict_option))]
 pub struct Audit {
+    /// The input paths.
+    #[command(flatten)]
+    pub paths: InputPaths,
+
     /// The input, replication and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 
-    /// Write the fixes to DIR as Kustomize patches and a diff of the eksctl file. Your files are not modified
+    /// Write the fixes to DIR as diffs and Kustomize patches. Your files are not modified
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     pub patch: Option<PathBuf>,
 
@@ -151,7 +160,7 @@ pub struct Audit {
     #[arg(long, conflicts_with = "patch")]
     pub no_fixes: bool,
 
-    /// Accept all current weaknesses by adding them to the limits file FILE, so that later audits fail only on new ones
+    /// Accept all current weaknesses in the limits file FILE. Later audits then fail only on new ones
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, conflicts_with = "patch")]
     pub accept_all: Option<PathBuf>,
 
@@ -164,6 +173,10 @@ pub struct Audit {
 #[derive(Args, Debug)]
 #[command(mut_args(hide_verdict_option))]
 pub struct Availability {
+    /// The input paths.
+    #[command(flatten)]
+    pub paths: InputPaths,
+
     /// Yearly availability target
     #[arg(long = "target", visible_aliases = ["keep", "objective"])]
     #[arg(value_name = "PERCENT", default_value = "99.95%", value_parser = parse_availability_target)]

@@ -1,23 +1,27 @@
-//! `ekssim advise SCENARIO`: recommends changes that make a cluster meet its objectives.
+//! `ekssim advise [SCENARIO]`: recommends changes that make a cluster meet its objectives.
 
-use super::execution::execute_custom_study;
+use super::execution::Execution;
 use super::model_loader::ModelLoader;
 use super::next_step::Request;
 use super::patch::{Change, Contents, PatchWriter};
 use super::run::format_run_command;
 use crate::arguments::{Advise, Inputs};
 use crate::exit::{Completion, Failure};
+use crate::output;
+use crate::signals::Signals;
 use ekssim::studies::{self, Advice, Advisor, AssumptionCheck, Baseline, Depth, StudyDefinition, StudyResult};
 use ekssim::{Report, RunOptions};
 use sim_eks::spec::Spec;
 use sim_study::StudyError;
+use std::time::Duration;
 
 /// Searches for changes that address the causes of missed objectives, and prints them.
 ///
 /// # Errors
 /// If the input is invalid, the scenario has no objective or does not apply, the command is interrupted, or stdout cannot be written.
 pub fn advise(arguments: &Advise) -> Result<Completion, Failure> {
-    let scenario_args = arguments.common.with_scenario(&arguments.scenario);
+    let scenario = arguments.subject.scenario.as_deref().unwrap_or("zone-outage");
+    let scenario_args = arguments.common.with_scenario(scenario);
     let (patcher, loader) = match &arguments.patch {
         Some(folder) => PatchWriter::open(folder, &scenario_args, &arguments.common)
             .map(|(patcher, loader)| (Some(patcher), loader))?,
@@ -25,33 +29,30 @@ pub fn advise(arguments: &Advise) -> Result<Completion, Failure> {
     };
     let model = loader.load(&[])?.without_variants();
     if let Some(reason) = Spec::of(&model).why_not_applicable() {
-        return Err(Failure::Usage(format!("{}: {reason}", arguments.scenario)));
+        return Err(Failure::Usage(format!("{scenario}: {reason}")));
     }
     if model.objectives.is_empty() {
         let problem = "the scenario has no objective to improve. Add one with --objective or in [objectives]";
-        return Err(Failure::Usage(format!("{}: {problem}", arguments.scenario)));
+        return Err(Failure::Usage(format!("{scenario}: {problem}")));
     }
     let fit = loader.fit_check_for(&model)?;
     let load_variation = |sets: &[String]| loader.load_variation(sets).ok();
-    let (advisor, mut advice) = (Advisor::new(model, &load_variation), None);
-    let mut search = |options: &RunOptions<'_>| {
-        let found = advisor.advise(options)?;
-        let result = result_with_sensitivity(&found, &loader, &arguments.scenario, options);
+    let (advisor, signals) = (Advisor::new(model, &load_variation), Signals::install_handlers()?);
+    let execution = Execution::new(&arguments.common, &signals, |options| advisor.work(options))?;
+    if let Some(shard) = arguments.common.shard {
+        return execution.run_shard(shard);
+    }
+    arguments.common.out.as_deref().map(output::check_out_dir).transpose()?;
+    let (result, advice) = execution.run_all(Duration::ZERO, |options| {
+        let advice = advisor.advise(options)?;
+        let result = result_with_sensitivity(&advice, &loader, scenario, options)?;
         // Only the patches need the advice, which holds the records of its runs.
-        advice = patcher.is_some().then_some(found);
-        result
-    };
-    let outcome = execute_custom_study(
-        &arguments.common,
-        &fit,
-        Request { scenario: Some(&arguments.scenario), patch: arguments.patch.as_deref(), sides: &[] },
-        |options| advisor.work(options),
-        |options, _| search(options),
-    )?;
-    // With `--shard`, the command only simulates the unchanged cluster, so there is no advice to write as patches.
-    if let Some((patcher, advice)) = patcher.zip(advice) {
+        let advice = patcher.is_some().then_some(advice);
+        Ok((fit.add_to(result, options)?, advice))
+    })?;
+    let patch = patcher.zip(advice).map(|(patcher, advice)| {
         let seed = arguments.common.seed.wrapping_add(1);
-        let verify = |inputs: &Inputs| format!("{} --seed {seed}", format_run_command(&arguments.scenario, inputs));
+        let verify = |inputs: &Inputs| format!("{} --seed {seed}", format_run_command(scenario, inputs));
         let changes = &Vec::from_iter(advice.changes.iter().map(Change::from));
         let contents = Contents {
             changes,
@@ -60,9 +61,9 @@ pub fn advise(arguments: &Advise) -> Result<Completion, Failure> {
             remaining: &[],
             after: &advice.result().model,
         };
-        patcher.write(&loader, contents, &verify, &arguments.common)?;
-    }
-    Ok(outcome)
+        patcher.prepare(&loader, contents, &verify)
+    });
+    execution.publish(result, Request { scenario: Some(scenario), patch: patch.as_ref(), ..Request::default() })
 }
 
 /// Converts the advice to a study result, and adds a sensitivity analysis. That analysis checks whether the verdict

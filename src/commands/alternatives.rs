@@ -6,6 +6,7 @@ use crate::arguments::Compare;
 use crate::exit::{Completion, Failure};
 use ekssim::studies::Source;
 use ekssim::study_model_without_replays;
+use reports::internal::answer::NextStep;
 use reports::pairs;
 use sim_eks::Model;
 use sim_eks::plan::Variant;
@@ -57,6 +58,12 @@ pub(super) fn compare_alternatives(arguments: &Compare) -> Result<Completion, Fa
         let report = study_model_without_replays(model, options)?;
         let mut result = report.compared();
         result.details.splice(..0, arguments.pairs.then(|| pairs(&report)));
+        result.edit_answer(|answer| {
+            answer.screen.next_steps.retain(|step| match step {
+                NextStep::Run(sets) => sets.iter().all(|set| arguments.alternative_settings.contains(set)),
+                _ => true,
+            });
+        });
         Ok(result)
     })
 }
@@ -70,7 +77,7 @@ pub(super) fn model_and_variants(model: &Model) -> Vec<Arc<Model>> {
 /// `model` in its duration or warm-up.
 pub(super) fn replace_variants(model: &mut Model, mut others: Vec<(String, Model)>) -> Result<(), Failure> {
     scenarios::share_default_warm_up(others.iter_mut().map(|(_, other)| &mut other.plan).chain([&mut model.plan]));
-    model.base = "as it is".to_owned();
+    model.base = reports::internal::UNCHANGED.to_owned();
     model.variants.clear();
     model.variant_objects.clear();
     for (name, mut other) in others {

@@ -32,7 +32,10 @@ pub fn audit(arguments: &arguments::Audit) -> Result<Completion, Failure> {
     let common = &arguments.common;
     common.reject_verdict_options("audit")?;
     if common.inputs.input_files.filenames.is_empty() {
-        return Err(Failure::Usage("audit needs your cluster and workloads; add them with -f".to_owned()));
+        return Err(Failure::Usage(
+            "audit needs your cluster and workloads; pass their directory, as in `ekssim audit .`, or add them with -f"
+                .to_owned(),
+        ));
     }
     if !common.inputs.additions.to_overrides().is_empty() {
         return Err(Failure::Usage(
@@ -99,23 +102,17 @@ pub fn audit(arguments: &arguments::Audit) -> Result<Completion, Failure> {
             (result, patch, newly_accepted)
         }
     };
-    let (details, remaining) = (result.details.clone(), &remaining_weaknesses(&result));
-    let completion = execution.publish(result, Request { patch: arguments.patch.as_deref(), ..Request::default() })?;
-    if let Some(file) = &arguments.accept_all {
-        accept_all(file, &newly_accepted)?;
-    }
+    let mut files = None;
     if let Some(patcher) = patcher {
         let pairs = if arguments.fail_on_pairs { " --fail-on-pairs" } else { "" };
         let verify = |inputs: &Inputs| format!("{}{pairs}", super::run::format_command(&["audit"], inputs));
         let (changes, after) = (&patch.changes, &changed_model(&loader, &patch.changes)?);
-        patcher.write(
-            &loader,
-            Contents { changes, questions: &patch.questions, details: &details, remaining, after },
-            &verify,
-            common,
-        )?;
+        let (details, remaining) = (&result.details, &remaining_weaknesses(&result));
+        let contents = Contents { changes, questions: &patch.questions, details, remaining, after };
+        files = Some(patcher.prepare(&loader, contents, &verify));
     }
-    Ok(completion)
+    let accept = || arguments.accept_all.iter().try_for_each(|file| accept_all(file, &newly_accepted));
+    execution.publish_with(result, Request { patch: files.as_ref(), ..Request::default() }, accept)
 }
 
 fn simulate(

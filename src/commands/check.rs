@@ -3,7 +3,7 @@
 
 use super::execution::failure_from_study_error;
 use super::model_loader::ModelLoader;
-use crate::arguments::{Check, CheckFormat, Inputs, ScenarioArgs, env_lookup};
+use crate::arguments::{Check, CheckFormat, InputFiles, Inputs, ScenarioArgs, env_lookup};
 use crate::exit::{Completion, Failure};
 use crate::signals::Signals;
 use crate::terminal;
@@ -64,8 +64,9 @@ struct CheckResult {
 /// If the input is invalid, or stdout cannot be written.
 pub fn check(arguments: &Check) -> Result<Completion, Failure> {
     let inputs = &arguments.inputs;
-    let checked = match &arguments.input {
-        Some(input) if is_eksctl_file(Path::new(input)) => check_eksctl_file(input, inputs)?,
+    let checked = match &arguments.subject.scenario {
+        Some(input) if is_eksctl_file(Path::new(input)) => check_eksctl_file(input, inputs)
+            .or_else(|error| check_other_file(input, arguments).unwrap_or(Err(error)))?,
         input => check_scenario_or_files(
             input.as_deref(),
             inputs.input_files.import(env_lookup(inputs.env))?,
@@ -77,6 +78,10 @@ pub fn check(arguments: &Check) -> Result<Completion, Failure> {
         return Err(Failure::Usage(NO_MEASUREMENTS_ERROR.to_owned()));
     }
     terminal::print(&match arguments.format {
+        // In a pipe, each note stays on one line, so that it can be searched for.
+        CheckFormat::Text if terminal::stdout_is_terminal() => {
+            terminal::wrap_lines(&format_text(&checked, arguments.verbose), terminal::width_capped_at(140))
+        }
         CheckFormat::Text => format_text(&checked, arguments.verbose),
         CheckFormat::Json => to_json(&checked),
     })?;
@@ -112,6 +117,16 @@ fn check_eksctl_file(input: &str, inputs: &Inputs) -> Result<CheckResult, Failur
         fit: None,
         account: Vec::new(),
     })
+}
+
+/// Checks a file that is no eksctl file as `-f` does, if it has workloads or a cluster.
+fn check_other_file(input: &str, Check { inputs, fit, .. }: &Check) -> Option<Result<CheckResult, Failure>> {
+    // Opening a pipe would wait for a writer.
+    Path::new(input).is_file().then_some(())?;
+    let files = InputFiles { filenames: vec![input.into()], ..inputs.input_files.clone() };
+    let imported = files.import(env_lookup(inputs.env)).ok()??;
+    let is_input = imported.eksctl_path().is_none() && (imported.has_workloads() || imported.has_cluster());
+    is_input.then(|| check_scenario_or_files(None, Some(imported), inputs, *fit))
 }
 
 /// Loads and checks a scenario. Without a scenario, checks the imported files in steady state.

@@ -148,24 +148,33 @@ impl<'a> Execution<'a> {
         self.run_resumable(store, journal_delay, run)
     }
 
-    /// Adds this command and the next one to a result, prints it and writes its files.
+    /// Adds this command and the next one to a result, prints it, and writes its files and its patch.
     pub fn publish(&self, result: StudyResult, request: Request<'_>) -> Result<Completion, Failure> {
+        self.publish_with(result, request, || Ok(()))
+    }
+
+    /// Like [`Self::publish`], and calls `write_more` once the result is safe, before the log ends.
+    pub fn publish_with(
+        &self,
+        result: StudyResult,
+        request: Request<'_>,
+        write_more: impl FnOnce() -> Result<(), Failure>,
+    ) -> Result<Completion, Failure> {
         let (common, arguments) = (self.common, self.result_arguments());
         let mut result = StudyResult { command: shell::reproduction_command(&arguments), ..result };
         result.edit_answer(|Answer { screen, .. }| {
             let steps = std::mem::take(&mut screen.next_steps);
-            screen.next_command =
-                steps.iter().find_map(|step| next_step::command(step, &common.inputs, request, &arguments));
+            let next = steps.iter().find_map(|step| next_step::after_study(step, &common.inputs, request, &arguments));
+            next.unwrap_or_default().add_to(screen);
             next_step::describe_input(screen, request.sides, &common.inputs, &self.study_hash);
         });
         self.progress.clear();
-        output::print_and_write(
-            &result,
-            common.printing,
-            Some(&self.out_dir(&result.study)),
-            common.quiet,
-            self.signals,
-        )
+        let out = self.out_dir(&result.study);
+        let completion = output::print_and_write(&result, common.printing, Some(&out), common.quiet, self.signals)?;
+        request.patch.map(|patch| patch.write(common.printing)).transpose()?;
+        write_more()?;
+        output::end_log(common, &out, || output::view_in_directory(&result, Some(&out)));
+        Ok(completion)
     }
 
     /// Returns the output directory for the subcommand `study`.

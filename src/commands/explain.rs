@@ -1,7 +1,8 @@
-//! `ekssim explain [NAME]`: describes a weakness, an incident, a parameter or a metric.
+//! `ekssim explain [NAME]`: describes a term, a weakness, an incident, a parameter or a metric.
 
 mod entry;
 mod incidents;
+mod terms;
 
 pub(super) use entry::Topic;
 
@@ -9,21 +10,26 @@ use crate::arguments::Explain;
 use crate::exit::{Completion, Failure};
 use crate::terminal;
 use scenarios::problem::nearest;
+use sim_eks::DECLARATIONS;
 use sim_eks::measures::{self, MetricDefinition, Unit};
 use sim_study::Better;
 
-/// Explains the named weakness, incident, parameter or metric. Given a topic or a parameter group, lists its members.
+/// Explains the named term, weakness, incident, parameter or metric. Given a topic or a parameter group, lists its members.
 /// Without a name, lists the groups and the topics.
 ///
 /// # Errors
 /// If the name is unknown, or stdout cannot be written.
 pub fn explain(arguments: &Explain) -> Result<Completion, Failure> {
-    let name = arguments.name.as_deref().unwrap_or_default().trim();
+    let words = arguments.words.join(" ");
+    let name = words.trim();
     let text = match (scenarios::explain(name, None), measures::find(name)) {
         (Ok(groups), _) if name.is_empty() => {
-            format!("{groups}\nSee also `ekssim explain weaknesses` and `ekssim explain incidents`.\n")
+            format!(
+                "{groups}\nSee also `ekssim explain terms`, `ekssim explain weaknesses` and `ekssim explain incidents`.\n"
+            )
         }
-        (Ok(text), _) => text,
+        // `placement` is both a group of parameters and a term.
+        (Ok(text), _) => text + &terms::describe(name).map_or_else(String::new, |term| format!("\n{term}")),
         (Err(_), Some(metric)) => describe_metric(name, metric),
         (Err(error), None) => describe_entries(name).ok_or_else(|| unknown_entry(name).unwrap_or(error.into()))?,
     };
@@ -36,24 +42,35 @@ fn describe_entries(name: &str) -> Option<String> {
     if let Some(topic) = Topic::ALL.into_iter().find(|topic| topic.name() == name) {
         return Some(topic.list());
     }
+    if name == "terms" {
+        return Some(terms::list());
+    }
     // `diff` names a regression after its incident.
     if let Some(incident) = name.strip_prefix("regression:") {
         return Topic::Incidents.describe(incident);
     }
-    let texts: Vec<String> = Topic::ALL.iter().filter_map(|topic| topic.describe(name)).collect();
+    // Screens write `Single replica` for `single-replica`, and give a metric by its heading.
+    let key = if name.contains(':') { name.to_owned() } else { name.to_lowercase().replace(' ', "-") };
+    let heading = name.trim_start_matches("runs with ");
+    let metric = measures::all().map(|(_, metric)| metric).find(|metric| metric.heading.eq_ignore_ascii_case(heading));
+    let mut texts = Vec::from_iter(terms::describe(name));
+    texts.extend(Topic::ALL.iter().filter_map(|topic| topic.describe(&key)));
+    texts.extend(metric.map(|metric| describe_metric(metric.name, metric)));
     (!texts.is_empty()).then(|| texts.join("\n"))
 }
 
-/// Returns the error for a name that looks like a weakness or an incident.
+/// Returns the error for a name that does not look like a parameter.
 fn unknown_entry(name: &str) -> Option<Failure> {
     let kind = name.split_once(':').map_or(name, |(kind, _)| kind);
-    let hint = match nearest(kind, Topic::ALL.into_iter().flat_map(Topic::names_and_aliases)) {
-        _ if kind.contains('.') => return None,
+    let groups = DECLARATIONS.iter().filter_map(|declared| declared.path.split('.').next());
+    let names = Topic::ALL.into_iter().flat_map(Topic::names_and_aliases).chain(terms::names()).chain(groups);
+    let is_parameter = DECLARATIONS.iter().any(|declared| declared.path.rsplit('.').next() == Some(kind));
+    let hint = match nearest(kind, names) {
+        _ if is_parameter || kind.contains(['.', '_']) => return None,
         Some(known) => format!("did you mean {known}"),
-        None if name.contains(['-', ':']) => "`ekssim explain weaknesses` and `incidents` list them".to_owned(),
-        None => return None,
+        None => "`ekssim explain terms`, `weaknesses` and `incidents` list the known ones".to_owned(),
     };
-    Some(Failure::Usage(format!("explain: {name}: unknown weakness or incident; {hint}")))
+    Some(Failure::Usage(format!("explain: {name}: unknown name; {hint}")))
 }
 
 fn describe_metric(name: &str, metric: &MetricDefinition) -> String {

@@ -14,7 +14,7 @@ use ekssim::studies::{FitCheck, Headroom};
 pub fn headroom(arguments: &arguments::Headroom) -> Result<Completion, Failure> {
     let (common, inputs) = (&arguments.common, &arguments.common.inputs);
     if inputs.input_files.filenames.is_empty() {
-        return Err(Failure::Usage("headroom needs your cluster and workloads; add them with -f".to_owned()));
+        return Err(Failure::Usage("headroom needs your cluster and workloads; pass their directory, as in `ekssim headroom .`, or add them with -f".to_owned()));
     }
     if !inputs.additions.faults.is_empty() || !inputs.additions.changes.is_empty() {
         return Err(Failure::Usage(

@@ -32,6 +32,7 @@ pub fn merge(arguments: &Merge) -> Result<Completion, Failure> {
     (common.out, common.printing, common.quiet) = (arguments.out.clone(), arguments.output_options, arguments.quiet);
     (common.shard, common.merged_shards) = (None, Some(MergedShards { header, store }));
     command.validate_output_options()?;
+    command.resolve_paths()?;
     dispatch(&command)
 }
 

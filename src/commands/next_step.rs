@@ -1,5 +1,6 @@
 //! Chooses the command to run after a result, with the user's own files and options.
 
+use super::patch::Patch;
 use super::run::{format_command, format_run_command};
 use crate::arguments::{Inputs, Run};
 use crate::output::PATCH_DIR;
@@ -7,20 +8,43 @@ use crate::shell;
 use ekssim::{RunOptions, StoppingRule};
 use reports::internal::answer::{NextStep, ShortAnswer};
 use reports::{Report, VerdictStatus};
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 /// The most `--set` options that a suggested command gets from a result.
-const ADDED_SETS_MAX: usize = 4;
+const ADDED_SETS_MAX: usize = 8;
 /// The factor by which a suggested command raises the number of replications of an open verdict.
 const MORE_RUNS_FACTOR: u32 = 4;
+/// The limits file that a suggested `--accept-all` writes to.
+const LIMITS_FILE: &str = "limits.toml";
+
+/// What a screen says under `Next`. Without either part, it says what follows from the verdict.
+#[derive(Clone, Default)]
+pub(super) struct Next {
+    pub note: Option<String>,
+    pub command: Option<String>,
+}
+
+impl Next {
+    pub fn command(command: String) -> Next {
+        Next { note: None, command: Some(command) }
+    }
+
+    fn with_note(self, note: &str) -> Next {
+        Next { note: Some(note.to_owned()), ..self }
+    }
+
+    pub fn add_to(self, answer: &mut ShortAnswer) {
+        (answer.next_note, answer.next_command) = (self.note, self.command);
+    }
+}
 
 /// What a study's command knows besides the options that all studies share.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Request<'a> {
     /// The scenario, if the user names one.
     pub scenario: Option<&'a str>,
-    /// The directory that `--patch` writes to.
-    pub patch: Option<&'a Path>,
+    /// What `--patch` writes.
+    pub patch: Option<&'a Patch<'a>>,
     /// The files that `diff` compares.
     pub sides: &'a [PathBuf],
 }
@@ -35,65 +59,94 @@ pub(super) fn describe_input(answer: &mut ShortAnswer, sides: &[PathBuf], inputs
     }
 }
 
-/// Returns the command that follows `ekssim run`. `has_own_workloads` says whether the `-f` files have workloads.
-pub(super) fn after_run(report: &Report, arguments: &Run, has_own_workloads: bool) -> Option<String> {
-    let (scenario, inputs) = (arguments.scenario.as_str(), &arguments.common.inputs);
-    let has_files = !inputs.input_files.filenames.is_empty();
+/// Returns what follows `ekssim run`. `has_own_workloads` says whether the input files have workloads.
+pub(super) fn after_run(report: &Report, arguments: &Run, has_own_workloads: bool) -> Option<Next> {
+    let (scenario, common, inputs) = (arguments.scenario.as_str(), &arguments.common, &arguments.common.inputs);
+    let is_example = inputs.input_files.filenames.is_empty() && Path::new(scenario).extension().is_none();
     let verdict = reports::verdict(report);
-    // More runs do not decide a wait that outlasts the run.
+    // More runs do not decide a wait that outlasts the run, or fill a gap in the input.
     let is_cut_short = verdict.deciding().iter().any(|it| it.estimate.as_ref().is_some_and(|it| it.unfinished > 0));
-    let command = match (verdict.outcome(), report.outcome()) {
+    let needs_runs = verdict.outcome() == Some(VerdictStatus::Open) && !is_cut_short;
+    let command = match report.outcome() {
         _ if inputs.input_files.reads_stdin() => return None,
-        (_, Some(VerdictStatus::Missed)) => advise(scenario, inputs),
-        (Some(VerdictStatus::Met | VerdictStatus::Missed), Some(VerdictStatus::Open)) => {
-            return Some(format_command(&["check", scenario], inputs));
-        }
-        (_, Some(VerdictStatus::Open)) if is_cut_short => return None,
-        (_, Some(VerdictStatus::Open)) => {
+        Some(VerdictStatus::Missed) => advise(scenario, inputs),
+        Some(VerdictStatus::Open) if needs_runs && common.max_replications.is_none() => {
             let runs = report.findings.replications.max(StoppingRule::FIRST).saturating_mul(MORE_RUNS_FACTOR);
             format!("{} --max-replications {runs}", format_run_command(scenario, inputs))
         }
+        Some(VerdictStatus::Open) => return None,
         _ if has_own_workloads => return audit(inputs),
-        _ => return (!has_files && Path::new(scenario).extension().is_none()).then(|| "ekssim scenarios".to_owned()),
+        _ => return is_example.then(|| Next::command("ekssim scenarios".to_owned())),
     };
-    let seed = arguments.common.seed;
-    Some(if seed == RunOptions::default().seed { command } else { format!("{command} --seed {seed}") })
+    let seed = common.seed;
+    Some(Next::command(if seed == RunOptions::default().seed { command } else { format!("{command} --seed {seed}") }))
 }
 
-/// Returns the command for a step that a study suggests, if that step is possible. `arguments` are those that determine
-/// the study's result.
-pub(super) fn command(step: &NextStep, inputs: &Inputs, request: Request<'_>, arguments: &[String]) -> Option<String> {
+/// Words a step that a study suggests, if that step is possible. `arguments` are those that determine the study's
+/// result.
+pub(super) fn after_study(
+    step: &NextStep,
+    inputs: &Inputs,
+    request: Request<'_>,
+    arguments: &[String],
+) -> Option<Next> {
     let has_option = |flags: &[&str]| arguments.iter().any(|word| flags.iter().any(|flag| word.starts_with(flag)));
     // `run` and `advise` lack these options, so they would simulate today's load.
     let scenario = request.scenario.filter(|_| !has_option(&["--traffic-grows", "--load"]));
-    let with = |sets: &[String]| Inputs { sets: [&inputs.sets[..], sets].concat(), ..inputs.clone() };
-    match step {
-        NextStep::ReadPatch => Some(shell::join_quoted(["cat", &request.patch?.join("README.md").to_string_lossy()])),
+    Some(match step {
+        NextStep::ApplyPatch => request.patch?.next.clone(),
+        NextStep::Edit => Next::default().with_note("Make the change above in your files."),
         // Standard input is used up, and `--accept-all` has written a file that the next command needs.
-        _ if inputs.input_files.reads_stdin() || has_option(&["--accept-all"]) => None,
-        NextStep::WritePatch => (request.patch.is_none() && can_patch(inputs)).then(|| {
-            let kept: Vec<String> = arguments.iter().filter(|word| *word != "--no-fixes").cloned().collect();
-            format!("{} --patch {PATCH_DIR}", shell::reproduction_command(&kept))
-        }),
-        NextStep::Run(sets) => {
-            Some(format_run_command(scenario.filter(|_| sets.len() <= ADDED_SETS_MAX)?, &with(sets)))
+        _ if inputs.input_files.reads_stdin() || has_option(&["--accept-all"]) => return None,
+        NextStep::WritePatch if request.patch.is_some() || !can_patch(inputs) => return None,
+        NextStep::WritePatch => repeat(arguments, "--patch", &[PATCH_DIR]),
+        NextStep::Run(sets) => Next::command(format_run_command(scenario?, &with_sets(inputs, sets)?))
+            .with_note("To see the passing choice:"),
+        NextStep::Advise(sets) => Next::command(advise(scenario?, &with_sets(inputs, sets)?)),
+        NextStep::Audit => audit(inputs)?,
+        // A confirmation can find the next limit, but is not confirmed in turn.
+        NextStep::Confirm(sets) if !inputs.sets.is_empty() || sets.len() > ADDED_SETS_MAX => return None,
+        NextStep::Confirm(sets) => {
+            repeat(arguments, "--set", sets).with_note("Make the change above in your files. To try it first:")
         }
-        NextStep::Advise(sets) => Some(advise(scenario?, &with(sets))),
-        NextStep::Audit => audit(inputs),
-        NextStep::Headroom => Some(format_command(&["headroom"], inputs)),
-        NextStep::Check => Some(format_command(&["check"], inputs)),
-        NextStep::Command(command) => Some(command.clone()),
-    }
+        NextStep::AcceptWeaknesses => accept_weaknesses(arguments).with_note("Fix it by hand, or accept it:"),
+        NextStep::AcceptChanges(names) => {
+            repeat(arguments, "--accept", names).with_note("Fix the cause or, if you intend it, accept it:")
+        }
+        NextStep::AcceptGrowth(factor) => {
+            repeat(&shell::remove_options(arguments, &["--traffic-grows"], &[]), "--traffic-grows", &[factor])
+                .with_note("Fix it by hand, or accept it with less growth:")
+        }
+        NextStep::RelaxTargets(sets) => Next::command(format_run_command(scenario?, &with_sets(inputs, sets)?))
+            .with_note("Fix it by hand, or accept it with looser targets:"),
+    })
 }
 
-/// Returns whether there are files to patch, and the suggested directory is apart from them.
+fn with_sets(inputs: &Inputs, sets: &[String]) -> Option<Inputs> {
+    (sets.len() <= ADDED_SETS_MAX).then(|| Inputs { sets: [&inputs.sets[..], sets].concat(), ..inputs.clone() })
+}
+
+/// Repeats a study with `option` for each of `values`.
+fn repeat(arguments: &[String], option: &str, values: &[impl AsRef<str>]) -> Next {
+    let mut words = shell::remove_options(arguments, &["--patch"], &["--no-fixes"]);
+    let end = words.iter().position(|word| word == "--").unwrap_or(words.len());
+    words.splice(end..end, values.iter().flat_map(|value| [option, value.as_ref()].map(str::to_owned)));
+    Next::command(shell::reproduction_command(&words))
+}
+
+fn accept_weaknesses(arguments: &[String]) -> Next {
+    let mut words = arguments.to_vec();
+    // `--accept-all` extends a file only if it is input too.
+    if Path::new(LIMITS_FILE).exists() && !words.iter().any(|word| word == LIMITS_FILE) {
+        words.extend(["-f", LIMITS_FILE].map(str::to_owned));
+    }
+    repeat(&words, "--accept-all", &[LIMITS_FILE])
+}
+
+/// Returns whether there are files to patch, and none of them is in the suggested directory.
 fn can_patch(inputs: &Inputs) -> bool {
-    let files = &inputs.input_files;
-    let is_apart = |path: &PathBuf| match path.components().find(|it| matches!(it, Component::Normal(_))) {
-        Some(first) => Path::new(PATCH_DIR) != Path::new(&first),
-        None => !files.recursive,
-    };
-    !files.filenames.is_empty() && files.filenames.iter().all(is_apart)
+    let files = &inputs.input_files.filenames;
+    !files.is_empty() && !files.iter().any(|path| path.strip_prefix(".").unwrap_or(path).starts_with(PATCH_DIR))
 }
 
 fn advise(scenario: &str, inputs: &Inputs) -> String {
@@ -102,8 +155,8 @@ fn advise(scenario: &str, inputs: &Inputs) -> String {
 }
 
 /// Returns the audit of the user's files, unless a setting may make sense only in the scenario.
-fn audit(inputs: &Inputs) -> Option<String> {
+fn audit(inputs: &Inputs) -> Option<Next> {
     let own = Inputs { additions: Default::default(), ..inputs.clone() };
     let is_plain = own.all_overrides().is_empty() && own.pods.is_none() && !own.input_files.filenames.is_empty();
-    is_plain.then(|| format_command(&["audit"], &own))
+    is_plain.then(|| Next::command(format_command(&["audit"], &own)).with_note("To find weaknesses:"))
 }

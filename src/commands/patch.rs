@@ -5,7 +5,8 @@ mod instructions;
 mod table;
 
 use super::model_loader::ModelLoader;
-use crate::arguments::{CommonArgs, Format, InputFiles, Inputs, ScenarioArgs, env_lookup};
+use super::next_step::Next;
+use crate::arguments::{CommonArgs, Format, InputFiles, Inputs, OutputOptions, ScenarioArgs, env_lookup};
 use crate::exit::Failure;
 use crate::terminal;
 use ekssim::studies::Recommendation;
@@ -53,6 +54,30 @@ pub(super) struct Contents<'a> {
     pub after: &'a Model,
 }
 
+/// The files of a `--patch` directory, and what the terminal says about them.
+pub(super) struct Patch<'a> {
+    folder: &'a Path,
+    files: Vec<(String, String)>,
+    summary: String,
+    instructions: String,
+    /// How to apply the patch.
+    pub next: Next,
+}
+
+impl Patch<'_> {
+    /// Writes the files and prints the instructions: to stdout if the output format is text, and to stderr otherwise.
+    pub fn write(&self, printing: OutputOptions) -> Result<(), Failure> {
+        directory::replace_generated_files(self.folder, &self.files)?;
+        match printing.format {
+            // The brief summary already fills one screen, so print only the path of the README with the instructions.
+            _ if printing.is_brief() => terminal::print_stderr(&self.summary),
+            Format::Text => terminal::print(&self.instructions)?,
+            _ => terminal::print_stderr(self.instructions.trim()),
+        }
+        Ok(())
+    }
+}
+
 /// Writes the recommended changes to the `--patch` directory, as patches for the user's manifests.
 pub(super) struct PatchWriter<'a> {
     folder: &'a Path,
@@ -82,15 +107,13 @@ impl<'a> PatchWriter<'a> {
         ))
     }
 
-    /// Writes the patch files and prints the instructions: to stdout if the output format is text, and to stderr
-    /// otherwise. `verify` returns the command that checks patched inputs.
-    pub fn write(
+    /// Builds the patch and its instructions. `verify` returns the command that checks patched inputs.
+    pub fn prepare(
         &self,
         loader: &ModelLoader<'_>,
         Contents { changes: recommended, questions, details, remaining, after }: Contents<'_>,
         verify: &dyn Fn(&Inputs) -> String,
-        common: &CommonArgs,
-    ) -> Result<(), Failure> {
+    ) -> Patch<'a> {
         let (source, scenario) = (loader.source(), &self.scenario_args.scenario);
         let request = Request { scenario, cluster: source.cluster, sets: &[], still: false };
         let changes: Vec<(&str, &[String])> = recommended.iter().map(|it| (it.name.as_str(), &it.sets[..])).collect();
@@ -107,7 +130,7 @@ impl<'a> PatchWriter<'a> {
             );
         }
         let inputs = self.verification_inputs(source.extras.imported, &patches, &changes);
-        let own_inputs = Inputs { sets: inputs.sets.clone(), ..self.scenario_args.inputs.clone() };
+        let mut own_inputs = Inputs { sets: inputs.sets.clone(), ..self.scenario_args.inputs.clone() };
         let guide = Instructions {
             folder: self.folder,
             patches: &patches,
@@ -118,17 +141,15 @@ impl<'a> PatchWriter<'a> {
             run_command: verify(&inputs),
             run_command_after_diffs: (!own_inputs.input_files.reads_stdin()).then(|| verify(&own_inputs)),
         };
-        directory::replace_generated_files(
-            self.folder,
-            &[&patches.files[..], &[("README.md".to_owned(), guide.to_markdown())]].concat(),
-        )?;
-        match common.printing.format {
-            // The brief summary already fills one screen, so print only the path of the README with the instructions.
-            _ if common.printing.is_brief() => terminal::print_stderr(&guide.to_summary_line()),
-            Format::Text => terminal::print(&guide.to_text())?,
-            _ => terminal::print_stderr(guide.to_text().trim()),
+        // The next command judges the files as they then are, so it must not assume the manual steps.
+        own_inputs.sets.retain(|set| patches.manual_steps.iter().all(|step| !step.sets.contains(set)));
+        Patch {
+            folder: self.folder,
+            files: [&patches.files[..], &[("README.md".to_owned(), guide.to_markdown())]].concat(),
+            summary: guide.to_summary_line(),
+            instructions: guide.to_text(),
+            next: guide.next((!own_inputs.input_files.reads_stdin()).then(|| verify(&own_inputs))),
         }
-        Ok(())
     }
 
     /// Returns the input options for an `ekssim run` command that verifies the patched files. A change that has no
@@ -151,7 +172,7 @@ impl<'a> PatchWriter<'a> {
             }
         }
         filenames.extend(patches.files.iter().any(|(name, _)| name == COPY).then(|| PathBuf::from("-")));
-        inputs.input_files = InputFiles { filenames, recursive: false, ..inputs.input_files };
+        inputs.input_files = InputFiles { filenames, recursive: false, positional_count: 0, ..inputs.input_files };
         let sets = || changes.iter().flat_map(|(_, sets)| sets.iter());
         let path = |set: &str| set.split('=').next().unwrap_or_default().trim().to_owned();
         inputs.sets.retain(|existing| sets().all(|set| path(set) != path(existing)));

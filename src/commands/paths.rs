@@ -1,4 +1,4 @@
-//! `ekssim paths SCENARIO`: prints the network paths of a cluster at given times.
+//! `ekssim paths [SCENARIO]`: prints the network paths of a cluster at given times.
 
 use super::show::load_model;
 use crate::arguments::{Paths, TableOrJson};
@@ -19,7 +19,8 @@ use std::sync::Arc;
 /// If the input is invalid, an `--at` time is after the end of the run, `--from` matches the source of no path, or
 /// stdout cannot be written.
 pub fn paths(arguments: &Paths) -> Result<Completion, Failure> {
-    let model = Arc::new(select_variant(load_model(&arguments.scenario_args)?, arguments.variant.as_deref())?);
+    let model =
+        Arc::new(select_variant(load_model(&arguments.subject, &arguments.inputs)?, arguments.variant.as_deref())?);
     let times = query_times(&model, &arguments.at)?;
     let mut run = Run::of_model(&model, arguments.seed, 0);
     let mut snapshots = Vec::new();

@@ -83,7 +83,7 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     let replications = report.findings.replications;
     report.document.command = reproduction_command(arguments);
     let has_own_workloads = loader.source().extras.imported.is_some_and(scenarios::Imported::has_workloads);
-    report.prepared_answer.next_command = next_step::after_run(&report, arguments, has_own_workloads);
+    next_step::after_run(&report, arguments, has_own_workloads).unwrap_or_default().add_to(&mut report.prepared_answer);
     next_step::describe_input(&mut report.prepared_answer, &[], &common.inputs, &report.document.plan_hash);
     if let Some(interrupted) = signals.interruption() {
         return Err(interrupted);
@@ -110,7 +110,9 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     if arguments.debug.stats {
         terminal::print_stderr(&format_stats(&report, &log())?);
     }
-    output::print_report(&report, common.printing, (!common.quiet).then_some((&out, &files)))
+    let completion = output::print_report(&report, common.printing, (!common.quiet).then_some((&out, &files)))?;
+    output::end_log(common, &out, || report.view());
+    Ok(completion)
 }
 
 fn check_precision_has_objectives(common: &CommonArgs, model: &Model) -> Result<(), Failure> {
@@ -193,8 +195,10 @@ pub(super) fn format_command(subcommand: &[&str], inputs: &Inputs) -> String {
     let cluster = inputs.cluster.as_ref().map(|path| path.to_string_lossy());
     let mut words = [&["ekssim"], subcommand].concat();
     let filenames: Vec<_> = inputs.input_files.filenames.iter().map(|path| path.to_string_lossy()).collect();
-    words.extend(filenames.iter().flat_map(|path| ["-f", path]));
-    if inputs.input_files.recursive {
+    let (positional, flagged) = filenames.split_at(inputs.input_files.positional_count);
+    words.extend(positional.iter().map(|path| &**path));
+    words.extend(flagged.iter().flat_map(|path| ["-f", path]));
+    if inputs.input_files.recursive && positional.is_empty() {
         words.push("-R");
     }
     words.extend(inputs.input_files.namespace.iter().flat_map(|name| ["--namespace", name]));

@@ -1,7 +1,7 @@
-//! `ekssim show SCENARIO`: prints a scenario with its inputs and defaults applied.
+//! `ekssim show [SCENARIO]`: prints a scenario with its inputs and defaults applied.
 
 use super::model_loader::ModelLoader;
-use crate::arguments::{ScenarioArgs, Show};
+use crate::arguments::{Inputs, ScenarioArgs, ScenarioOrPaths, Show};
 use crate::exit::{Completion, Failure};
 use crate::terminal;
 use sim_eks::Model;
@@ -11,12 +11,13 @@ use sim_eks::Model;
 /// # Errors
 /// If the input is invalid, or stdout cannot be written.
 pub fn show(arguments: &Show) -> Result<Completion, Failure> {
-    let model = load_model(&arguments.scenario_args)?;
+    let model = load_model(&arguments.subject, &arguments.inputs)?;
     terminal::print(&terminal::strip_control_characters(&scenarios::show_model(&model)))?;
     Ok(Completion::Success)
 }
 
-/// Loads the model that the arguments describe.
-pub(super) fn load_model(scenario_args: &ScenarioArgs) -> Result<Model, Failure> {
-    ModelLoader::new(scenario_args)?.load(&[])
+/// Loads the model that the arguments describe. Without a scenario, the cluster is in steady state.
+pub(super) fn load_model(subject: &ScenarioOrPaths, inputs: &Inputs) -> Result<Model, Failure> {
+    let scenario = subject.scenario.as_deref().unwrap_or("steady-state").to_owned();
+    ModelLoader::new(&ScenarioArgs { scenario, inputs: inputs.clone() })?.load(&[])
 }

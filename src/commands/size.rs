@@ -18,7 +18,8 @@ pub fn size(arguments: &Size) -> Result<Completion, Failure> {
     let options = sizing_options(arguments)?;
     if arguments.scenario.is_none() && arguments.common.inputs.input_files.filenames.is_empty() {
         return Err(Failure::Usage(
-            "size needs your cluster and workloads with -f, or a scenario such as zone-outage".to_owned(),
+            "size needs your cluster and workloads, as in `ekssim size .`, or a scenario such as zone-outage"
+                .to_owned(),
         ));
     }
     let scenario_args = arguments.common.with_scenario(arguments.scenario.as_deref().unwrap_or_default());

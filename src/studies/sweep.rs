@@ -11,7 +11,6 @@ use super::shared::plan_study::impl_study_definition;
 use super::shared::runner::Runner;
 use crate::trial::{MultipleTestCorrection, Task};
 use crate::{PlannedRuns, RunOptions};
-use reports::internal::answer::NextStep;
 use reports::{Cell, Column, Row, RunWarning, StudyResult};
 use sim_eks::{Model, Plan};
 use sim_kernel::internal::SortedSet;
@@ -83,12 +82,7 @@ impl PlanStudy for Sweep {
             point.warnings.iter().map(|warning| warning.clone().in_configuration(&point.row.name)).collect()
         };
         let warnings: Vec<RunWarning> = points.iter().flat_map(labeled_warnings).collect();
-        let mut answer = verdict_changes::answer(&all_series, &columns);
-        if let Some(missed) = points.iter().find(|point| point.row.outcome == Some(reports::VerdictStatus::Missed)) {
-            answer.suggest(NextStep::Advise(
-                missed.row.settings.iter().map(|(path, value)| format!("{path}={value}")).collect(),
-            ));
-        }
+        let answer = verdict_changes::answer(&all_series, &columns);
         let mut result = StudyResult {
             title: self.title.clone(),
             heading: self.title.clone(),

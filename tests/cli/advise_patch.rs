@@ -57,7 +57,6 @@ fn patch_rejects_a_directory_with_inputs_results_or_other_files() {
         ("--patch in", "contains the input in"),
         ("--patch new/../in", "contains the input in"),
         ("--patch .", "contains the input"),
-        ("--patch in/fix -R", "which -R reads as input"),
         ("--patch fix --out fix/results", "is also used for the results"),
         ("--patch mine", "contains mine/kustomization.yaml, which ekssim did not write"),
         ("--patch mine/kustomization.yaml", ": not a directory"),

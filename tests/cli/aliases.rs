@@ -46,7 +46,7 @@ fn help_lists_no_option_that_the_command_rejects() {
 
 #[test]
 fn top_level_help_shows_three_examples_with_user_files() {
-    let (_, help, _) = TestDir::new().run("-h");
+    let (_, help, _) = TestDir::new().run("--help");
     for scenario in ["zone-outage", "private-endpoint-switch", "scale-out-10x"] {
         assert!(help.contains(&format!("ekssim run {scenario} -f ")), "{scenario}");
     }

@@ -111,7 +111,7 @@ fn zones_no_worse_than_the_first_get_only_one_batch_of_runs() {
     let cart = down_services(&report)[0];
     assert_eq!((cart.runs, cart.downtime_s), (108, 60.0), "unaffected runs do not reduce the service's downtime");
     assert!(
-        headline_text(&report).contains(&format!("chance {:.0} %", f64::from(cart.runs_down) / 1.08)),
+        headline_text(&report).contains(&format!("in {:.0} % of pod placements", f64::from(cart.runs_down) / 1.08)),
         "{}",
         headline_text(&report)
     );

@@ -12,7 +12,7 @@ fn small_run_command() -> String {
 fn run_prints_a_summary_and_writes_its_files() {
     let dir = TestDir::new();
     let (code, out, err) = dir.run(&small_run_command());
-    assert_eq!((code, err.as_str()), (0, ""));
+    assert!(code == 0 && err.contains("\nReport   out/report.html"), "{err}");
     assert!(out.contains("A small cluster loses a zone") && out.contains("out"), "{out}");
     for file in ["record.json", "report.html", "run.log"] {
         assert!(!dir.read(&format!("out/{file}")).is_empty(), "{file}");
@@ -57,7 +57,7 @@ fn missed_objective_exits_with_99_and_writes_all_files() {
 fn variants_are_shown_side_by_side_and_can_be_rendered_again() {
     let dir = TestDir::new();
     let (code, out, err) = dir.run(&format!("run '{}' --out out", data("variants.toml")));
-    assert_eq!((code, err.as_str()), (0, ""), "{out}");
+    assert!(code == 0 && err.contains("\nReport   out/report.html"), "{out}{err}");
     let head = out.lines().find(|line| line.starts_with("Side by side")).expect("a table of columns");
     assert!(head.contains("30 s") && head.contains("10 s") && head.contains("slow checks"), "{head}");
     let outage = out.lines().find(|line| line.starts_with("  longest outage, kubelet  ")).expect("a row");
@@ -257,7 +257,9 @@ fn color_is_used_only_on_terminals_or_on_request() {
 #[test]
 fn broken_pipe_is_not_an_error() {
     let dir = TestDir::new();
-    for line in [small_run_command(), "schema".to_owned(), "explain".to_owned(), "show az-failure".to_owned()] {
+    for line in
+        [small_run_command() + " --quiet", "schema".to_owned(), "explain".to_owned(), "show az-failure".to_owned()]
+    {
         let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
         let words = line.replace('\'', "");
         command.args(words.split_whitespace()).current_dir(dir.path());
@@ -339,7 +341,7 @@ fn every_subcommand_has_help() {
     }
     let (_, help, _) = dir.run("run --help");
     assert!(!help.contains("shuffle"), "flags for testing the simulator are hidden");
-    assert_eq!(dir.run("--version").1, format!("ekssim {}\n", env!("CARGO_PKG_VERSION")));
+    assert_eq!(dir.run("--version").1, format!("{}\n", ekssim::PROGRAM));
 }
 
 #[test]

@@ -77,7 +77,7 @@ fn explain_takes_names_as_results_print_them() {
 fn input_without_its_option_gets_a_hint() {
     let dir = TestDir::new();
     fs::create_dir(dir.path().join("prod")).expect("a writable folder");
-    for command in ["audit", "headroom", "check", "run", "run zone-outage"] {
+    for command in ["create", "run"] {
         let (code, _, err) = dir.run(&format!("{command} prod/"));
         assert!(code == 2 && err.contains("-f prod/"), "{command}: {err}");
     }
@@ -122,7 +122,7 @@ fn only_scenario_names_start_a_line_of_the_list() {
 #[test]
 fn help_lists_every_command_once() {
     let dir = TestDir::new();
-    let (script, help) = (output_of(&dir, "completions fish"), output_of(&dir, "-h"));
+    let (script, help) = (output_of(&dir, "completions fish"), output_of(&dir, "--help"));
     let offers = script.lines().filter(|line| line.contains("needs_command\" -f -a"));
     let mut commands: Vec<_> = offers.filter_map(|line| line.split('"').nth(3)).collect();
     let groups = help.split_once("Options:").expect("options").0;

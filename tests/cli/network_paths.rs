@@ -156,7 +156,7 @@ fn objectives_accept_client_names_and_suggest_the_nearest() {
     let dir = TestDir::new();
     let small = std::fs::read_to_string(data("small.toml")).expect("readable");
     dir.write("good.toml", &small.replace("\"api.availability\"", "\"client.admin.availability\""));
-    let (code, out, err) = dir.run("run good.toml --replications 1 --out out");
+    let (code, out, err) = dir.run("run good.toml --quiet --replications 1 --out out");
     assert_eq!((code, err.as_str()), (0, ""));
     assert!(out.contains("client.admin.availability"), "{out}");
     dir.write("wrong.toml", &small.replace("\"api.availability\"", "\"client.admn.outage\""));

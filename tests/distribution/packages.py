@@ -11,6 +11,7 @@ import tempfile
 from pathlib import Path
 
 SHOP = Path(__file__).resolve().parents[2] / "examples/shop"
+INVALID_INPUT = 2
 MISSED = 99
 LICENSES = ["LICENSE-APACHE", "LICENSE-MIT", "LICENSE-RUST.html", "LICENSE-THIRD-PARTY"]
 # A service and its downtime in seconds.
@@ -33,8 +34,9 @@ def check_licenses(folder: Path) -> None:
 
 def audit_in_empty_folder(program: Path, shop: Path) -> list[Finding]:
     with tempfile.TemporaryDirectory() as empty:
-        files = ["-f", str(shop / "cluster.yaml"), "-f", str(shop / "manifests")]
-        command = [str(program), "audit", *files, "--no-fixes", "--quiet"]
+        bare = subprocess.run([program, "audit", "."], cwd=empty, env={}, capture_output=True, text=True, check=False)
+        assert bare.returncode == INVALID_INPUT and "no manifests" in bare.stderr, bare.stderr
+        command = [str(program), "audit", str(shop), "--no-fixes", "--quiet"]
         code = subprocess.run(command, cwd=empty, env={}, stdout=subprocess.DEVNULL, check=False).returncode
         assert code == MISSED, f"{program} exited with {code}"
         [out] = Path(empty, "ekssim-out").iterdir()

@@ -4,12 +4,13 @@
 mod comparison;
 mod cost_charts;
 
-pub use comparison::pairs;
+pub use comparison::{UNCHANGED, pairs};
 pub use cost_charts::{by_interest, frontiers};
 
 use crate::diagnosis::variants::survivor_bias;
+use crate::diagnosis::verdict::limits::is_limit;
 use crate::diagnosis::{Diagnosis, Report, Verdict};
-use crate::results::numbers::MISSING_VALUE;
+use crate::results::numbers::{MISSING_VALUE, format_chance};
 use crate::results::{Cell, Column, Difference, Row, RunResults, StudyResult, VariantFindings, summary};
 use sim_eks::Plan;
 use sim_study::{Estimate, Findings, Objective};
@@ -71,12 +72,19 @@ pub fn summary_cells(plan: &Plan, findings: &Findings) -> Vec<Cell> {
 /// Returns the columns of a table of alternatives: one for each objective, one for the monthly cost, and one for each
 /// metric in `metrics`. They match the cells of [`diagnosed_row`].
 pub fn columns(objectives: &[Objective], metrics: &[String]) -> Vec<Column> {
-    let objectives = objectives.iter().map(|objective| {
-        let Column { name, heading } = Column::of_measure(&objective.measure);
-        Column::new(name, format!("{heading} {}", objective.text))
-    });
+    let objectives = objectives.iter().map(|it| Column::new(&it.measure, name_and_target(it).join(" ")));
     let metrics = metrics.iter().map(|measure| Column::of_measure(measure));
     objectives.chain([Column::new("usd_a_month", "monthly cost")]).chain(metrics).collect()
+}
+
+/// Returns the name and the target of an objective. The value of one that stands for a limit is the share of runs
+/// that miss it.
+pub fn name_and_target(objective: &Objective) -> [String; 2] {
+    let heading = Column::of_measure(&objective.measure).heading;
+    match objective.share_of_runs.filter(|_| is_limit(objective) && objective.threshold == 0.0) {
+        Some(share) => [format!("runs with {heading}"), format!("<= {}", format_chance(1.0 - share))],
+        None => [heading, objective.text.clone()],
+    }
 }
 
 /// Returns the monthly cost of the cluster before any fault, in US dollars.

@@ -100,7 +100,7 @@ fn format_service_with_downtime(service: &DownService) -> String {
     }
     let chance = f64::from(service.runs_down) / f64::from(service.runs.max(1));
     let runs = if chance > 0.0 && chance < 1.0 {
-        format!(", chance {}", crate::results::numbers::format_chance(chance))
+        format!(", in {} of pod placements", crate::results::numbers::format_chance(chance))
     } else {
         String::new()
     };

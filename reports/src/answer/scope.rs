@@ -34,11 +34,10 @@ impl Scope {
         answer.verdict = verdict;
         answer.conclusion.iter_mut().take(1).for_each(|first| first.insert_str(0, rest));
         answer.conclusion.insert(0, reason);
-        answer
-            .next_steps
-            .iter_mut()
-            .filter(|step| **step == NextStep::Headroom)
-            .for_each(|step| *step = NextStep::Check);
+        // Only a miss can be accepted.
+        if verdict != Some(VerdictStatus::Missed) {
+            answer.next_steps.retain(|step| !matches!(step, NextStep::AcceptWeaknesses | NextStep::RelaxTargets(_)));
+        }
         true
     }
 

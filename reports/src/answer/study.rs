@@ -29,7 +29,8 @@ impl ShortAnswer {
         let column = |at: &usize| (columns[*at].heading.clone(), cells(*at).any(|cell| cell.unit.is_some()));
         let row = |(index, row): (usize, &&Row)| {
             let texts = shown.iter().map(|at| row.cells.get(*at).map(format_cell).unwrap_or_default());
-            let texts = std::iter::once(row.name.clone()).chain(texts).collect();
+            let name = if row.name == super::alternatives::UNCHANGED { "today" } else { &row.name };
+            let texts = std::iter::once(name.to_owned()).chain(texts).collect();
             TableRow { is_chosen: row.is_chosen, ..TableRow::new(row.outcome, row_weight(&rows, index), texts) }
         };
         self.add_table(Table {

@@ -50,7 +50,8 @@ fn answer_blocks(answer: &ShortAnswer) -> Vec<String> {
     }
     blocks.push(entries(None, ""));
     blocks.extend(answer.scope_text().map(|text| escape_markdown(&text)));
-    blocks.extend(answer.next_command.iter().map(|command| format!("Next:\n\n    {}", harmless(command))));
+    let note = answer.next_note.as_ref().map_or_else(String::new, |note| format!(" {}", escape_markdown(note)));
+    blocks.extend(answer.next_command.iter().map(|command| format!("Next:{note}\n\n    {}", harmless(command))));
     blocks
 }
 

@@ -3,10 +3,10 @@
 /// Words that are capitalized at the start of a sentence. Any other word may be a name, whose case must not change.
 const CAPITALIZABLE_WORDS: &str = "a add after all already also an another apart application as at because before both calls \
     chance change clients containers control controllers create delete dependency detection disk drop each enable every exclude fewer \
-    for from give harmless healthy if images in instance it its keep larger latency less load longest lower monthly more most new \
+    for from give harmless healthy if images in instance it its keep larger latency less load longest lower monthly more most neither new \
     no node nodes none nothing on one only over peak pod pods private public probably pull raise recovery remove replica replicas \
-    request requests restoring retries retry run running scale-in scheduling set some service services spread stores subnet suspend the there these \
-    this time to two under until use what when while with without your zone";
+    request requests restoring retries retry run running runs scale-in scheduling set some service services spread stores subnet suspend the there these \
+    this time to today's two under until use what when while with without your zone";
 
 /// Terms that are never capitalized.
 const LOWERCASE_TERMS: [&str; 2] = ["eksctl ", "p99 "];

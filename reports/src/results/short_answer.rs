@@ -47,6 +47,9 @@ pub struct ShortAnswer {
     pub next_steps: Vec<NextStep>,
     /// The command to run next.
     pub next_command: Option<String>,
+    /// The sentences that introduce `next_command`, or that say what to do instead.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_note: Option<String>,
     /// The user's input files.
     pub input_files: String,
     /// The hash of what was simulated.
@@ -55,26 +58,33 @@ pub struct ShortAnswer {
     pub covered_sentences: usize,
 }
 
-/// A command that can follow a study, on the same input.
+/// A step that can follow a study, on the same input. Steps lead towards `advise` and `audit`, which lead only to a
+/// patch or an acceptance, so that no chain of them loops.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum NextStep {
-    /// Read the patch, if one is written.
-    ReadPatch,
+    /// Apply the patch, if one is written.
+    ApplyPatch,
     /// Repeat the study with fixes and `--patch`.
     WritePatch,
-    /// `ekssim run` with further settings.
+    /// `ekssim run` with the settings that the study has chosen.
     Run(Vec<String>),
     /// `ekssim advise` with further settings.
     Advise(Vec<String>),
     /// `ekssim audit`.
     Audit,
-    /// `ekssim headroom`.
-    Headroom,
-    /// `ekssim check`.
-    Check,
-    /// A command that the study was told how to format.
-    Command(String),
+    /// Repeat the study with the settings of its fix.
+    Confirm(Vec<String>),
+    /// Make the change that the answer gives, for which there is no patch.
+    Edit,
+    /// Repeat the audit with `--accept-all`.
+    AcceptWeaknesses,
+    /// Repeat `diff` with `--accept` for each of these names.
+    AcceptChanges(Vec<String>),
+    /// Repeat `headroom` with the growth that the cluster bears, such as `2x`.
+    AcceptGrowth(String),
+    /// `ekssim run` with settings that relax the missed targets.
+    RelaxTargets(Vec<String>),
 }
 
 /// How much an entry matters, from most to least.
@@ -275,6 +285,16 @@ impl ShortAnswer {
         entries.extend(remarks.map(|(_, remark)| (remark.topic, format_sentence(&remark.text))));
         entries.compact_sort_by_key(|(topic, _)| *topic);
         entries
+    }
+
+    /// Returns what to say under `Next`, besides the command. Without a command, that is how the work ends.
+    pub(crate) fn next_text(&self) -> Option<&str> {
+        let ending = match self.verdict {
+            Some(VerdictStatus::Missed) => "Fix it by hand, or accept it (see `ekssim explain accept`).",
+            Some(VerdictStatus::Open) => "No miss is confirmed. To get a verdict, see `ekssim explain OPEN`.",
+            _ => "Nothing more to run.",
+        };
+        self.next_note.as_deref().or(self.next_command.is_none().then_some(ending))
     }
 
     /// Returns the sentence on what the verdict does not cover.

@@ -5,7 +5,7 @@ use crate::terminal::wrap_words;
 use reports::internal::causes::{Area, CAUSES};
 
 /// The width of an entry on the terminal.
-const COLUMNS: usize = 80;
+pub(super) const COLUMNS: usize = 80;
 const LABEL_COLUMNS: usize = 10;
 
 const WEAKNESSES_INTRODUCTION: &str = "\

@@ -32,20 +32,14 @@ fn resolve_path(path: &Path) -> PathBuf {
     resolved
 }
 
-/// Rejects a patch directory that overlaps the input paths or the output directory.
+/// Rejects a patch directory that contains an input, or overlaps the output directory. It may be inside an input
+/// directory, whose listing skips it.
 pub(super) fn check_no_overlap(folder: &Path, scenario_args: &ScenarioArgs, out: Option<&Path>) -> Result<(), Failure> {
     let (location, inputs) = (resolve_path(folder), &scenario_args.inputs);
     let others = [&inputs.cluster, &inputs.pods, &inputs.prices].into_iter().flatten().cloned();
     let input_paths: Vec<PathBuf> =
         others.chain(inputs.input_files.filenames.clone()).chain([scenario_args.scenario.clone().into()]).collect();
     check_contains_no_input(folder, &input_paths)?;
-    let mut recursive_inputs = inputs.input_files.filenames.iter().filter(|_| inputs.input_files.recursive);
-    if let Some(input) = recursive_inputs.find(|input| location.starts_with(resolve_path(input))) {
-        return Err(usage_error(
-            folder,
-            &format!("the directory is inside {}, which -R reads as input", input.display()),
-        ));
-    }
     let overlaps_out =
         out.map(resolve_path).is_some_and(|out| out.starts_with(&location) || location.starts_with(&out));
     if overlaps_out || resolve_path(Path::new(DEFAULT_OUT_DIR)).starts_with(&location) {

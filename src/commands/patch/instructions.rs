@@ -1,5 +1,6 @@
 //! The instructions for the patches: a short text for the terminal, and the directory's README.
 
+use crate::commands::next_step::Next;
 use crate::shell;
 use reports::{Question, harmless, set_flags};
 use scenarios::internal::{MANIFESTS_DIFF, NoDiff};
@@ -48,7 +49,22 @@ impl Instructions<'_> {
 
     /// Returns a one-line summary with the path of the instructions.
     pub fn to_summary_line(&self) -> String {
-        harmless(&format!("{} Next steps: {}", self.summary(), self.folder.join("README.md").display()))
+        harmless(&format!("{} See {}", self.summary(), self.folder.join("README.md").display()))
+    }
+
+    /// Returns the command that applies the diffs and runs `verify`, or shows the README if they lack an edit.
+    pub fn next(&self, verify: Option<String>) -> Next {
+        let (patches, readme) = (self.patches, self.path_in_folder("README.md"));
+        let has_eksctl_edit = patches.eksctl_file.is_none() || patches.diffs.for_git.contains(&EKSCTL_DIFF);
+        let apply = self.git_command().filter(|_| has_eksctl_edit && patches.diffs.remaining.is_empty());
+        let Some((apply, verify)) = apply.zip(verify) else {
+            return Next::command(shell::join_quoted(["cat", &readme]));
+        };
+        let has_more = !patches.manual_steps.is_empty() || !patches.notes.is_empty();
+        Next {
+            note: has_more.then(|| format!("Read {readme} before you deploy.")),
+            command: Some(format!("{apply} && {verify}")),
+        }
     }
 
     pub fn to_markdown(&self) -> String {

@@ -11,7 +11,7 @@ use reports::diagnosis::{Cause, Diagnosis, Subject};
 use reports::internal::answer::{
     Answer, Entry, Label, NextStep, Table, TableRow, Weight, format_cell, format_chance, format_grouped_names,
 };
-use reports::internal::{chance_of_outage, difference_of, format_verdict_value, is_limit};
+use reports::internal::{chance_of_outage, difference_of, format_verdict_value, name_and_target};
 use reports::{
     Cell, Column, Difference, Judgement, Question, Row, RunWarning, StudyResult, VerdictStatus, judge_all, set_flags,
 };
@@ -23,7 +23,6 @@ use sim_eks::quantity::counted;
 use sim_eks::record::LimitStatus;
 use sim_eks::spec::ServiceGraph;
 use sim_kernel::internal::SortedMap;
-use sim_study::Objective;
 
 /// The maximum number of `--set` arguments that the summary lists.
 const MAX_LISTED_SETS: usize = 12;
@@ -32,7 +31,7 @@ const UNKNOWN_CAUSE: &str = "cause unknown";
 pub(super) fn build_result(advice: &Advice) -> StudyResult {
     let before = report_for(&advice.before);
     let mut result = StudyResult { study: "advise".to_owned(), ..before.choices(&[]) };
-    "as it is".clone_into(&mut result.rows[0].name);
+    reports::internal::UNCHANGED.clone_into(&mut result.rows[0].name);
     result.rows.extend(advice.after.as_ref().map(|after| changed_cluster_row(advice, after, &result.rows[0])));
     result.pictures = reports::frontiers(&advice.before.model.objectives, &result.rows);
     result.notes = notes(advice);
@@ -85,8 +84,8 @@ fn answer(advice: &Advice, result: &StudyResult) -> Answer {
         ("a month for the changes".to_owned(), change),
     ];
     answer.screen.next_steps = match sets.is_empty() {
-        true => vec![NextStep::Audit],
-        false => vec![NextStep::ReadPatch, NextStep::WritePatch, NextStep::Run(sets)],
+        true => super::relaxed_targets::settings(&advice.before).map(NextStep::RelaxTargets).into_iter().collect(),
+        false => vec![NextStep::ApplyPatch, NextStep::WritePatch, NextStep::Confirm(sets), NextStep::Edit],
     };
     answer
 }
@@ -116,15 +115,6 @@ fn report_for(assessment: &Assessment) -> Report {
 
 fn judgements(assessment: &Assessment) -> Vec<Judgement> {
     judge_all(&assessment.model.objectives, &assessment.findings)
-}
-
-/// Returns the name and the target of an objective. The value of one that stands for a limit is the chance of a miss.
-fn name_and_target(objective: &Objective) -> [String; 2] {
-    let heading = Column::of_measure(&objective.measure).heading;
-    match objective.share_of_runs.filter(|_| is_limit(objective)) {
-        Some(share) => [format!("chance of {heading}"), format!("<= {}", format_chance(1.0 - share))],
-        None => [heading, objective.text.clone()],
-    }
 }
 
 fn metric_heading(judgement: &Judgement) -> String {
@@ -291,7 +281,7 @@ fn describe_remaining_outages(advice: &Advice) -> Vec<Entry> {
         };
         let over = result.outcomes.over_limit().filter(|service| names.contains(&service.name));
         let within = match over.map(chance_of_outage).reduce(f64::max) {
-            Some(chance) if chance < 1.0 => format!(", over the limit with a chance of {}", format_chance(chance)),
+            Some(chance) if chance < 1.0 => format!(", over the limit in {} of pod placements", format_chance(chance)),
             Some(_) => ", over the limit".to_owned(),
             None => if names.iter().all(is_within) { ", within the limit" } else { "" }.to_owned(),
         };

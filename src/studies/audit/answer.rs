@@ -20,6 +20,8 @@ use sim_study::Unit;
 
 /// The chance from which harm is stated without it.
 const CERTAIN_CHANCE: f64 = 0.95;
+/// What the first chance in a sentence is a share of.
+const OF_PLACEMENTS: &str = " of pod placements";
 
 /// The most defects of one kind that an entry states.
 const LISTED_DEFECTS_MAX: usize = 3;
@@ -41,7 +43,7 @@ pub(super) fn add_causes_and_fixes(
     let fixes_of =
         |problem| changes().filter(move |(_, it)| it.problem == problem).map(|(change, it)| change.entry(it.clone()));
     for (index, cause) in causes.iter().enumerate() {
-        answer.add(Entry::problem(problem(cause, survey, fixes)));
+        answer.add(Entry::problem(problem(cause, &causes[..index], survey, fixes)));
         answer.extend(fixes_of(Some(index)));
         let helping = changes().filter(|(change, _)| cause.iter().any(|it| is_addressed(change, *it, fixes)));
         let is_masked = cause.iter().all(|(_, it)| it.with_changes == FixEffect::Masked);
@@ -91,12 +93,16 @@ fn object(weakness: &Weakness) -> &str {
     impact.cause.id.object_name().unwrap_or(&impact.root)
 }
 
-fn problem(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Problem {
+fn problem(cause: &Cause<'_>, earlier: &[Cause<'_>], survey: &Survey, fixes: &Fixes) -> Problem {
     let (first, described) = cause[0];
     let services: SortedSet<&str> = cause.iter().flat_map(|(weakness, _)| weakness.services()).collect();
-    let mut harm = describe_harm(first, survey);
+    let has_same_limit = |other: &Finding| {
+        other.impact.harm == Harm::Outage && other.impact.service == first.main().impact.service && other.run.case != 0
+    };
+    let is_limit_stated = earlier.iter().any(|it| has_same_limit(it[0].0.main()));
+    let mut harm = describe_harm(first, survey, !is_limit_stated);
     if services.len() > cause.len() {
-        harm += &format!(". It harms {} in all", counted(services.len(), "service"));
+        harm += &format!(". It harms {}", counted(services.len(), "service"));
     }
     // Each defect has a reason of its own.
     let is_defect = first.id.kind.is(Role::Defect);
@@ -127,7 +133,7 @@ fn problem(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Problem {
 }
 
 /// Describes what a weakness does to its main service in the most frequent incident, and in a worse one if there is one.
-pub(super) fn describe_harm(weakness: &Weakness, survey: &Survey) -> String {
+pub(super) fn describe_harm(weakness: &Weakness, survey: &Survey, states_limit: bool) -> String {
     let main = weakness.main();
     let service = &main.impact.service;
     let subject = if is_public(service, survey) { format!("{service} (public)") } else { service.clone() };
@@ -143,13 +149,13 @@ pub(super) fn describe_harm(weakness: &Weakness, survey: &Survey) -> String {
             }
         );
     }
-    let incident = |finding: &Finding| match finding.chance {
+    let incident = |finding: &Finding, of_what: &str| match finding.chance {
         chance if chance < CERTAIN_CHANCE => {
-            format!("{} (chance {})", survey.case_of(finding).title(), format_chance(chance))
+            format!("{} ({}{of_what})", survey.case_of(finding).title(), format_chance(chance))
         }
         _ => survey.case_of(finding).title(),
     };
-    let mut text = format!("{} in {}", wording::impact(&subject, main, &main.impact), incident(main));
+    let mut text = format!("{} in {}", wording::impact(&subject, main, &main.impact), incident(main, OF_PLACEMENTS));
     let same = weakness.primary_findings().filter(|it| it.impact.service == *service && it.run.case != main.run.case);
     let longest = same.max_by(|a, b| a.impact.downtime_s.total_cmp(&b.impact.downtime_s));
     if let Some(worse) =
@@ -157,16 +163,16 @@ pub(super) fn describe_harm(weakness: &Weakness, survey: &Survey) -> String {
     {
         let bound = if worse.impact.is_unfinished { "more than " } else { "" };
         text += &format!(
-            ", and for {bound}{} in {}",
+            ", and {bound}{} in {}",
             show_value(Unit::Seconds, worse.impact.downtime_s.round()),
-            incident(worse)
+            incident(worse, if main.chance < CERTAIN_CHANCE { "" } else { OF_PLACEMENTS })
         );
     }
     let graph = &survey.cluster.graph;
     let limit = graph
         .find(service)
         .and_then(|index| graph.services()[index].limit)
-        .filter(|_| main.impact.harm == Harm::Outage);
+        .filter(|_| states_limit && main.impact.harm == Harm::Outage);
     text + &limit
         .map_or_else(String::new, |limit| format!("; limit {}", show_value(Unit::Seconds, limit.as_secs_f64())))
 }

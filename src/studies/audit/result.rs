@@ -85,7 +85,7 @@ pub(super) fn build(
     let mut answer = Answer::naming_verdict(Some(verdict), conclusion, "");
     answer::add_causes_and_fixes(&mut answer, (weaknesses, &data.weaknesses), survey, fixes);
     add_remarks(&mut answer, weaknesses, survey, fixes);
-    answer.screen.next_steps = next_steps(verdict, weaknesses, &data.weaknesses, fixes);
+    answer.screen.next_steps = next_steps(weaknesses, fixes);
     result.notes.push(format!("Not covered: {}.", data.not_covered.join("; ")));
     let pairs = survey.cluster.cases.iter().filter(|case| case.second.is_some()).count();
     let (incidents, runs) =
@@ -155,27 +155,17 @@ fn undecided_limit(survey: &Survey) -> Option<String> {
     })
 }
 
-fn next_steps(
-    verdict: VerdictStatus,
-    weaknesses: &[Weakness],
-    described: &[data::Weakness],
-    fixes: &Fixes,
-) -> Vec<NextStep> {
+fn next_steps(weaknesses: &[Weakness], fixes: &Fixes) -> Vec<NextStep> {
     let has_changes = !fixes.changes.is_empty();
     let may_have_changes =
         has_changes || fixes.is_skipped && weaknesses.iter().any(|it| it.decides && !it.id.kind.is(Role::Defect));
-    // Without a fix to patch, the next step is to see the worst finding.
-    let last = match weaknesses.iter().zip(described).find(|(weakness, _)| weakness.decides) {
-        Some((worst, _)) if worst.id.kind == Cause::ThinMargin => NextStep::Headroom,
-        Some((worst, _)) if worst.id.kind.is(Role::Defect) => NextStep::Check,
-        Some((_, worst)) => NextStep::Command(worst.command.clone()),
-        None if verdict == VerdictStatus::Met => NextStep::Headroom,
-        None => NextStep::Check,
-    };
-    [has_changes.then_some(NextStep::ReadPatch), may_have_changes.then_some(NextStep::WritePatch), Some(last)]
-        .into_iter()
-        .flatten()
-        .collect()
+    let steps = [
+        (has_changes, NextStep::ApplyPatch),
+        (may_have_changes, NextStep::WritePatch),
+        (has_changes, NextStep::Edit),
+        (weaknesses.iter().any(|weakness| weakness.decides), NextStep::AcceptWeaknesses),
+    ];
+    steps.into_iter().filter(|(applies, _)| *applies).map(|(_, step)| step).collect()
 }
 
 /// Adds everything but the causes and their fixes.
@@ -238,7 +228,7 @@ fn further_findings(weaknesses: &[Weakness], survey: &Survey, fixes: &Fixes) -> 
         format!("Rollouts or drains drop requests{more}: {}{question}", first.main().impact.cause.text)
     });
     let rarer = pairs.first().map(|first| {
-        let (count, harm) = (count_weaknesses(pairs.len()), answer::describe_harm(first, survey));
+        let (count, harm) = (count_weaknesses(pairs.len()), answer::describe_harm(first, survey, true));
         Entry::also(format!("Two failures, or the loss of a node group, expose {count}. {harm}")).under(Topic::Rarer)
     });
     lost_data.into_iter().chain(background).chain(dropped).map(Entry::also).chain(rarer).collect()

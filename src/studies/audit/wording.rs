@@ -88,7 +88,7 @@ pub(super) fn effect(weakness: &Weakness, survey: &Survey) -> String {
     let impact = impact(&list(services), main, &reproduced(weakness).impact);
     let chance = same.map(|finding| finding.chance).fold(0.0, f64::max);
     let likelihood =
-        if chance < 0.95 { format!(", with a chance of {}", format_chance(chance)) } else { String::new() };
+        if chance < 0.95 { format!(", in {} of pod placements", format_chance(chance)) } else { String::new() };
     let others = in_other_incidents(weakness);
     let described = others.iter().map(|it| format!("{} ({})", survey.case_of(it).title(), harm(it)));
     let also = match others.is_empty() {
@@ -157,7 +157,10 @@ fn remainder(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String {
         |old: &&Finding| old.impact.root == worst.impact.root && survey.case_of(old).is_same_as(after.case_of(worst));
     let (old, services) = (weakness.primary_findings().find(is_same), weakness.services().len());
     let harmed: SortedSet<&str> = left.iter().map(|finding| &finding.impact.service[..]).collect();
-    let describe = |it: &Finding| format!("{} (chance {})", harm(it), format_chance(it.chance));
+    let describe = |it: &Finding| match it.chance {
+        1.0.. => format!("{} (always)", harm(it)),
+        chance => format!("{} ({} of pod placements)", harm(it), format_chance(chance)),
+    };
     let change = match old {
         _ if harmed.len() < services => format!("it still harms {} of its {services} services", harmed.len()),
         Some(old) => format!("it improves from {} to {}", describe(old), describe(worst)),

@@ -51,7 +51,7 @@ pub(super) fn build_result(
     let [in_typical, in_bad] = [typical, bad].map(format_minutes);
     answer.add(Entry::conclusion(
         None,
-        format!("A typical year has {in_typical} of downtime, and a bad year (chance 5 %) has {in_bad}"),
+        format!("A typical year has {in_typical} of downtime, and a bad year (the worst 5 % of years) has {in_bad}"),
     ));
     let average = format_with_interval(mean, format_minutes);
     let average = format!("The long-term average is {average} of downtime a year, or {mean_availability} availability");
@@ -150,7 +150,7 @@ fn services_table(incidents: &[Incident], services: &[ServiceYear]) -> Option<De
         let is_minor = rank >= LISTED_SERVICES_MAX || main_cause.is_none();
         Row { name: service.name.clone(), cells, is_minor, ..Row::default() }
     };
-    let columns = [("chance", "chance"), ("a_year", "downtime a year"), ("cause", "main cause")];
+    let columns = [("chance", "chance of the target"), ("a_year", "downtime a year"), ("cause", "main cause")];
     (!services.is_empty()).then(|| Detail {
         heading: "service".to_owned(),
         columns: columns.map(|(name, heading)| Column::new(name, heading)).into(),

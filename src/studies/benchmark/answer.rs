@@ -38,7 +38,7 @@ pub(super) fn build(result: &StudyResult) -> Answer {
     let rows = result.columns.iter().enumerate().map(row).collect();
     answer.screen.add_table(Table::new(
         "architecture",
-        &["architecture", "missed", "open", "met", "a month"],
+        &["architecture", "missed", "open", "met", "monthly cost"],
         1..5,
         rows,
     ));
@@ -94,24 +94,25 @@ fn conclusion(architectures: &[Column], scenarios: &[Row]) -> String {
 /// Gives the value of each architecture that misses the objective, and that of the first one that meets it.
 fn problem(row: &Row, architectures: &[Column]) -> Problem {
     let with = |verdict| row.cells.iter().zip(architectures).filter(move |(cell, _)| cell.outcome == Some(verdict));
-    let first = with(VerdictStatus::Missed).next().map(|(cell, _)| cell);
-    let target =
-        |cell: &Cell| Some(format!("{} {}", Column::of_measure(cell.measure.as_ref()?).heading, cell.wanted.as_ref()?));
-    let value = |(cell, architecture): (&Cell, &Column)| match target(cell) {
-        own if own == first.and_then(target) => format!("{} {}", architecture.name, cell.brief()),
-        own => format!("{} {} ({})", architecture.name, cell.brief(), own.unwrap_or_default()),
+    let first = with(VerdictStatus::Missed).next().and_then(|(cell, _)| metric_and_target(cell));
+    let value = |(cell, architecture): (&Cell, &Column)| match metric_and_target(cell)
+        .filter(|own| Some(own) != first.as_ref())
+    {
+        Some([metric, target]) => format!("{} with {} ({metric}, target {target})", cell.brief(), architecture.name),
+        None => format!("{} with {}", cell.brief(), architecture.name),
     };
-    let misses: Vec<String> = with(VerdictStatus::Missed).map(value).collect();
-    let passing = with(VerdictStatus::Met).find(|(cell, _)| target(cell) == first.and_then(target));
-    Problem {
-        title: capitalized(&row.name),
-        source: first.and_then(target).unwrap_or_default(),
-        harm: format!(
-            "Missed: {}{}",
-            misses.join(", "),
-            passing.map_or_else(String::new, |it| format!(". Met: {}", value(it)))
-        ),
-    }
+    let misses = Vec::from_iter(with(VerdictStatus::Missed).map(value)).join(", ");
+    let passing = with(VerdictStatus::Met).find(|(cell, _)| metric_and_target(cell) == first);
+    let passing = passing.map_or_else(String::new, |it| format!(", but {}", value(it)));
+    let harm = match &first {
+        Some([metric, target]) => format!("{} (target {target}): {misses}{passing}", capitalized(metric)),
+        None => format!("Missed: {misses}{passing}"),
+    };
+    Problem { title: capitalized(&row.name), source: String::new(), harm }
+}
+
+fn metric_and_target(cell: &Cell) -> Option<[String; 2]> {
+    Some([Column::of_measure(cell.measure.as_ref()?).heading, cell.wanted.clone()?])
 }
 
 #[cfg(test)]

@@ -101,15 +101,17 @@ pub(super) fn build_result(
     answer.extend(api::describe_tiers(study, tiers).map(|text| Label::Tier.entry(text)));
     let is_optional =
         verdict != VerdictStatus::Missed && !nearest.is_some_and(|it| it.breaks_within(study.required_growth));
-    for (text, sets) in describe_fixes(study, margins, fix.as_ref()) {
+    let fixes = describe_fixes(study, margins, fix.as_ref());
+    answer.screen.next_steps =
+        next_steps(verdict, &fixes, nearest.filter(|it| it.breaks_within(study.required_growth)));
+    for (text, sets) in fixes {
         let in_full = if sets.is_empty() { text.clone() } else { format!("{text}. Try it with {}", set_flags(&sets)) };
         let brief = if is_optional { format!("Only to grow further: {text}") } else { text };
         answer.add(Label::Fix.entry(brief).in_full(in_full));
         answer.extend((!sets.is_empty()).then(|| Entry::context(Topic::Change, Weight::Important, set_flags(&sets))));
     }
-    if let Some(command) = next_command(study, nearest) {
+    if let Some(command) = command_that_breaks(study, nearest) {
         answer.add(Label::NextStep.entry(format!("to see it break: {command}")).only_in_account());
-        answer.screen.next_steps.push(NextStep::Command(command));
     }
     answer.extend(busiest.as_ref().map(|busiest| Label::PeakLoad.entry(api::describe_load(study, &streams, busiest))));
     answer.extend(describe_unmeasured(study, limits, margins, etcd).map(|text| Label::InputToVerify.entry(text)));
@@ -298,7 +300,22 @@ fn limit_rows(study: &Headroom<'_>, limits: &[Limit], etcd: EtcdOutlook) -> Vec<
     rows
 }
 
-fn next_command(study: &Headroom<'_>, nearest: Option<&Limit>) -> Option<String> {
+fn next_steps(verdict: VerdictStatus, fixes: &[(String, Vec<String>)], broken: Option<&Limit>) -> Vec<NextStep> {
+    match verdict {
+        VerdictStatus::Missed if fixes.iter().any(|(_, sets)| sets.is_empty()) => vec![NextStep::Edit],
+        VerdictStatus::Missed if !fixes.is_empty() => {
+            vec![NextStep::Confirm(fixes.iter().flat_map(|(_, sets)| sets.clone()).collect()), NextStep::Edit]
+        }
+        VerdictStatus::Missed => {
+            let reach = broken.and_then(|limit| limit.breaks_at).filter(|growth| *growth > 1.0);
+            Vec::from_iter(reach.map(format_reach).map(NextStep::AcceptGrowth))
+        }
+        // The audit also deals with a defect that overrules this verdict.
+        _ => vec![NextStep::Audit],
+    }
+}
+
+fn command_that_breaks(study: &Headroom<'_>, nearest: Option<&Limit>) -> Option<String> {
     let (growth, kind) = (nearest?.breaks_at?, nearest?.today.kind);
     if !(nearest?.is_confirmed || nearest?.is_known() && kind.depends_on_tier() && kind != Kind::ApiSeats) {
         return None;

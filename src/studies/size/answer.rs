@@ -29,7 +29,7 @@ pub(super) fn add_sizes(answer: &mut Answer, result: &StudyResult, searcher: &Se
     };
     answer.screen.add_table(Table::new(
         "size",
-        &["size", "a month", "result"],
+        &["size", "monthly cost", "result"],
         1..2,
         rows.iter().enumerate().map(row).collect(),
     ));

@@ -103,9 +103,7 @@ pub(super) fn build_result(
         answer.add(Label::Fargate.entry(format!("not a candidate, because {reason}")));
     }
     answer.extend(other_fargate.into_iter().map(FargateResult::entry));
-    let has_outage = chosen.as_ref().is_some_and(|chosen| chosen.outages().is_some());
-    let confirmation = chosen.as_ref().filter(|_| verdict == Some(VerdictStatus::Met) && !has_outage);
-    let confirmation = confirmation.map(|chosen| NextStep::Run(chosen.changes.sets.clone()));
+    answer.screen.next_steps = next_steps(search.question, verdict, chosen.as_ref());
 
     let objectives = entries.first().map_or(&[][..], |entry| &entry.candidate.model.objectives);
     let mut columns = reports::columns(objectives, &[]);
@@ -147,13 +145,22 @@ pub(super) fn build_result(
             .collect(),
         ..empty
     };
-    let has_problem = has_outage || result.rows.iter().any(|row| row.outcome == Some(VerdictStatus::Missed));
-    answer.screen.next_steps.extend(match search.question {
-        Question::Objectives => confirmation.or(has_problem.then_some(NextStep::Advise(Vec::new()))),
-        Question::Capacity => has_outage.then_some(NextStep::Audit),
-    });
     super::answer::add_sizes(&mut answer, &result, searcher);
     result.with_answer(answer)
+}
+
+/// Returns the steps after a search. They continue with the chosen size, and not with one that was rejected.
+fn next_steps(question: Question, verdict: Option<VerdictStatus>, chosen: Option<&ChosenSize<'_>>) -> Vec<NextStep> {
+    let changes = chosen.map(|it| &it.changes).filter(|changes| !changes.display_lines.is_empty());
+    let sets = changes.map(|changes| changes.sets.clone()).unwrap_or_default();
+    let is_met = verdict == Some(VerdictStatus::Met);
+    let has_problem = verdict == Some(VerdictStatus::Missed) || chosen.is_some_and(|it| it.outages().is_some());
+    let command = match question {
+        Question::Objectives if has_problem => Some(NextStep::Advise(sets)),
+        Question::Objectives => is_met.then_some(NextStep::Run(sets)),
+        Question::Capacity => has_problem.then_some(NextStep::Audit),
+    };
+    command.into_iter().chain((is_met && changes.is_some()).then_some(NextStep::Edit)).collect()
 }
 
 /// Builds the table row of a candidate that was simulated. `rejection_reason` is the reason why the candidate is rejected, if it
@@ -367,7 +374,7 @@ impl<'c> ChosenSize<'c> {
                 format!("The cheapest size that holds the pods when a zone is lost is {size}{kept}")
             }
             (true, None) => self.headline_for_met_objectives(&size),
-            (false, None) => format!("There is enough capacity with {size}. {none} every objective"),
+            (false, None) => format!("{none} every objective, although there is enough capacity with {size}"),
         }
     }
 
@@ -475,7 +482,7 @@ impl<'c> ChosenSize<'c> {
     fn describe_current(&self, comparisons: &ComparisonResults<'_>) -> Option<String> {
         let trial = comparisons.current_cluster.as_ref().filter(|_| !self.changes.display_lines.is_empty())?;
         let nodes = counted(RunningNodes::of(trial)?.count_before_fault() as usize, "node");
-        Some(format!("The cluster currently has {nodes}, at {} a month", format_usd(monthly_cost(&trial.findings))))
+        Some(format!("Today the cluster has {nodes}, at {} a month", format_usd(monthly_cost(&trial.findings))))
     }
 
     /// Describes the nodes' utilization, and whether the other zones can absorb a zone failure without new nodes.

@@ -2,8 +2,8 @@
 //! verdict. `result.json` lists these verdict changes under `cliffs`.
 
 use super::Series;
-use reports::internal::answer::{Answer, Entry, Label};
-use reports::{Cell, Column};
+use reports::internal::answer::{Answer, Entry, Label, NextStep};
+use reports::{Cell, Column, Row};
 use serde_json::{Value, json};
 use sim_kernel::internal::CompactSort;
 use sim_study::{Unit, VerdictStatus};
@@ -25,7 +25,22 @@ pub(super) fn answer(all_series: &[Series<'_>], columns: &[Column]) -> Answer {
         Some((series, verdict_change)) => answer.extend(describe_verdict_change(series, verdict_change)),
         None => answer.extend(describe_largest_change(all_series, columns)),
     }
+    answer.screen.next_steps.extend(next_step(all_series));
     answer
+}
+
+/// Suggests a run of the first point that meets the objectives at a threshold. Only if none does is a fix needed.
+fn next_step(all_series: &[Series<'_>]) -> Option<NextStep> {
+    let sets = |row: &Row| row.settings.iter().map(|(path, value)| format!("{path}={value}")).collect();
+    let rows = all_series.iter().flat_map(|series| &series.points).map(|(_, point)| &point.row);
+    let missed = rows.clone().find(|row| row.outcome == Some(VerdictStatus::Missed))?;
+    let at_thresholds = all_series.iter().flat_map(|series| {
+        find_verdict_changes(&series.verdicts()).into_iter().flatten().map(|at| &series.points[at].1.row)
+    });
+    Some(match at_thresholds.chain(rows).find(|row| row.outcome == Some(VerdictStatus::Met)) {
+        Some(met) => NextStep::Run(sets(met)),
+        None => NextStep::Advise(sets(missed)),
+    })
 }
 
 /// Returns every change of the verdict as JSON.

@@ -73,6 +73,10 @@ fn checked_answer(dir: &TestDir, command: &str) -> (Value, String) {
         printed.contains("\nNext     ") && printed.starts_with("MET") == printed.contains("\nScope    Not covered: "),
         "{printed}"
     );
+    let remarks = answer["remarks"].as_array().expect("remarks").iter().filter_map(|it| it["topic"].as_str());
+    for term in remarks.chain(answer["verdict"].as_str()) {
+        assert!(dir.run(&format!("explain {term}")).1.contains("(a term)"), "{term}");
+    }
     let conclusion = answer["conclusion"].as_array().expect("sentences").iter().filter_map(Value::as_str);
     assert!(conclusion.flat_map(|it| it.split(". ")).all(|it| it.split(' ').count() <= 30), "{printed}");
     (answer, words.join(" "))
@@ -139,7 +143,8 @@ fn audit_has_one_entry_for_a_cause_and_leads_with_the_public_service() {
 fn next_commands_lead_from_a_miss_to_its_patch() {
     let dir = cluster_with_services(2);
     let mut command = format!("run zone-outage {FILES} --replications 6 --sensitivity off");
-    for expected in [format!("ekssim advise zone-outage {FILES} --patch fix/"), "cat fix/README.md".to_owned()] {
+    let apply = format!("git apply fix/manifests.diff && ekssim run zone-outage {FILES} --seed 2");
+    for expected in [format!("ekssim advise zone-outage {FILES} --patch fix/"), apply] {
         assert_eq!(checked_answer(&dir, &command).0["next_command"], expected);
         command = expected.replace("ekssim ", "");
     }

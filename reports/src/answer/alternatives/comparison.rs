@@ -13,6 +13,9 @@ use sim_study::{Unit, paired_among};
 /// name only.
 const SHOWN_METRICS_MAX: usize = 12;
 
+/// The name of the row without any change.
+pub const UNCHANGED: &str = "as it is";
+
 impl Report {
     /// Compares the unmodified scenario with its variants. The variants are sorted by their largest difference in a
     /// metric that has an objective, in descending order. A second table lists the other metrics that differ.
@@ -75,6 +78,11 @@ pub fn pairs(results: &RunResults) -> Detail {
     Detail { heading: "each against each".to_owned(), columns: columns(objectives, &[]), rows }
 }
 
+/// Returns the name of a row as the subject of a sentence.
+fn subject(row: &Row) -> &str {
+    if row.name == UNCHANGED { "today's cluster" } else { &row.name }
+}
+
 fn conclude(rows: &[Row], others: &Detail) -> Answer {
     let Some((base, verdict)) = rows.first().and_then(|row| Some((row, row.outcome?))) else {
         let largest = others.rows.first().map(|row| format!("the largest difference is in {}", row.name));
@@ -82,27 +90,38 @@ fn conclude(rows: &[Row], others: &Detail) -> Answer {
     };
     let usd = |row: &Row| row.cells.last().and_then(|cell| cell.value).unwrap_or(0.0).round();
     let passing_rows: Vec<&Row> = rows.iter().filter(|row| row.outcome == Some(VerdictStatus::Met)).collect();
-    let mut answer = match passing_rows.iter().min_by(|a, b| usd(a).total_cmp(&usd(b))) {
+    let best = passing_rows.iter().min_by(|a, b| usd(a).total_cmp(&usd(b)));
+    let mut answer = match best {
         Some(best) => {
             let qualifier = match passing_rows.len() {
-                1 => format!("the only one of {} alternatives that is shown to meet", rows.len()),
-                count => format!("the cheapest of {count} alternatives that meet"),
+                1 => "the only choice that is shown to meet".to_owned(),
+                count => format!("the cheapest of {count} choices that meet"),
             };
             let price = Cell::usd(usd(best)).text;
             Answer::new(
                 Some(VerdictStatus::Met),
-                format!("{}, at {price} a month, is {qualifier} every objective", best.name),
+                format!("{}, at {price} a month, is {qualifier} every objective", subject(best)),
             )
         }
         None => Answer::new(
             Some(verdict),
-            format!("none of the {} alternatives is shown to meet every objective", rows.len()),
+            match &rows[1..] {
+                [only] => format!("neither {} nor {} is shown to meet every objective", subject(base), only.name),
+                others => format!(
+                    "neither {} nor any of {} alternatives is shown to meet every objective",
+                    subject(base),
+                    others.len()
+                ),
+            },
         ),
     };
     let why = base.why.as_ref().filter(|_| verdict == VerdictStatus::Missed);
-    answer.extend(why.map(|why| Label::Why.entry(format!("\"{}\" misses: {why}", base.name))));
+    answer.extend(why.map(|why| {
+        Label::Why.entry(format!("{} misses: {why}", subject(base))).in_full(format!("\"{}\" misses: {why}", base.name))
+    }));
     if verdict == VerdictStatus::Missed {
-        answer.suggest(NextStep::Advise(Vec::new()));
+        // An alternative of `--try` is named after its setting. The command drops this step for any other.
+        answer.suggest(best.map_or(NextStep::Advise(Vec::new()), |best| NextStep::Run(vec![best.name.clone()])));
     }
     answer
 }

@@ -105,7 +105,7 @@ pub(crate) fn describe_objective(report: &Report, judgement: &Judgement) -> Stri
     };
     let results = report.blast_radius.limits.as_ref();
     let has_chance = (1..*runs).contains(missed) && (judgement.outcome == VerdictStatus::Met || longest.is_some());
-    let chance = format!("chance of a miss {}", format_chance(f64::from(*missed) / f64::from((*runs).max(1))));
+    let chance = format!("missed in {} of runs", format_chance(f64::from(*missed) / f64::from((*runs).max(1))));
     let waits = objective.measure == RECOVERY && results.is_some_and(|it| !it.reduced_redundancy.is_empty());
     let is_understated = objective.measure == DOWNTIME
         && estimate.mean == Some(0.0)

@@ -41,7 +41,7 @@ pub(crate) fn describe_unmet_limits(limits: &LimitResults, outcome: VerdictStatu
     };
     let remark = if outcome == VerdictStatus::Open { " (too close to call)" } else { "" };
     let (verb, chance) = match first.chance() {
-        chance if chance < 1.0 => ("can go", format!(", with a chance of {}", format_chance(chance))),
+        chance if chance < 1.0 => ("can go", format!(", in {} of pod placements", format_chance(chance))),
         _ => ("goes", String::new()),
     };
     let (name, time) = (name_or_count(&[first]), longest_downtime(&[first]));
@@ -74,7 +74,7 @@ pub(crate) fn describe_met_limits(limits: &LimitResults) -> String {
     let paused: Vec<&ServiceResult> = limits.services.iter().filter(|service| !service.is_brief()).collect();
     match &paused[..] {
         _ if paused.iter().any(|service| service.status != LimitStatus::Within) => {
-            "services stay within their limits with a chance of at least 90 %".to_owned()
+            "services stay within their limits in at least 90 % of pod placements".to_owned()
         }
         [] if limits.services.is_empty() => "every service keeps working".to_owned(),
         [] => "every service stays within its limit".to_owned(),

@@ -102,7 +102,7 @@ pub(super) fn add_outages(answer: &mut ShortAnswer, report: &Report, verdict: &V
     let namespace = shared_namespace(&all);
     let rows = groups.iter().enumerate().map(|(index, group)| row(index, group, namespace)).collect();
     let heading = namespace.map_or_else(|| "service".to_owned(), |namespace| format!("service in {namespace}"));
-    answer.add_table(Table::new("service", &[&heading, "down for", "limit", "chance", "cause"], 1..4, rows));
+    answer.add_table(Table::new("service", &[&heading, "down for", "limit", "placements", "cause"], 1..4, rows));
 }
 
 /// Returns the namespace of the first service, if most services share it.

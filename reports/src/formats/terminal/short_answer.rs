@@ -9,7 +9,7 @@ use super::{Style, verdict_tone};
 use crate::formats::table::Tone;
 use crate::results::sentence_format::format_sentence;
 use crate::results::short_answer::{Problem, Remark, ShortAnswer, Topic, Weight};
-use crate::results::summary::{count_with_noun, shell_quote};
+use crate::results::summary::count_with_noun;
 use crate::results::text::{harmless, width, wrap_breaking_words};
 use crate::results::{VerdictStatus, View};
 use sim_kernel::internal::CompactSort;
@@ -252,12 +252,9 @@ impl Screen<'_> {
 
     fn footer_lines(&self) -> Vec<String> {
         let columns = self.style.width - HEADING_WIDTH;
-        let folder = self.page.and_then(Path::parent).map(|folder| folder.to_string_lossy());
-        let details =
-            folder.map(|it| format!("ekssim report {} --verbose", shell_quote(if it.is_empty() { "." } else { &it })));
-        let next =
-            self.answer.next_command.clone().or(details).map(|command| wrap_command(&harmless(&command), columns));
-        let mut lines = self.with_heading("Next", Tone::Strong, [0, HEADING_WIDTH], next.unwrap_or_default());
+        let note = self.answer.next_text().into_iter().flat_map(|it| wrap_breaking_words(&harmless(it), columns));
+        let command = self.answer.next_command.iter().flat_map(|it| wrap_command(&harmless(it), columns));
+        let mut lines = self.with_heading("Next", Tone::Strong, [0, HEADING_WIDTH], note.chain(command).collect());
         let more = format!("More: --verbose{}", harmless(&self.describe_omitted()));
         let mut hint: Vec<String> = wrap_breaking_words(&more, columns);
         hint.iter_mut().for_each(|line| *line = Tone::Dim.paint(line, self.style.colour));
@@ -291,7 +288,7 @@ impl Screen<'_> {
             match remark.topic {
                 topic if topic.is_caveat() => count(Entry::Remark(at), "warning", 1),
                 _ if remark.weight == Weight::Background => {}
-                Topic::Change => count(Entry::Remark(at), "edit", 1),
+                Topic::Change => count(Entry::Remark(at), "change", 1),
                 _ => count(Entry::Remark(at), "note", 1),
             }
         }

@@ -34,7 +34,9 @@ impl StudyResult {
         }
         screen.text.push('\n');
         screen.write_footnotes(&self.notes);
-        screen.write_next_command(self.short_answer().next_command.as_deref());
+        let answer = self.short_answer();
+        screen.write_footnotes(answer.next_note.as_slice());
+        screen.write_next_command(answer.next_command.as_deref());
         screen.text
     }
 }
