@@ -3,11 +3,12 @@
 //! This is the library behind the `ekssim` command. Most programs need only two types:
 //!
 //! - [`Simulation`] loads a scenario and your manifests, and runs it until every objective is met or missed.
+//!   It also has [`Simulation::audit`] and [`Simulation::headroom`].
 //! - [`Report`] holds the metrics, the verdict and the diagnosis, and renders them as text, Markdown, HTML or JSON.
 //!
 //! ```
 //! let report = ekssim::Simulation::new("steady-state").set("duration=5m").replications(1).run()?;
-//! assert_eq!(report.outcome(), Some(reports::VerdictStatus::Met));
+//! assert_eq!(report.outcome(), Some(ekssim::VerdictStatus::Met));
 //! # Ok::<(), ekssim::SimulationError>(())
 //! ```
 //!
@@ -30,7 +31,8 @@ mod trial;
 
 pub use compat::study;
 use reports::TrialSummary;
-pub use reports::{Report, RunResults};
+pub use reports::diagnosis::Cause;
+pub use reports::{Report, RunResults, VerdictStatus};
 use run_source::RunSource;
 pub use shard::{PlannedRuns, Shard};
 use sim_eks::{Model, Plan};

@@ -23,7 +23,7 @@ mod sweep;
 
 pub use crate::compat::{advice, follow_up, incidents, remedies};
 pub use advice::{Advice, Advisor, advice_of, follow_up_report, runs_of_advice};
-pub use audit::{Audit, AuditReport};
+pub use audit::{Audit, AuditReport, AuditWeakness};
 #[doc(hidden)]
 pub use audit::{AuditObserver, AuditPhase};
 pub use availability::{Availability, INCIDENTS, Incident, incidents_with_objects};
@@ -32,7 +32,7 @@ pub use calibrate::Calibration;
 #[doc(hidden)]
 pub use calibrate::drill::DrillComparison;
 pub use diff::{CostLimit, Diff, DiffScenarios, Limits};
-pub use headroom::Headroom;
+pub use headroom::{GrowthFix, GrowthLimit, Headroom, HeadroomReport};
 pub use reports::StudyResult;
 pub(crate) use shared::Runner;
 pub use shared::fixes::{Assessment, Recommendation};

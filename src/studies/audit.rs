@@ -33,6 +33,7 @@ mod margins;
 mod naming;
 mod node_batches;
 mod progress;
+mod report;
 mod result;
 mod schedule;
 mod survey;
@@ -41,6 +42,7 @@ mod weaknesses;
 mod wording;
 
 pub use progress::{AuditObserver, AuditPhase};
+pub use report::AuditWeakness;
 
 use super::shared::cluster_incidents::{InstancesInUse, SCENARIO, draw_placements};
 use super::shared::fixes::Recommendation;
@@ -73,6 +75,8 @@ pub struct Audit<'a> {
 pub struct AuditReport {
     /// The findings, in the form that every output format can render.
     pub result: StudyResult,
+    /// The root causes of the findings, the most harmful first.
+    pub weaknesses: Vec<AuditWeakness>,
     /// The changes to make together, in the order in which their `--set` arguments must be applied.
     pub changes: Vec<Recommendation>,
     /// The cluster with the changes, and without an incident.
@@ -196,7 +200,8 @@ impl<'a> Audit<'a> {
         let new = weaknesses.iter().filter(|weakness| self.rules.accepts_all && weakness.findings.iter().any(is_new));
         let newly_accepted = new.map(|weakness| weakness.id.name()).collect();
         let questions = fixes.questions.into_iter().map(|(question, _)| question).collect();
-        Ok(AuditReport { result, changes: fixes.changes, changed_model, questions, newly_accepted })
+        let weaknesses = AuditWeakness::list(&weaknesses, &result);
+        Ok(AuditReport { result, weaknesses, changes: fixes.changes, changed_model, questions, newly_accepted })
     }
 }
 

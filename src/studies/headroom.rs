@@ -13,9 +13,12 @@ mod control_plane_output;
 mod fix;
 mod harm;
 mod output;
+mod report;
 mod services;
 mod unknowns;
 mod workload_limits;
+
+pub use report::{GrowthFix, GrowthLimit, HeadroomReport};
 
 use super::shared::limits::ThinMargin;
 use super::shared::limits::limit::Limit;
@@ -142,6 +145,16 @@ impl StudyDefinition for Headroom<'_> {
     }
 
     fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+        Ok(self.run(options)?.result)
+    }
+}
+
+impl Headroom<'_> {
+    /// Runs the study.
+    ///
+    /// # Errors
+    /// Fails in the same cases as [`crate::study`].
+    pub fn run(&self, options: &RunOptions<'_>) -> Result<HeadroomReport, StudyError> {
         let (runner, range, mut limits) = (Runner::new(options)?, [self.required_growth, self.horizon()], Vec::new());
         if self.has_own_pods() {
             limits = self.cluster.estimate_limits(self.horizon());
@@ -155,7 +168,8 @@ impl StudyDefinition for Headroom<'_> {
         Limit::sort(&mut limits);
         let margins = services::margins(self, &runner)?;
         let fix = self.nearest(&limits).map(|it| fix::find(self, it, &limits, &tiers, &runner)).transpose()?.flatten();
-        let result = output::build_result(self, &limits, &margins, &tiers, fix, options.empty_result("headroom"));
+        let result =
+            output::build_result(self, &limits, &margins, &tiers, fix.clone(), options.empty_result("headroom"));
         let mut plan = self.model().plan.clone();
         // Example pods and nodes are not judged.
         plan.notes.retain(|note| !is_about_failures(note) && NoteTopic::of(note) != NoteTopic::ExampleInput);
@@ -172,7 +186,7 @@ impl StudyDefinition for Headroom<'_> {
         {
             defects.iter_mut().for_each(only_name_if_gap);
         }
-        Ok(result.with_defects(&defects).with_warnings(&[&plan]))
+        Ok(HeadroomReport::new(result.with_defects(&defects).with_warnings(&[&plan]), &limits, fix))
     }
 }
 

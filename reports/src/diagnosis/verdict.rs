@@ -70,6 +70,9 @@ impl Verdict {
 }
 
 /// Evaluates the base plan's objectives, followed by the objectives that are specific to its variants.
+///
+/// This can be MET where the command says OPEN or MISSED, because it ignores gaps and defects of the input.
+/// [`Report::outcome`](crate::diagnosis::Report::outcome) is the command's verdict.
 pub fn verdict(results: &RunResults) -> Verdict {
     let mut objectives = judge_all(&results.plan.objectives, &results.findings);
     for (variant, variant_results) in results.plan.variants.iter().zip(&results.variants) {

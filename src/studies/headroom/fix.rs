@@ -20,6 +20,7 @@ const ROUNDS_MAX: usize = 8;
 /// The least ratio by which a fix must raise the growth.
 const GAIN_MIN: f64 = 1.05;
 
+#[derive(Clone)]
 pub(super) struct Fix {
     /// An imperative in lower case, without a final period.
     pub text: String,

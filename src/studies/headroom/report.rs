@@ -1,0 +1,64 @@
+//! The typed results of `headroom`, for users of the library.
+
+use super::fix::Fix;
+use crate::studies::shared::limits::limit::Limit;
+use reports::{StudyResult, VerdictStatus};
+
+/// The outcome of a [`Headroom`](super::Headroom) study.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct HeadroomReport {
+    /// The findings, in the form that every output format can render.
+    pub result: StudyResult,
+    /// The limits, the nearest first. Those that the input says too little about are left out.
+    pub limits: Vec<GrowthLimit>,
+    /// The tested change that moves the nearest limit.
+    pub fix: Option<GrowthFix>,
+}
+
+/// A resource that runs out as a cluster grows.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct GrowthLimit {
+    /// The kind as `result.json` names it, such as `node-group` or `subnet`.
+    pub kind: &'static str,
+    /// The display name, such as `node group general, 9 nodes`.
+    pub name: String,
+    /// The fraction that is used today; `None` if only a run has found the limit.
+    pub used: Option<f64>,
+    /// The growth factor at which it breaks; `None` if that is beyond both 10 and the required growth.
+    pub breaks_at: Option<f64>,
+    /// Whether it rests on an assumed value.
+    pub is_assumed: bool,
+}
+
+/// A change that lets a cluster grow further.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct GrowthFix {
+    /// The description, as an imperative.
+    pub name: String,
+    /// The `--set` arguments that apply it; empty if a step has none.
+    pub sets: Vec<String>,
+    /// The growth factor that the cluster then bears.
+    pub growth: f64,
+}
+
+impl HeadroomReport {
+    pub(super) fn new(result: StudyResult, limits: &[Limit], fix: Option<Fix>) -> HeadroomReport {
+        let limits = limits.iter().filter(|it| it.is_judged() || it.breaks_at.is_some()).map(|limit| GrowthLimit {
+            kind: limit.today.kind.name(),
+            name: limit.today.name.clone(),
+            used: limit.index.and(Some(limit.today.used)),
+            breaks_at: limit.breaks_at,
+            is_assumed: !limit.is_known(),
+        });
+        let fix = fix.map(|Fix { text, sets, growth }| GrowthFix { name: text, sets, growth });
+        HeadroomReport { result, limits: limits.collect(), fix }
+    }
+
+    /// Returns the verdict, as the command gives it.
+    pub fn verdict(&self) -> VerdictStatus {
+        self.result.verdict.unwrap_or(VerdictStatus::Unknown)
+    }
+}
