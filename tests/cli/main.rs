@@ -27,6 +27,7 @@ mod down_reasons;
 mod explain;
 mod external_databases;
 mod failed_requests;
+mod first_use;
 mod headroom;
 mod import;
 mod input_files;

@@ -17,7 +17,7 @@ fn project_root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }
 
-fn copy_folder(from: &Path, to: &Path) {
+pub fn copy_folder(from: &Path, to: &Path) {
     fs::create_dir_all(to).expect("a writable folder");
     for entry in fs::read_dir(from).expect("a directory").map(|entry| entry.expect("an entry")) {
         match entry.path().is_dir() {
@@ -33,7 +33,12 @@ fn output_of(dir: &TestDir, command: &str) -> String {
     let arguments = command.strip_prefix("ekssim ").unwrap_or_else(|| panic!("not an ekssim command: {command}"));
     let is_check = arguments.starts_with("check ");
     let brief = if is_check || arguments.contains("--format") { "" } else { " --brief" };
-    let (code, out, err) = dir.run(&format!("{arguments}{brief}"));
+    let (code, mut out, err) = dir.run(&format!("{arguments}{brief}"));
+    // The name of a study's default directory depends on the program's fingerprint.
+    if let Some(at) = out.find("ekssim-out/audit-") {
+        let shown = "ekssim-out/audit-3c3034";
+        out.replace_range(at..at + shown.len(), shown);
+    }
     assert!(matches!(code, 0 | 99) && !out.is_empty(), "{command}: exit code {code}: {err}");
     if is_check { out.split_inclusive('\n').take(CHECK_OUTPUT_LINES_SHOWN).collect() } else { out }
 }

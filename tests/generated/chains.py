@@ -1,0 +1,140 @@
+"""Follows `Next` from every study, and checks that each chain ends within four steps, without a repeat (rule 9).
+
+An end is a patch that applies, an edit that the screen spells out, an acceptance whose command passes, or nothing to do.
+"""
+
+import random
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import cases
+import objects as k8s
+import patches
+
+KINDS = ["no fix", "well built", *(kind for kind in patches.KINDS if kind != "well built")]
+STEPS_MAX = 4
+STUDIES = [
+    "audit",
+    "run zone-outage",
+    "advise zone-outage",
+    "headroom",
+    "headroom --traffic-grows 8x",
+    "size",
+    "size zone-outage",
+    "sweep zone-outage node_lifecycle.grace_period=40s,10m",
+    "compare zone-outage --try network.nat=HighlyAvailable",
+    "availability",
+    "calibrate steady-state api.availability=100% --set duration=5m",
+]
+OTHER_STARTS = ["benchmark in", "diff in worse --scenario zone-outage"]
+# The steps are tested, and not the statistics, so few runs are enough.
+FEW_RUNS = {"headroom": [], "benchmark": ["--replications", "1"], "availability": ["--replications", "1"]}
+
+
+@dataclass
+class Screen:
+    text: str
+    code: int
+    note: str
+    command: str
+
+
+@dataclass
+class Chains:
+    program: Path
+    directory: Path
+    # Chains join, so each command runs once.
+    screens: dict[str, Screen] = field(default_factory=dict)
+    ends: dict[str, str | None] = field(default_factory=dict)
+
+    def screen(self, command: str) -> Screen:
+        if command not in self.screens:
+            words = shlex.split(command)[1:]
+            if words[0] not in ("check", "report"):
+                words += ["--threads", "1", "--brief"]
+                words += [] if "replications" in command else FEW_RUNS.get(words[0], ["--replications", "3"])
+            done = subprocess.run(
+                [self.program, *words], cwd=self.directory, capture_output=True, text=True, check=False
+            )
+            (self.directory / "limits.toml").unlink(missing_ok=True)
+            block = done.stdout.partition("\nNext ")[2].partition("\nReport ")[0]
+            lines = [line.strip() for line in re.sub(r"\\\n +", "", block).split("\n")]
+            following = lines.pop() if lines[-1].startswith(("ekssim ", "git ", "cat ")) else ""
+            self.screens[command] = Screen(done.stdout + done.stderr, done.returncode, " ".join(lines), following)
+        return self.screens[command]
+
+    def check_end(self, screen: Screen) -> str | None:
+        """Returns what is wrong with the last screen of a chain."""
+        if screen.command.startswith("git apply "):
+            words = [*shlex.split(screen.command.partition(" && ")[0]), "--check"]
+            return "the diff does not apply" if subprocess.call(words, cwd=self.directory) else None
+        if screen.command.startswith("cat "):
+            readme = (self.directory / shlex.split(screen.command)[1]).read_text()
+            return None if "## Apply" in readme or "## Manual steps" in readme else "the patch is empty"
+        if screen.command:
+            return f"the acceptance fails: {screen.command}" if self.screen(screen.command).code else None
+        if screen.note.startswith("Make the change above"):
+            return None if re.search(r"^ *(Fix|Change) ", screen.text, re.MULTILINE) else "no change is shown"
+        is_done = screen.note.startswith(("Nothing more to run", "No miss is confirmed"))
+        return None if is_done and not screen.text.startswith("MISSED") else "it ends without a way out"
+
+    def follow(self, chain: list[str]) -> str | None:
+        """Extends `chain` to its end, and returns what is wrong with it."""
+        while True:
+            screen = self.screen(chain[-1])
+            if screen.code not in (0, 99):
+                return screen.text.strip()
+            if not screen.command.startswith("ekssim ") or "accept it" in screen.note:
+                if chain[-1] not in self.ends:
+                    self.ends[chain[-1]] = self.check_end(screen)
+                return self.ends[chain[-1]]
+            chain.append(screen.command)
+            if screen.command in chain[:-1]:
+                return "it repeats a command"
+            if len(chain) > STEPS_MAX + 1:
+                return "it takes too many steps"
+            is_rerun_of_pass = screen.text.startswith("MET") and screen.command.startswith("ekssim run ")
+            if is_rerun_of_pass and self.screen(screen.command).text.startswith("MISSED"):
+                return "a MET leads to a failure"
+
+
+def check_directory(program: Path, cluster: Path) -> list[str]:
+    problems = []
+    with tempfile.TemporaryDirectory() as name:
+        chains = Chains(program, Path(name))
+        # `benchmark` takes a directory without its subdirectories, so the copies are flat.
+        for side in ("in", "worse"):
+            Path(name, side).mkdir()
+            for path in cluster.rglob("*"):
+                parts = path.relative_to(cluster).parts
+                if path.is_file() and parts[0] not in ("ekssim-out", "fix"):
+                    shutil.copyfile(path, Path(name, side, "-".join(parts)))
+        for path in Path(name, "worse").glob("*.yaml"):
+            path.write_text(re.sub(r"\breplicas: [2-9]\b", "replicas: 1", path.read_text(), count=1))
+        for start in [*(f"{study} -f in" for study in STUDIES), *OTHER_STARTS]:
+            chain = [f"ekssim {start}"]
+            if problem := chains.follow(chain):
+                problems.append(f"{problem}: {' -> '.join(chain)}")
+    return problems
+
+
+def check(program: Path, seed: int) -> list[str]:
+    kind = KINDS[seed % len(KINDS)]
+    with tempfile.TemporaryDirectory() as name:
+        patches.write_cluster(Path(name), "well built" if kind == "no fix" else kind, random.Random(seed))
+        if kind == "no fix":
+            store = k8s.workload("db", 1)
+            k8s.container_of(store)["image"] = "postgres:16"
+            Path(name, "db.yaml").write_text(patches.to_yaml([store, k8s.service("db")]))
+            Path(name, "team.toml").write_text('[service_limits]\nother = "3m"\n')
+        return check_directory(program, Path(name))
+
+
+if __name__ == "__main__":
+    sys.exit(cases.main(__doc__, KINDS, check, check_directory))
