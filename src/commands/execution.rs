@@ -165,7 +165,9 @@ impl<'a> Execution<'a> {
         result.edit_answer(|Answer { screen, .. }| {
             let steps = std::mem::take(&mut screen.next_steps);
             let next = steps.iter().find_map(|step| next_step::after_study(step, &common.inputs, request, &arguments));
-            next.unwrap_or_default().add_to(screen);
+            if let Some(next) = next {
+                next.add_to(screen);
+            }
             next_step::describe_input(screen, request.sides, &common.inputs, &self.study_hash);
         });
         self.progress.clear();

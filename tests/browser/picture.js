@@ -38,8 +38,8 @@ const folder = mkdtempSync(join(tmpdir(), "ekssim-picture-"));
 const browser = await launchChromium();
 try {
   const page = await browser.newPage({ viewport: { width: 1120, height: 1400 } });
-  for (const [name, ...command] of [["audit", "audit"], ["replay", "run", shopFile("zone-outage.toml"), "--sensitivity", "off"]]) {
-    await ekssim(...command, ...SHOP, "--quiet", "--out", join(folder, name));
+  for (const [name, ...command] of [["audit", "audit", shopFile("")], ["replay", "run", shopFile("zone-outage.toml"), ...SHOP, "--sensitivity", "off"]]) {
+    await ekssim(...command, "--quiet", "--out", join(folder, name));
     await openReport(page, join(folder, name));
     await page.addStyleTag({ content: "main { padding: 1px 12px 12px } main > :not(#verdict, #picture, #replay), #rp-keys, .rp-hint { display: none }" });
     await page.evaluate(() => dispatchEvent(new Event("resize")));

@@ -81,7 +81,7 @@ class Chains:
             return f"the acceptance fails: {screen.command}" if self.screen(screen.command).code else None
         if screen.note.startswith("Make the change above"):
             return None if re.search(r"^ *(Fix|Change) ", screen.text, re.MULTILINE) else "no change is shown"
-        is_done = screen.note.startswith(("Nothing more to run", "No miss is confirmed"))
+        is_done = screen.note.startswith(("Nothing more to run", "No miss is confirmed", "Repeat this with --observed"))
         return None if is_done and not screen.text.startswith("MISSED") else "it ends without a way out"
 
     def follow(self, chain: list[str]) -> str | None:

@@ -49,7 +49,7 @@ impl Sensitivity {
         let count = |count: usize, noun| count_with_noun(count as u64, noun);
         if let Some((first, end)) = deciding.first().and_then(|it| Some((it, self.most_decisive_range_end(it)?))) {
             let result = self.describe_verdict_at(end).filter(|_| self.conclusion_at(end) == Conclusion::Decides);
-            let result = result.unwrap_or_else(|| "is too close to call".to_owned());
+            let result = result.unwrap_or_else(|| "is inconclusive".to_owned());
             let others = match deciding.len() - 1 {
                 0 => String::new(),
                 others => format!(". It may also depend on {}", count(others, "other assumption")),
@@ -91,7 +91,7 @@ impl Sensitivity {
         let (reference, effect) = self.deciding_objective_result(end)?;
         let result = match self.conclusion_at(end) {
             Conclusion::Decides => self.describe_verdict_at(end)?,
-            _ => "is too close to call".to_owned(),
+            _ => "is inconclusive".to_owned(),
         };
         let TestedAssumption { title, assumed, look_up, .. } = assumption;
         let prefix = if reference.objective.share_of_runs.is_some() { "the fraction of " } else { "" };

@@ -15,6 +15,7 @@ use crate::results::{Sentence, StudyResult, VerdictStatus};
 use serde_json::{Value, json};
 use sim_eks::Plan;
 use sim_eks::internal::NoteTopic;
+use sim_eks::internal::TrafficGuess;
 use sim_eks::plan::{Note, NoteKind};
 use sim_kernel::internal::CompactSort;
 use std::cmp::Reverse;
@@ -158,6 +159,8 @@ fn input_warning_entries(
         let weight = match is_missed {
             _ if is_pinned(topic) || is_skipped_directory(note) => Weight::Essential,
             _ if !plays_a_part(note) => Weight::Background,
+            // A miss under an invented load may be none at the real one.
+            true if topic == NoteTopic::AssumedTraffic(TrafficGuess::Load) => Weight::Essential,
             true => Weight::Useful,
             false => Weight::Important,
         };

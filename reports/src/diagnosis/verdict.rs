@@ -281,8 +281,7 @@ impl Judgement {
             (VerdictStatus::Unknown, _) => {}
             (VerdictStatus::Open, Some(needed)) => {
                 let needed = show(Unit::Count, f64::from(round_up_to_two_significant_digits(needed)));
-                caveats
-                    .push(format!("too close to call in {}; about {needed} runs are needed", format_run_count(runs)));
+                caveats.push(format!("inconclusive in {}; about {needed} runs are needed", format_run_count(runs)));
             }
             (VerdictStatus::Open, None) => caveats.push(format!("inconclusive after {}", format_run_count(runs))),
             _ if runs == 1 => caveats.push("a single run".to_owned()),

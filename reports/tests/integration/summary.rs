@@ -120,7 +120,7 @@ fn threshold_within_the_confidence_interval_makes_the_objective_inconclusive() {
     let judged = verdict(&results);
     assert!(judged.objectives[0].outcome == VerdictStatus::Open && judged.objectives[0].close && !judged.missed);
     let text = terminal(&results, PLAIN_STYLE);
-    assert!(text.contains("OPEN: 1 objective; ") && text.contains("too close to call in 8 runs; about "), "{text}");
+    assert!(text.contains("OPEN: 1 objective; ") && text.contains("inconclusive in 8 runs; about "), "{text}");
 }
 
 #[test]

@@ -13,7 +13,7 @@ const TERMS: &[(&str, &str)] = &[
     (
         "OPEN, inconclusive, too close to call, undecided",
         "Neither MET nor MISSED is shown. If the answer names missing or assumed input, add it: `ekssim check` \
-         lists what was read. If it is too close to call, raise --replications. If the run ends first, lengthen it \
+         lists what was read. If it is inconclusive, raise --replications. If the run ends first, lengthen it \
          with --set duration=TIME. The exit code is 0, or 99 with --fail-on-open.",
     ),
     ("UNKNOWN", "The scenario does not apply to the cluster, or no run gave the metric a value."),

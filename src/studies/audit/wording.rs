@@ -227,7 +227,9 @@ pub(super) fn obstacle(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> O
         ),
         (_, _, Some(ReplicaSafety::Unsafe(reason))) => (
             "a second replica needs replication or leader election first",
-            format!("more replicas of {root} are not safe, because {reason}"),
+            format!(
+                "more replicas of {root} are not safe, because {reason}. It needs replication, leader election or a managed service"
+            ),
         ),
         _ if workload.as_ref().is_some_and(|it| !it.shared_volume_claims().is_empty()) => (
             "give each pod its own volume, or use EFS",

@@ -48,10 +48,17 @@ pub(super) fn build_result(
         describe_subject(services)
     );
     let mut answer = Answer::new(None, chance);
+    let outlook = match (typical > allowed, bad > allowed) {
+        (true, _) => ". Both miss the target",
+        (false, true) => ". Only the bad year misses the target",
+        (false, false) => ". Both meet the target",
+    };
     let [in_typical, in_bad] = [typical, bad].map(format_minutes);
     answer.add(Entry::conclusion(
         None,
-        format!("A typical year has {in_typical} of downtime, and a bad year (the worst 5 % of years) has {in_bad}"),
+        format!(
+            "A typical year has {in_typical} of downtime, and a bad year (the worst 5 % of years) has {in_bad}{outlook}"
+        ),
     ));
     let average = format_with_interval(mean, format_minutes);
     let average = format!("The long-term average is {average} of downtime a year, or {mean_availability} availability");

@@ -39,6 +39,7 @@ pub(super) fn build_result(
     if gap.is_some() {
         answer.add(describe_explanations(sets.len()));
         answer.add(Label::NextStep.entry("pass the drill's events with --observed to compare each stage"));
+        answer.screen.next_note = Some("Repeat this with --observed and the drill's events.".to_owned());
     }
     let columns = [
         ("confidence", "confidence"),

@@ -10,7 +10,9 @@ use super::incidents::Incident;
 use super::table_lines::TableLine;
 use crate::studies::shared::REGRESSION_PREFIX;
 use crate::studies::shared::cluster_incidents::Event;
+use reports::internal::answer::NextStep;
 use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::objects::Severity;
 use sim_kernel::internal::SortedSet;
 
 /// The maximum number of names that a note lists.
@@ -67,6 +69,22 @@ impl Diff<'_> {
         let of_transitions = of_transitions.filter_map(|it| it.newest_model()?.objects.service_limits.as_ref());
         let mut limits = self.at_rest.iter().filter_map(|it| it.service_limits()).chain(of_transitions);
         limits.find_map(|limits| limits.accepted.get(name))
+    }
+
+    /// Returns the step that accepts all that fails the check. Several regressions in one incident take the name of that incident.
+    pub(super) fn step_that_accepts(&self, rows: &[IncidentResult]) -> Option<NextStep> {
+        let broken = self.comparison.broken_references().iter().map(|it| it.subject.clone());
+        let deleted = self.deletions().filter(|_| self.limits.fails_on_deletion).map(|it| it.subject.clone());
+        let defects = self.defects.iter().filter(|it| it.severity == Severity::Missed && it.accepted.is_none());
+        let mut names: SortedSet<String> = broken.chain(deleted).chain(defects.map(|it| it.name())).collect();
+        for (incident, row) in self.incidents.iter().zip(rows) {
+            names.extend(match regression_names(std::slice::from_ref(row))[..] {
+                [] => None,
+                [only] => Some(only.clone()),
+                _ => Some(format!("{REGRESSION_PREFIX}{}", incident.name)),
+            });
+        }
+        (!names.is_empty()).then(|| NextStep::AcceptChanges(names.into_iter().collect()))
     }
 
     pub(super) fn acceptance_notes(&self, rows: &[IncidentResult]) -> Vec<String> {

@@ -58,6 +58,7 @@ impl Diff<'_> {
         answer.extend(regression_causes(rows));
         answer.extend(rows.iter().filter_map(|row| Some(Label::Fix.entry(row.safer_update_advice.as_ref()?))));
         answer.extend(self.caveats(rows));
+        answer.screen.next_steps.extend(self.step_that_accepts(rows));
         if let Some([before, after]) = self.monthly_costs(rows) {
             let count = |finding| rows.iter().filter(|row| row.most_severe_finding() == finding).count().to_string();
             let figures = [

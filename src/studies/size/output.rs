@@ -541,7 +541,16 @@ impl<'c> ChosenSize<'c> {
         let is_compared = search.rejects_avoidable_outages || replicated.is_empty();
         let size = if is_compared { "at any size" } else { "at this size, which the search allowed" };
         let verb = if names.len() == 1 { "goes" } else { "go" };
-        let worst = trial.outcomes.over_limit().next().map_or_else(String::new, |service| {
+        let longest =
+            trial.blast_radius.down.iter().find(|it| names.contains(&it.name)).map_or_else(String::new, |it| {
+                let time = reports::show_value(Unit::Seconds, it.downtime_s.round());
+                format!(
+                    ". {} has {}, and is down for {time} of the run",
+                    it.name,
+                    counted(it.replicas as usize, "replica")
+                )
+            });
+        let worst = trial.outcomes.over_limit().next().map_or(longest, |service| {
             let time = reports::show_value(Unit::Seconds, service.downtime_s.round());
             let bound = if service.is_unfinished { "more than " } else { "" };
             let cause = if service.cause.is_empty() { String::new() } else { format!(" ({})", service.cause) };

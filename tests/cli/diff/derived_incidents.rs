@@ -10,10 +10,10 @@ fn has_row(result: &Value, title: &str) -> bool {
 
 #[test]
 fn edited_workload_is_rolled_out_and_loses_its_node() {
-    let dir = shop_with_edit("  replicas: 3\n", "  replicas: 3\n  strategy: {type: Recreate}\n");
+    let dir = shop_with_edit("  replicas: 3\n", "  replicas: 3\n  minReadySeconds: 1\n  strategy: {type: Recreate}\n");
     let result = run_diff(&dir, "old.yaml new.yaml -f cluster.yaml --replications 1 --traffic storefront=1/s");
     assert_has_regression(&result, &["a rollout of shop/cart", "strategy"]);
-    assert!(has_row(&result, "a node failure under shop/cart") && !has_row(&result, "an API outage"), "{result}");
+    assert!(has_row(&result, "a node failure under shop/cart") && !has_row(&result, "a node failure"), "{result}");
 }
 
 /// No scenario of the suite makes a database fail over.

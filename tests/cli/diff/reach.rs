@@ -34,7 +34,7 @@ fn edit_runs_only_the_incidents_in_which_it_can_matter() {
 fn new_workload_reaches_the_others_if_it_takes_their_spare_capacity() {
     let large = "[[deployments]]\nname = \"large\"\nreplicas = 3\ncpu = \"900m\"\npriority = \"10\"\n[network]";
     let old = CLUSTER.replace("max = 9", "max = 3");
-    assert_has_regression(&diff_of(&old, ("[network]", large), "--replications 6"), &["default/large"]);
+    assert_has_regression(&diff_of(&old, ("[network]", large), ""), &["default/large"]);
 }
 
 #[test]
@@ -50,7 +50,7 @@ fn released_names_of_incidents_still_accept_their_regressions() {
 #[test]
 fn prefix_delegation_passes_only_where_a_block_must_be_free() {
     let edit = ("[network]", "[parameters]\n\"vpc_cni.prefix_delegation\" = true\n[network]");
-    for (network, verdict) in [("", "met"), ("free_addresses = 2000\n", "open")] {
+    for (network, verdict) in [("", "met"), ("free_addresses = { private-eu-west-1a = 2000 }\n", "open")] {
         let old = CLUSTER.replace("access =", &format!("{network}access ="));
         let result = diff_of(&old, edit, super::OUTAGE_OPTIONS);
         assert_eq!(result["verdict"], verdict, "{result}");

@@ -112,7 +112,7 @@ pub(crate) fn describe_objective(report: &Report, judgement: &Judgement) -> Stri
         && results.is_some_and(|it| it.has_outage_longer_than(0.0));
     let remarks = [
         (estimate.unfinished > 0 && estimate.unfinished >= estimate.n, "not over when the run ends"),
-        (judgement.outcome == VerdictStatus::Open, "too close to call"),
+        (judgement.outcome == VerdictStatus::Open, "inconclusive"),
         (has_chance, &chance),
         (waits, "without waits for a volume"),
         (is_understated, "counts only a lack of pods"),

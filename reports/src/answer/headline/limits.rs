@@ -39,7 +39,7 @@ pub(crate) fn describe_unmet_limits(limits: &LimitResults, outcome: VerdictStatu
         let when = if undecided.first()?.never_ran { "even before the fault" } else { "when the run ends" };
         return Some(format!("{} {verb} down {when}, so the limits cannot be judged", name_or_count(&undecided)));
     };
-    let remark = if outcome == VerdictStatus::Open { " (too close to call)" } else { "" };
+    let remark = if outcome == VerdictStatus::Open { " (inconclusive)" } else { "" };
     let (verb, chance) = match first.chance() {
         chance if chance < 1.0 => ("can go", format!(", in {} of pod placements", format_chance(chance))),
         _ => ("goes", String::new()),

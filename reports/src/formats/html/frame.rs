@@ -83,6 +83,7 @@ fn answer_parts(answer: &ShortAnswer, fixes: Option<Table>) -> Value {
         "actions": fixes.map(|it| table(&it, PROBLEMS_SHOWN)).or_else(|| Some(table(&actions_table(&answer.actions)?, ROWS_SHOWN))),
         "remainder": remarks(&|remark| remark.topic.is_about_actions(), REMARKS_SHOWN),
         "next_command": answer.next_command,
+        "next_note": answer.next_note,
         "incidents": answer.incidents.as_ref().map(|it| table(it, usize::MAX)),
         "method": answer.remarks.iter().filter(|remark| is_method(remark)).map(describe).collect::<Value>(),
     })

@@ -53,8 +53,9 @@ fn finding(survey: &Survey, name: &String, outages: &Outages<'_>) -> Option<(f64
 
     let (from, downtime) = (&services[caller].name, show_value(Unit::Seconds, downtime_s.round()));
     let text = format!(
-        "{from} (public) probably needs {name}, which can be down for {downtime} in {}",
-        cases[run.case].title()
+        "{from} (public) probably needs {name}, which can be down for {downtime} in {} (limit {})",
+        cases[run.case].title(),
+        show_value(Unit::Seconds, limit.as_secs_f64())
     );
     let call = |[from, to]: [usize; 2]| {
         format!("{{ from = {:?}, to = {:?} }}", model.workload_full_name(services[from].members[0]), services[to].name)

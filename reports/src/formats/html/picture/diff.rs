@@ -23,7 +23,7 @@ pub(super) fn scorecard(result: &StudyResult) -> Picture {
     picture.lines.extend(count_line(passed, noun, Mark::words(Some(VerdictStatus::Met), "no regression")));
     for (name, noun) in [("broken_references", "broken reference"), ("deletions", "deletion")] {
         let count = field(result, name).as_array().map_or(0, Vec::len);
-        picture.lines.extend(count_line(count, noun, Mark::words(None, "see the warnings")));
+        picture.lines.extend(count_line(count, noun, Mark::words(None, "see below")));
     }
     picture.lines.extend(cost_line(result));
     picture
