@@ -44,6 +44,7 @@ fn screens_lead_from_the_shop_to_a_passing_audit() {
     let (code, screen, _) = dir.run("audit . --brief");
     assert!(code == 99 && screen.contains("\nNext     ekssim audit . --patch fix/\n"), "{screen}");
     assert!(screen.contains("Run 2 replicas of payments") && screen.contains("Add a NAT gateway"), "{screen}");
+    assert!(screen.contains("With 2 changes"), "the database needs no migration once both are made: {screen}");
     let (_, next) = next_after(&dir, "audit . --patch fix/");
     let (apply, audit) = next.split_once(" && ").expect("two commands");
     assert!(Command::new("sh").args(["-c", apply]).current_dir(dir.path()).status().expect("a shell").success());

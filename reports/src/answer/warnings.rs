@@ -154,13 +154,14 @@ fn input_warning_entries(
 ) -> Vec<Entry> {
     let (mut on_traffic, mut others) = (0..SHOWN_TRAFFIC_WARNINGS_MAX, 0..SHOWN_WARNINGS_MAX);
     let (mut entries, mut unlisted) = (Vec::new(), 0);
+    let has_pinned = warnings.iter().any(|(note, _)| is_pinned(NoteTopic::of(note)));
     for (note, text) in warnings {
         let topic = NoteTopic::of(note);
         let weight = match is_missed {
             _ if is_pinned(topic) || is_skipped_directory(note) => Weight::Essential,
             _ if !plays_a_part(note) => Weight::Background,
-            // A miss under an invented load may be none at the real one.
-            true if topic == NoteTopic::AssumedTraffic(TrafficGuess::Load) => Weight::Essential,
+            // A miss under an invented load may be none at the real one. Only a pinned warning matters more.
+            true if topic == NoteTopic::AssumedTraffic(TrafficGuess::Load) && !has_pinned => Weight::Essential,
             true => Weight::Useful,
             false => Weight::Important,
         };

@@ -355,7 +355,10 @@ fn dependency_step(name: &str, key: &str, value: &str, model: &Model) -> Option<
             let command = to_command_line(&[&command[..], &["--db-instance-identifier", name]].concat());
             return Some((format!("Make the database {name} Multi-AZ."), command));
         }
-        ("type", "rds-multi-az-cluster") => format!("Migrate the database {name} to a Multi-AZ DB cluster."),
+        // The cluster brings its own standbys.
+        ("type", "rds-multi-az-cluster") | ("standbys" | "standby_zones", "null") => {
+            format!("Migrate the database {name} to a Multi-AZ DB cluster.")
+        }
         ("standbys" | "standby_zones" | "zones", _) => format!("Add a standby for {name} in another zone (Multi-AZ)."),
         ("client_dead_after", _) => format!(
             "Make the clients of {name} close an unresponsive connection after {value}, using a socket timeout or \

@@ -27,7 +27,8 @@ const TERMS: &[(&str, &str)] = &[
     ),
     (
         "limit",
-        "How long a service may be down: 1m if it is public, and otherwise 10m. Set your own with --set \
+        "How long a service may be down: 1m if it is public, and otherwise 10m. A managed database's documented \
+         failover time does not count against these defaults. Set your own with --set \
          service_limits.public=5m, or under [service_limits] in a TOML file beside your manifests. In `ekssim \
          headroom`, a limit is a resource that runs out.",
     ),

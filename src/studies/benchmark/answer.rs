@@ -60,9 +60,6 @@ pub(super) fn build(result: &StudyResult) -> Answer {
         answer.add(Entry::problem(problem(row, &result.columns)));
         let mut cells = row.cells.iter().zip(&result.columns);
         let fix = cells.find_map(|(cell, column)| Some(format!("For {}: {}", column.name, cell.fix.as_ref()?)));
-        // Without a fix, the cause says what to change.
-        let why = row.why.as_ref().or(row.cells.iter().find_map(|cell| cell.why.as_ref())).filter(|_| fix.is_none());
-        answer.extend(why.map(|text| Label::Why.entry(text).only_on_screen().weighing(Weight::Important).about(index)));
         answer
             .extend(fix.map(|text| Label::Fix.entry(text).under(Topic::Fix).weighing(Weight::Important).about(index)));
     }

@@ -84,6 +84,13 @@ pub(crate) fn describe_met_limits(limits: &LimitResults) -> String {
             longest_downtime(&paused),
             describe_limit_status(only)
         ),
+        _ if paused.iter().any(|it| it.limit_s.is_some_and(|limit| it.downtime_s > limit)) => {
+            format!(
+                "{} pause for {}, which their limits allow in a database's failover",
+                name_or_count(&paused),
+                longest_downtime(&paused)
+            )
+        }
         _ => format!("{} pause for {}, which their limits allow", name_or_count(&paused), longest_downtime(&paused)),
     }
 }

@@ -85,12 +85,14 @@ fn ranked_entries(answer: &ShortAnswer) -> Vec<(Weight, usize, Entry)> {
         let position = |row: usize| if rows[row].is_chosen { 0 } else { row.min(1) };
         all.extend((0..rows.len()).map(|row| (rows[row].weight, position(row), Entry::Row { table, row })));
     }
+    // A benchmark has no verdict, and lists its misses as problems.
+    let has_miss = answer.verdict.map_or(!answer.problems.is_empty(), |verdict| verdict == VerdictStatus::Missed);
     let mut counts: BTreeMap<(Topic, Weight), usize> = BTreeMap::new();
     for (at, remark) in answer.remarks.iter().enumerate() {
         let earlier = *counts.entry((remark.topic, remark.weight)).and_modify(|count| *count += 1).or_default();
         // The first caveats that could overturn a pass rank with the first fix, and so does what the fixes achieve.
-        let is_urgent = matches!(remark.topic, Topic::Tested | Topic::After | Topic::Left)
-            || remark.topic.is_caveat() && answer.verdict != Some(VerdictStatus::Missed);
+        let is_urgent =
+            matches!(remark.topic, Topic::Tested | Topic::After | Topic::Left) || remark.topic.is_caveat() && !has_miss;
         let mut rank = (remark.weight, remark.problem.unwrap_or(if is_urgent { earlier / 2 } else { earlier + 1 }));
         // Beside a miss, the fixes of its problems and their prices matter more than a caveat.
         if remark.topic.is_caveat() && !is_urgent {

@@ -115,7 +115,9 @@ impl<'r> Sides<'r> {
         if reference.kind == ReferenceKind::Selection {
             let still_exists = |it: &Reference| self.after.workload_reachability.contains_key(&it.target);
             let has_unknown_callers = |it: &Reference| {
-                self.after.exposed_services.contains(&it.source)
+                let is_rule =
+                    |other: &Reference| other.kind == ReferenceKind::Object("Service") && other.target == it.source;
+                (self.after.exposed_services.contains(&it.source) || self.after.all.iter().any(is_rule))
                     && self.before.workload_reachability.get(&it.target) == Some(&false)
             };
             let loses_workload =

@@ -8,6 +8,7 @@ mod candidates;
 
 use super::modified_cluster::{set_arguments_of, with_proposal_merged};
 use crate::studies::shared::impact::Impact;
+use crate::studies::shared::remedies::Trait as RemedyTrait;
 use crate::studies::shared::remedies::{EditedObject, PeakDemand, Proposal};
 use crate::studies::shared::root_cause::WeaknessId;
 use candidates::Candidate;
@@ -144,7 +145,26 @@ impl Derivation<'_> {
                 proposal: step.proposal.clone(),
             }));
         }
+        self.drop_needless_purchases(symptoms, &mut edits)?;
         Ok(edits)
+    }
+
+    /// Removes an edit that buys something outside the cluster, if the other weaknesses' edits already end its harm. For
+    /// example, a database's failover may be too slow only while the nodes are cut off.
+    fn drop_needless_purchases(&self, symptoms: &[Symptom], edits: &mut Vec<DerivedEdit>) -> Result<(), StudyError> {
+        let is_dependency = |name: &String| self.original.objects.dependencies.iter().any(|it| it.name == *name);
+        let purchases =
+            edits.iter().filter(|it| is_dependency(&it.root) && it.proposal.kind().has(RemedyTrait::UnsimulatedCost));
+        for weakness in SortedSet::from_iter(purchases.map(|edit| edit.weakness.clone())) {
+            let others = merged(edits.iter().filter(|edit| edit.weakness != weakness).map(|edit| &edit.proposal));
+            let own: Vec<&Symptom> = symptoms.iter().filter(|symptom| symptom.weakness == weakness).collect();
+            let runs: SortedSet<Witness> = own.iter().flat_map(|symptom| symptom.witnesses.clone()).collect();
+            let Some(harms) = self.testbed.run(&set_arguments_of(&others), &Vec::from_iter(runs))? else { continue };
+            let mut impacts = harms.iter().flat_map(|harm| harm.impacts.iter().chain(&harm.dropped));
+            let is_left = impacts.any(|it| it.cause.id == weakness || own.iter().any(|own| own.impact.root == it.root));
+            edits.retain(|edit| is_left || edit.weakness != weakness);
+        }
+        Ok(())
     }
 
     fn try_remedies(&mut self, attempts: &mut [Attempt<'_>]) -> Result<(), StudyError> {

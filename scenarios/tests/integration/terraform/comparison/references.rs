@@ -161,7 +161,7 @@ fn inconsistent_fields_within_a_workload_break_a_reference() {
 }
 
 #[test]
-fn backend_without_a_known_caller_is_needed_while_its_service_or_a_rule_remains() {
+fn backend_without_a_known_caller_is_needed_while_a_rule_remains() {
     let without_call = ("CART_URL, value: 'http://cart'", "CART_BACKEND, value: none");
     let rule = "{apiVersion: networking.istio.io/v1, kind: DestinationRule, metadata: {name: a, namespace: shop}, spec: {host: cart}}";
     let shop = format!("{}\n{rule}", SHOP.replace(without_call.0, without_call.1));
