@@ -40,6 +40,10 @@ const FLOOR_OVER_LIMIT_FRACTION: f64 = 2.0 * FAILING_FRACTION_MAX;
 pub(super) fn metrics_to_compare(incident: &Incident, sides: &[RunsByZone; 2], reach: &Reach) -> Vec<Metric> {
     let (kind, models) = (incident.kind, models_of(sides));
     let mut metrics = objective_metrics(models[0], &sides[1]);
+    // As in an audit, only the release counts. Which applications share the webhook's node is a matter of chance.
+    if incident.event == Some(Event::WebhookNodeFailure) && !reach.is_cluster_wide {
+        return metrics;
+    }
     let additional = match kind {
         IncidentKind::NormalOperation => {
             [success_rate_metrics(models), api_access_metrics(models), workload_health_metrics(sides)].concat()
