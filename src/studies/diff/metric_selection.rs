@@ -40,8 +40,13 @@ const FLOOR_OVER_LIMIT_FRACTION: f64 = 2.0 * FAILING_FRACTION_MAX;
 pub(super) fn metrics_to_compare(incident: &Incident, sides: &[RunsByZone; 2], reach: &Reach) -> Vec<Metric> {
     let (kind, models) = (incident.kind, models_of(sides));
     let mut metrics = objective_metrics(models[0], &sides[1]);
-    // As in an audit, only the release counts. Which applications share the webhook's node is a matter of chance.
-    if incident.event == Some(Event::WebhookNodeFailure) && !reach.is_cluster_wide {
+    // Which Jobs and applications share the node of an edited workload or of a webhook is a matter of chance.
+    let is_about_release = incident.event == Some(Event::WebhookNodeFailure) && !reach.is_cluster_wide;
+    if incident.is_aimed_at_edit || is_about_release {
+        metrics
+            .retain(|it| !matches!(HarmKind::of_metric(&it.name), Some(HarmKind::FailedJob | HarmKind::LostBarePod)));
+    }
+    if is_about_release {
         return metrics;
     }
     let additional = match kind {

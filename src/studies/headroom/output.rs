@@ -308,7 +308,8 @@ fn next_steps(verdict: VerdictStatus, fixes: &[(String, Vec<String>)], broken: O
         }
         VerdictStatus::Missed => {
             let reach = broken.and_then(|limit| limit.breaks_at).filter(|growth| *growth > 1.0);
-            Vec::from_iter(reach.map(format_reach).map(NextStep::AcceptGrowth))
+            // No smaller growth avoids what is broken today, but an audit can fix or accept it.
+            vec![reach.map(format_reach).map_or(NextStep::Audit, NextStep::AcceptGrowth)]
         }
         // The audit also deals with a defect that overrules this verdict.
         _ => vec![NextStep::Audit],
