@@ -156,6 +156,10 @@ fn next_steps(question: Question, verdict: Option<VerdictStatus>, chosen: Option
     let is_met = verdict == Some(VerdictStatus::Met);
     let has_problem = verdict == Some(VerdictStatus::Missed) || chosen.is_some_and(|it| it.outages().is_some());
     let command = match question {
+        // The sizes of many node groups do not fit into a command, so today's cluster then gets the advice.
+        Question::Objectives if has_problem && !is_met => {
+            return vec![NextStep::Advise(sets), NextStep::Advise(Vec::new())];
+        }
         Question::Objectives if has_problem => Some(NextStep::Advise(sets)),
         Question::Objectives => is_met.then_some(NextStep::Run(sets)),
         Question::Capacity => has_problem.then_some(NextStep::Audit),
