@@ -16,7 +16,7 @@
 //! | --- | --- |
 //! | `incidents`, `pinned_scenario` | the incidents, and their models before and after the change |
 //! | `reach`, `scarcity`, `derived_incidents` | the services and the incidents of an audit that the change can affect |
-//! | `existing_volumes`, `presence`, `renames` | what carries over from the running cluster |
+//! | `existing_volumes`, `prefix_delegation`, `presence`, `renames` | what carries over from the running cluster |
 //! | `metric_selection`, `metric`, `impairment` | the metrics that are compared for an incident |
 //! | `incident_comparison`, `runs` | the runs of an incident |
 //! | `first_look` | the incidents that may end after a few replications |
@@ -49,6 +49,7 @@ mod metric_selection;
 mod new_warnings;
 mod output;
 mod pinned_scenario;
+mod prefix_delegation;
 mod presence;
 mod reach;
 mod removals;

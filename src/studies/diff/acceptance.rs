@@ -30,16 +30,7 @@ impl Diff<'_> {
             if subject.is_empty() { of_incident.clone() } else { format!("{of_incident}:{subject}") };
         let is_accepted =
             |name: &String| self.comparison.other_accepted_names().contains(name) || self.reason_for(name).is_some();
-        let upgrades_all = incident.event == Some(Event::NodeUpgrade) && incident.name.ends_with("node-upgrade");
-        let groups =
-            incident.newest_model().into_iter().filter(|_| upgrades_all).flat_map(|it| &it.cluster.node_groups);
-        let of_groups = groups.map(|group| format!("{}:{}", incident.name, group.name));
-        let former = self
-            .former_names_of(incident)
-            .iter()
-            .map(|name| (*name).to_owned())
-            .chain(of_groups)
-            .map(|name| format!("{REGRESSION_PREFIX}{name}"));
+        let former = self.former_names_of(incident).into_iter().map(|name| format!("{REGRESSION_PREFIX}{name}"));
         let name = std::iter::once(of_incident)
             .chain(former)
             .flat_map(|it| [format!("{it}:{subject}"), it])
@@ -48,11 +39,11 @@ impl Diff<'_> {
         Some(name)
     }
 
-    /// Returns the scenarios of suite 2 under whose names earlier releases reported the regressions of an incident.
-    fn former_names_of(&self, incident: &Incident) -> &'static [&'static str] {
+    /// Returns the names under which earlier releases reported the regressions of an incident.
+    fn former_names_of(&self, incident: &Incident) -> Vec<String> {
         let had_own_row = !self.comparison.edits_only_workloads()
             || self.at_rest.as_ref().is_some_and(|at_rest| at_rest.reach.is_cluster_wide);
-        match incident.event {
+        let in_suite: &[&str] = match incident.event {
             Some(Event::ZoneOutage) => &["zone-lost"],
             // For an edit of existing applications, the loss of a zone stood for these too.
             Some(Event::SubnetCut) if !had_own_row => &["zone-lost"],
@@ -60,7 +51,12 @@ impl Diff<'_> {
             Some(Event::NodeFailure) => &["node-lost"],
             Some(Event::NodeUpgrade) => &["node-upgrade"],
             _ => &[],
-        }
+        };
+        let upgrades_all = incident.event == Some(Event::NodeUpgrade) && incident.name.ends_with("node-upgrade");
+        let groups =
+            incident.newest_model().into_iter().filter(|_| upgrades_all).flat_map(|it| &it.cluster.node_groups);
+        let of_groups = groups.map(|group| format!("{}:{}", incident.name, group.name));
+        in_suite.iter().map(|name| (*name).to_owned()).chain(of_groups).collect()
     }
 
     fn reason_for(&self, name: &str) -> Option<&String> {

@@ -8,18 +8,16 @@ use super::statistics::MIN_RUNS_FOR_INTERVAL;
 use reports::internal::answer::{Entry, Label};
 use reports::show_value;
 use scenarios::UnsimulatedChange;
-use sim_eks::Model;
 use sim_eks::internal::NoteTopic;
 use sim_eks::internal::{ListStyle, short_list};
-use sim_eks::plan::{NodeGroup, Note, Subnet};
+use sim_eks::plan::Note;
 use sim_eks::quantity::counted;
 use sim_kernel::internal::SortedSet;
 use sim_study::Unit;
 
 /// The maximum number of unsimulated changes, and of new warnings, that each get their own sentence. Any others are
 /// summarized as a count.
-const LISTED_CAVEATS_MAX: usize = 5;
-const ADDRESSES_PER_PREFIX: u64 = 16;
+pub(super) const LISTED_CAVEATS_MAX: usize = 5;
 
 impl Diff<'_> {
     /// Describes the parts of the change that could matter but were not simulated. If there are any, the diff cannot
@@ -104,41 +102,6 @@ impl Diff<'_> {
             )
         })
     }
-
-    /// The model counts a subnet's free addresses, but not its free blocks. In the worst case, each address in use takes
-    /// another block, and so do those that AWS reserves at both ends.
-    fn prefix_delegation_risk(&self) -> Option<String> {
-        let [before, after] = &self.at_rest.as_ref()?.models;
-        let is_enabled = !before.parameters.vpc_cni.prefix_delegation && after.parameters.vpc_cni.prefix_delegation;
-        let may_lack_blocks = |(index, subnet): &(usize, &Subnet)| {
-            let size = 1_u64 << (32 - subnet.cidr.prefix_len());
-            let of_others = subnet.free.map_or(0, |free| size.saturating_sub(free.into()));
-            let old_index = before.cluster.network.subnets.iter().position(|old| old.cidr == subnet.cidr);
-            let used = of_others + old_index.map_or(0, |index| addresses_of_nodes(before, index));
-            addresses_of_nodes(after, *index) > 0 && used + 2 >= size / ADDRESSES_PER_PREFIX
-        };
-        let subnets = after.cluster.network.subnets.iter().enumerate().filter(|_| is_enabled).filter(may_lack_blocks);
-        let names: Vec<&String> = subnets.map(|(_, subnet)| &subnet.name).collect();
-        (!names.is_empty()).then(|| {
-            format!(
-                "prefix delegation needs free /28 blocks, and the addresses in use may leave none in {}. New pods would \
-                 then get no address. Check that, or use new subnets or a subnet CIDR reservation",
-                short_list(names, LISTED_CAVEATS_MAX, ListStyle::AndAllowingOneExtra)
-            )
-        })
-    }
-}
-
-/// Returns the most addresses that the nodes in a subnet hold without prefixes. A NodePool's nodes are not known yet, so it
-/// counts with all pods, and as many addresses again in its warm pools.
-fn addresses_of_nodes(model: &Model, subnet: usize) -> u64 {
-    let pods: u64 = model.deployments.iter().map(|workload| u64::from(workload.replicas)).sum();
-    let addresses = |group: &NodeGroup| {
-        let per_node = u64::from(group.preferred().max_enis * group.preferred().ipv4_per_eni);
-        let total = if group.pool.is_some() { 2 * pods + per_node } else { u64::from(group.desired.max(1)) * per_node };
-        total.div_ceil(group.subnets.len() as u64)
-    };
-    model.cluster.node_groups.iter().filter(|group| group.subnets.contains(&subnet)).map(addresses).sum()
 }
 
 pub(super) fn describe_unsimulated(change: &UnsimulatedChange) -> String {

@@ -17,7 +17,7 @@ use sim_study::StudyError;
 pub(super) const FEW_REPLICATIONS: u32 = MIN_RUNS_FOR_INTERVAL as u32;
 /// The replications after which an incident that hits each zone in turn can pass.
 const FEW_ZONAL_REPLICATIONS: u32 = 3;
-/// The standard deviations by which another service must be at risk more often, for the change to reach it.
+/// The standard deviations by which another service must be at risk more often, for the change to reach it. Assumed.
 const NOISE_DEVIATIONS: f64 = 1.5;
 
 const DOMAINS: [FailureDomain; 3] = [FailureDomain::Node, FailureDomain::SpotInstances, FailureDomain::Zone];
@@ -86,8 +86,27 @@ fn placements_needed(pairs: &[(Exposure, Exposure)]) -> u32 {
     at_risk.max(loses_more).map_or(0, |index| index as u32 + 1)
 }
 
+/// Returns whether `count` replications show a clear regression, or are enough to show that there is none.
+pub(super) fn can_end_early(
+    compared: &[ComparedMetric],
+    count: u32,
+    passes_after: Option<u32>,
+    threshold: f64,
+) -> bool {
+    match compared.iter().any(|it| it.line.finding == MetricFinding::Worse) {
+        true => count >= FEW_REPLICATIONS && has_no_other_suspect(compared),
+        false => passes_after <= Some(count) && compared.iter().all(|it| is_settled(it, threshold)),
+    }
+}
+
+/// Returns whether more runs would name no further regression, so that accepting those found is enough.
+fn has_no_other_suspect(compared: &[ComparedMetric]) -> bool {
+    let subjects = |finding| compared.iter().filter(move |it| it.line.finding == finding).map(|it| it.metric.subject());
+    subjects(MetricFinding::Inconclusive).all(|suspect| subjects(MetricFinding::Worse).any(|it| it == suspect))
+}
+
 /// Returns whether the runs so far show a metric to be the same or clearly better after the change.
-pub(super) fn is_settled(compared: &ComparedMetric, threshold: f64) -> bool {
+fn is_settled(compared: &ComparedMetric, threshold: f64) -> bool {
     let ComparedMetric { metric, pairs, line } = compared;
     let is_close =
         |&[before, after]: &[f64; 2]| (after - before).abs() <= threshold * metric.reference_loss(before.min(after));

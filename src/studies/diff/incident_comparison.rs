@@ -2,7 +2,7 @@
 //! their limit is reached.
 
 use super::classification::MetricFinding;
-use super::first_look::{FEW_REPLICATIONS, is_settled};
+use super::first_look::{FEW_REPLICATIONS, can_end_early};
 use super::impairment::Impairment;
 use super::incidents::{Incident, IncidentKind};
 use super::metric::{Aggregation, Metric, ValueSource};
@@ -27,7 +27,7 @@ use std::sync::Arc;
 
 /// The default maximum number of replications for an incident whose comparison stays inconclusive.
 const DEFAULT_REPLICATIONS_MAX: u32 = 4 * StoppingRule::FIRST;
-/// The fraction of the regression threshold up to which two means count as equal.
+/// The fraction of the regression threshold up to which two means count as equal. The value is an assumption.
 const NEGLIGIBLE_FRACTION: f64 = 0.1;
 /// The minimum request success rate and replica availability of a healthy cluster. The value is an assumption.
 const HEALTHY_AVAILABILITY_MIN: f64 = 0.99;
@@ -145,11 +145,8 @@ impl Diff<'_> {
             if counts.peek().is_none() {
                 self.dismiss_noise(&mut compared);
             }
-            // A total over all services improves if a weak one is gone.
-            for each in compared.iter_mut().filter(|it| stops_services && it.line.finding == MetricFinding::Better) {
-                if !matches!(each.metric.value_source, ValueSource::PerWorkload(..)) {
-                    each.line.finding = MetricFinding::Same;
-                }
+            if stops_services {
+                dismiss_better_totals(&mut compared);
             }
             let accept = |it: &mut ComparedMetric| self.name_and_accept(incident, it.metric.subject(), &mut it.line);
             let accepted_names: Vec<String> = compared.iter_mut().filter_map(accept).collect();
@@ -159,10 +156,7 @@ impl Diff<'_> {
             }
             let worst = compared.iter().map(|each| each.line.finding).min();
             let is_decided = match count < analyses[0] {
-                true if worst == Some(MetricFinding::Worse) => {
-                    count >= FEW_REPLICATIONS && has_no_other_suspect(&compared)
-                }
-                true => passes_after <= Some(count) && compared.iter().all(|it| is_settled(it, self.limits.threshold)),
+                true => can_end_early(&compared, count, passes_after, self.limits.threshold),
                 // More runs cannot tell the replica count.
                 false => doubt.is_some() || worst != Some(MetricFinding::Inconclusive),
             };
@@ -276,10 +270,13 @@ impl Diff<'_> {
     }
 }
 
-/// Returns whether more runs would name no further regression, so that accepting those found is enough.
-fn has_no_other_suspect(compared: &[ComparedMetric]) -> bool {
-    let subjects = |finding| compared.iter().filter(move |it| it.line.finding == finding).map(|it| it.metric.subject());
-    subjects(MetricFinding::Inconclusive).all(|suspect| subjects(MetricFinding::Worse).any(|it| it == suspect))
+/// A total over all services improves if a weak one stops, which is no gain.
+fn dismiss_better_totals(compared: &mut [ComparedMetric]) {
+    for ComparedMetric { metric, line, .. } in compared {
+        if line.finding == MetricFinding::Better && !matches!(metric.value_source, ValueSource::PerWorkload(..)) {
+            line.finding = MetricFinding::Same;
+        }
+    }
 }
 
 /// Selects and sorts the metrics to report for an incident. Only the metrics with the most severe finding are kept. If
