@@ -1,4 +1,4 @@
-//! The files that released versions wrote, and the fields of their JSON.
+//! The files that released versions wrote, the fields of their JSON, and the identifiers in those fields.
 //!
 //! Each file in `outputs/` lists them for one commit. To add a release, build it and run this test with
 //! `EKSSIM_RELEASE=PATH/COMMIT`, where the last part is the name of the program.
@@ -13,7 +13,7 @@ use std::fs;
 use std::path::Path;
 
 /// Each command writes to the directory `out`. A release that lacks a command has no entries for it.
-const COMMANDS: [&str; 12] = [
+const COMMANDS: [&str; 13] = [
     "run study.toml",
     "advise study.toml",
     "size study.toml",
@@ -23,29 +23,45 @@ const COMMANDS: [&str; 12] = [
     "benchmark cluster.yaml",
     "availability -f cluster.yaml",
     "diff study.toml smaller.toml --scenario study.toml",
+    "diff study.toml smaller.toml",
     "audit -f smaller.toml --set service_limits.other=1m",
     "headroom -f smaller.toml",
     "headroom -f snapshot",
 ];
 /// The depth to which `record.json` is listed. Deeper fields depend on what happens in a run.
 const RECORD_DEPTH: usize = 2;
+/// Parts of the paths whose single words may change: results, prose, layout, places and hashes.
+const NO_IDENTIFIERS: [&str; 11] = [
+    ".verdict",
+    ".outcome",
+    ".text",
+    ".heading",
+    ".short_answer",
+    ".replay",
+    ".source",
+    ".place",
+    "hash",
+    ".digest",
+    ".patch.key",
+];
 
 #[test]
-fn released_files_and_json_fields_are_still_written() {
+fn released_files_json_fields_and_identifiers_are_still_written() {
     if let Some(program) = std::env::var_os("EKSSIM_RELEASE") {
         let commit = Path::new(&program).file_name().expect("a program").to_string_lossy();
         let lines: String = outputs_of(Path::new(&program)).into_iter().map(|line| line + "\n").collect();
         return fs::write(file(&format!("outputs/{commit}.txt")), lines).expect("writable");
     }
     let current = outputs_of(Path::new(env!("CARGO_BIN_EXE_ekssim")));
-    for commit in ["da985f0", "b2905642", "b3c9a91d", "ee6675dc"] {
+    for commit in ["da985f0", "b2905642", "b3c9a91d", "ee6675dc", "7189b66f"] {
         let released = fs::read_to_string(file(&format!("outputs/{commit}.txt"))).expect("a listing");
         let lost: Vec<&str> = released.lines().filter(|line| !current.contains(*line)).collect();
         assert!(!released.is_empty() && lost.is_empty(), "since {commit}: {lost:#?}");
     }
 }
 
-/// Returns a line for each file and each JSON field, such as `advise result.json .remedies[].name: string`.
+/// Returns a line for each file, each JSON field and each identifier, such as `advise result.json .remedies[].name: string`
+/// and `diff result.json .regression_names[] = regression:zone-outage:default/web`.
 fn outputs_of(program: &Path) -> BTreeSet<String> {
     let mut lines = BTreeSet::new();
     for line in COMMANDS {
@@ -85,7 +101,12 @@ fn list_fields(value: &Value, path: &str, depth: usize, lines: &mut BTreeSet<Str
         Value::Null => return,
         Value::Bool(_) => "boolean",
         Value::Number(_) => "number",
-        Value::String(_) => "string",
+        Value::String(text) => {
+            if is_identifier(text) && !NO_IDENTIFIERS.iter().any(|part| path.contains(part)) {
+                lines.insert(format!("{path} = {text}"));
+            }
+            "string"
+        }
         Value::Array(items) => {
             items.iter().for_each(|item| list_fields(item, &format!("{path}[]"), depth, lines));
             "array"
@@ -98,4 +119,10 @@ fn list_fields(value: &Value, path: &str, depth: usize, lines: &mut BTreeSet<Str
         }
     };
     lines.insert(format!("{path}: {kind}"));
+}
+
+/// Returns whether a script might look for a text, as for `zone-outage` or `single-replica:default/web`.
+fn is_identifier(text: &str) -> bool {
+    text.starts_with(|first: char| first.is_ascii_lowercase())
+        && text.chars().all(|char| char.is_ascii_alphanumeric() || "-_.:/".contains(char))
 }
