@@ -3,6 +3,7 @@
 
 use crate::results::StudyResult;
 use crate::results::audit::{AuditData, Weakness};
+use crate::results::study_result::label::Label;
 use crate::results::text::harmless;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -23,7 +24,9 @@ impl StudyResult {
             |one: &Weakness| audit.weaknesses.iter().filter(|it| it.source == one.source).nth(1).is_some();
         let causes: BTreeSet<&str> = weaknesses.iter().map(|weakness| weakness.cause.as_str()).collect();
         let gaps = audit.not_covered.iter().map(|gap| format!("Not covered: {gap}."));
-        let notifications: Vec<Value> = (self.sentences.iter().map(|sentence| sentence.told()).chain(gaps))
+        let sentences =
+            self.sentences.iter().filter(|it| !audit.omits_accepted || Label::of(it) != Some(Label::Accepted));
+        let notifications: Vec<Value> = (sentences.map(|sentence| sentence.told()).chain(gaps))
             .map(|text| json!({"level": "note", "message": message(&[text])}))
             .collect();
         let log = json!({

@@ -19,24 +19,27 @@ use sim_kernel::internal::SortedSet;
 const LISTED_NAMES_MAX: usize = 5;
 
 impl Diff<'_> {
-    /// If a table line is a regression, sets its name and marks whether the user accepts it. `subject` is a service or
-    /// a metric. Returns the accepted name that matches.
-    pub(super) fn name_and_accept(&self, incident: &Incident, subject: &str, line: &mut TableLine) -> Option<String> {
+    /// If a table line is a regression, sets its names and marks whether the user accepts it. `subject` is a service or
+    /// a metric. Returns the accepted names that match.
+    pub(super) fn name_and_accept(&self, incident: &Incident, subject: &str, line: &mut TableLine) -> Vec<String> {
+        let mut accepted = Vec::new();
         if line.finding != MetricFinding::Worse {
-            return None;
+            return accepted;
         }
-        let of_incident = format!("{REGRESSION_PREFIX}{}", incident.name);
-        line.regression_name =
-            if subject.is_empty() { of_incident.clone() } else { format!("{of_incident}:{subject}") };
-        let is_accepted =
-            |name: &String| self.comparison.other_accepted_names().contains(name) || self.reason_for(name).is_some();
-        let former = self.former_names_of(incident).into_iter().map(|name| format!("{REGRESSION_PREFIX}{name}"));
-        let name = std::iter::once(of_incident)
-            .chain(former)
-            .flat_map(|it| [format!("{it}:{subject}"), it])
-            .find(is_accepted)?;
-        line.finding = MetricFinding::Accepted;
-        Some(name)
+        for name in std::iter::once(incident.name.clone()).chain(self.former_names_of(incident)) {
+            let of_incident = format!("{REGRESSION_PREFIX}{name}");
+            let of_line = if subject.is_empty() { of_incident.clone() } else { format!("{of_incident}:{subject}") };
+            line.regression_names.push(of_line.clone());
+            accepted.extend([of_line, of_incident].into_iter().filter(|name| self.is_accepted(name)));
+        }
+        if !accepted.is_empty() {
+            line.finding = MetricFinding::Accepted;
+        }
+        accepted
+    }
+
+    fn is_accepted(&self, name: &String) -> bool {
+        self.comparison.other_accepted_names().contains(name) || self.reason_for(name).is_some()
     }
 
     /// Returns the names under which earlier releases reported the regressions of an incident.
@@ -111,8 +114,19 @@ impl Diff<'_> {
 }
 
 /// Returns the names of the regressions that fail the check.
-pub(super) fn regression_names(rows: &[IncidentResult]) -> Vec<&String> {
-    let worse = rows.iter().flat_map(|row| &row.lines).filter(|line| line.finding == MetricFinding::Worse);
-    let names: SortedSet<&String> = worse.map(|line| &line.regression_name).filter(|it| !it.is_empty()).collect();
+fn regression_names(rows: &[IncidentResult]) -> Vec<&String> {
+    let names: SortedSet<&String> = regressions(rows).filter_map(|line| line.regression_names.first()).collect();
     names.into_iter().collect()
+}
+
+/// Like [`regression_names`], followed by the names that earlier releases wrote and that scripts still look for.
+pub(super) fn current_and_former_names(rows: &[IncidentResult]) -> Vec<&String> {
+    let current = regression_names(rows);
+    let all = regressions(rows).flat_map(|line| &line.regression_names);
+    let former: SortedSet<&String> = all.filter(|name| current.binary_search(name).is_err()).collect();
+    current.into_iter().chain(former).collect()
+}
+
+fn regressions(rows: &[IncidentResult]) -> impl Iterator<Item = &TableLine> {
+    rows.iter().flat_map(|row| &row.lines).filter(|line| line.finding == MetricFinding::Worse)
 }

@@ -106,7 +106,7 @@ impl Diff<'_> {
         let mut result = match &incident.models {
             _ if transition.is_some_and(|transition| transition.is_total_outage) => {
                 let mut line = TableLine::new("all services", ["up", "down"].map(Cell::words), MetricFinding::Worse);
-                let accepted_names = Vec::from_iter(self.name_and_accept(incident, "", &mut line));
+                let accepted_names = self.name_and_accept(incident, "", &mut line);
                 IncidentResult { lines: vec![line], accepted_names, ..IncidentResult::default() }
             }
             _ if incident.kind == IncidentKind::Margins => self.compare_margins(incident),
@@ -149,7 +149,7 @@ impl Diff<'_> {
                 dismiss_better_totals(&mut compared);
             }
             let accept = |it: &mut ComparedMetric| self.name_and_accept(incident, it.metric.subject(), &mut it.line);
-            let accepted_names: Vec<String> = compared.iter_mut().filter_map(accept).collect();
+            let accepted_names: Vec<String> = compared.iter_mut().flat_map(accept).collect();
             let doubt = doubt_regressions_of_assumed_replicas(&mut compared, &sides[1], &cluster);
             if is_routine {
                 excuse_disruption_within_limits(&mut compared);

@@ -1,7 +1,7 @@
 //! The output of `diff`: the summary, the table and the JSON fields.
 
 use super::Diff;
-use super::acceptance::regression_names;
+use super::acceptance::current_and_former_names;
 use super::caveats::describe_unsimulated;
 use super::classification::MetricFinding;
 use super::headline::is_cost_difference_noise;
@@ -197,7 +197,7 @@ impl Diff<'_> {
         let [stopped, started] = self.stopped_and_started();
         let fields = [
             ("regressions", json!(count(MetricFinding::Worse))),
-            ("regression_names", json!(regression_names(rows))),
+            ("regression_names", json!(current_and_former_names(rows))),
             ("trade_offs", json!(count(MetricFinding::TradeOff))),
             ("improvements", json!(count(MetricFinding::Better))),
             ("inconclusive", json!(count(MetricFinding::Inconclusive))),
