@@ -80,6 +80,17 @@ fn applied_diff_meets_the_objective_and_keeps_all_other_lines() {
     }
 }
 
+/// A comparison whose time doubles with each level would not end.
+#[test]
+fn file_with_a_deep_schema_gets_its_diff() {
+    let schema = format!("{}{{type: string}}{}", "{properties: ".repeat(50), "}".repeat(50));
+    let definition = "apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nmetadata: {name: deep}";
+    let dir = dir_with_workload(&format!("{definition}\nspec: {schema}\n---\n{WEB}"));
+    dir.run(&format!("advise {INCIDENT} -f in --patch fix"));
+    apply_diffs(&dir);
+    assert!(dir.read("in/my web.yaml").contains("replicas: 2"));
+}
+
 #[test]
 fn readme_names_the_changes_that_get_no_diff() {
     for (old, new, reason) in [

@@ -85,7 +85,9 @@ fn with_line_endings_of(text: &str, new: String) -> String {
 pub(super) fn is_equivalent(this: &Value, that: &Value) -> bool {
     match (this, that) {
         (Value::Map(these), Value::Map(those)) => {
-            these.iter().chain(those).all(|(key, _)| is_equivalent(this.get(key), that.get(key)))
+            // Comparing a shared key from both sides would double the time with each level.
+            these.iter().all(|(key, _)| is_equivalent(this.get(key), that.get(key)))
+                && those.iter().all(|(key, _)| *that.get(key) == Value::Null || *this.get(key) != Value::Null)
         }
         (Value::List(these), Value::List(those)) => {
             these.len() == those.len() && these.iter().zip(those).all(|(this, that)| is_equivalent(this, that))
