@@ -487,7 +487,7 @@ fn resolve(
         stop_conditions: steps::stop_conditions::resolve(file, errors),
         objectives,
         settings: settings.non_default_settings(errors),
-        parameters: settings.parameters,
+        parameters: settings.parameters.clone(),
         cluster,
         notes,
         base: String::new(),
@@ -518,16 +518,16 @@ fn resolve(
     }
     if has_only_auto_mode {
         let free = AUTO_MODE_DISK_FREE.to_string();
-        parameter_values::set_unless_stated(&mut model, "eviction.disk_free", &free, "EKS Auto Mode");
+        settings.derive(&mut model, "eviction.disk_free", &free, "EKS Auto Mode");
     }
-    cluster_dns::resolve(file, coredns_autoscaling, &mut model, errors);
+    cluster_dns::resolve(file, coredns_autoscaling, &settings, &mut model, errors);
     objects::resolve(file, &mut model, errors);
     node_group_discovery::resolve(file, tags, &mut model, errors);
     dependencies::resolve(file, overrides.no_jitter, &mut model, errors);
     traffic::resolve(file, &source.folder, &mut model, errors);
-    quotas::resolve(file, &mut model, errors);
+    quotas::resolve(file, &settings, &mut model, errors);
     measured::resolve(file, &mut model, errors);
-    api_load::resolve(file, &mut model, errors);
+    api_load::resolve(file, &settings, &mut model, errors);
     pod_lifecycle::assume_exit_times(file, &mut model);
     image_sizes::resolve(file, &mut model, errors);
     objects::store_cpu_limits(file, &mut model, errors);

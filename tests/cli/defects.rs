@@ -2,6 +2,7 @@
 
 mod api;
 mod contradictions;
+mod degenerate;
 mod harms;
 mod margins_and_causes;
 mod platform;

@@ -176,7 +176,8 @@ def scrape(server: ControlPlane) -> str:
 
 
 def predict(program: Path, mix: Mix) -> dict[str, float]:
-    settings = [word for it in [*LOOPBACK, f"etcd.quota_gb={mix.quota_bytes / 1e9}"] for word in ("--set", it)]
+    sets = [*LOOPBACK, "api_server.count=1", f"etcd.quota_gb={mix.quota_bytes / 1e9}"]
+    settings = [word for it in sets for word in ("--set", it)]
     files = ["-f", RECORDINGS / f"{mix.name}.prom.gz", "-f", RECORDINGS / f"{mix.name}.log.gz"]
     with tempfile.TemporaryDirectory() as out:
         command = [program, "headroom", *files, *settings, "--traffic-grows", "100x", "--quiet", "--out", out]

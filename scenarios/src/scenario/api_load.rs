@@ -1,14 +1,17 @@
 //! Resolves the open-loop load on the Kubernetes API, and fits the control plane to its measurements.
 
 use super::fields::{Errors, Fields};
+use super::parameter_values::ResolvedParameters;
 use super::traffic::values::{read_request_rate, reject};
 use sim_eks::api_op::Level;
 use sim_eks::internal::{ClusterSize, ControlPlaneDemand, FlowControl, RequestStream, control_plane_parameters};
 use sim_eks::objects::{ApiLoad, ApiRequests};
-use sim_eks::plan::{Note, NoteKind, Setting, WorkloadCall};
+use sim_eks::plan::{Note, NoteKind, WorkloadCall};
 use sim_eks::quantity::Tier;
 use sim_eks::{Model, Parameters};
 
+/// The fewest API servers of an EKS cluster. Source: aws/aws-eks-best-practices, reliability/controlplane.adoc.
+pub(crate) const EKS_SERVERS_MIN: usize = 2;
 /// The number of objects in a list of unknown length. The value is an assumption.
 const ASSUMED_LIST_LENGTH: u64 = 100;
 /// The cores that an API server uses without any requests. The value is an assumption.
@@ -25,7 +28,7 @@ const CONTROL_PLANE_METRICS: [&str; 7] =
 const BYTES_PER_MIB: f64 = 1_048_576.0;
 
 /// Adds the open-loop requests and the measurements of the control plane to a model.
-pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
+pub(super) fn resolve(file: &Fields, settings: &ResolvedParameters, model: &mut Model, errors: &mut Errors) {
     if model.creation.is_some() {
         return;
     }
@@ -45,7 +48,7 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     }
     // The measured CPU usage goes with the mean rates.
     if let Some(fields) = measured {
-        apply_measured_size(fields, model);
+        apply_measured_size(fields, settings, model);
         let mean_rates: Vec<f64> = model.objects.api_load.requests.iter().map(|it| it.per_second).collect();
         subtract_heartbeats(model);
         fit_cpu_and_memory(fields, model);
@@ -56,8 +59,8 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     }
     if !model.objects.api_load.observed.source.is_empty() {
         subtract_heartbeats(model);
-        if measured.is_some_and(|fields| !fields.has("cores")) {
-            assume_scaled_up(model);
+        if measured.is_some_and(|fields| !fields.has("cores")) && !settings.is_stated("api_server.cores") {
+            assume_scaled_up(settings, model);
         }
     } else if file.flag("add_on_load") == Some(&true) {
         RequestStream::add_to(&add_on_requests(model), "add-ons", model);
@@ -127,18 +130,12 @@ fn read_observations(fields: &Fields, model: &mut Model, errors: &mut Errors) {
     observed.pod_creations_per_s = read_request_rate(fields, "pod_creations", 0.0, errors);
 }
 
-/// Sets a parameter to its measured value, unless the user has set it.
-fn set_measured(model: &mut Model, path: &str, value: impl ToString) {
-    let (plan, value) = (&mut model.plan, value.to_string());
-    let tier = Parameters::tier_origin(plan.parameters.control_plane.tier);
-    plan.settings.retain(|it| it.path != path || ![&tier, ApiLoad::MEASURED_ORIGIN].contains(&it.origin.as_str()));
-    if plan.settings.iter().all(|it| it.path != path) && plan.parameters.set(path, &value).is_ok() {
-        plan.settings.push(Setting { path: path.to_owned(), value, origin: ApiLoad::MEASURED_ORIGIN.to_owned() });
-    }
+fn set_measured(settings: &ResolvedParameters, model: &mut Model, path: &str, value: impl ToString) {
+    settings.derive(model, path, &value.to_string(), ApiLoad::MEASURED_ORIGIN);
 }
 
 /// Gives the API servers their measured size, unless the scenario is about another tier than the measured one.
-fn apply_measured_size(fields: &Fields, model: &mut Model) {
+fn apply_measured_size(fields: &Fields, settings: &ResolvedParameters, model: &mut Model) {
     let mut flow_control = model.parameters.flow_control.clone();
     let (planned, seats) = (flow_control.seats, fields.count("seats").copied());
     let is_other_size = seats.is_none_or(|seats| seats.abs_diff(planned) > planned / 20);
@@ -153,19 +150,28 @@ fn apply_measured_size(fields: &Fields, model: &mut Model) {
     };
     if let Some(sum) = seats {
         let limit = (1..=sum).rev().take(Level::COUNT).map(|limit| (sum, limit)).find(is_limit);
-        set_measured(model, "flow_control.seats", limit.map_or(sum, |(_, limit)| limit));
+        set_measured(settings, model, "flow_control.seats", limit.map_or(sum, |(_, limit)| limit));
     }
     if let Some(&cores) = fields.count("cores") {
         let server = &model.parameters.api_server;
         let gib_per_core = server.memory_gib / server.cores as f64;
         let used_gib = fields.count("memory").map_or(0.0, |mib| *mib as f64 / 1024.0);
         let gib = (gib_per_core * cores as f64).max(used_gib / model.parameters.scaling.high.max(0.1));
-        set_measured(model, "api_server.cores", cores);
-        set_measured(model, "api_server.memory_gib", gib.ceil());
+        set_measured(settings, model, "api_server.cores", cores);
+        set_measured(settings, model, "api_server.memory_gib", gib.ceil());
     }
-    if let Some(servers) = fields.count("servers") {
-        set_measured(model, "api_server.count", servers);
+    let Some(&servers) = fields.count("servers") else { return };
+    if servers >= EKS_SERVERS_MIN as u64 {
+        set_measured(settings, model, "api_server.count", servers);
+    } else if !settings.is_stated("api_server.count") {
+        let text = "the load of one measured API server is shared among those of EKS, which has at least two. To \
+                    simulate one, set api_server.count=1";
+        warn(model, text.to_owned());
     }
+}
+
+fn warn(model: &mut Model, text: String) {
+    model.notes.push(Note { kind: NoteKind::Warning, place: String::new(), field: "measured_api".to_owned(), text });
 }
 
 /// Removes from the measured requests those that the simulated kubelets and controllers send anyway.
@@ -195,7 +201,11 @@ fn present_demand(model: &Model, nodes: u64) -> (Parameters, ControlPlaneDemand)
 /// Raises the cost of requests and the size of the watch cache to what the real API servers use. A real server also
 /// serves watches, admission and objects that are not simulated.
 fn fit_cpu_and_memory(fields: &Fields, model: &mut Model) {
+    // The measured usage is that of each measured server, however many are simulated.
+    let simulated_servers = model.parameters.api_server.count;
+    model.parameters.api_server.count = fields.count("servers").copied().unwrap_or(simulated_servers);
     let (parameters, demand) = present_demand(model, 0);
+    model.parameters.api_server.count = simulated_servers;
     let load = &mut model.objects.api_load;
     if let Some(&milli_cpu) = fields.count("cpu").filter(|_| demand.cpu > 0.0) {
         let unexplained_cores = milli_cpu as f64 / 1e3 - IDLE_CORES - demand.apparent_cores;
@@ -209,7 +219,7 @@ fn fit_cpu_and_memory(fields: &Fields, model: &mut Model) {
 }
 
 /// Starts a standard control plane at the size to which EKS would have scaled it for the measured load.
-fn assume_scaled_up(model: &mut Model) {
+fn assume_scaled_up(settings: &ResolvedParameters, model: &mut Model) {
     let scaling = model.parameters.scaling.clone();
     let is_too_small = |nodes| present_demand(model, nodes).1.cpu > scaling.high;
     if model.parameters.control_plane.tier != Tier::Standard || !scaling.enabled || !is_too_small(0) {
@@ -218,15 +228,15 @@ fn assume_scaled_up(model: &mut Model) {
     let nodes =
         if is_too_small(scaling.second_step_nodes) { scaling.third_step_nodes } else { scaling.second_step_nodes };
     let (larger, _) = present_demand(model, nodes);
-    set_measured(model, "api_server.cores", larger.api_server.cores);
-    set_measured(model, "api_server.memory_gib", larger.api_server.memory_gib);
-    set_measured(model, "flow_control.seats", larger.flow_control.seats);
+    set_measured(settings, model, "api_server.cores", larger.api_server.cores);
+    set_measured(settings, model, "api_server.memory_gib", larger.api_server.memory_gib);
+    set_measured(settings, model, "flow_control.seats", larger.flow_control.seats);
     let cores = model.parameters.api_server.cores;
     let text = format!(
         "the API servers are assumed to have scaled up to {cores} cores for the measured load. Scrapes of /metrics show \
          their real size"
     );
-    model.notes.push(Note { kind: NoteKind::Warning, place: String::new(), field: "measured_api".to_owned(), text });
+    warn(model, text);
 }
 
 /// Returns the requests of the usual add-ons. All rates are assumed: eight controllers with leader election every 2 s,

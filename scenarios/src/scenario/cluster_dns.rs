@@ -1,7 +1,7 @@
 //! Gives CoreDNS the replicas of its autoscaling, and the load of `[measured_dns]`.
 
 use super::fields::{Errors, Fields};
-use super::parameter_values::set_unless_stated;
+use super::parameter_values::ResolvedParameters;
 use super::traffic::values::read_request_rate;
 use crate::add_ons::{self, COREDNS_REPLICAS};
 use sim_eks::Model;
@@ -9,7 +9,13 @@ use sim_eks::internal::offered;
 
 const ORIGIN: &str = "CoreDNS's measured queries";
 
-pub(super) fn resolve(file: &Fields, of_eksctl: Option<[u32; 2]>, model: &mut Model, errors: &mut Errors) {
+pub(super) fn resolve(
+    file: &Fields,
+    of_eksctl: Option<[u32; 2]>,
+    settings: &ResolvedParameters,
+    model: &mut Model,
+    errors: &mut Errors,
+) {
     let add_on = file.table("cluster").and_then(|cluster| cluster.table("coredns"));
     let stated = add_on.and_then(|it| Some([*it.count("min_replicas")? as u32, *it.count("max_replicas")? as u32]));
     model.objects.scalability.coredns_autoscaling =
@@ -24,20 +30,20 @@ pub(super) fn resolve(file: &Fields, of_eksctl: Option<[u32; 2]>, model: &mut Mo
     if let [Some(queries), forwarded] =
         ["queries", "forwarded"].map(|key| read_request_rate(measured, key, 0.0, errors))
     {
-        fit_load(model, queries, forwarded);
+        fit_load(settings, model, queries, forwarded);
     }
 }
 
 /// Sets the parameters so that the pods send `queries` a second, of which CoreDNS passes `forwarded` on.
-fn fit_load(model: &mut Model, queries: f64, forwarded: Option<f64>) {
+fn fit_load(settings: &ResolvedParameters, model: &mut Model, queries: f64, forwarded: Option<f64>) {
     if let Some(forwarded) = forwarded.filter(|_| queries > 0.0) {
         // The counters already include the search path and the cache.
         let share = (forwarded / queries).min(1.0).to_string();
         let values =
             [("search_queries", "0"), ("upstream_queries", "1"), ("cache_hits", "0"), ("external_share", &share)];
-        values
-            .into_iter()
-            .for_each(|(name, value)| set_unless_stated(model, &format!("coredns.{name}"), value, ORIGIN));
+        for (name, value) in values {
+            settings.derive(model, &format!("coredns.{name}"), value, ORIGIN);
+        }
     }
     // A cache that a setting adds must lower the load, and not raise the fitted rate.
     let mut parameters = model.parameters.coredns.clone();
@@ -45,5 +51,5 @@ fn fit_load(model: &mut Model, queries: f64, forwarded: Option<f64>) {
     let pods: f64 = model.deployments.iter().map(|workload| f64::from(workload.replicas)).sum();
     let pods = pods - add_ons::coredns(model).map_or(0.0, |index| model.deployments[index].replicas.into());
     let names = queries / offered(pods.max(1.0), &parameters).queries;
-    set_unless_stated(model, "coredns.names_per_second", &format!("{:.4}", names.min(1e5)), ORIGIN);
+    settings.derive(model, "coredns.names_per_second", &format!("{:.4}", names.min(1e5)), ORIGIN);
 }

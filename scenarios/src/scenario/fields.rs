@@ -51,6 +51,10 @@ impl Errors {
         Errors { addresses: Arc::clone(&self.addresses), ..Errors::new(&self.files) }
     }
 
+    pub fn first_problem(&self) -> Option<&str> {
+        self.collected.first().map(|error| error.problem.as_str())
+    }
+
     /// Adds an error. `line` is 0 for an error about the whole file, and `field` may be empty.
     pub fn add(&mut self, line: impl Into<Line>, field: impl Into<String>, problem: impl Into<String>) {
         let line = line.into();

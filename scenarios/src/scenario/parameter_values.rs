@@ -1,5 +1,6 @@
 //! Resolves and validates the simulation parameters. From lowest to highest precedence, the values come from: the
-//! defaults, the control plane tier, the Kubernetes version, the cluster definition, the scenario file and `--set`.
+//! defaults, the control plane tier, what is derived from the input, the Kubernetes version, the cluster definition,
+//! the scenario file and `--set`.
 
 use super::fields::{Errors, FlattenedEntry};
 use super::set_overrides;
@@ -8,8 +9,8 @@ use crate::problem::{did_you_mean, nearest, quoted, truncated_input};
 use sim_eks::parameters::{declaration, tier_settings_in};
 use sim_eks::plan::{Cluster, KubernetesVersion, Note, NoteKind, Setting};
 use sim_eks::quantity::Placement;
-use sim_eks::{DECLARATIONS, Parameters, ValueError};
-use std::path::Path;
+use sim_eks::{DECLARATIONS, Parameters, Plan, ValueError};
+use std::path::{Path, PathBuf};
 
 /// The number of zones that the control plane runs in. These zones come first in a cluster's list of zones.
 pub(crate) const CONTROL_PLANE_ZONES: usize = 3;
@@ -132,6 +133,35 @@ impl ResolvedParameters {
         self.set.retain(|(set, _)| *set != declared.path);
         self.set.push((declared.path, origin));
         Ok(())
+    }
+
+    /// Sets a parameter of `plan` to a value that follows from the input, unless the parameter is stated. The value must
+    /// pass the checks of a stated one. Otherwise it is left out with a warning, because the user cannot correct it.
+    pub fn derive(&self, plan: &mut Plan, path: &str, value: &str, origin: &str) {
+        if self.is_stated(path) {
+            return;
+        }
+        match with_checked_value(plan, path, value) {
+            Ok(parameters) => {
+                plan.parameters = parameters;
+                plan.settings.retain(|setting| setting.path != path);
+                plan.settings.push(Setting {
+                    path: path.to_owned(),
+                    value: value.to_owned(),
+                    origin: origin.to_owned(),
+                });
+            }
+            Err(problem) => {
+                let text = format!("the value {value} of {origin} is not used: {problem}");
+                let field = format!("parameters.{path}");
+                plan.notes.push(Note { kind: NoteKind::Warning, place: String::new(), field, text });
+            }
+        }
+    }
+
+    /// Returns whether a file or the command line sets a parameter, even if to its default.
+    pub fn is_stated(&self, path: &str) -> bool {
+        self.set.iter().any(|(set, origin)| *set == path && !matches!(origin, Origin::Tier(_)))
     }
 
     /// Applies the control plane tier's values to the parameters that are not set explicitly.
@@ -279,6 +309,18 @@ impl ResolvedParameters {
     }
 }
 
+/// Returns a plan's parameters with another value, or the first problem of that value.
+fn with_checked_value(plan: &Plan, path: &str, value: &str) -> Result<Parameters, String> {
+    let mut changed = ResolvedParameters { parameters: plan.parameters.clone(), set: Vec::new() };
+    changed.set(path, value, Origin::Cluster)?;
+    let mut conflicts = Errors::new(&[PathBuf::new()]);
+    changed.check(&plan.cluster, &mut conflicts);
+    match conflicts.first_problem() {
+        Some(problem) => Err(problem.to_owned()),
+        None => Ok(changed.parameters),
+    }
+}
+
 /// Joins zone names with commas.
 pub(crate) fn zone_names(zones: &[sim_eks::plan::Zone]) -> String {
     zones.iter().map(|zone| zone.name.as_str()).collect::<Vec<_>>().join(", ")
@@ -341,13 +383,4 @@ pub(crate) fn unknown_parameter_error(path: &str) -> String {
 /// long.
 fn invalid_value_message(error: ValueError, text: &str) -> String {
     error.to_string().replace(text, &truncated_input(text)).replace('\n', " ")
-}
-
-/// Sets a parameter to a valid value that follows from the input, unless the user has set it.
-pub(super) fn set_unless_stated(model: &mut sim_eks::Model, path: &str, value: &str, origin: &str) {
-    if model.settings.iter().all(|setting| setting.path != path) {
-        model.plan.parameters.set(path, value).expect("the value is in the parameter's range");
-        let (path, value, origin) = (path.to_owned(), value.to_owned(), origin.to_owned());
-        model.plan.settings.push(sim_eks::plan::Setting { path, value, origin });
-    }
 }

@@ -130,7 +130,8 @@ fn read_termination(fields: &Fields) -> PodStop {
     PodStop { pre_stop: pre_stop.unwrap_or(SimDuration::ZERO), ends_after, grace }
 }
 
-/// Reports workloads that use the same image name with different sizes or registries.
+/// Reports workloads that use the same image name with different sizes. The registry may differ, because a login or a
+/// mirror belongs to the pod.
 pub(crate) fn check_shared_images(file: &Fields, deployments: &[PlannedWorkload], errors: &mut Errors) {
     let mut first_by_name: SortedMap<Option<&str>, &Image> = SortedMap::new();
     let listed = file.tables("deployments").into_iter().flatten();
@@ -144,7 +145,7 @@ pub(crate) fn check_shared_images(file: &Fields, deployments: &[PlannedWorkload]
         let images = inits.map(|image| ("init_containers", image)).chain([("image", &start.image)]);
         for (key, image) in images.filter(|(_, image)| image.name.is_some()) {
             let first = *first_by_name.entry(image.name.as_deref()).or_insert(image);
-            if (first.size_mib, first.registry) != (image.size_mib, image.registry) {
+            if first.size_mib != image.size_mib {
                 report_image_conflict(fields, key, image, first, errors);
             }
         }
@@ -154,6 +155,6 @@ pub(crate) fn check_shared_images(file: &Fields, deployments: &[PlannedWorkload]
 fn report_image_conflict(fields: &Fields, key: &str, image: &Image, other: &Image, errors: &mut Errors) {
     let name = image.name.as_deref().unwrap_or_default();
     let size = other.size_mib.map_or("the default size".to_owned(), show_memory);
-    let problem = format!("the image {} is already defined with a different size or registry ({size})", quoted(name));
+    let problem = format!("the image {} is already defined with a different size ({size})", quoted(name));
     errors.add(fields.line_of(key), fields.key_path(key), problem);
 }

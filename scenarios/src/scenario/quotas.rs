@@ -1,7 +1,7 @@
 //! Reads the account's quotas: `ec2_quotas` and `quotas`.
 
 use super::fields::{Errors, Fields};
-use super::parameter_values::set_unless_stated;
+use super::parameter_values::ResolvedParameters;
 use crate::platform_limits::PlatformLimit;
 use crate::problem::quoted;
 use sim_eks::Model;
@@ -11,13 +11,13 @@ use std::collections::BTreeMap;
 /// The classes of instance that have a quota of their own, as the scenario names them.
 pub(crate) const QUOTA_CLASSES: [&str; 9] = ["standard", "dl", "f", "g", "hpc", "inf", "p", "trn", "x"];
 
-pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
+pub(super) fn resolve(file: &Fields, settings: &ResolvedParameters, model: &mut Model, errors: &mut Errors) {
     let classes = ["", "spot-"].iter().flat_map(|spot| QUOTA_CLASSES.map(|class| format!("{spot}{class}")));
     model.objects.measured.ec2_quotas = read(file, "ec2_quotas", classes, model, errors);
     let keys = PlatformLimit::ALL.iter().map(|limit| limit.key.to_owned());
     model.objects.measured.quotas = read(file, "quotas", keys, model, errors);
     if let Some(vcpus) = PlatformLimit::FARGATE_VCPUS.stated(model) {
-        set_unless_stated(model, "fargate.vcpus", &vcpus.clamp(1, 1_000_000).to_string(), "the account's quotas");
+        settings.derive(model, "fargate.vcpus", &vcpus.clamp(1, 1_000_000).to_string(), "the account's quotas");
     }
     if !model.objects.measured.ec2_quotas.is_empty() {
         let text = "runs launch instances beyond the EC2 quotas; ekssim headroom checks them".to_owned();

@@ -87,11 +87,11 @@ pub(super) static GROUPS: &[Group] = &[
             ),
             entry(
                 "api-outage",
-                "Both API servers are down for 30 minutes. Running pods continue, but nothing is scheduled or \
+                "All API servers are down for 30 minutes. Running pods continue, but nothing is scheduled or \
                  replaced.",
                 "--fault apiserver.member_loss,zone=first,duration=30m --fault \
                  apiserver.member_loss,zone=second,duration=30m --set placement.api_server_zones=first,second --set \
-                 control_plane.repair=false",
+                 control_plane.repair=false --set api_server.count=2",
             ),
             entry(
                 "failover",

@@ -293,7 +293,11 @@ impl Survey {
             survey.findings.retain(|finding| finding.holds_in_any_cluster());
         }
         if !cluster.has_application {
-            survey.findings.iter_mut().for_each(|finding| finding.counts &= finding.impact.cause.id.kind.is_observed());
+            // Whatever will run on the cluster, it needs the add-ons that are down without any incident.
+            for finding in &mut survey.findings {
+                let is_at_rest = cluster.cases[finding.run.case].first.kind == Kind::AtRest;
+                finding.counts &= is_at_rest || finding.impact.cause.id.kind.is_observed();
+            }
         }
         Ok(survey)
     }
@@ -403,12 +407,14 @@ impl Survey {
             simulator.runner.parallel_map(&batches, |runs| simulator.simulate(&self.cluster, runs, &on_run))?;
         let first_new = self.runs.len();
         for (runs, result) in batches.into_iter().zip(results) {
+            // Several cases can have the same `sets`, such as the rollout and the restart of the only workload.
+            let cases = runs.iter().map(|run| run.case);
             match result {
                 Ok(Batch { outcomes, test_count }) => {
-                    self.test_counts.insert(runs[0].case, test_count);
+                    self.test_counts.extend(cases.map(|case| (case, test_count)));
                     self.runs.extend(runs.into_iter().cloned().zip(outcomes));
                 }
-                Err(problem) => _ = self.impossible.insert(runs[0].case, problem),
+                Err(problem) => self.impossible.extend(cases.map(|case| (case, problem.clone()))),
             }
         }
         // A cause of failures in normal operation is a finding of its own, and must not hide those of an incident.

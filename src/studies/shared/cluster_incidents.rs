@@ -327,11 +327,13 @@ fn infrastructure_failures(model: &Model) -> Vec<Incident> {
     }
     let registries = ["faults+=registry.outage,duration=30m", "faults+=aws_api.outage,service=ecr.dkr,duration=30m"];
     all.push(Incident::new(Event::RegistryOutage, Scope::Cluster, &registries));
+    // A fault stops one server, so any further ones, of a tier or a measurement, would keep the API up.
     let api_servers = [
         "faults+=apiserver.member_loss,zone=first,duration=30m",
         "faults+=apiserver.member_loss,zone=second,duration=30m",
         "placement.api_server_zones=first,second",
         "control_plane.repair=false",
+        "api_server.count=2",
     ];
     // A node autoscaler exits when it cannot renew its Lease, and has nothing to do without the API anyway.
     let disabled_workloads = autoscaler_workloads(model).map(|index| model.workload_full_name(index)).collect();

@@ -79,6 +79,17 @@ pub(super) struct WorkloadRegistry {
     newest_replica_sets: SortedMap<WorkloadKey, (bool, CreationSortKey)>,
 }
 
+/// Returns whether a workload of another kind has the name of a Deployment that a scenario may add.
+fn has_name_of_add_on(key: &WorkloadKey) -> bool {
+    let reserved: &[&str] = match key.kind {
+        WorkloadKind::Deployment | WorkloadKind::DaemonSet => &[],
+        // It can serve as CoreDNS.
+        WorkloadKind::StatefulSet => &["karpenter", "cluster-autoscaler"],
+        _ => &["karpenter", "cluster-autoscaler", "coredns"],
+    };
+    key.namespace == "kube-system" && reserved.contains(&key.name.as_str())
+}
+
 impl WorkloadRegistry {
     /// Renames workloads whose names collide. In a scenario, a Deployment, a StatefulSet and a Job in one namespace
     /// cannot share a name. DaemonSet names must be unique in the whole cluster.
@@ -87,8 +98,11 @@ impl WorkloadRegistry {
             |key: &WorkloadKey| if key.kind == WorkloadKind::DaemonSet { String::new() } else { key.namespace.clone() };
         let mut taken: SortedSet<(String, String)> =
             super::BUILT_IN_DAEMON_SETS.iter().map(|name| (String::new(), (*name).to_owned())).collect();
-        let clashing: Vec<&WorkloadKey> =
-            self.workloads.keys().filter(|key| !taken.insert((scope(key), key.name.clone()))).collect();
+        let clashing: Vec<&WorkloadKey> = self
+            .workloads
+            .keys()
+            .filter(|key| !taken.insert((scope(key), key.name.clone())) || has_name_of_add_on(key))
+            .collect();
         for key in clashing {
             let stem = match key.kind {
                 WorkloadKind::DaemonSet => format!("{}-{}", key.namespace, key.name),

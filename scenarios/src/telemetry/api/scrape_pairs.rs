@@ -6,11 +6,10 @@
 
 use super::scrape::{CLOCK, Labels, REQUESTS, START_TIME, STREAMED_LISTS, Scrape};
 use super::{ApiMeasurements, MeasuredRequests, RequestKind, ResourceSize, SCRAPES, Scope, ServerSize, scrape_harm};
+use crate::scenario::api_load::EKS_SERVERS_MIN;
 use sim_eks::api_op::Level;
 use sim_kernel::internal::{CompactSort, SortedMap};
 
-/// The fewest API servers of an EKS cluster. Source: aws/aws-eks-best-practices, reliability/controlplane.adoc.
-const EKS_SERVERS_MIN: usize = 2;
 /// The shortest time between two scrapes that gives rates, in seconds.
 const WINDOW_MIN_S: f64 = 0.5;
 /// The shortest time over which a peak is measured if the scrapes allow it, in seconds. The value is an assumption.

@@ -121,7 +121,7 @@ pub struct Images {
 }
 
 impl Images {
-    /// Collects the plan's images. Images with the same name are merged into one.
+    /// Collects the plan's images. Images with the same name are merged into one, but a copy in ECR is another image.
     pub fn of(plan: &Plan) -> Self {
         let count = plan.deployments.len() + plan.cluster.daemon_sets.len();
         let mut images = Images { images: Vec::new(), images_by_workload: Vec::with_capacity(count) };
@@ -138,9 +138,10 @@ impl Images {
         images
     }
 
-    fn intern(&mut self, image: &Image, named: &mut BTreeMap<String, ImageId>) -> ImageId {
+    fn intern(&mut self, image: &Image, named: &mut BTreeMap<(String, bool), ImageId>) -> ImageId {
         let next = ImageId(self.images.len() as u32);
-        let id = image.name.as_ref().map_or(next, |name| *named.entry(name.clone()).or_insert(next));
+        let is_in_ecr = image.registry == Registry::Ecr;
+        let id = image.name.as_ref().map_or(next, |name| *named.entry((name.clone(), is_in_ecr)).or_insert(next));
         if id == next {
             self.images.push(image.clone());
         }
@@ -150,6 +151,18 @@ impl Images {
     /// Looks up an image by its ID.
     pub fn image(&self, id: ImageId) -> &Image {
         &self.images[id.index()]
+    }
+
+    /// Returns the registry from which a workload pulls an image. Pods that share an image can differ in their login,
+    /// and so in the limit on their pulls.
+    pub(crate) fn registry_for(&self, plan: &Plan, workload: WorkloadId, id: ImageId) -> Registry {
+        let start = plan.pod_start(workload);
+        let own = match self.needed_by(workload).iter().position(|needed| *needed == id) {
+            Some(0) => Some(&start.image),
+            Some(position) => start.init_containers[position - 1].image.as_ref(),
+            None => None,
+        };
+        own.unwrap_or(self.image(id)).registry
     }
 
     /// Returns the image of a workload's main container.

@@ -7,6 +7,7 @@ use crate::engine::cluster::pod::{Containers, PodObjectState};
 use crate::engine::faults::state::Faults;
 use crate::ids::{NodeId, PodId};
 use crate::model::Model;
+use crate::plan::Registry;
 use sim_kernel::{RunKey, SimTime, StreamId};
 
 const FIRST_STATUS_CHECK_OFFSET_STREAM: StreamId = StreamId::new("kubelet/status-phase");
@@ -46,6 +47,10 @@ impl<'a> KubeletView<'a> {
         let id = if init < init_count { images.of_init(workload, init) } else { main_image };
         let revision = if id == main_image { state.revision } else { 0 };
         ((id, revision), self.model.pod_start(workload).image.always)
+    }
+
+    pub(super) fn registry_for(&self, pod: PodId, (image, _): ImageKey) -> Registry {
+        self.cluster.images.registry_for(self.model, self.cluster.pods[pod.index()].deployment, image)
     }
 
     /// Returns the running pods that a graceful node shutdown terminates. DaemonSet pods are excluded, because they run

@@ -96,8 +96,14 @@ impl World {
             match self.start_pull(now, node, image, first_waiter) {
                 Ok(until) => self.cluster.image_stores.of(node).begins(now, image, until),
                 Err(error) => {
-                    for waiter in self.cluster.image_stores.of(node).fails(image) {
-                        self.on_pull_failed(now, node, waiter, error, calendar);
+                    let registry = self.kubelet_view().registry_for(first_waiter.0, image);
+                    for waiter @ (pod, generation) in self.cluster.image_stores.of(node).fails(image) {
+                        if self.kubelet_view().registry_for(pod, image) == registry {
+                            self.on_pull_failed(now, node, waiter, error, calendar);
+                        } else {
+                            // A pod with another login makes its own attempt.
+                            calendar.schedule(now, Event::Pod(pod, generation, PodStep::NeedsImage));
+                        }
                     }
                 }
             }
@@ -120,7 +126,7 @@ impl World {
             self.metrics.images.kubelet_refuses();
             return Err(PullError::PullQpsExceeded);
         }
-        let registry = self.cluster.images.image(image.0).registry;
+        let registry = self.kubelet_view().registry_for(pod, image);
         let is_cached = self.cluster.nodes[node.index()].has_image(image);
         match registry {
             Registry::Ecr => self.request_from_ecr(now, node, is_cached)?,
