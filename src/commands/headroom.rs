@@ -22,7 +22,10 @@ pub fn headroom(arguments: &arguments::Headroom) -> Result<Completion, Failure> 
         ));
     }
     if common.replication_rule().is_some() {
-        return Err(Failure::Usage("headroom judges each load once, so it takes no number of replications".to_owned()));
+        return Err(Failure::Usage(
+            "headroom replays each load once. To choose the runs of the growing cluster, use --set replications=N"
+                .to_owned(),
+        ));
     }
     common.reject_verdict_options("headroom")?;
     if inputs.sets.iter().any(|set| set.split('=').next().is_some_and(|key| key.trim() == "growth")) {

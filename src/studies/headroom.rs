@@ -74,14 +74,15 @@ impl<'s> Headroom<'s> {
     ) -> Result<Self, InputErrors> {
         let (mut model, mut sets) = (source.model(Self::SCENARIO, &[])?, Vec::new());
         let (measured, api) = (&model.objects.measured, &model.objects.api_load.observed);
-        let is_load_chosen = source.sets.iter().any(|set| set.trim_start().starts_with("measured_load"));
-        if !is_load_chosen && (!measured.workloads.is_empty() || !api.source.is_empty()) {
+        let is_set = |key: &str| source.sets.iter().any(|set| set.trim_start().starts_with(key));
+        let stated_runs = is_set("replications").then_some(model.replications);
+        if !is_set("measured_load") && (!measured.workloads.is_empty() || !api.source.is_empty()) {
             sets.push(scenarios::measured::AT_PEAK.to_owned());
             model = source.model(Self::SCENARIO, &sets)?;
         }
         Ok(Headroom {
             source,
-            cluster: GrowingCluster::new(&model, model.clone()),
+            cluster: GrowingCluster::new(&model, model.clone()).with_stated_runs(stated_runs),
             sets,
             small_cluster: Source::default().model(replay::SCENARIO, &[])?,
             accepted: OnceLock::new(),

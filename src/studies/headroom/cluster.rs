@@ -15,6 +15,8 @@ pub(super) struct GrowingCluster {
     pub growing: GrowingWorkloads,
     pub data_plane: DataPlane,
     pub workloads: WorkloadLimits,
+    /// The number of runs for each growth, if the user has set it.
+    pub stated_runs: Option<u32>,
     /// The sizes that were computed, by the bits of the growth. Every tier asks for the same ones.
     sizes: Mutex<BTreeMap<u64, ClusterSize>>,
 }
@@ -25,7 +27,11 @@ impl GrowingCluster {
         let (growing, data_plane) = (GrowingWorkloads::of(&model), DataPlane::after_change(today, &model));
         let size = data_plane.size(&model, &growing.replicas(&model, 1.0), 1.0);
         let workloads = WorkloadLimits::of(&model, &growing, size);
-        GrowingCluster { model, growing, data_plane, workloads, sizes: Mutex::default() }
+        GrowingCluster { model, growing, data_plane, workloads, stated_runs: None, sizes: Mutex::default() }
+    }
+
+    pub fn with_stated_runs(self, stated_runs: Option<u32>) -> GrowingCluster {
+        GrowingCluster { stated_runs, ..self }
     }
 
     pub fn size_at(&self, growth: f64) -> ClusterSize {

@@ -41,9 +41,13 @@ pub(super) fn task(cluster: &GrowingCluster, growth: f64, options: &RunOptions<'
         model.plan.parameters.coredns.names_per_second = 0.0;
     }
     model.plan.objectives.retain(|objective| harm::METRICS.contains(&objective.measure.as_str()));
-    let runs = if model.has_traffic() { 1 } else { (PODS_IN_ALL_RUNS / pods.max(1)).clamp(1, RUNS_MAX) };
-    let task = Task::new(&Arc::new(model), options).with_exact_runs(runs as u32);
+    let runs = cluster.stated_runs.unwrap_or(default_runs(cluster, pods));
+    let task = Task::new(&Arc::new(model), options).with_exact_runs(runs);
     Some(Task { metric_collection: Collection::MetricsWithoutApiLatency, ..task })
+}
+
+pub(super) fn default_runs(cluster: &GrowingCluster, pods: u64) -> u32 {
+    if cluster.model.has_traffic() { 1 } else { (PODS_IN_ALL_RUNS / pods.max(1)).clamp(1, RUNS_MAX) as u32 }
 }
 
 /// The highest growth that works below the lowest one that fails, and that one.

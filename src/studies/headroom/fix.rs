@@ -186,7 +186,7 @@ impl Search<'_> {
             }
             model.objects.measured.available_addresses.clear();
         }
-        Some(GrowingCluster::new(self.study.model(), model))
+        Some(GrowingCluster::new(self.study.model(), model).with_stated_runs(self.study.cluster.stated_runs))
     }
 }
 

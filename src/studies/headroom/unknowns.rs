@@ -38,6 +38,12 @@ impl Unknowns {
             unknowns.caveats.extend(
                 [assumed_replicas(cluster), capped_by_hpas(study), too_large(cluster, growth)].into_iter().flatten(),
             );
+            let usual_runs = confirmation::default_runs(cluster, cluster.size_at(1.0).pods);
+            if cluster.stated_runs.is_some_and(|runs| runs < usual_runs) {
+                unknowns
+                    .caveats
+                    .push("With so few replications, a placement that fails sooner can go unseen".to_owned());
+            }
         }
         let first = limits.first().filter(|limit| limit.breaks_at.is_some() && !limit.is_known());
         unknowns.checks.extend(first.and_then(|limit| how_to_settle(limit.today.kind, model)));
