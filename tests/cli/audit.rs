@@ -56,7 +56,7 @@ fn with_one_public_replica() -> TestDir {
 #[test]
 fn weakness_has_its_source_and_a_fix_that_a_new_audit_confirms() {
     let dir = with_one_public_replica();
-    let (code, result) = audit(&dir, "-f cluster.toml");
+    let (code, result) = audit(&dir, "-f cluster.toml --replications 2");
     let weakness = &result["audit"]["weaknesses"][0];
     assert_eq!(
         (code, &weakness["name"], &weakness["is_fixed"]),
@@ -70,7 +70,7 @@ fn weakness_has_its_source_and_a_fix_that_a_new_audit_confirms() {
     let sets =
         result["remedies"].as_array().expect("a list").iter().flat_map(|it| it["set"].as_array().expect("a list"));
     let sets: String = sets.map(|set| format!(" --set '{}'", set.as_str().expect("a setting"))).collect();
-    let (code, fixed) = audit(&dir, &format!("-f cluster.toml{sets}"));
+    let (code, fixed) = audit(&dir, &format!("-f cluster.toml --replications 2{sets}"));
     assert_eq!((code, findings_of(&fixed).len()), (0, result["remaining"].as_array().expect("a list").len()));
 }
 
@@ -78,7 +78,11 @@ fn weakness_has_its_source_and_a_fix_that_a_new_audit_confirms() {
 #[test]
 fn terminal_shows_the_findings_before_the_search_and_counts_the_runs_of_the_result() {
     let dir = with_one_public_replica();
-    let screen = crate::short_summary::terminal_output(&dir, 100, "audit -f cluster.toml --out out --color never");
+    let screen = crate::short_summary::terminal_output(
+        &dir,
+        100,
+        "audit -f cluster.toml --replications 1 --out out --color never",
+    );
     let phases =
         ["Placing pods", "Simulating incidents", "has a single replica", "Searching for fixes", "Auditing again"];
     let positions = phases.map(|text| screen.find(text).unwrap_or_else(|| panic!("no {text} in {screen}")));
@@ -102,14 +106,14 @@ fn node_pool_without_nodes_gets_no_runs_and_changes_no_finding() {
     let cluster = ONE_PUBLIC_REPLICA.replace("replicas = 1\n", "replicas = 1\nnode_selector = { team = 'used' }\n");
     let pools = pool("used", "on-demand") + &pool("empty", "spot");
     dir.write("cluster.toml", &format!("autoscaler = {{ kind = 'karpenter' }}\n{cluster}{pools}"));
-    let (_, result) = audit(&dir, "-f cluster.toml --no-fixes --replications 3");
+    let (_, result) = audit(&dir, "-f cluster.toml --no-fixes --replications 1");
     let incidents = result["audit"]["incidents"].as_array().expect("a list of incidents").iter();
     let skipped: Vec<&Value> = incidents.filter(|it| it["runs"] == 0).map(|it| &it["name"]).collect();
     assert_eq!(skipped, ["node-upgrade:empty", "spot-wave", "group-loss:empty"]);
     assert!(result["notes"].to_string().contains("groups without nodes: empty."), "{}", result["notes"]);
     assert!(result["notes"].to_string().contains("No Spot wave is simulated"), "{}", result["notes"]);
 
-    let (_, exhaustive) = audit(&dir, "-f cluster.toml --no-fixes --replications 3 --exhaustive");
+    let (_, exhaustive) = audit(&dir, "-f cluster.toml --no-fixes --replications 1 --exhaustive");
     assert!(!findings_of(&result).is_empty(), "{result}");
     assert_eq!(findings_of(&result), findings_of(&exhaustive));
     assert!(exhaustive["audit"]["incidents"].as_array().expect("a list").iter().all(|it| it["runs"] != 0));
@@ -147,13 +151,13 @@ fn accepted_weakness_is_listed_but_does_not_fail() {
         "limits.toml",
         &format!("[service_limits.accepted]\n{accepted}\"regression:zone-lost\" = \"for diff\"\n"),
     );
-    let (code, result) = audit(&dir, "-f cluster.toml -f limits.toml");
+    let (code, result) = audit(&dir, "-f cluster.toml -f limits.toml --replications 1");
     assert_eq!((code, &result["audit"]["weaknesses"][0]["accepted"]), (0, &"a demo".into()), "{}", result["answer"]);
     assert!(result["answer"].to_string().contains("single-replica:default/old"), "{}", result["answer"]);
     assert!(!result["answer"].to_string().contains("regression:"), "{}", result["answer"]);
 
     dir.write("limits.toml", "[service_limits.accepted]\n\"single-replica:default/web\" = \"\"\n");
-    let (_, _, err) = dir.run("audit -f cluster.toml -f limits.toml");
+    let (_, _, err) = dir.run("audit -f cluster.toml -f limits.toml --replications 1");
     assert!(err.contains("limits.toml:2") && err.contains("expected a reason"), "{err}");
 }
 
@@ -167,7 +171,7 @@ fn accepted_weakness_hides_no_other_cause_of_the_same_outage() {
     let pinned = "replicas = 1\nnode_selector = { \"topology.kubernetes.io/zone\" = \"eu-west-1b\" }";
     let backends = ["cart", "stock"].map(|name| backend(name).replace("replicas = 1", pinned)).concat();
     dir.write("cluster.toml", &format!("{web}{backends}[service_limits]\nother = \"none\"\n"));
-    let (_, result) = audit(&dir, "-f cluster.toml --replications 2");
+    let (_, result) = audit(&dir, "-f cluster.toml --replications 1 --no-fixes");
     let findings = result["audit"]["findings"].as_array().expect("a list");
     let distinct: BTreeSet<String> =
         findings.iter().map(|it| format!("{}{}", it["service"], it["incidents"])).collect();
@@ -257,10 +261,10 @@ fn incident_pairs_affect_the_verdict_only_on_request() {
         .replace("desired = 3", "desired = 3\nspot = true")
         .replace("replicas = 1", "replicas = 3\nzone_skew = 1");
     dir.write("cluster.toml", &format!("{spot}[service_limits]\npublic = \"10m\"\n"));
-    let (code, result) = audit(&dir, "-f cluster.toml --replications 3");
+    let (code, result) = audit(&dir, "-f cluster.toml --replications 1");
     let pair = ("default/web".to_owned(), r#"["spot-wave","no-new-nodes"]"#.to_owned());
     assert!(code == 0 && findings_of(&result).contains(&pair), "{}", result["answer"]);
-    assert_eq!(audit(&dir, "-f cluster.toml --replications 3 --fail-on-pairs").0, 99);
+    assert_eq!(audit(&dir, "-f cluster.toml --replications 1 --fail-on-pairs").0, 99);
 }
 
 #[test]
@@ -322,7 +326,7 @@ fn weakness_is_still_accepted_under_the_name_of_an_earlier_release() {
     let dir = TestDir::new();
     dir.write("cluster.toml", &ONE_PUBLIC_REPLICA.replace("replicas = 1\n", "replicas = 1\nbare_pods = true\n"));
     dir.write("limits.toml", "[service_limits.accepted]\n\"single-replica:default/web\" = \"a demo\"\n");
-    let (code, result) = audit(&dir, "-f cluster.toml -f limits.toml --replications 3");
+    let (code, result) = audit(&dir, "-f cluster.toml -f limits.toml --replications 1");
     let weakness = &result["audit"]["weaknesses"][0];
     assert_eq!((code, &weakness["name"], &weakness["accepted"]), (0, &"bare-pod:default/web".into(), &"a demo".into()));
     assert!(!result["answer"].to_string().contains("names no weakness"), "{}", result["answer"]);

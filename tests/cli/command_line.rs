@@ -1,6 +1,7 @@
 //! The command line: exit codes, stdout and stderr, and output files.
 
 use crate::support::{TestDir, capture_output, data};
+use crate::sweeps::sweep_length;
 use std::fs;
 use std::process::{Command, Stdio};
 
@@ -372,7 +373,9 @@ fn read_only_commands_write_no_files() {
 #[test]
 fn every_built_in_scenario_passes_check() {
     let dir = TestDir::new();
-    for scenario in dir.run("scenarios").1.lines().filter(|line| !line.starts_with(' ')) {
+    for scenario in
+        dir.run("scenarios").1.lines().filter(|line| !line.starts_with(' ')).take(sweep_length(8, usize::MAX))
+    {
         let name = scenario.split_whitespace().next().expect("a name");
         let (code, _, err) = dir.run(&format!("check {name}"));
         assert_eq!(code, 0, "{name}: {err}");

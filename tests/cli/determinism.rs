@@ -3,9 +3,17 @@
 
 use crate::support::TestDir;
 use serde_json::Value;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, OnceLock};
 
-/// Runs eight replications of `az-failure` and returns `record.json`.
+/// Runs eight replications of `az-failure` and returns `record.json`. Tests with the same options share the run.
 fn run_and_read_record(options: &str) -> String {
+    static RECORDS: Mutex<BTreeMap<String, Arc<OnceLock<String>>>> = Mutex::new(BTreeMap::new());
+    let record = Arc::clone(RECORDS.lock().expect("no panic under the lock").entry(options.to_owned()).or_default());
+    record.get_or_init(|| simulate(options)).clone()
+}
+
+fn simulate(options: &str) -> String {
     let dir = TestDir::new();
     let (code, _, err) = dir.run(&format!("run az-failure --replications 8 --quiet --out out {options}"));
     assert!(code == 0 || code == 99, "{options}: {err}");

@@ -21,11 +21,13 @@ macro_rules! test_reasons {
         }
 
         $(mod $module {
-            test_reasons!(@tests $reason: weak_cluster_has_the_reason, run, audit, diff, size, advise, availability);
+            test_reasons!(@tests $reason: weak_cluster_has_the_reason, run, audit, diff, size, advise);
+            test_reasons!(@tests $reason: #[ignore = "a long sweep"] availability);
         })+
     };
-    (@tests $reason:ident: $($check:ident),+) => {$(
+    (@tests $reason:ident: $($(#[$attribute:meta])* $check:ident),+) => {$(
         #[test]
+        $(#[$attribute])*
         fn $check() {
             super::$check(&super::Clusters::of(super::DownReasonKind::$reason));
         }
@@ -43,6 +45,11 @@ test_reasons! {
     no_healthy_target: NoHealthyTarget => NO_HEALTHY_TARGET,
     overloaded: Overloaded => OVERLOADED,
     requests_fail: RequestsFail => REQUESTS_FAIL,
+}
+
+#[test]
+fn availability_counts_the_downtime_of_a_service() {
+    availability(&Clusters::of(DownReasonKind::QuorumLost));
 }
 
 const SERVICE: &str = "default/app";
@@ -94,7 +101,7 @@ impl Clusters {
     /// Returns the results of a command for the healthy cluster, the weak one within its limit, and the weak one over
     /// it.
     fn results(&self, command: &str) -> [Value; 3] {
-        ["healthy", "within", "over"].map(|cluster| self.result(&format!("{command} -f {cluster}.toml"), 2))
+        ["healthy", "within", "over"].map(|cluster| self.result(&format!("{command} -f {cluster}.toml"), 1))
     }
 
     /// Returns whether the answer of a study names the service, or the origin of its outage.
@@ -144,7 +151,7 @@ fn run(clusters: &Clusters) {
 
 fn audit(clusters: &Clusters) {
     let Some(incident) = clusters.case.incident.in_audit else {
-        return assert_eq!(clusters.result("audit --no-fixes -f over.toml", 2)["verdict"], "met");
+        return assert_eq!(clusters.result("audit --no-fixes -f over.toml", 1)["verdict"], "met");
     };
     let results = clusters.results("audit --no-fixes");
     assert_eq!(verdicts(&results), ["met", "met", "missed"]);

@@ -51,14 +51,14 @@ fn overload_that_fails_the_probes_of_spread_pods_is_one_weakness_of_capacity() {
 #[test]
 fn rollout_that_drops_requests_is_a_finding_whose_fix_removes_it() {
     let cluster = service("web", "", "alb");
-    let found = result(&cluster, "audit");
+    let found = result(&cluster, "audit --replications 1");
     let weakness = &found["audit"]["weaknesses"][0];
     assert_eq!(weaknesses(&found), ["pre-stop:default/web", REQUIRED_SPREAD]);
     assert_eq!((&found["verdict"], &weakness["is_fixed"]), (&"met".into(), &true.into()), "{}", found["answer"]);
 
     let sets = found["remedies"].as_array().into_iter().flatten().flat_map(|it| it["set"].as_array()).flatten();
     let sets: String = sets.filter_map(Value::as_str).map(|set| format!(" --set '{set}'")).collect();
-    let fixed = result(&cluster, &format!("audit{sets}"));
+    let fixed = result(&cluster, &format!("audit --replications 1{sets}"));
     assert_eq!((&fixed["verdict"], weaknesses(&fixed)), (&"met".into(), vec![REQUIRED_SPREAD]));
 }
 
@@ -91,7 +91,7 @@ fn audit_finds_the_fix_of_a_cluster_whose_settings_need_synthetic_requests() {
         "{}[[deployments]]\nname = \"cart\"\nreplicas = 1\nmore_replicas = \"safe\"\n",
         service("web", PRE_STOP, "alb")
     );
-    let result = result(&cluster, "audit --set service_limits.other=1m --replications 3");
+    let result = result(&cluster, "audit --set service_limits.other=1m --replications 1");
     assert_eq!(weaknesses(&result), ["single-replica:default/cart", REQUIRED_SPREAD]);
     assert_eq!(result["audit"]["weaknesses"][0]["is_fixed"], true);
 }

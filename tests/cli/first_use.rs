@@ -38,14 +38,13 @@ fn next_after(dir: &TestDir, command: &str) -> (i32, String) {
     (code, next.unwrap_or_else(|| panic!("{command}: {screen}{errors}")).trim().to_owned())
 }
 
-#[test]
-fn screens_lead_from_the_shop_to_a_passing_audit() {
-    let dir = shop();
-    let (code, screen, _) = dir.run("audit . --brief");
-    assert!(code == 99 && screen.contains("\nNext     ekssim audit . --patch fix/\n"), "{screen}");
+/// Follows the `screen` of `ekssim audit .` in a copy of the shop, which the test of the README has run.
+pub fn assert_screens_lead_to_a_passing_audit(dir: TestDir, screen: &str) {
+    assert!(screen.contains("\nNext     ekssim audit . --patch fix/\n"), "{screen}");
     assert!(screen.contains("Run 2 replicas of payments") && screen.contains("Add a NAT gateway"), "{screen}");
     assert!(screen.contains("With 2 changes"), "the database needs no migration once both are made: {screen}");
-    let (_, next) = next_after(&dir, "audit . --patch fix/");
+    let (code, next) = next_after(&dir, "audit . --patch fix/");
+    assert_eq!(code, 99);
     let (apply, audit) = next.split_once(" && ").expect("two commands");
     assert!(Command::new("sh").args(["-c", apply]).current_dir(dir.path()).status().expect("a shell").success());
     assert_eq!(audit, "ekssim audit .");
@@ -54,7 +53,7 @@ fn screens_lead_from_the_shop_to_a_passing_audit() {
 
 #[test]
 fn miss_without_a_fix_leads_to_an_acceptance_that_passes() {
-    for (command, option) in [("audit . --replications 6", "--accept-all"), ("advise .", "service_limits.services")] {
+    for (command, option) in [("audit . --replications 1", "--accept-all"), ("advise .", "service_limits.services")] {
         let dir = cluster_without_a_fix();
         let (_, next) = next_after(&dir, command);
         assert!(next.contains(option), "{command}: {next}");
@@ -75,7 +74,14 @@ fn study_continues_with_the_choice_that_meets_the_objectives() {
 #[test]
 fn path_is_read_like_a_recursive_filename() {
     let dir = shop();
-    for command in ["check", "show", "paths", "show zone-outage", "check peak.toml", "size --nodes 9..9 --format csv"] {
+    for command in [
+        "check",
+        "show",
+        "paths",
+        "show zone-outage",
+        "check peak.toml",
+        "size --nodes 9..9 --replications 1 --format csv",
+    ] {
         let (code, out, err) = dir.run(&format!("{command} ."));
         assert!(code == 0 && !out.is_empty(), "{command}: {err}");
         assert_eq!(out, dir.run(&format!("{command} -f . -R")).1, "{command}");
@@ -118,7 +124,7 @@ fn directory_skips_an_experiment_but_not_a_manifest_that_mentions_one() {
 fn log_ends_with_the_short_answer() {
     let dir = cluster_without_a_fix();
     let run = format!("run '{}'", data("small.toml"));
-    for command in [&run, "headroom .", "audit . --replications 2 --patch fix"] {
+    for command in [&run, "headroom . --set replications=1", "audit . --replications 1 --patch fix"] {
         let (_, brief, errors) = dir.run(&format!("{command} --brief"));
         assert!(!errors.contains("More: --verbose"), "{errors}");
         let (_, out, log) = dir.run(command);

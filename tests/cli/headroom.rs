@@ -30,9 +30,9 @@ fn study(dir: &TestDir, line: &str) -> (i32, Value) {
     (code, parse_json(&dir.read("out/result.json")))
 }
 
-/// Runs `headroom` on `cluster.toml`.
+/// Runs `headroom` on `cluster.toml`, with one run for each growth.
 fn headroom(dir: &TestDir, options: &str) -> Value {
-    study(dir, &format!("headroom -f cluster.toml {options}")).1
+    study(dir, &format!("headroom -f cluster.toml --set replications=1 {options}")).1
 }
 
 /// Replaces text in `cluster.toml`.
@@ -73,10 +73,13 @@ fn the_maximum_of_a_node_group_ends_the_growth_and_its_fix_moves_it() {
     // Nine nodes hold 63 pods.
     assert!((3.0..3.25).contains(&number(&nearest["breaks_at"])), "{nearest}");
 
-    let (code, result) = study(&dir, "headroom -f cluster.toml --traffic-grows 4x");
+    let (code, result) = study(&dir, "headroom --set replications=1 -f cluster.toml --traffic-grows 4x");
     assert_eq!((code, &result["verdict"]), (99, &"missed".into()));
     let fix = result["headroom"]["fix"]["set"][0].as_str().expect("a fix");
-    assert_eq!(study(&dir, &format!("headroom -f cluster.toml --traffic-grows 4x --set {fix}")).1["verdict"], "met");
+    assert_eq!(
+        study(&dir, &format!("headroom --set replications=1 -f cluster.toml --traffic-grows 4x --set {fix}")).1["verdict"],
+        "met"
+    );
 }
 
 #[test]
@@ -89,7 +92,7 @@ fn a_run_passes_below_the_limit_and_shows_the_harm_above_it() {
 #[test]
 fn a_quota_and_the_rate_of_pod_creations_break_where_arithmetic_says() {
     let more = "resource_quotas = [{ name = 'team', namespace = 'shop', pods = 40 }]\nworkload.churn = '16/s'";
-    let (_, result) = study(&cluster_dir(9, more), "headroom -f cluster.toml");
+    let (_, result) = study(&cluster_dir(9, more), "headroom --set replications=1 -f cluster.toml");
     assert!((2.0..2.05).contains(&number(&limit(&result, "quota")["breaks_at"])));
     // Half of the churn is creations, and the controller sends 20 requests a second.
     assert!((2.5..2.51).contains(&number(&limit(&result, "pod-creation")["breaks_at"])));
@@ -97,7 +100,7 @@ fn a_quota_and_the_rate_of_pod_creations_break_where_arithmetic_says() {
 
 #[test]
 fn a_limit_without_a_measurement_shows_no_use() {
-    let (_, result) = study(&cluster_dir(9, ""), "headroom -f cluster.toml");
+    let (_, result) = study(&cluster_dir(9, ""), "headroom --set replications=1 -f cluster.toml");
     for kind in ["api-cpu", "etcd-size", "pod-creation", "coredns"] {
         assert_eq!((&limit(&result, kind)["measured"], &limit(&result, kind)["used"]), (&false.into(), &Value::Null));
     }
@@ -109,13 +112,19 @@ fn heavy_lists_name_their_client_and_the_tier_that_bears_them() {
     let requests = "[{ rate = '10/s', resource = 'secrets', sender = 'argocd', objects = 10000, object_bytes = 5000 }]";
     let clients = format!("clients = [{{ class = 'operator', name = 'sync', does = 'list', requests = {requests} }}]");
     let dir = cluster_dir(40, &clients);
-    let (code, result) = study(&dir, "headroom -f cluster.toml --traffic-grows 4x");
+    let (code, result) = study(&dir, "headroom --set replications=1 -f cluster.toml --traffic-grows 4x");
     let answer = &result["headroom"];
     assert_eq!((code, &answer["busiest_client"]["name"]), (99, &"argocd".into()));
     let tier = answer["cheapest_tier"].as_str().expect("a tier");
     assert_ne!(tier, "standard");
     assert_eq!(
-        study(&dir, &format!("headroom -f cluster.toml --traffic-grows 4x --set control_plane.tier={tier}")).0,
+        study(
+            &dir,
+            &format!(
+                "headroom --set replications=1 -f cluster.toml --traffic-grows 4x --set control_plane.tier={tier}"
+            )
+        )
+        .0,
         0
     );
 }
@@ -123,13 +132,13 @@ fn heavy_lists_name_their_client_and_the_tier_that_bears_them() {
 #[test]
 fn etcd_that_fills_within_a_month_is_missed() {
     let dir = cluster_dir(9, "measured_api = { etcd_bytes = 3_000_000_000, etcd_bytes_per_day = 500_000_000 }");
-    let (code, result) = study(&dir, "headroom -f cluster.toml");
+    let (code, result) = study(&dir, "headroom --set replications=1 -f cluster.toml");
     assert_eq!((code, number(&result["headroom"]["etcd_days"]).round()), (99, 10.0));
 }
 
 #[test]
 fn shards_and_threads_give_the_same_result() {
-    let (dir, line) = (cluster_dir(4, ""), "headroom -f cluster.toml");
+    let (dir, line) = (cluster_dir(4, ""), "headroom --set replications=3 -f cluster.toml");
     (1..=2).for_each(|number| assert_eq!(dir.run(&format!("{line} --shard {number}/2 --out parts")).0, 0));
     assert_eq!(study(&dir, "merge parts"), study(&dir, &format!("{line} --threads 1")));
 }
@@ -152,7 +161,10 @@ fn options_that_do_not_apply_are_rejected() {
 
 #[test]
 fn a_measured_etcd_over_its_quota_is_missed_without_any_measured_request() {
-    let (code, result) = study(&cluster_dir(9, "measured_api.etcd_bytes = 9_000_000_000"), "headroom -f cluster.toml");
+    let (code, result) = study(
+        &cluster_dir(9, "measured_api.etcd_bytes = 9_000_000_000"),
+        "headroom --set replications=1 -f cluster.toml",
+    );
     assert_eq!((code, &result["headroom"]["limits"][0]["kind"]), (99, &"etcd-size".into()));
 }
 
@@ -160,7 +172,7 @@ fn a_measured_etcd_over_its_quota_is_missed_without_any_measured_request() {
 fn a_cluster_without_workloads_is_open() {
     let dir = TestDir::new();
     dir.write("cluster.toml", "cluster.node_groups = [{ name = 'general', desired = 3 }]");
-    assert_eq!(study(&dir, "headroom -f cluster.toml").1["verdict"], "open");
+    assert_eq!(study(&dir, "headroom --set replications=1 -f cluster.toml").1["verdict"], "open");
 }
 
 #[test]
@@ -170,7 +182,7 @@ fn slow_real_requests_use_their_seats_for_as_long_as_they_were_measured() {
             format!("[{{ rate = '100/s', resource = 'configmaps', object_bytes = 100, latency_mean = '{latency}' }}]");
         let clients =
             format!("clients = [{{ class = 'operator', name = 'sync', does = 'update', requests = {requests} }}]");
-        let (_, result) = study(&cluster_dir(4, &clients), "headroom -f cluster.toml");
+        let (_, result) = study(&cluster_dir(4, &clients), "headroom --set replications=1 -f cluster.toml");
         (number(&limit(&result, "api-seats")["used"]), limit(&result, "api-seats")["breaks_at"].as_f64())
     };
     assert_eq!(seats_used("10ms").1, None);
@@ -190,13 +202,21 @@ fn an_ec2_quota_ends_the_growth_of_its_own_instances() {
         quota("EC2-VPC Elastic IPs", 5.0),
     ];
     dir.write("quotas.json", &serde_json::json!({ "Quotas": quotas }).to_string());
-    let (code, result) = study(&dir, "headroom -f cluster.toml -f quotas.json --traffic-grows 3x");
+    let (code, result) = study(&dir, "headroom --set replications=1 -f cluster.toml -f quotas.json --traffic-grows 3x");
     let nearest = &result["headroom"]["limits"][0];
     assert_eq!((code, &nearest["kind"]), (99, &"ec2-quota".into()));
     // Six nodes hold 42 pods.
     assert!((2.0..2.2).contains(&number(&nearest["breaks_at"])), "{nearest}");
-    assert_eq!(dir.run("headroom -f cluster.toml --set ec2_quotas.gpu=8").0, 2);
+    assert_eq!(dir.run("headroom --set replications=1 -f cluster.toml --set ec2_quotas.gpu=8").0, 2);
     dir.write("quotas.json", &dir.read("quotas.json").replace("48.0", "\"many\""));
     let (code, _, errors) = dir.run("check -f quotas.json");
     assert!(code == 2 && errors.contains("Value"), "{errors}");
+}
+
+#[test]
+fn few_stated_replications_are_named_beside_the_verdict() {
+    for (runs, is_named) in [(1, true), (24, false)] {
+        let result = headroom(&cluster_dir(3, ""), &format!("--set replications={runs}"));
+        assert_eq!(result["answer"].to_string().contains("few replications"), is_named, "{}", result["answer"]);
+    }
 }

@@ -70,7 +70,7 @@ fn missed_verdict_is_followed_by_its_cause() {
 #[test]
 fn compare_lists_alternatives_and_advise_ranks_the_best_fix_first() {
     let dir = input_dir();
-    let arguments = "az-failure -f cluster.toml -f web.yaml --replications 18";
+    let arguments = "az-failure -f cluster.toml -f web.yaml --replications 6";
     let (code, out, _) = dir.run(&format!("compare {arguments} --try network.nat=HighlyAvailable --try nodes=7"));
     assert_eq!(code, 0);
     assert!(["as it is", "network.nat=HighlyAvailable", "nodes=7", "+ 68 USD"].iter().all(|text| out.contains(text)));

@@ -2,6 +2,7 @@
 //! file. Invalid input must give a clear error.
 
 use crate::support::{TestDir, capture_output};
+use crate::sweeps::sweep_length;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -30,9 +31,12 @@ fn starts_with_location(line: &str, file: &Path) -> bool {
 fn every_eksctl_example_gives_a_result_or_an_error_with_its_location() {
     let examples = input_files("eksctl");
     assert_eq!(examples.len(), 16);
-    for file in examples.into_iter().chain(input_files("eksctl/own")) {
+    for file in examples.into_iter().chain(input_files("eksctl/own")).take(sweep_length(4, usize::MAX)) {
         let dir = TestDir::new();
-        let line = format!("run az-failure --replications 1 --quiet --out out --cluster '{}'", file.display());
+        let line = format!(
+            "run az-failure --replications 1 --sensitivity off --quiet --out out --cluster '{}'",
+            file.display()
+        );
         let (code, out, err) = dir.run(&line);
         let report = dir.path().join("out/report.html");
         match code {

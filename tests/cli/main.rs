@@ -57,6 +57,8 @@ mod snapshot;
 mod stuck_pods;
 mod studies;
 mod support;
+#[path = "../support/sweeps.rs"]
+mod sweeps;
 mod terminology;
 mod terraform;
 mod traffic;

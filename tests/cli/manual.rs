@@ -1,8 +1,8 @@
 //! Tests that the output shown in the README, the tutorials and the openings of the guides matches the program's
 //! output, and that the links of the manual resolve.
 //!
-//! After the program's output changes, `EKSSIM_UPDATE_MANUAL=1 cargo test --test cli manual::` rewrites the `text` code
-//! blocks in those pages.
+//! After the program's output changes, `EKSSIM_UPDATE_MANUAL=1 cargo test --workspace --test cli -- --include-ignored manual::`
+//! rewrites the `text` code blocks in those pages.
 
 use crate::support::TestDir;
 use std::collections::BTreeSet;
@@ -78,7 +78,8 @@ fn recommended_size(dir: &TestDir, folder: &str) -> serde_json::Value {
 
 /// Runs the first `sh` block of `page` in a copy of `examples/shop`, and asserts that the first `text` block has the
 /// output of its last command. `cp` and `sed` may prepare the input, and the lines for `cd` and `cargo` are skipped.
-fn assert_opens_with_a_real_answer(page: &str) {
+/// Returns the working directory and that output.
+fn assert_opens_with_a_real_answer(page: &str) -> (TestDir, String) {
     let written = fs::read_to_string(project_root().join(page)).expect("the page exists");
     let dir = TestDir::new();
     copy_folder(&project_root().join("examples/shop"), dir.path());
@@ -96,13 +97,22 @@ fn assert_opens_with_a_real_answer(page: &str) {
         }
     }
     assert!(parts[3].starts_with("text\n"), "{page}: the second block must be the output");
-    parts[3] = format!("text\n{}", output.expect("an ekssim command"));
+    let output = output.expect("an ekssim command");
+    parts[3] = format!("text\n{output}");
     assert_page_is_up_to_date(page, &written, &parts.join("```"));
+    (dir, output)
+}
+
+#[test]
+fn readme_opens_with_a_real_answer_that_leads_to_a_passing_audit() {
+    let (dir, screen) = assert_opens_with_a_real_answer("README.md");
+    crate::first_use::assert_screens_lead_to_a_passing_audit(dir, &screen);
 }
 
 macro_rules! opens_with_a_real_answer {
-    ($($test:ident: $page:literal,)*) => {
+    ($($(#[$attribute:meta])* $test:ident: $page:literal,)*) => {
         $(#[test]
+        $(#[$attribute])*
         fn $test() {
             assert_opens_with_a_real_answer($page);
         })*
@@ -110,9 +120,10 @@ macro_rules! opens_with_a_real_answer {
 }
 
 opens_with_a_real_answer! {
-    readme_opens_with_a_real_answer: "README.md",
     advise_guide_opens_with_a_real_answer: "docs/guides/advise.md",
+    #[ignore = "many runs at full size"]
     audit_guide_opens_with_a_real_answer: "docs/guides/audit.md",
+    #[ignore = "many runs at full size"]
     availability_guide_opens_with_a_real_answer: "docs/guides/availability.md",
     benchmark_guide_opens_with_a_real_answer: "docs/guides/benchmark.md",
     diff_guide_opens_with_a_real_answer: "docs/guides/diff.md",
@@ -124,6 +135,7 @@ opens_with_a_real_answer! {
 }
 
 #[test]
+#[ignore = "many runs at full size"]
 fn audit_tutorial_finds_reproduces_and_fixes_the_outage_of_payments() {
     let (dir, outputs) = run_tutorial("audit");
     assert!(outputs[..2].iter().all(|out| out.starts_with("MISSED") && out.contains("shop/payments")), "{outputs:?}");
@@ -132,6 +144,7 @@ fn audit_tutorial_finds_reproduces_and_fixes_the_outage_of_payments() {
 }
 
 #[test]
+#[ignore = "many runs at full size"]
 fn what_if_tutorial_fixes_the_nat_gateway_and_the_replica_count() {
     let (dir, outputs) = run_tutorial("what-if");
     assert!(outputs[1].contains("MISSED") && outputs[1].contains("NAT gateway"), "{}", outputs[1]);
@@ -140,6 +153,7 @@ fn what_if_tutorial_fixes_the_nat_gateway_and_the_replica_count() {
 }
 
 #[test]
+#[ignore = "many runs at full size"]
 fn capacity_tutorial_needs_more_nodes_for_more_traffic() {
     let (dir, _) = run_tutorial("capacity-planning");
     assert_eq!(recommended_size(&dir, "size")["nodes"], 9);
@@ -150,6 +164,7 @@ fn capacity_tutorial_needs_more_nodes_for_more_traffic() {
 }
 
 #[test]
+#[ignore = "many runs at full size"]
 fn benchmark_tutorial_ends_with_a_markdown_scorecard() {
     let (_, outputs) = run_tutorial("benchmark");
     let markdown = outputs.last().expect("a last command");

@@ -112,7 +112,7 @@ impl App {
 
     /// Returns the first margin of a resource.
     fn margin(&self, resource: &str) -> Value {
-        let result = study(&self.files(), &format!("headroom {FILES}"));
+        let result = study(&self.files(), &format!("headroom --set replications=1 {FILES}"));
         let mut margins = result["headroom"]["margins"].as_array().into_iter().flatten();
         margins.find(|margin| margin["resource"] == resource).cloned().unwrap_or_default()
     }
@@ -157,7 +157,10 @@ fn memory_within_five_percent_of_the_limit_is_a_weakness_whose_patch_removes_it(
     assert!(dir.read("fix/changes/deployment-shop-web.yaml").contains("640Mi"));
     // The patch's copy of the input has the usage, and no old pod that would override the new limit.
     dir.write("patched.yaml", &dir.read("fix/manifests.yaml").replacen("512Mi", "640Mi", 2));
-    assert_eq!(study(&dir, "headroom -f cluster.toml -f patched.yaml")["headroom"]["margins"][0]["margin"], 0.28);
+    assert_eq!(
+        study(&dir, "headroom --set replications=1 -f cluster.toml -f patched.yaml")["headroom"]["margins"][0]["margin"],
+        0.28
+    );
 
     let command = result["audit"]["weaknesses"][0]["command"].as_str().expect("a command");
     let run = format!("{} --replications 6 --sensitivity off", command.trim_start_matches("ekssim ").replace('\'', ""));
@@ -195,7 +198,10 @@ fn oom_kill_is_a_weakness_while_it_is_recent_and_the_limit_is_the_same() {
     assert_eq!(App::using("100Mi", "512Mi").oom_killed_at("2026-04-19T00:00:00Z").margin("memory")["thin"], false);
     let dir = killed.files();
     dir.write("raised.json", &App::using("100Mi", "1Gi").manifest());
-    assert_eq!(study(&dir, &format!("headroom {FILES} -f raised.json"))["headroom"]["margins"][0]["margin"], 1.0);
+    assert_eq!(
+        study(&dir, &format!("headroom --set replications=1 {FILES} -f raised.json"))["headroom"]["margins"][0]["margin"],
+        1.0
+    );
     dir.write("limits.toml", "[service_limits.accepted]\n'oom-kill:shop/web' = 'a known leak'\n");
     for command in ["headroom", "audit --replications 1"] {
         assert_eq!(study(&dir, &format!("{command} {FILES} -f limits.toml"))["verdict"], "met", "{command}");
@@ -276,7 +282,7 @@ fn load_margin_is_where_requests_begin_to_fail_and_ends_the_growth_of_a_store() 
     let web = "[[deployments]]\nname = 'web'\nreplicas = 2\ncpu = '250m'\ncpu_limit = '500m'\ncpu_per_request = '10ms'\nservice_time = '10ms'\n";
     let traffic = |rate: u32| format!("[[traffic]]\nname = 'users'\nto = 'web'\nrate = '{rate}/s'\n");
     dir.write("cluster.toml", &format!("{CLUSTER}{web}{}", traffic(50)));
-    let margin = study(&dir, "headroom -f cluster.toml")["headroom"]["margins"][0].clone();
+    let margin = study(&dir, "headroom --set replications=1 -f cluster.toml")["headroom"]["margins"][0].clone();
     assert!(margin["margin"].as_f64().is_some_and(|it| (it - 1.0).abs() < 0.01), "{margin}");
     let code_at = |rate: u32| {
         dir.write("grown.toml", &format!("{CLUSTER}{web}{}", traffic(rate)));
@@ -285,7 +291,7 @@ fn load_margin_is_where_requests_begin_to_fail_and_ends_the_growth_of_a_store() 
     assert_eq!([80, 125].map(code_at), [0, 99]);
 
     dir.write("store.toml", &format!("{CLUSTER}{web}kind = 'StatefulSet'\nvolume = '1Gi'\n{}", traffic(50)));
-    let result = study(&dir, "headroom -f store.toml --traffic-grows 3x");
+    let result = study(&dir, "headroom --set replications=1 -f store.toml --traffic-grows 3x");
     assert_eq!(
         (&result["verdict"], &result["headroom"]["limits"][0]["kind"]),
         (&"missed".into(), &"service-load".into())
@@ -338,7 +344,7 @@ fn workload_that_fills_a_node_beyond_its_requests_needs_higher_ones() {
             objects.push(json!({ "apiVersion": "v1", "kind": "Node", "metadata": { "name": "a", "labels": labels },
                                  "status": { "allocatable": { "cpu": "3920m", "memory": "14000Mi", "pods": "58" } } }));
         });
-        study(&dir, &format!("headroom {FILES}"))
+        study(&dir, &format!("headroom --set replications=1 {FILES}"))
     };
     let full = result_with("4600Mi");
     assert_eq!(full["verdict"], "missed");

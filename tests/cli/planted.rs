@@ -8,6 +8,7 @@
 mod cluster;
 mod defects;
 
+use crate::sweeps::sweep_length;
 use cluster::{Cluster, pick};
 use defects::{DEFECTS, Defect};
 use ekssim::studies::{Advice, Advisor, Assessment, Source};
@@ -138,7 +139,7 @@ fn main_cause(assessment: &Assessment) -> Option<RankedCause<'_>> {
 
 fn case_numbers() -> Vec<usize> {
     let Ok(text) = std::env::var("PLANTED_CASES") else {
-        return (0..DEFECTS.len()).step_by(DEFAULT_CASE_STEP).collect();
+        return (0..DEFECTS.len()).step_by(DEFAULT_CASE_STEP).take(sweep_length(3, usize::MAX)).collect();
     };
     let range = |text: &str| -> Option<Range<usize>> {
         let (from, to) = text.split_once("..")?;

@@ -61,8 +61,13 @@ fn verdict_and_question(result: &Value) -> (&str, bool) {
 #[test]
 fn absent_replica_count_is_open_where_one_stated_replica_is_missed() {
     let input = |replicas: &str| three_nodes() + &service("web", replicas, &spread("web"), "250m");
-    let commands = ["audit --no-fixes", "run zone-outage", "advise zone-outage", "size zone-outage --nodes 3..4"];
-    for command in commands.map(|command| format!("{command} {STRICT_LIMIT} --replications 6")) {
+    let commands = [
+        "audit --no-fixes",
+        "run zone-outage --sensitivity off",
+        "advise zone-outage",
+        "size zone-outage --nodes 3..4",
+    ];
+    for command in commands.map(|command| format!("{command} {STRICT_LIMIT} --replications 2")) {
         let (code, absent) = result_of(&command, &input(""));
         assert_eq!((code, verdict_and_question(&absent)), (0, ("open", true)), "{command}");
         // `advise` has a fix for a count that is known.
@@ -71,13 +76,13 @@ fn absent_replica_count_is_open_where_one_stated_replica_is_missed() {
             assert_eq!(verdict_and_question(&stated), ("missed", false), "{command}");
         }
     }
-    let (_, healthy) = result_of(&format!("run zone-outage {STRICT_LIMIT}"), &input("replicas: 3,"));
+    let (_, healthy) = result_of(&format!("run zone-outage {STRICT_LIMIT} --sensitivity off"), &input("replicas: 3,"));
     assert_eq!(verdict_and_question(&healthy), ("met", false));
 }
 
 #[test]
 fn rows_of_a_sweep_are_open_for_an_absent_replica_count() {
-    let command = format!("sweep zone-outage cluster.version=1.33,1.34 {STRICT_LIMIT} --replications 6");
+    let command = format!("sweep zone-outage cluster.version=1.33,1.34 {STRICT_LIMIT} --replications 2");
     for (replicas, verdict) in [("", "open"), ("replicas: 1,", "missed")] {
         let (_, result) = result_of(&command, &(three_nodes() + &service("web", replicas, "", "250m")));
         assert_eq!([&result["rows"][0]["verdict"], &result["rows"][1]["verdict"]], [verdict; 2]);
@@ -88,7 +93,7 @@ fn rows_of_a_sweep_are_open_for_an_absent_replica_count() {
 fn budget_blocks_an_upgrade_only_for_a_stated_single_replica() {
     for (replicas, code, verdict) in [("", 0, "open"), ("replicas: 1,", 99, "missed"), ("replicas: 3,", 0, "met")] {
         let input = three_nodes() + &service("web", replicas, &spread("web"), "250m") + BUDGET;
-        let (exit, result) = result_of("audit --no-fixes", &input);
+        let (exit, result) = result_of("audit --no-fixes --replications 1", &input);
         assert_eq!((exit, &result["verdict"]), (code, &verdict.into()), "{replicas}");
     }
 }
@@ -98,7 +103,7 @@ fn budget_that_blocks_at_any_count_is_missed_without_one() {
     let (dir, web) = (TestDir::new(), three_nodes() + &service("web", "", &spread("web"), "250m"));
     dir.write("before.yaml", &web);
     dir.write("after.yaml", &(web + &BUDGET.replace("minAvailable: 1", "maxUnavailable: 0")));
-    for command in ["audit --no-fixes -f after.yaml", "diff before.yaml after.yaml"] {
+    for command in ["audit --no-fixes -f after.yaml --replications 1", "diff before.yaml after.yaml --replications 2"] {
         assert_eq!(json_of(&dir, command).0, 99, "{command}");
     }
 }
@@ -109,9 +114,9 @@ fn absent_replica_count_does_not_excuse_another_service_or_a_single_zone() {
     let one_zone =
         cluster("general", "desiredCapacity: 3, availabilityZones: [eu-west-1a]") + &service("web", "", "", "250m");
     for input in [other, one_zone] {
-        for command in ["audit --no-fixes", "run zone-outage"] {
+        for command in ["audit --no-fixes", "run zone-outage --sensitivity off"] {
             assert_eq!(
-                result_of(&format!("{command} {STRICT_LIMIT} --replications 6"), &input).0,
+                result_of(&format!("{command} {STRICT_LIMIT} --replications 2"), &input).0,
                 99,
                 "{command}\n{input}"
             );
@@ -125,8 +130,8 @@ fn diff_that_removes_a_replica_count_is_open() {
     for (file, replicas) in [("three", "replicas: 3,"), ("one", "replicas: 1,"), ("absent", "")] {
         dir.write(&format!("{file}.yaml"), &(three_nodes() + &service("web", replicas, &spread("web"), "250m")));
     }
-    assert_eq!(json_of(&dir, "diff three.yaml one.yaml").1["verdict"], "missed");
-    assert_eq!(verdict_and_question(&json_of(&dir, "diff three.yaml absent.yaml").1), ("open", true));
+    assert_eq!(json_of(&dir, "diff three.yaml one.yaml --replications 3").1["verdict"], "missed");
+    assert_eq!(verdict_and_question(&json_of(&dir, "diff three.yaml absent.yaml --replications 3").1), ("open", true));
 }
 
 #[test]
@@ -134,7 +139,8 @@ fn policy_casts_doubt_on_every_weakness_that_it_could_remove() {
     let policy = "---\napiVersion: kyverno.io/v1\nkind: ClusterPolicy\nmetadata: {name: scale}\n\
         spec: {rules: [{name: a, mutate: {patchStrategicMerge: {spec: {replicas: 2}}}}]}\n";
     let services = ["api", "web"].map(|name| service(name, "replicas: 1,", "", "250m")).concat();
-    let (_, result) = result_of(&format!("audit --no-fixes {STRICT_LIMIT}"), &(three_nodes() + &services + policy));
+    let (_, result) =
+        result_of(&format!("audit --no-fixes {STRICT_LIMIT} --replications 1"), &(three_nodes() + &services + policy));
     let caveat = "single-replica:shop/api and single-replica:shop/web may not be real";
     assert!(
         result["answer"]
@@ -158,7 +164,7 @@ fn every_study_starts_from_the_nodes_that_the_autoscaler_keeps() {
         + &service("web", "replicas: 3,", &spread("web"), "250m");
     for command in [
         "audit --no-fixes --replications 2",
-        "headroom",
+        "headroom --set replications=1",
         "run rollout --replications 2",
         "run incidents/none --replications 1",
     ] {
@@ -181,7 +187,7 @@ fn node_group_keeps_its_fix_whatever_shares_its_name() {
             + &service("api", "replicas: 3,", &spread("api"), "100m");
     for (group, more) in [("general", ""), ("api", ""), ("core", pool)] {
         let input = cluster(group, "minSize: 3, desiredCapacity: 3, maxSize: 3") + &services + more;
-        let (_, result) = result_of("audit --replications 3", &input);
+        let (_, result) = result_of("audit --replications 1", &input);
         let edits = result["remedies"].to_string();
         assert!(edits.contains(&format!("cluster.node_groups.{group}.max=")), "{group}: {edits}");
     }

@@ -29,7 +29,7 @@ fn with_controller(kind: &str, spec: &str, pod: &str) -> String {
 fn weaknesses_of_web(manifests: &str) -> Vec<String> {
     let dir = TestDir::new();
     dir.write("cluster.yaml", manifests);
-    let (_, out, err) = dir.run("audit -f cluster.yaml --format json --quiet");
+    let (_, out, err) = dir.run("audit -f cluster.yaml --replications 6 --format json --quiet");
     let result: Value = serde_json::from_str(&out).unwrap_or_else(|_| panic!("{err}"));
     assert!(!result["remedies"].to_string().contains("deployments.default/web"), "{}", result["remedies"]);
     let weaknesses = result["audit"]["weaknesses"].as_array().expect("a list").iter();

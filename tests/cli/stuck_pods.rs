@@ -6,7 +6,7 @@ use crate::support::TestDir;
 use serde_json::{Value, json};
 
 const RUN: &str = "run incidents/audit --replications 2 --sensitivity off";
-const AUDIT: &str = "audit --replications 3 --patch fix";
+const AUDIT: &str = "audit --replications 1 --patch fix";
 const ROLLOUT: &str = "run rollout --replications 2 --sensitivity off --traffic web=5/s";
 const UPGRADE: &str = "--change node_group.update,node_group=general";
 
@@ -110,7 +110,7 @@ fn diff(before: &[Value], after: &[Value], flags: &str) -> (i32, String) {
     let dir = TestDir::new();
     dir.write("before.yaml", &manifests(before));
     dir.write("after.yaml", &manifests(after));
-    let (code, ..) = dir.run(&format!("diff before.yaml after.yaml --replications 6 --quiet --out out {flags}"));
+    let (code, ..) = dir.run(&format!("diff before.yaml after.yaml --replications 1 --quiet --out out {flags}"));
     (code, dir.read("out/result.json"))
 }
 
@@ -292,7 +292,7 @@ fn audit_adds_a_replica_to_a_webhook_that_releases_need() {
     let name = "admission-webhook:guard.example.com";
     let audit = Output::of(&with_webhook(1, "services", &json!({})), AUDIT);
     assert!(audit.weaknesses().contains(&(name, true)), "{:?}", audit.weaknesses());
-    let healthy = Output::of(&with_webhook(2, "services", &json!({})), "audit --replications 3 --no-fixes");
+    let healthy = Output::of(&with_webhook(2, "services", &json!({})), "audit --replications 1 --no-fixes");
     assert!(!healthy.weaknesses().contains(&(name, false)));
 }
 

@@ -3,6 +3,7 @@
 
 use crate::output_formats::run_study;
 use crate::support::{TestDir, capture_output};
+use crate::sweeps::sweep_length;
 use serde_json::Value;
 
 /// A zone outage scenario with twelve pods. Two pods fit on a node, so the pods need six nodes. A third of the nodes
@@ -52,7 +53,7 @@ pub fn parse_json(text: &str) -> Value {
 #[test]
 fn size_matches_the_analytic_result() {
     let dir = zone_loss_dir();
-    for seed in 1..=10 {
+    for seed in 1..=sweep_length(1, 10) {
         let best = &run_study(&dir, &format!("size hand.toml --nodes 7..10 --seed {seed}"))["best"];
         assert_eq!(
             (best["nodes"].as_u64(), best["instance_type"].as_str()),

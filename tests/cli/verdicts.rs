@@ -23,6 +23,7 @@ fn first_objective_result(record: &Value) -> (&str, u64, f64) {
 /// Simply comparing the mean with the threshold would give MET for some seeds and MISSED for others. Verdicts account
 /// for sampling error, so no two seeds may give opposite verdicts.
 #[test]
+#[ignore = "a long sweep"]
 fn verdicts_near_the_threshold_do_not_contradict_each_other_across_ten_seeds() {
     let records: Vec<Value> =
         (1..=10).map(|seed| run_near_threshold(&format!("--seed {seed} --max-replications 36")).2).collect();

@@ -1,7 +1,7 @@
 //! Compares simulated pods on a one-vCPU node with real Linux processes on one core. `tests/real-software/` has the
 //! test cases, the measurements and the measurement script.
 //!
-//! No parameter is fitted to these measurements. `cargo test -p scenarios percent_of_linux -- --nocapture` prints the
+//! No parameter is fitted to these measurements. `cargo test --workspace percent_of_linux -- --nocapture` prints the
 //! measured and simulated values.
 
 use crate::manifest_helpers::{load, metric, run};

@@ -1,12 +1,13 @@
 //! Tests scenarios on user-supplied clusters: default workloads, missing prerequisites and lint warnings.
 
+use crate::sweeps::sweep_length;
 use scenarios::{Request, library, load};
 use sim_eks::Plan;
 use sim_eks::plan::{Change, NoteKind};
 use std::path::Path;
 
 fn test_data_path(name: &str) -> String {
-    format!("{}/tests/data/{name}", env!("CARGO_MANIFEST_DIR"))
+    format!("{}/data/{name}", env!("CARGO_MANIFEST_DIR"))
 }
 
 /// Loads a built-in scenario with the cluster from an eksctl file in the test data.
@@ -52,6 +53,7 @@ fn every_eksctl_file_loads_with_every_scenario_or_reports_the_missing_prerequisi
     files.retain(|file| file.extension().is_some_and(|ending| ending == "yaml"));
     files.sort();
     assert!(files.len() >= 27);
+    files.truncate(sweep_length(3, files.len()));
     for (file, built_in) in files.iter().flat_map(|file| library().iter().map(move |built_in| (file, built_in))) {
         let plan = match load(&Request { scenario: built_in.name, cluster: Some(file), sets: &[], still: false }) {
             Err(errors) => {

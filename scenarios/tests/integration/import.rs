@@ -7,11 +7,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 fn data_path(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data").join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("data").join(name)
 }
 
 fn example_cluster() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/cluster.yaml")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/cluster.yaml")
 }
 
 fn import_paths(paths: &[PathBuf]) -> Imported {

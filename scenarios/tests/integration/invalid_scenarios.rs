@@ -283,7 +283,7 @@ const INVALID_FILES: &[(&str, usize, &str)] = &[
     (
         "i02-image-of-two-sizes.toml",
         18,
-        "deployments[1].image: the image \"shop\" is already defined with a different size or registry (1Gi)",
+        "deployments[1].image: the image \"shop\" is already defined with a different size (1Gi)",
     ),
     (
         "i04-size-without-unit.toml",
@@ -538,7 +538,7 @@ const INVALID_FILES: &[(&str, usize, &str)] = &[
 ];
 
 fn corpus_directory() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/wrong")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("data/wrong")
 }
 
 fn scratch_path(name: &str) -> PathBuf {
@@ -687,7 +687,7 @@ fn load_without_panicking(name: &str, bytes: &[u8]) {
 const SCENARIO_WITH_EVERY_KEY: &str = include_str!("../data/everything.toml");
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(400))]
+    #![proptest_config(ProptestConfig::with_cases(crate::sweeps::sweep_length(100, 400) as u32))]
 
     #[test]
     fn no_mutated_scenario_causes_a_panic(

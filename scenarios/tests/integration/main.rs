@@ -51,6 +51,8 @@ mod shared_models;
 mod shared_start;
 mod stores_vs_real_software;
 mod stress;
+#[path = "../../../tests/support/sweeps.rs"]
+mod sweeps;
 mod temp_csv_file;
 mod terraform;
 mod trace_files;

@@ -7,7 +7,7 @@ use scenarios::{Extras, Filenames, Request, import_with_manifests, load_model};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-const FIXTURE_DIRECTORY: &str = "tests/patch";
+const FIXTURE_DIRECTORY: &str = "patch";
 
 fn patches_for_paths(paths: &[PathBuf], sets: &[&str]) -> Patches {
     let (imported, manifests) = import_with_manifests(&Filenames { paths, ..Filenames::default() }).expect("valid");
@@ -158,15 +158,15 @@ fn copied_manifests_give_the_same_scenario() {
         lines.filter(|line| !line.starts_with("source = ")).collect::<Vec<_>>().join("\n")
     };
     let folder = tempfile::tempdir().expect("a temporary directory");
-    let entries = fs::read_to_string("../tests/data/snapshot/entries.json").expect("readable");
+    let entries = fs::read_to_string("../../tests/data/snapshot/entries.json").expect("readable");
     let proxies = folder.path().join("proxies.json");
     fs::write(&proxies, entries.replacen('{', r#"{"kind": "List","#, 1)).expect("writable");
     for input in [
-        "tests/patch/manifests.yaml",
-        "tests/data/dump.yaml",
-        "tests/data/manifests/online-boutique.yaml",
-        "../examples/shop/manifests",
-        "../tests/data/snapshot/objects.json",
+        "patch/manifests.yaml",
+        "data/dump.yaml",
+        "data/manifests/online-boutique.yaml",
+        "../../examples/shop/manifests",
+        "../../tests/data/snapshot/objects.json",
         &proxies.to_string_lossy(),
     ] {
         let patches = patches_for_paths(&[input.into()], &[]);

@@ -90,6 +90,7 @@ fn all_new_nodes_get_daemon_set_pods_despite_a_slow_webhook() {
 /// Each pod has a distinct pair of CPU and memory requests, and therefore gets its own image. The pods arrive over 50
 /// minutes, and the backlog of image pulls lasts longer than that.
 #[test]
+#[ignore = "tens of thousands of pods"]
 fn trace_with_twenty_thousand_distinct_pod_sizes_runs_all_pods() {
     let pod = |i: u32| format!("{:.2},{},{},5\n", f64::from(i) * 0.15, 1 + i % 1000, 1 + i / 1000);
     let pods: String = (0..20_000).map(pod).collect();

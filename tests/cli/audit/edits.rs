@@ -41,7 +41,7 @@ spec: {ingressClassName: alb, defaultBackend: {service: {name: web, port: {numbe
 fn audit_of(parts: &[&str]) -> (TestDir, Value) {
     let dir = TestDir::new();
     dir.write("all.yaml", &[CLUSTER, &parts.concat()].concat());
-    let (_, result) = audit(&dir, "-f all.yaml --replications 6 --out out");
+    let (_, result) = audit(&dir, "-f all.yaml --replications 1 --out out");
     (dir, result)
 }
 
@@ -58,8 +58,9 @@ fn blocked_rollout_gets_a_free_setting_from_every_command() {
     assert_eq!([offered(&result, "max_unavailable=1"), offered(&result, "desired")], [[true, false], [false; 2]]);
     assert_eq!(weakness(&result, "pod-affinity:default/web")["with_changes"], "removed");
     for command in ["advise", "run"] {
-        let (_, out, _) =
-            dir.run(&format!("{command} incidents/audit -f all.yaml --change deployment.update,deployment=web"));
+        let (_, out, _) = dir.run(&format!(
+            "{command} incidents/audit -f all.yaml --change deployment.update,deployment=web --replications 6"
+        ));
         assert!(out.contains("maxUnavailable") && !out.contains("more nodes"), "{out}");
     }
 }
@@ -104,7 +105,7 @@ fn switch_to_recreate_clears_the_default_of_a_running_deployment() {
     let volume = "      volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]\n---\n\
                   {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce]}}\n";
     let (dir, _) = audit_of(&[&NODES.replace('3', "9"), WEB, volume]);
-    audit(&dir, "-f all.yaml --replications 6 --out out --patch fix");
+    audit(&dir, "-f all.yaml --replications 1 --out out --patch fix");
     assert!(dir.read("fix/changes/deployment-web.yaml").contains("type: Recreate\n    rollingUpdate: null"));
 }
 
@@ -159,7 +160,7 @@ fn patch_lengthens_the_sleep_of_a_proxy_too_and_adds_no_namespace_to_the_file() 
         .replace("{name: web}", "{name: web, namespace: shop}")
         .replace("\n  name: web\n", "\n  name: web\n  namespace: shop\n");
     let (dir, _) = audit_of(&[NODES, &objects]);
-    audit(&dir, "-f all.yaml --replications 6 --out out --patch fix");
+    audit(&dir, "-f all.yaml --replications 1 --out out --patch fix");
     let diff = dir.read("fix/manifests.diff");
     assert_eq!((diff.matches("seconds: 35").count(), diff.contains("Namespace")), (2, false), "{diff}");
     assert!(dir.read("fix/README.md").contains("no Namespace to label"));

@@ -1,7 +1,9 @@
 //! Tests that the audit is a stable gate. `EKSSIM_AUDIT_SEEDS=50` tests that many seeds, and prints the exit codes.
+//! `--include-ignored` tests every cluster.
 
 use super::{ONE_PUBLIC_REPLICA, audit, deciding, weakness};
 use crate::support::TestDir;
+use crate::sweeps::sweep_length;
 use serde_json::Value;
 
 const NODES: &str = "[network]\nnat = 'HighlyAvailable'\naccess = 'public-and-private'\n[cluster]\nregion = 'eu-west-1'\n\
@@ -42,7 +44,7 @@ fn seed_count() -> u32 {
 #[test]
 fn frequent_harm_fails_every_seed_and_healthy_twins_pass() {
     let mut wrong = Vec::new();
-    for (name, weak, twin) in clusters() {
+    for (name, weak, twin) in clusters().into_iter().take(sweep_length(1, usize::MAX)) {
         let dir = TestDir::new();
         let seeds_with = |toml: &str, expected: i32| {
             dir.write("cluster.toml", toml);
@@ -62,7 +64,7 @@ fn healthy_twins_pass_with_ordinary_measured_usage() {
                  liveness_probe = { period = '10s' }\n";
     let measured =
         "[[measured]]\nname = 'web'\ncpu = '90m'\npeak_cpu = '200m'\nmemory = '200Mi'\npeak_memory = '240Mi'\n";
-    for (name, _, twin) in clusters() {
+    for (name, _, twin) in clusters().into_iter().take(sweep_length(1, usize::MAX)) {
         let dir = TestDir::new();
         let twin = twin.replace("[[deployments]]\n", &format!("[[deployments]]\n{usage}"));
         dir.write("cluster.toml", &format!("{twin}{measured}"));
@@ -113,19 +115,19 @@ fn accept_all_passes_today_and_fails_on_a_new_weakness() {
     let dir = TestDir::new();
     dir.write("cluster.toml", ONE_PUBLIC_REPLICA);
     dir.write("limits.toml", "# ours\n[service_limits]\nother = '15m'\n");
-    let arguments = "-f cluster.toml -f limits.toml --replications 3 --no-fixes";
+    let arguments = "-f cluster.toml -f limits.toml --replications 1 --no-fixes";
     assert_eq!(audit(&dir, &format!("{arguments} --accept-all limits.toml")).0, 0);
     let limits = dir.read("limits.toml");
     assert!(limits.starts_with("# ours\n") && limits.contains("\"single-replica:default/web\" = "), "{limits}");
     let (code, result) = audit(&dir, arguments);
     assert_eq!((code, &result["verdict"]), (0, &"met".into()), "{}", result["answer"]);
 
-    let alerts = |flag: &str| {
-        let log: Value =
-            serde_json::from_str(&dir.run(&format!("audit {arguments} --format sarif {flag}")).1).expect("JSON");
-        log["runs"][0]["results"].as_array().expect("a list").len()
-    };
-    assert_eq!((alerts("") > 0, alerts("--omit-accepted")), (true, 0));
+    for (flag, is_listed) in [("", true), ("--omit-accepted", false)] {
+        let text = dir.run(&format!("audit {arguments} --format sarif {flag}")).1;
+        let log: Value = serde_json::from_str(&text).expect("JSON");
+        assert_eq!(!log["runs"][0]["results"].as_array().expect("a list").is_empty(), is_listed);
+        assert_eq!(text.contains("single-replica:default/web"), is_listed, "{text}");
+    }
 
     dir.write("new.toml", "[[deployments]]\nname = 'api'\nreplicas = 1\n[[load_balancers]]\nname = 'api'\n");
     assert_eq!(deciding(&audit(&dir, &format!("{arguments} -f new.toml")).1), ["single-replica:default/api"]);

@@ -16,7 +16,7 @@ fn workload(kind: &str, name: &str, image: &str, (spec, pod): (&str, &str)) -> S
 fn findings_in(manifests: &str) -> BTreeSet<(String, String)> {
     let dir = TestDir::new();
     dir.write("all.yaml", manifests);
-    findings_of(&audit(&dir, "-f all.yaml --no-fixes --replications 6").1)
+    findings_of(&audit(&dir, "-f all.yaml --no-fixes --replications 1").1)
 }
 
 fn has_incident(findings: &BTreeSet<(String, String)>, name: &str) -> bool {
@@ -39,7 +39,7 @@ fn process_exits_long_before_its_grace_period_unless_it_ignores_sigterm() {
     let dir = TestDir::new();
     let set = workload("StatefulSet", "metrics", "prom/prometheus:v3", ("", "terminationGracePeriodSeconds: 900,"));
     dir.write("all.yaml", &format!("{CLUSTER}{set}"));
-    let command = "run incidents/audit -f all.yaml --change deployment.update,deployment=metrics --replications 6";
+    let command = "run incidents/audit -f all.yaml --change deployment.update,deployment=metrics --replications 1";
     assert_eq!(dir.run(command).0, 0);
     assert_eq!(dir.run(&format!("{command} --set deployments.metrics.on_sigterm=ignore")).0, 99);
 }

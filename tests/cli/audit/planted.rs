@@ -1,10 +1,12 @@
 //! Plants weaknesses in healthy random clusters, and checks that `audit` finds them without being told the incident.
 //!
 //! `EKSSIM_AUDIT_CLUSTERS=200` tests that many clusters. `EKSSIM_AUDIT_EXHAUSTIVE=50` compares that many with
-//! `--exhaustive`, and `EKSSIM_AUDIT_COMMANDS=50` repeats the findings of that many with another seed.
+//! `--exhaustive`, and `EKSSIM_AUDIT_COMMANDS=50` repeats the findings of that many with another seed. The last
+//! two need `--include-ignored`.
 
 use super::{audit, findings_of, only_drops_requests};
 use crate::support::TestDir;
+use crate::sweeps::sweep_length;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -171,8 +173,8 @@ fn audit_of(toml: &str, options: &str) -> (TestDir, Value) {
 #[test]
 fn audit_finds_planted_weaknesses() {
     let (mut planted, mut missed) = (0, Vec::new());
-    for cluster in 0..cluster_count("EKSSIM_AUDIT_CLUSTERS", PLANTED_WEAKNESSES.len() / 2) {
-        let options = if cluster < PLANTED_WEAKNESSES.len() / 2 { "" } else { "--no-fixes" };
+    for cluster in 0..cluster_count("EKSSIM_AUDIT_CLUSTERS", sweep_length(1, PLANTED_WEAKNESSES.len() / 2)) {
+        let options = if cluster < sweep_length(0, PLANTED_WEAKNESSES.len() / 2) { "" } else { "--no-fixes" };
         let (_, result) = audit_of(&planted_cluster(cluster), options);
         for (index, plant) in planted_weaknesses_of(cluster).into_iter().enumerate() {
             let is_planted = |(service, incidents): &(String, String)| {
@@ -191,7 +193,7 @@ fn audit_finds_planted_weaknesses() {
 
 #[test]
 fn clusters_without_planted_weaknesses_have_no_finding() {
-    for cluster in 0..cluster_count("EKSSIM_AUDIT_CLUSTERS", 3) {
+    for cluster in 0..cluster_count("EKSSIM_AUDIT_CLUSTERS", sweep_length(1, 3)) {
         let (_, result) = audit_of(&healthy_cluster(cluster), "--no-fixes");
         assert_eq!(findings_of(&result), BTreeSet::new(), "cluster {cluster}: {}", result["answer"]);
         assert_eq!(result["verdict"], "met", "cluster {cluster}: {}", result["answer"]);
@@ -199,6 +201,7 @@ fn clusters_without_planted_weaknesses_have_no_finding() {
 }
 
 #[test]
+#[ignore = "a long sweep"]
 fn default_audit_finds_every_outage_of_an_exhaustive_audit() {
     let mut lost = Vec::new();
     for cluster in 0..cluster_count("EKSSIM_AUDIT_EXHAUSTIVE", 1) {
@@ -211,6 +214,7 @@ fn default_audit_finds_every_outage_of_an_exhaustive_audit() {
 }
 
 #[test]
+#[ignore = "a long sweep"]
 fn commands_reproduce_their_findings_with_another_seed() {
     for cluster in 0..cluster_count("EKSSIM_AUDIT_COMMANDS", 1) {
         let (dir, result) = audit_of(&planted_cluster(cluster), "--no-fixes");

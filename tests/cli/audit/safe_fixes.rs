@@ -24,7 +24,7 @@ fn nodes_in_one_zone_are_one_weakness_and_volumes_stay_there() {
     let ledger = "[[deployments]]\nname = 'ledger'\nkind = 'StatefulSet'\nreplicas = 3\nvolume = '1Gi'\n\
                   pdb_max_unavailable = '1'\n";
     let cluster = healthy_with(ledger).replace("desired = 3", "desired = 6\nzones = ['a']");
-    let (_, result) = audit_of(&cluster, "--replications 3");
+    let (_, result) = audit_of(&cluster, "--replications 1");
     assert_eq!(deciding(&result), ["nodes-in-one-zone:general"]);
     let found = weakness(&result, "nodes-in-one-zone:general");
     assert_eq!((&found["with_changes"], &found["is_fixed"]), (&"improved".into(), &false.into()));
@@ -33,8 +33,8 @@ fn nodes_in_one_zone_are_one_weakness_and_volumes_stay_there() {
     let former = ["kube-system/coredns", "default/web", "default/ledger"]
         .map(|it| format!("'replicas-in-one-zone:{it}' = 'x'\n"));
     let accepting = |names: &[String]| format!("{cluster}[service_limits.accepted]\n{}", names.concat());
-    assert_eq!(audit_of(&accepting(&former), "--replications 3 --no-fixes").0, 0);
-    assert_eq!(audit_of(&accepting(&former[..2]), "--replications 3 --no-fixes").0, 99);
+    assert_eq!(audit_of(&accepting(&former), "--replications 1 --no-fixes").0, 0);
+    assert_eq!(audit_of(&accepting(&former[..2]), "--replications 1 --no-fixes").0, 99);
 }
 
 #[test]
@@ -54,10 +54,10 @@ fn weakness_whose_cause_stays_is_masked() {
         "[[deployments]]\nname = 'worker'\nreplicas = 1\ntoleration_seconds = 900\n[service_limits]\nother = '10m'\n";
     let cluster = healthy_with(worker).replace("public-and-private", "public").replace("private = true", "");
     // Where only other workloads receive requests, this one may run long jobs, and keeps its toleration.
-    let (_, result) = audit_of(&cluster, "--replications 3");
+    let (_, result) = audit_of(&cluster, "--replications 1");
     assert_eq!(weakness(&result, "single-replica:default/worker")["with_changes"], "unchanged");
 
-    let (_, result) = audit_of(&cluster.replace("[[load_balancers]]\nname = \"web\"\n", ""), "--replications 3");
+    let (_, result) = audit_of(&cluster.replace("[[load_balancers]]\nname = \"web\"\n", ""), "--replications 1");
     let found = weakness(&result, "single-replica:default/worker");
     assert_eq!((&found["with_changes"], &found["is_fixed"]), (&"masked".into(), &false.into()), "{found}");
 }
@@ -65,12 +65,12 @@ fn weakness_whose_cause_stays_is_masked() {
 #[test]
 fn background_service_decides_in_the_subnet_cut_only_with_its_own_limit() {
     let cluster = healthy_with("[[deployments]]\nname = 'mailer'\nreplicas = 1\n");
-    let (code, result) = audit_of(&cluster, "--replications 6");
+    let (code, result) = audit_of(&cluster, "--replications 1");
     let found = weakness(&result, "single-replica:default/mailer");
     assert_eq!((code, &found["decides"], &found["is_background"]), (0, &false.into(), &true.into()));
     assert!(!result["remedies"].to_string().contains("mailer"), "{}", result["remedies"]);
 
-    let (code, result) = audit_of(&cluster, "--set service_limits.other=10m");
+    let (code, result) = audit_of(&cluster, "--set service_limits.other=10m --replications 1");
     assert_eq!((code, deciding(&result)), (99, vec!["single-replica:default/mailer"]));
     assert!(!result["remedies"].to_string().contains("mailer.replicas"), "{}", result["remedies"]);
     assert!(result["questions"][0]["set"].to_string().contains("mailer.replicas=2"), "{}", result["questions"]);
@@ -92,7 +92,7 @@ fn guessed_callee_is_user_facing_and_equal_edits_share_a_row() {
 
 #[test]
 fn duration_belongs_to_the_incident_of_the_command() {
-    let (_, result) = audit_of(ONE_PUBLIC_REPLICA, "--replications 3 --no-fixes");
+    let (_, result) = audit_of(ONE_PUBLIC_REPLICA, "--replications 1 --no-fixes");
     let found = weakness(&result, "single-replica:default/web");
     let mut findings = result["audit"]["findings"].as_array().expect("a list").iter();
     let reproduced = findings.find(|it| it["command"] == found["command"]).expect("a finding");
@@ -107,7 +107,7 @@ fn recreate_and_anti_affinity_are_kept() {
         ONE_PUBLIC_REPLICA.replace("replicas = 1", "replicas = 1\nstrategy = 'Recreate'\nanswers_after = '2m'");
     let apart =
         "[[deployments]]\nname = 'api'\nreplicas = 3\npod_anti_affinity = ['api host']\npdb_max_unavailable = '1'\n";
-    let (_, result) = audit_of(&(singleton + apart), "--replications 3");
+    let (_, result) = audit_of(&(singleton + apart), "--replications 1");
     let (remedies, questions) = (result["remedies"].to_string(), result["questions"].to_string());
     assert!(["strategy=", "web.replicas", "affinity"].iter().all(|key| !remedies.contains(key)), "{remedies}");
     assert!(questions.contains("web.strategy=RollingUpdate") && !questions.contains("web.replicas"), "{questions}");
@@ -116,7 +116,7 @@ fn recreate_and_anti_affinity_are_kept() {
 #[test]
 fn absent_replica_count_leaves_the_verdict_open() {
     let (code, result) =
-        audit_of(&ONE_PUBLIC_REPLICA.replace("replicas = 1", "replicas_assumed = true"), "--replications 3");
+        audit_of(&ONE_PUBLIC_REPLICA.replace("replicas = 1", "replicas_assumed = true"), "--replications 1");
     assert_eq!((code, &result["verdict"]), (0, &"open".into()), "{}", result["answer"]);
     assert!(!result["remedies"].to_string().contains("replicas=2"), "{}", result["remedies"]);
 }

@@ -37,13 +37,15 @@ fn patroni_turns_read_only_without_the_api_until_its_failsafe_is_on() {
     let dir = TestDir::new();
     let manifest = "apiVersion: acid.zalan.do/v1\nkind: postgresql\nmetadata: {name: db}\n\
                     spec: {numberOfInstances: 2, volume: {size: 1Gi}}\n";
-    let result = audit_of(&dir, manifest, "--replications 6 --patch patch");
+    let result = audit_of(&dir, manifest, "--replications 1 --patch patch");
     assert!(harms_database_in(&result, "api-outage"), "{}", result["audit"]["findings"]);
     assert_eq!(weakness(&result, "primary-lock:default/db").map(|it| &it["is_fixed"]), Some(&true.into()));
     assert!(patch_text(&dir).contains("failsafe_mode"), "{}", patch_text(&dir));
+    let six_servers = audit_of(&dir, manifest, "--no-fixes --replications 1 --set api_server.count=6");
+    assert!(harms_database_in(&six_servers, "api-outage"), "the outage stops every API server");
 
     let safe = manifest.replace("2,", "2, patroni: {failsafe_mode: true},");
-    assert!(!harms_database_in(&audit_of(&dir, &safe, "--no-fixes --replications 6"), "api-outage"));
+    assert!(!harms_database_in(&audit_of(&dir, &safe, "--no-fixes --replications 1"), "api-outage"));
 }
 
 fn patch_text(dir: &TestDir) -> String {
@@ -71,7 +73,7 @@ fn karpenter_replaces_the_node_of_a_primary_only_with_a_termination_grace_period
         );
         let database =
             cloudnative_pg(&format!("instances: 3, {SPREAD}, nodeSelector: {{karpenter.sh/nodepool: apps}}}}"));
-        let result = audit_of(&TestDir::new(), &(pool + &database), "--no-fixes --replications 6");
+        let result = audit_of(&TestDir::new(), &(pool + &database), "--no-fixes --replications 1");
         assert_eq!(harms_database_in(&result, "node-upgrade:apps"), is_blocked, "{}", result["audit"]["findings"]);
     }
 }
@@ -79,7 +81,7 @@ fn karpenter_replaces_the_node_of_a_primary_only_with_a_termination_grace_period
 #[test]
 fn sole_instance_gets_a_standby_in_its_custom_resource() {
     let dir = TestDir::new();
-    let result = audit_of(&dir, &cloudnative_pg("instances: 1"), "--replications 6 --patch patch");
+    let result = audit_of(&dir, &cloudnative_pg("instances: 1"), "--replications 1 --patch patch");
     assert!(result["remedies"].to_string().contains("replicas=2"), "{}", result["audit"]["weaknesses"]);
     let patch = patch_text(&dir);
     assert!(patch.contains("/spec/instances") && patch.contains("topologySpreadConstraints"), "{patch}");
@@ -95,6 +97,6 @@ fn data_on_an_empty_dir_is_a_finding_that_does_not_decide() {
     let manifest = "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db}\nspec: {replicas: 1, template: {spec: {\
         containers: [{name: db, image: 'mysql:8', volumeMounts: [{name: data, mountPath: /var/lib/mysql}]}], \
         volumes: [{name: data, emptyDir: {}}]}}}\n";
-    let result = audit_of(&TestDir::new(), manifest, "--no-fixes --replications 3");
+    let result = audit_of(&TestDir::new(), manifest, "--no-fixes --replications 1");
     assert_eq!(weakness(&result, "ephemeral-data:default/db").map(|it| &it["decides"]), Some(&false.into()));
 }

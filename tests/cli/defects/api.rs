@@ -1,9 +1,10 @@
 //! Harm in measurements of the API. `tests/real-software/record_overload.py` has recorded the real servers.
 
 use super::*;
+use crate::sweeps::sweep_length;
 
 const RECORDINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real-software/api-overload");
-const HEADROOM: &str = "headroom -f in.json -f cluster.yaml";
+const HEADROOM: &str = "headroom --set replications=1 -f in.json -f cluster.yaml";
 
 /// Returns a scrape of a server after `minutes`, with `counts` of requests by their labels.
 fn scrape(minutes: u32, counts: &[(&str, u32)]) -> String {
@@ -27,7 +28,9 @@ fn defects_of_minute(labels: &str, count: u32) -> Vec<String> {
 #[test]
 fn real_overload_is_missed_from_either_source_and_the_same_load_with_enough_seats_is_met() {
     let dir = dir_with(&[deployment()]);
-    for (version, source) in ["1.33", "1.34"].into_iter().flat_map(|it| [(it, "prom"), (it, "log")]) {
+    for (version, source) in
+        ["1.33", "1.34"].into_iter().flat_map(|it| [(it, "prom"), (it, "log")]).take(sweep_length(2, 4))
+    {
         let result =
             |seats: &str| result_of(&dir, &format!("{HEADROOM} -f '{RECORDINGS}/{version}-{seats}-seats.{source}.gz'"));
         let (overloaded, healthy) = (result("few"), result("enough"));

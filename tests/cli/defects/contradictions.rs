@@ -109,7 +109,8 @@ fn absent_target_is_a_defect_only_if_a_snapshot_listed_its_kind() {
 
 #[test]
 fn audit_gives_a_contradiction_its_file_and_line() {
-    let result = result_of(&dir_with(&shop(&[variable("url", false)])), &format!("audit {FILES} --no-fixes"));
+    let result =
+        result_of(&dir_with(&shop(&[variable("url", false)])), &format!("audit {FILES} --no-fixes --replications 1"));
     let first = &result["audit"]["weaknesses"][0];
     assert_eq!(first["name"], "broken-reference:shop/web");
     assert_eq!(first["source"], "in.json:4");

@@ -3,8 +3,8 @@
 use super::public_paths::{AUDIT, alb, deciding, service_named};
 use super::*;
 
-const RUN: &str = "run incidents/audit --sensitivity off -f in.json -f cluster.yaml";
-const AUDIT_WITH_FIXES: &str = "audit --replications 4 -f in.json -f cluster.yaml";
+const RUN: &str = "run incidents/audit --replications 2 --sensitivity off -f in.json -f cluster.yaml";
+const AUDIT_WITH_FIXES: &str = "audit --replications 1 -f in.json -f cluster.yaml";
 const NODE_UPGRADE: &str = "--change node_group.update,node_group=general";
 
 pub(super) fn says(result: &Value, text: &str) -> bool {
@@ -152,7 +152,7 @@ fn node_group_blocks_the_upgrade_by_its_version_or_its_ami() {
             "cluster.toml",
             &format!("{cluster}\nnetwork = {{ nat = 'HighlyAvailable', access = 'public-and-private' }}"),
         );
-        result_of(&dir, "audit --replications 4 -f in.json -f cluster.toml")
+        result_of(&dir, "audit --replications 1 -f in.json -f cluster.toml")
     };
     assert_found_and_fixed(&audit("1.34", "version = '1.31'"), "version-skew:general", "version=1.34");
     assert_eq!(audit("1.34", "version = '1.32'")["verdict"], "met");

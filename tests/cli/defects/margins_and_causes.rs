@@ -4,7 +4,7 @@ use super::harms::says;
 use super::public_paths::AUDIT;
 use super::*;
 
-const HEADROOM: &str = "headroom -f in.json -f cluster.yaml";
+const HEADROOM: &str = "headroom --set replications=1 -f in.json -f cluster.yaml";
 
 #[test]
 fn nearly_full_etcd_is_open_and_names_its_largest_resource() {
@@ -27,7 +27,8 @@ fn full_etcd_is_the_cause_of_a_slow_recovery_with_its_writer() {
     let largest =
         "largest_resource = 'reports', largest_resource_objects = 9, largest_resource_writer = 'policy/scanner'";
     dir.write("etcd.toml", &format!("measured_api = {{ etcd_bytes = 8500000000, {largest} }}"));
-    let result = result_of(&dir, "run zone-outage --sensitivity off -f in.json -f cluster.yaml -f etcd.toml");
+    let result =
+        result_of(&dir, "run zone-outage --replications 2 --sensitivity off -f in.json -f cluster.yaml -f etcd.toml");
     assert_eq!(result["verdict"], "missed");
     assert!(says(&result, "which policy/scanner writes"), "{}", result["short_answer"]);
 }
@@ -95,7 +96,7 @@ fn launches_in_a_failed_zone_are_blamed_unless_a_required_spread_forces_them() {
             topology_spread = [{ topology_key = 'topology.kubernetes.io/zone', when_unsatisfiable = 'RULE' }]\n\
             [[deployments]]\nname = 'web'\nreplicas = 12\ncpu = '1'\nnode_selector.team = 'a'";
         dir.write("cluster.toml", &cluster.replace("RULE", rule));
-        let result = result_of(&dir, "run zone-outage -f cluster.toml --sensitivity off");
+        let result = result_of(&dir, "run zone-outage -f cluster.toml --replications 6 --sensitivity off");
         assert!(expected.iter().all(|text| says(&result, text)), "{}", result["short_answer"]);
     }
 }

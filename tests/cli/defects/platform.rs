@@ -23,17 +23,22 @@ fn dense_dump() -> Vec<Value> {
 #[test]
 fn pods_on_an_overlay_take_no_addresses_unless_the_vpc_cni_runs_too() {
     let mut objects = [dense_dump(), vec![daemon_set("cilium", "quay.io/cilium/cilium:v1.18.0")]].concat();
-    let result = result_of(&dir_with(&objects), "headroom -f in.json");
+    let result = result_of(&dir_with(&objects), "headroom --set replications=1 -f in.json");
     assert_eq!(result["verdict"], "met");
     assert_eq!(defects(&result), [""; 0]);
     objects.push(daemon_set("aws-node", "amazon-k8s-cni:v1.20.0"));
-    assert_eq!(defects(&result_of(&dir_with(&objects), "headroom -f in.json")), ["model-gap:m5-large open"]);
+    assert_eq!(
+        defects(&result_of(&dir_with(&objects), "headroom --set replications=1 -f in.json")),
+        ["model-gap:m5-large open"]
+    );
 }
 
 #[test]
 fn pods_that_run_only_in_the_dump_are_a_gap_of_the_model() {
     let dir = dir_with(&dense_dump());
-    for command in ["audit --no-fixes --replications 2", "run steady-state --replications 2", "headroom"] {
+    for command in
+        ["audit --no-fixes --replications 2", "run steady-state --replications 2", "headroom --set replications=1"]
+    {
         let result = result_of(&dir, &format!("{command} -f in.json"));
         assert_eq!(result["verdict"], "open", "{command}");
         assert_eq!(defects(&result), ["model-gap:m5-large open"], "{command}");
@@ -46,7 +51,7 @@ fn pods_that_run_only_in_the_dump_are_a_gap_of_the_model() {
 #[test]
 fn node_local_cache_takes_load_off_coredns() {
     let verdict = |objects: &[Value]| {
-        let command = "headroom -f in.json -f cluster.yaml --set coredns.names_per_second=30000";
+        let command = "headroom --set replications=1 -f in.json -f cluster.yaml --set coredns.names_per_second=30000";
         result_of(&dir_with(objects), command)["headroom"]["limits"]
             .as_array()
             .into_iter()
@@ -72,8 +77,10 @@ fn full_autoscaled_group() -> Vec<Value> {
 #[test]
 fn unknown_maximum_gives_open_and_the_auto_scaling_group_decides() {
     let dir = dir_with(&full_autoscaled_group());
-    let verdict =
-        |more: &str| result_of(&dir, &format!("headroom -f in.json --traffic-grows 3x {more}"))["verdict"].clone();
+    let verdict = |more: &str| {
+        result_of(&dir, &format!("headroom --set replications=1 -f in.json --traffic-grows 3x {more}"))["verdict"]
+            .clone()
+    };
     assert_eq!(verdict(""), "open");
     for (max, expected) in [(4, "missed"), (20, "met")] {
         let group = json!({
@@ -93,7 +100,10 @@ fn unknown_maximum_gives_open_and_the_auto_scaling_group_decides() {
 fn run_that_misses_for_an_unknown_maximum_is_open() {
     let dir = dir_with(&full_autoscaled_group());
     let verdict = |more: &str| {
-        result_of(&dir, &format!("run incidents/growth -f in.json --set growth=2 --sensitivity off {more}"))["verdict"]
+        result_of(
+            &dir,
+            &format!("run incidents/growth -f in.json --set growth=2 --replications 2 --sensitivity off {more}"),
+        )["verdict"]
             .clone()
     };
     assert_eq!(verdict(""), "open");

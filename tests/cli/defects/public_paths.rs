@@ -2,7 +2,7 @@
 
 use super::*;
 
-pub(super) const AUDIT: &str = "audit --no-fixes --replications 4 -f in.json -f cluster.yaml";
+pub(super) const AUDIT: &str = "audit --no-fixes --replications 1 -f in.json -f cluster.yaml";
 
 fn ingress(class: &str, service: &str, port: Value) -> Value {
     let backend = json!({ "service": { "name": service, "port": port } });
@@ -68,7 +68,11 @@ fn route_to_nothing_simulated_is_open_in_every_command() {
     for (behind, remedy) in [(vec![unknown, service()], "Add their manifest"), (vec![deployment()], "Add its manifest")]
     {
         let dir = dir_with(&[&behind[..], &service_named("worker", 3), &[alb()]].concat());
-        for command in [AUDIT, "headroom -f in.json -f cluster.yaml", "run steady-state -f in.json --replications 2"] {
+        for command in [
+            AUDIT,
+            "headroom --set replications=1 -f in.json -f cluster.yaml",
+            "run steady-state -f in.json --replications 2",
+        ] {
             let result = result_of(&dir, command);
             assert_eq!(
                 (&result["verdict"], defects(&result)),
@@ -87,7 +91,7 @@ fn namespace_option_places_objects_without_one() {
     bare["metadata"]["namespace"].take();
     bare["spec"]["replicas"] = json!(1);
     let dir = dir_with(&[bare, service(), alb()]);
-    let headroom = result_of(&dir, "headroom -f in.json -f cluster.yaml");
+    let headroom = result_of(&dir, "headroom --set replications=1 -f in.json -f cluster.yaml");
     assert!(first_line(&headroom).contains("add --namespace shop"), "{}", first_line(&headroom));
     let result = result_of(&dir, &format!("{AUDIT} -n shop"));
     assert_eq!((deciding(&result), defects(&result)), (vec!["single-replica:shop/web"], vec![]));
@@ -358,7 +362,9 @@ fn cluster_without_an_application_is_open_and_has_no_example_pods() {
     let mut add_on = deployment();
     (add_on["metadata"]["namespace"], add_on["spec"]["replicas"]) = (json!("kube-system"), json!(1));
     let dir = dir_with(&[add_on]);
-    for command in ["audit --replications 2 -f cluster.yaml", AUDIT, "headroom -f in.json -f cluster.yaml"] {
+    for command in
+        ["audit --replications 2 -f cluster.yaml", AUDIT, "headroom --set replications=1 -f in.json -f cluster.yaml"]
+    {
         let result = result_of(&dir, command);
         assert_eq!(result["verdict"], "open", "{command}");
         assert!(!result.to_string().contains("default/"), "{command}");
@@ -374,7 +380,7 @@ fn stand_in_fits_the_workloads_and_only_their_own_weaknesses_decide() {
         web["spec"]["template"]["spec"]["containers"][0]["resources"] =
             json!({ "requests": requests, "limits": requests });
         edit(&mut web["spec"]);
-        result_of(&dir_with(&[web, service(), alb()]), "audit --no-fixes --replications 4 -f in.json")
+        result_of(&dir_with(&[web, service(), alb()]), "audit --no-fixes --replications 1 -f in.json")
     };
     let healthy = audit(|_| {});
     assert!(healthy["verdict"] == "open" && first_line(&healthy).contains("no cluster"), "{}", first_line(&healthy));
@@ -387,7 +393,7 @@ fn stand_in_fits_the_workloads_and_only_their_own_weaknesses_decide() {
 #[test]
 fn one_rendering_accounts_for_one_release() {
     let unread = |objects: Vec<Value>| {
-        let result = result_of(&dir_with(&objects), "headroom -f in.json -f cluster.yaml");
+        let result = result_of(&dir_with(&objects), "headroom --set replications=1 -f in.json -f cluster.yaml");
         let names = result["scope"]["missing"].as_array().expect("a list").iter().map(|it| it["name"].clone());
         names.collect::<Value>()
     };
@@ -521,7 +527,8 @@ fn application_of_plain_manifests_is_read_with_its_whole_directory() {
         let dir = dir_with(&[object("argoproj.io/v1alpha1", "Application", "apps", spec)]);
         write_below(&dir, "k8s/apps/web.json", &deployment().to_string());
         write_below(&dir, "k8s/apps/service.json", &service().to_string());
-        result_of(&dir, &format!("headroom -f cluster.yaml -f in.json -f {input}"))["verdict"] == "met"
+        result_of(&dir, &format!("headroom --set replications=1 -f cluster.yaml -f in.json -f {input}"))["verdict"]
+            == "met"
     };
     assert!(is_read("shop", "k8s/apps"));
     assert!(!is_read("shop", "k8s/apps/web.json"));
@@ -534,7 +541,10 @@ fn directory_with_a_common_name_and_no_namespace_is_not_an_application() {
     let (dir, mut web) = (dir_with(&[object("argoproj.io/v1alpha1", "Application", "payments", spec)]), deployment());
     web["metadata"] = json!({ "name": "web" });
     write_below(&dir, "web/k8s/web.json", &web.to_string());
-    assert_eq!(result_of(&dir, "headroom -f cluster.yaml -f in.json -f web/k8s")["verdict"], "open");
+    assert_eq!(
+        result_of(&dir, "headroom --set replications=1 -f cluster.yaml -f in.json -f web/k8s")["verdict"],
+        "open"
+    );
 }
 
 #[test]

@@ -60,7 +60,7 @@ fn audit_of_a_real_snapshot_names_every_broken_workload_and_no_harmless_one() {
 #[test]
 fn service_without_a_ready_pod_is_missed_in_every_command_with_kubernetes_reason() {
     let dir = dir_with(&dump_with_all(&waiting("AReasonOfTheFuture")));
-    for command in ["audit", "run steady-state", "headroom"] {
+    for command in ["audit --replications 1", "run steady-state --replications 2", "headroom --set replications=1"] {
         let result = result_of(&dir, &format!("{command} -f in.json"));
         assert_eq!(defects(&result), ["not-ready:shop/web missed"], "{command}");
         assert_eq!(result["verdict"], "missed", "{command}");
@@ -70,7 +70,8 @@ fn service_without_a_ready_pod_is_missed_in_every_command_with_kubernetes_reason
 
 #[test]
 fn audit_has_one_deciding_weakness_for_pods_that_cannot_pull() {
-    let result = result_of(&dir_with(&dump_with_all(&waiting("ImagePullBackOff"))), "audit -f in.json");
+    let result =
+        result_of(&dir_with(&dump_with_all(&waiting("ImagePullBackOff"))), "audit --replications 1 -f in.json");
     let deciding = result["audit"]["weaknesses"].as_array().into_iter().flatten().filter(|it| it["decides"] == true);
     assert_eq!(Vec::from_iter(deciding.map(|it| &it["name"])), ["not-ready:shop/web"]);
     assert!(!result["audit"].to_string().contains("CrashLoopBackOff"));
@@ -99,7 +100,10 @@ fn young_pods_do_not_excuse_a_deployment_that_has_been_unavailable_for_hours() {
 
 #[test]
 fn one_broken_pod_of_three_is_named_and_does_not_decide() {
-    let result = result_of(&dir_with(&dump([ready(), ready(), waiting("ErrImagePull")])), "headroom -f in.json");
+    let result = result_of(
+        &dir_with(&dump([ready(), ready(), waiting("ErrImagePull")])),
+        "headroom --set replications=1 -f in.json",
+    );
     assert_eq!(defects(&result), ["not-ready:shop/web named"]);
     assert_eq!(result["verdict"], "met");
     assert!(result["short_answer"].to_string().contains("ErrImagePull"));
@@ -109,9 +113,9 @@ fn one_broken_pod_of_three_is_named_and_does_not_decide() {
 fn accepted_name_of_an_earlier_release_still_accepts_pods_that_are_not_ready() {
     let dir = dir_with(&dump_with_all(&waiting("ImagePullBackOff")));
     dir.write("limits.toml", "[service_limits.accepted]\n'unavailable:shop/web' = 'abandoned'\n");
-    assert_eq!(result_of(&dir, "audit -f in.json -f limits.toml --no-fixes")["verdict"], "met");
+    assert_eq!(result_of(&dir, "audit --replications 1 -f in.json -f limits.toml --no-fixes")["verdict"], "met");
     dir.write("limits.toml", "[service_limits.accepted]\n'startup-margin:shop/web' = 'a slow JVM'\n");
-    assert_eq!(result_of(&dir, "headroom -f in.json -f limits.toml")["verdict"], "missed");
+    assert_eq!(result_of(&dir, "headroom --set replications=1 -f in.json -f limits.toml")["verdict"], "missed");
 }
 
 #[test]
@@ -136,7 +140,7 @@ fn oom_kills_at_the_limit_of_a_pod_decide() {
     let (mut objects, limits) = (dump_with_all(&status), json!({ "limits": { "memory": "1Gi" } }));
     objects[0]["spec"]["template"]["spec"]["resources"] = limits.clone();
     objects.iter_mut().filter(|it| it["kind"] == "Pod").for_each(|pod| pod["spec"]["resources"] = limits.clone());
-    let result = result_of(&dir_with(&objects), "audit -f in.json --no-fixes");
+    let result = result_of(&dir_with(&objects), "audit --replications 1 -f in.json --no-fixes");
     assert_eq!(result["audit"]["weaknesses"][0]["name"], "oom-kill:shop/web");
     assert_eq!(result["verdict"], "missed");
 }

@@ -50,10 +50,13 @@ fn pod_cannot_leave_the_zone_of_its_volume() {
         deployment("index", 1, &(in_zone(zone) + CLAIM)).replace("replicas:", "strategy: {type: Recreate}, replicas:")
     };
     assert_has_regression(&diff(&store("a"), &store("b"), ONE_RUN), &["normal operation", "loans/index"]);
-    assert_eq!(diff(&store("a"), &store(""), "")["verdict"], "met");
-    assert_eq!(diff(&store("a"), &store("b").replace("claimName: data", "claimName: fresh"), "")["regressions"], 0);
+    assert_eq!(diff(&store("a"), &store(""), "--replications 2")["verdict"], "met");
+    assert_eq!(
+        diff(&store("a"), &store("b").replace("claimName: data", "claimName: fresh"), "--replications 2")["regressions"],
+        0
+    );
     assert_eq!(diff(&store("a").replace("replicas: 1", "replicas: 0"), &store("b"), ONE_RUN)["verdict"], "open");
-    let unknown = diff(&store(""), &store("b"), "");
+    let unknown = diff(&store(""), &store("b"), "--replications 2");
     assert!(unknown["verdict"] == "open" && summary_text(&unknown).contains("its volume may be in"), "{unknown}");
 }
 

@@ -55,7 +55,7 @@ queries:
   result: [{name: nodes, detail: PUT, scope: resource, mean: 20, peak: 1200, atPeak: 1200}]
 ",
     );
-    let (code, result) = study(&dir, "headroom -f cluster.toml -f load.yaml");
+    let (code, result) = study(&dir, "headroom --set replications=1 -f cluster.toml -f load.yaml");
     // At the peak, ten minutes of old revisions exceed the quota.
     assert_eq!((code, number(&super::limit(&result, "etcd-size")["breaks_at"])), (99, 1.0));
     assert_eq!(result["headroom"]["busiest_client"]["name"], "writes of nodes");

@@ -79,7 +79,7 @@ fn old_nodes_keep_their_spare_addresses() {
     let dir = cluster_dir(100, &format!("network.subnets = [{}]", Vec::from_iter(subnets).join(", ")));
     let dir = edited(edited(dir, "m5.2xlarge", "m5.4xlarge"), "replicas = 20, cpu = '1'", "replicas = 4, cpu = '12'");
     // Each node takes 60 addresses, so the subnets hold 12 nodes, and 15 with what is left.
-    assert_first_limit(&dir, "", "missed", "subnet", 3.0..4.0);
+    assert_first_limit(&dir, "--set replications=24", "missed", "subnet", 3.0..4.0);
 }
 
 #[test]
@@ -136,7 +136,10 @@ fn coredns_follows_its_measured_counters_and_its_autoscaling() {
         let head = "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {name: a, region: eu-west-1}";
         dir.write("eks.yaml", &format!("{head}\n{group}\n{add_on}\n"));
         dir.write("web.toml", &format!("{}measured_dns.queries = '34000/s'", super::WEB));
-        (1.0 / number(&limit(&study(&dir, "headroom -f eks.yaml -f web.toml").1, "coredns")["used"])).round()
+        (1.0 / number(
+            &limit(&study(&dir, "headroom --set replications=1 -f eks.yaml -f web.toml").1, "coredns")["used"],
+        ))
+        .round()
     };
     let values = [
         "autoScaling: {enabled: false}",

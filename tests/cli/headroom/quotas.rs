@@ -11,7 +11,7 @@ fn behind(balancer: &str, replicas: u32, more: &str) -> TestDir {
 
 #[test]
 fn a_default_quota_is_open_and_the_account_s_own_is_missed() {
-    let dir = behind("type = 'alb'", 400, "");
+    let dir = behind("type = 'alb', ports = 4", 100, "");
     assert_first_limit(&dir, "", "open", "alb-targets", 2.5..2.51);
     dir.write("quotas.json", r#"{"Quotas": [{"ServiceCode": "elasticloadbalancing", "QuotaCode": "L-7E6692B2", "QuotaName": "Targets per Application Load Balancer", "Value": 800.0}]}"#);
     assert_first_limit(&dir, "-f quotas.json", "missed", "alb-targets", 2.0..2.01);
@@ -30,12 +30,12 @@ fn an_nlb_counts_each_port_in_each_zone_that_it_reaches() {
 
 #[test]
 fn a_default_that_a_dump_exceeds_has_been_raised() {
-    let stated = behind("type = 'alb'", 1100, "");
+    let stated = behind("type = 'alb', ports = 10", 110, "");
     assert_eq!(headroom(&stated, "")["verdict"], "open");
     assert!(stated.run("check -f cluster.toml").1.contains("alb-targets"));
     let dump = behind(
-        "type = 'alb'",
-        1100,
+        "type = 'alb', ports = 10",
+        110,
         "observed_nodes = [{ group = 'general', instance_type = 'm5.2xlarge', zone = 'eu-west-1a', names = ['one'] }]",
     );
     assert!(!dump.run("check -f cluster.toml").1.contains("alb-targets"));

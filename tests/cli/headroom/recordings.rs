@@ -3,6 +3,7 @@
 use super::{number, study};
 use crate::studies::parse_json;
 use crate::support::TestDir;
+use crate::sweeps::sweep_length;
 use serde_json::Value;
 
 const RECORDINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real-software/api-load");
@@ -35,13 +36,15 @@ fn scrapes_and_audit_logs_each_give_the_rates_that_were_sent() {
 /// The accuracy page has the predictions that were written down before the measurements.
 #[test]
 fn headroom_is_no_further_from_the_measurements_than_its_first_predictions() {
-    for mix in measurements() {
+    for mix in measurements().into_iter().rev().take(sweep_length(1, usize::MAX)) {
         let settings = mix["settings"].as_array().expect("settings").iter().filter_map(Value::as_str);
         let flags: String = settings.map(|setting| format!(" --set {setting}")).collect();
         let (files, quota_gb) =
             (["prom.gz", "log.gz"].map(|it| recording(&mix, it)), number(&mix["quota_bytes"]) / 1e9);
-        let line =
-            format!("headroom -f {}{flags} --set etcd.quota_gb={quota_gb} --traffic-grows 100x", files.join(" -f "));
+        let line = format!(
+            "headroom -f {}{flags} --set api_server.count=1 --set etcd.quota_gb={quota_gb} --traffic-grows 100x",
+            files.join(" -f ")
+        );
         let (_, result) = study(&TestDir::new(), &line);
         let growths =
             ["api-cpu", "api-seats", "api-memory"].map(|kind| super::limit(&result, kind)["breaks_at"].as_f64());

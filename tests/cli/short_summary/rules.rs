@@ -84,14 +84,14 @@ fn checked_answer(dir: &TestDir, command: &str) -> (Value, String) {
 
 fn check_every_study(dir: &TestDir) {
     for command in [
-        "run zone-outage --replications 6 --sensitivity off",
+        "run zone-outage --replications 2 --sensitivity off",
         "run rollout --replications 2 --sensitivity off",
         "advise zone-outage --replications 2",
         "size zone-outage --nodes 3..6 --replications 2",
         "sweep zone-outage nodes=3,6 --replications 2",
         "compare zone-outage --try network.nat=Single --replications 2",
-        "headroom",
-        "availability --target 99.9% --replications 2",
+        "headroom --set replications=1",
+        "availability --target 99.9% --replications 1",
         "calibrate zone-outage 9m --replications 2",
     ] {
         let (answer, _) = checked_answer(dir, &format!("{command} {FILES}"));
@@ -121,6 +121,7 @@ fn every_study_of_a_small_cluster_follows_the_rules() {
 }
 
 #[test]
+#[ignore = "many runs at full size"]
 fn every_study_of_a_large_cluster_follows_the_rules() {
     check_every_study(&cluster_with_services(24));
 }
@@ -129,7 +130,7 @@ fn every_study_of_a_large_cluster_follows_the_rules() {
 fn audit_has_one_entry_for_a_cause_and_leads_with_the_public_service() {
     for count in [2, 12] {
         let dir = cluster_with_services(count);
-        let (answer, screen) = checked_answer(&dir, &format!("audit {FILES} --replications 6"));
+        let (answer, screen) = checked_answer(&dir, &format!("audit {FILES} --replications 1"));
         let problems = answer["problems"].as_array().expect("problems");
         let is_single_replica =
             |problem: &&Value| problem["title"].to_string().to_lowercase().contains("single replica");

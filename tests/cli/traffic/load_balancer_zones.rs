@@ -111,7 +111,7 @@ fn downtime_and_diagnoses(dir: &TestDir, options: &str) -> (f64, String) {
 #[test]
 fn audit_of_an_nlb_with_one_subnet_names_and_fixes_its_zones() {
     let dir = shop(&[&nlb("ip", &["subnets: subnet-0123456789abcdef0"])]);
-    let (code, out, err) = dir.run("audit -f cluster.yaml -f shop.yaml --format json --quiet");
+    let (code, out, err) = dir.run("audit --replications 1 -f cluster.yaml -f shop.yaml --format json --quiet");
     assert_eq!(code, 99, "{err}");
     let result: Value = serde_json::from_str(&out).expect("JSON");
     let weakness = &result["audit"]["weaknesses"][0];
@@ -275,7 +275,7 @@ fn alb_without_cross_zone_load_balancing_warns_if_a_zone_can_be_empty() {
 fn diff_fails_the_removal_of_subnets() {
     let dir = shop(&[&nlb("ip", &["subnets: a, b, c"])]);
     dir.write("new.yaml", &dir.read("shop.yaml").replace("subnets: a, b, c", "subnets: a"));
-    let (code, out, err) = dir.run("diff shop.yaml new.yaml -f cluster.yaml --format json --out out");
+    let (code, out, err) = dir.run("diff shop.yaml new.yaml --replications 2 -f cluster.yaml --format json --out out");
     assert_eq!(code, 99, "{out}{err}");
     let result: Value = serde_json::from_str(&out).expect("JSON");
     let rows = result["rows"].as_array().expect("a list");

@@ -96,7 +96,11 @@ fn every_declared_parameter_is_read_by_the_model() {
             let mut after = line.split(&field).skip(1);
             after.any(|rest| !rest.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_' || c == '('))
         };
-        assert!(files.iter().any(|(_, code)| code.lines().any(is_read)), "nothing reads {}", declared.path);
+        assert!(
+            files.iter().any(|(_, code)| code.contains(&field) && code.lines().any(is_read)),
+            "nothing reads {}",
+            declared.path
+        );
     }
 }
 

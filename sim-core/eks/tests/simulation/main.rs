@@ -3,6 +3,8 @@
 
 #[path = "../harness/mod.rs"]
 mod harness;
+#[path = "../../../../tests/support/sweeps.rs"]
+mod sweeps;
 
 mod api_server;
 mod api_server_lifecycle;

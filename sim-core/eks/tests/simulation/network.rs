@@ -4,6 +4,7 @@
 use crate::harness::{
     TestScenario, at_minute, base_scenario, failure_count, find_timeline_event, metric_value, request_stats,
 };
+use crate::sweeps::sweep_length;
 use sim_eks::plan::{
     AwsService, Change, Client, ClientLocation, ConnectedNetwork, Connection, EndpointAccess, ExternalClient, Family,
     NatMode, Network, Peer, Rule, VpcLayout, Webhook, WebhookRules, ZoneId,
@@ -475,7 +476,7 @@ fn reachability_if_uniform<'p>(mut paths: impl Iterator<Item = &'p Path>) -> Opt
 #[test]
 fn reported_paths_match_request_outcomes_in_random_networks() {
     let mut seen = BTreeMap::new();
-    for case in 0..150 {
+    for case in 0..sweep_length(20, 150) as _ {
         let scenario = random_network_with_exec_and_webhook(case);
         let (before, after) = (run_until_minute(&scenario, 35).paths(), run_until_minute(&scenario, 39).paths());
         if before.iter().zip(&after).any(|(before, after)| before.open != after.open) {
@@ -542,7 +543,7 @@ fn reported_paths_match_request_outcomes_in_random_networks() {
     }
     for flow in ["endpoint", "exec", "webhook"] {
         let found = [true, false].map(|open| seen.get(&(flow, open)).copied().unwrap_or(0));
-        assert!(found.iter().all(|count| *count >= 3), "open and closed: {seen:?}");
+        assert!(found.iter().all(|count| *count >= sweep_length(0, 3)), "open and closed: {seen:?}");
     }
 }
 

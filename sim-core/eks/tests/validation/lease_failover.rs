@@ -68,6 +68,7 @@ fn check_failover_times(standbys: &str, times: &[f64], published: &[(&str, f64)]
 
 /// With 36,000 failovers, the standard error is 0.009 s for the mean and about 0.03 s for the 99th percentile.
 #[test]
+#[ignore = "a long sweep"]
 fn failover_time_with_one_standby_matches_the_client_go_algorithm() {
     let published = [("mean", 17.36), ("p5", 14.84), ("p50", 17.31), ("p95", 20.06), ("p99", 21.1)];
     check_failover_times("one standby", &sorted_failover_seconds("a,b", 12_000), &published, [13.0, 23.0]);

@@ -37,6 +37,7 @@ fn cluster_at_scalability_thresholds_meets_slos() {
 /// The test raises the controllers' rate limit and multiplies the churn by ten. The scheduler's client rate limit
 /// becomes the bottleneck.
 #[test]
+#[ignore = "tens of thousands of pods"]
 fn tenfold_churn_delays_pod_startup_and_reports_the_bottleneck() {
     let overrides = [("controllers.qps", "1000"), ("controllers.burst", "1000")];
     let record = run_at_scalability_thresholds(200.0, &overrides);

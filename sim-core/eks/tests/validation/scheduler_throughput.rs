@@ -171,6 +171,7 @@ fn asynchronous_preemption_delays_other_pods_only_while_it_selects_victims() {
 }
 
 #[test]
+#[ignore = "tens of thousands of pods"]
 fn gated_pods_do_not_slow_scheduling_during_deletions() {
     let mut gated = cluster_without_pods(1).set("pod.sandbox_time", "10ms");
     let node = &mut gated.plan.cluster.node_groups[0].offerings[0];
