@@ -5,6 +5,8 @@ from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 
+from failing_seeds import FailingSeeds
+
 
 def main(
     description: str | None,
@@ -17,19 +19,30 @@ def main(
     parser.add_argument("program", type=Path, help="the ekssim to test")
     parser.add_argument("--first", type=int, default=0, help="the first seed (default: 0)")
     parser.add_argument("--count", type=int, default=len(kinds), help="the number of cases (default: one per kind)")
+    parser.add_argument("--replay", action="store_true", help="also check the seeds that have failed before")
     if check_directory:
         parser.add_argument("directories", type=Path, nargs="*", help="further clusters to check")
     arguments = parser.parse_intermixed_args()
+    if not arguments.program.is_file():
+        parser.error(f"no such program: {arguments.program}")
     counts: Counter[str] = Counter()
 
-    def report(name: str, problems: list[str]) -> None:
-        counts["failed" if problems else "passed"] += 1
-        print(f"{'FAILED' if problems else 'passed'} {name}", *problems, sep="\n  ", flush=True)
+    def report(outcome: str, name: str, problems: list[str]) -> None:
+        counts[outcome] += 1
+        print(f"{outcome.upper() if problems else outcome} {name}", *problems, sep="\n  ", flush=True)
 
-    for seed in range(arguments.first, arguments.first + arguments.count):
-        report(f"{seed} {kinds[seed % len(kinds)]}", check(arguments.program.resolve(), seed))
+    kept, seeds = FailingSeeds(), range(arguments.first, arguments.first + arguments.count)
+    for seed in [*(kept.outside(seeds) if arguments.replay else []), *seeds]:
+        try:
+            problems = check(arguments.program.resolve(), seed)
+        except (Exception, SystemExit):
+            # A command that crashes ends the script, even for a known seed.
+            kept.record(seed, has_failed=True)
+            raise
+        report(kept.record(seed, bool(problems)), f"{seed} {kinds[seed % len(kinds)]}", problems)
     if check_directory:
         for directory in arguments.directories:
-            report(str(directory), check_directory(arguments.program.resolve(), directory))
+            problems = check_directory(arguments.program.resolve(), directory)
+            report("failed" if problems else "passed", str(directory), problems)
     print(f"{counts.total()} cases: {dict(sorted(counts.items()))}")
     return int(counts["failed"] > 0)

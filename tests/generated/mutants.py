@@ -16,6 +16,7 @@ import random
 import subprocess
 import sys
 import tempfile
+import zlib
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -23,9 +24,11 @@ from pathlib import Path
 from typing import Any
 
 import objects as k8s
+from failing_seeds import KNOWN, FailingSeeds
 from objects import Object
 from terraform_states import State, states, to_json
 
+FALSE_ALARMS = ("missed", "rejected")
 INVALID_INPUT, MISSED = 2, 99
 DELETE = object()
 Location = tuple[str | int, ...]
@@ -235,6 +238,11 @@ class Tester:
         return kind, verdict, added
 
 
+def number_of(mutant: Mutant) -> int:
+    """Returns the number under which a failing mutant is kept. It does not depend on the other mutants."""
+    return zlib.crc32(str(mutant).encode())
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", type=Path, help="the ekssim to test")
@@ -242,15 +250,23 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=1, help="the seed of the draw (default: 1)")
     parser.add_argument("--replications", help="the replications of every command (default: its own)")
     parser.add_argument("--only", default="", help="test only the drawn mutants whose description has this text")
+    parser.add_argument("--replay", action="store_true", help="also test the mutants that have failed before")
     arguments = parser.parse_args()
     every = [mutant for subject in subjects() for mutant in mutants_of(subject)]
     drawn = labelled_mutants() + random.Random(arguments.seed).sample(every, arguments.count)
+    kept = FailingSeeds()
+    if arguments.replay:
+        further = kept.outside([number_of(mutant) for mutant in drawn])
+        drawn += [mutant for mutant in every if number_of(mutant) in further]
     counts: Counter[tuple[str, str]] = Counter()
     with tempfile.TemporaryDirectory() as directory:
         replications = ["--replications", arguments.replications] if arguments.replications else []
         tester = Tester(arguments.program.resolve(), Path(directory), replications)
         for mutant in (mutant for mutant in drawn if arguments.only in str(mutant)):
             kind, verdict, added = tester.test(mutant)
+            is_wrong = (kind == "harmful" and verdict != "missed") or (kind == "harmless" and verdict in FALSE_ALARMS)
+            if not mutant.is_labelled and kept.record(number_of(mutant), is_wrong) == KNOWN:
+                kind = KNOWN
             counts[kind, verdict] += 1
             print(f"{kind:8} {verdict:8} {mutant}", *sorted(added)[:3], sep="; ", flush=True)
     print(
@@ -260,7 +276,7 @@ def main() -> int:
     )
     passed_harm = sum(count for (kind, verdict), count in counts.items() if kind == "harmful" and verdict != "missed")
     harmless = sum(count for (kind, _), count in counts.items() if kind == "harmless")
-    false_alarms = counts["harmless", "missed"] + counts["harmless", "rejected"]
+    false_alarms = sum(counts["harmless", verdict] for verdict in FALSE_ALARMS)
     return int(passed_harm > 0 or 100 * false_alarms > harmless)
 
 

@@ -7,17 +7,16 @@ fixes and the edits must stay the same, apart from that name.
 Random draws are keyed by names. So each defect does harm in every placement, and figures are not compared.
 """
 
-import argparse
 import json
 import re
 import subprocess
 import sys
 import tempfile
-from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+import cases
 import objects as k8s
 from objects import Object
 from random_clusters import Swarm
@@ -210,7 +209,7 @@ def normalized(answer: Object) -> Object:
     return {key: sorted(value) if isinstance(value, list) else value for key, value in plain.items()}
 
 
-def check(program: Path, case: Case) -> list[str]:
+def compare_audits(program: Path, case: Case) -> list[str]:
     """Returns what is wrong."""
     before, after = (normalized(audit(program, case.cluster(shares_name))) for shares_name in (False, True))
     # Two audits that find nothing would agree too.
@@ -220,23 +219,13 @@ def check(program: Path, case: Case) -> list[str]:
     return [f"{key}: {before[key]} became {after.get(key)}" for key in before if before[key] != after.get(key)]
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("program", type=Path, help="the ekssim to test")
-    parser.add_argument("--first", type=int, default=0, help="the first seed (default: 0)")
-    parser.add_argument("--count", type=int, default=len(DEFECTS), help="the number of cases (default: one per defect)")
-    parser.add_argument("--show", action="store_true", help="print the input of each case that fails")
-    arguments = parser.parse_args()
-    counts: Counter[str] = Counter()
-    for case in map(draw_case, range(arguments.first, arguments.first + arguments.count)):
-        problems = check(arguments.program.resolve(), case)
-        counts["failed" if problems else "passed"] += 1
-        print(f"{'FAILED' if problems else 'passed'} {case}", *problems, sep="\n  ", flush=True)
-        if problems and arguments.show:
-            print(*(f"# {name}\n{text}" for name, text in case.cluster(True).files().items()), sep="\n")
-    print(f"{counts.total()} cases: {dict(sorted(counts.items()))}")
-    return int(counts["failed"] > 0)
+def check(program: Path, seed: int) -> list[str]:
+    """Returns the problems of a seed, followed by its input if there are any."""
+    case = draw_case(seed)
+    problems = compare_audits(program, case)
+    files = [f"# {name}\n{text}" for name, text in case.cluster(True).files().items()]
+    return [str(case), *problems, *files] if problems else []
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(cases.main(__doc__, [defect.role for defect in DEFECTS], check))

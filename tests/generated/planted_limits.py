@@ -3,17 +3,17 @@
 It then runs each cluster at 0.8 and at 1.25 times the growth that `headroom` gave: the first must pass, and the second not.
 """
 
-import argparse
 import json
 import math
 import random
 import subprocess
 import sys
 import tempfile
-from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
+
+import cases
 
 AUTOSCALER = '[autoscaler]\nkind = "cluster-autoscaler"\n'
 ZONES = "abc"
@@ -137,41 +137,27 @@ def call(program: Path, directory: Path, command: str) -> Any:
     return json.loads((directory / "out/result.json").read_text())
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("program", type=Path, help="the ekssim to test")
-    parser.add_argument("--first", type=int, default=0, help="the first seed (default: 0)")
-    parser.add_argument("--count", type=int, default=100, help="the number of clusters (default: 100)")
-    parser.add_argument("--keep", type=Path, help="a directory for the clusters that fail a check")
-    arguments = parser.parse_args()
-    program, passed = arguments.program.resolve(), Counter[str]()
-    for seed in range(arguments.first, arguments.first + arguments.count):
-        kind, cluster = list(PLANTERS)[seed % len(PLANTERS)], Cluster(seed)
-        text = cluster.toml(PLANTERS[kind](cluster))
-        with tempfile.TemporaryDirectory() as name:
-            directory = Path(name)
-            (directory / "cluster.toml").write_text(text)
-            limits = call(program, directory, "headroom")["headroom"]["limits"]
-            nearest: Any = next(
-                (it for it in limits if it["measured"] and it["breaks_at"]), {"kind": None, "breaks_at": 10}
-            )
-            run = "run incidents/growth --replications 1 --sensitivity off --set scaling.enabled=false --set growth="
-            below, above = (call(program, directory, f"{run}{nearest['breaks_at'] * it:.3f}x") for it in (0.8, 1.25))
-        checks = {
-            "named": nearest["kind"] == kind,
-            "passes at 0.8": below["verdict"] == "met",
-            "harmed at 1.25": above["verdict"] != "met",
-        }
-        passed.update(check for check, holds in checks.items() if holds)
-        failed = [f"NOT {check}" for check, holds in checks.items() if not holds]
-        print(
-            f"{seed:3} {kind:16} found {nearest['kind']} at {nearest['breaks_at']:.2f}", *failed, sep="; ", flush=True
+def check(program: Path, seed: int) -> list[str]:
+    """Returns the problems of a seed, followed by its input if there are any."""
+    kind, cluster = list(PLANTERS)[seed % len(PLANTERS)], Cluster(seed)
+    text = cluster.toml(PLANTERS[kind](cluster))
+    with tempfile.TemporaryDirectory() as name:
+        directory = Path(name)
+        (directory / "cluster.toml").write_text(text)
+        limits = call(program, directory, "headroom")["headroom"]["limits"]
+        nearest: Any = next(
+            (it for it in limits if it["measured"] and it["breaks_at"]), {"kind": None, "breaks_at": 10}
         )
-        if failed and arguments.keep:
-            (arguments.keep / f"{seed}.toml").write_text(text)
-    print(f"Of {arguments.count}:", ", ".join(f"{count} {check}" for check, count in passed.items()))
-    return int(len(passed) < 3 or min(passed.values()) < 0.95 * arguments.count)
+        run = "run incidents/growth --replications 1 --sensitivity off --set scaling.enabled=false --set growth="
+        below, above = (call(program, directory, f"{run}{nearest['breaks_at'] * it:.3f}x") for it in (0.8, 1.25))
+    checks = {
+        "named": nearest["kind"] == kind,
+        "passes at 0.8": below["verdict"] == "met",
+        "harmed at 1.25": above["verdict"] != "met",
+    }
+    failed = [f"NOT {claim}" for claim, holds in checks.items() if not holds]
+    return [f"found {nearest['kind']} at {nearest['breaks_at']:.2f}", *failed, text] if failed else []
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(cases.main(__doc__, list(PLANTERS), check))

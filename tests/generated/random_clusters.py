@@ -2,7 +2,7 @@
 
 import json
 import random
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import objects as k8s
 from objects import Object
@@ -59,6 +59,8 @@ class Case:
     settings: list[str]
     # The lines of a TOML file that is read beside the objects.
     measurements: list[str]
+    # Further objects, which must load beside `objects` if they load without them.
+    second_team: list[Object] = field(default_factory=list)
 
     def scenario(self) -> str:
         """Returns a scenario file that has the settings, and then one line for each step."""

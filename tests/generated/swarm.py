@@ -1,13 +1,13 @@
 """A swarm test: each seed turns on a random subset of all features, and runs the studies on that small cluster.
 
 Nothing may panic, every count must be conserved, `import` must round-trip, and a MET must have no outage over a limit.
-No answer may omit a harmful event.
-A failure prints its seed and a reduced input. For a long run, pass a build with debug assertions (`cargo build`).
+No answer may omit a harmful event. Most clusters are degenerate, and files that load separately must load together.
+A failure keeps its seed, and prints a reduced input. For a long run, pass a build with debug assertions (`cargo build`).
 """
 
 import argparse
+import itertools
 import json
-import random
 import re
 import resource
 import subprocess
@@ -18,6 +18,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from degenerate_clusters import reshape
+from failing_seeds import FailingSeeds
 from objects import Object, to_yaml
 from random_clusters import Case, draw_case, inline_table
 
@@ -26,18 +28,25 @@ RESULT_CODES = (0, 99)
 TIMEOUT_S = 600
 RUN = "run scenario.toml --replications 2 --sensitivity off"
 HARMFUL_EVENTS = {"control-plane/refused", "daemonset/blocked", "dns/overloaded", "pod/work-lost", "update/fails"}
-# Each seed also runs one of these.
+# Each seed runs an audit, and takes two of these in turn. Their number is coprime to that of the shapes, so every
+# study meets every shape.
 STUDIES = [
-    *["audit -f cluster.yaml --no-fixes --replications 1"] * 4,
-    "audit -f cluster.yaml --replications 1",
+    "audit -f cluster.yaml --replications 1 --patch fix",
+    "headroom -f cluster.yaml",
     "advise scenario.toml -f cluster.yaml --replications 2",
     "size scenario.toml -f cluster.yaml --replications 1 --group core --nodes 2..4",
-    "run az-failure -f cluster.yaml --replications 1",
+    "size -f cluster.yaml --replications 1",
+    "run zone-outage -f cluster.yaml --replications 1",
     "diff cluster.yaml changed.yaml --replications 1",
-    *["headroom -f cluster.yaml"] * 2,
     "availability -f cluster.yaml --replications 1",
     "sweep scenario.toml network.nat=Single,HighlyAvailable -f cluster.yaml --replications 1",
+    "compare scenario.toml --try network.nat=Single -f cluster.yaml --replications 1",
+    "benchmark cluster.yaml --replications 1",
+    "calibrate zone-outage 6m -f cluster.yaml --replications 1",
 ]
+AUDIT = "audit -f cluster.yaml --no-fixes --replications 1"
+# The other studies may refuse a cluster that lacks what they ask about.
+ALWAYS_ANSWER = ("audit", "headroom", "run")
 
 
 class Violation(Exception):
@@ -47,6 +56,7 @@ class Violation(Exception):
 class Program:
     def __init__(self, path: Path, directory: Path, seed: int) -> None:
         self.path, self.directory, self.seed = path, directory, seed
+        self.answered_studies: list[str] = []
 
     def call(self, command: str) -> subprocess.CompletedProcess[str]:
         try:
@@ -71,8 +81,8 @@ class Program:
         return json.loads((self.directory / name).read_text())
 
     def write(self, case: Case) -> None:
-        (self.directory / "cluster.yaml").write_text(to_yaml(case.objects))
-        (self.directory / "changed.yaml").write_text(to_yaml(changed(case.objects)))
+        (self.directory / "cluster.yaml").write_text(to_yaml(case.objects + case.second_team))
+        (self.directory / "changed.yaml").write_text(to_yaml(changed(case.objects + case.second_team)))
         (self.directory / "measured.toml").write_text("\n".join(case.measurements))
         (self.directory / "scenario.toml").write_text(case.scenario())
 
@@ -134,17 +144,39 @@ def check_round_trip(program: Program, record: Object) -> None:
         raise Violation("the output of import gives other runs")
 
 
+def check_teams_load_together(program: Program, case: Case) -> None:
+    results = []
+    for objects in (case.objects, case.objects[:1] + case.second_team, case.objects + case.second_team):
+        (program.directory / "teams.yaml").write_text(to_yaml(objects))
+        results.append(program.call("check -f teams.yaml"))
+    if [done.returncode == INVALID_INPUT for done in results] == [False, False, True]:
+        raise Violation("files that load separately do not load together", results[-1].stderr[:1000])
+
+
+def check_study(program: Program, command: str) -> None:
+    name, done = command.split()[0], program.simulate(command, "study")
+    if done.returncode == INVALID_INPUT:
+        if name in ALWAYS_ANSWER:
+            raise Violation("a study refuses a cluster that runs", command, done.stderr[:1000])
+        return
+    program.answered_studies.append(name)
+    if name == "audit":
+        check_audit(program.read("study/result.json"))
+
+
 def check(program: Program, case: Case) -> str:
     """Runs all checks, and returns the verdict of the run, or `invalid` if the input is rejected."""
     program.write(case)
+    if case.second_team:
+        check_teams_load_together(program, case)
     if program.simulate(f"{RUN} -f cluster.yaml", "run").returncode == INVALID_INPUT:
         return "invalid"
     record, result = program.read("run/record.json"), program.read("run/result.json")
     check_run(record, result)
     check_round_trip(program, record)
-    study = random.Random(program.seed).choice(STUDIES)
-    if program.simulate(study, "study").returncode in RESULT_CODES and study.startswith("audit"):
-        check_audit(program.read("study/result.json"))
+    check_study(program, AUDIT)
+    for index in (2 * program.seed, 2 * program.seed + 1):
+        check_study(program, STUDIES[index % len(STUDIES)])
     return str(result.get("verdict"))
 
 
@@ -194,26 +226,38 @@ def main() -> int:
     parser.add_argument("--seeds", type=int, default=sys.maxsize, help="the number of seeds (default: no limit)")
     parser.add_argument("--cpu-minutes", type=float, default=120, help="the CPU time to use (default: 120)")
     parser.add_argument("--no-reduce", action="store_true", help="print a failing input as it was drawn")
+    parser.add_argument("--replay", action="store_true", help="first check the seeds that have failed before")
     arguments = parser.parse_args()
     path = arguments.program.resolve()
     schema = read_schema(path)
     counts: Counter[str] = Counter()
-    for seed in range(arguments.first, arguments.first + arguments.seeds):
+    answers: Counter[str] = Counter()
+    kept, seeds = FailingSeeds(), range(arguments.first, arguments.first + arguments.seeds)
+    for seed in itertools.chain(kept.outside(seeds) if arguments.replay else [], seeds):
         if cpu_seconds() >= 60 * arguments.cpu_minutes:
             break
         with tempfile.TemporaryDirectory() as directory:
-            program, case = Program(path, Path(directory), seed), draw_case(seed, schema)
+            program, case = Program(path, Path(directory), seed), reshape(draw_case(seed, schema), seed)
             try:
                 case = without_invalid_steps(program, case)
                 counts[check(program, case)] += 1
+                kept.record(seed, has_failed=False)
+                answers.update(program.answered_studies)
             except Violation as violation:
-                counts["failed"] += 1
+                counts[kept.record(seed, has_failed=True)] += 1
                 case = case if arguments.no_reduce else reduce(program, case, violation)
                 print(f"== seed {seed}:", *violation.args, sep="\n")
                 print("# measured.toml", *case.measurements, sep="\n")
-                print(f"# scenario.toml\n{case.scenario()}# cluster.yaml\n{to_yaml(case.objects)}", flush=True)
+                print(
+                    f"# scenario.toml\n{case.scenario()}# cluster.yaml\n{to_yaml(case.objects + case.second_team)}",
+                    flush=True,
+                )
     print(f"{counts.total()} seeds in {cpu_seconds():.0f} CPU s: {dict(sorted(counts.items()))}")
-    # A generator whose clusters are mostly rejected would test little.
+    print(f"Answers: {dict(sorted(answers.items()))}")
+    # A generator whose clusters are mostly rejected would test little, and so would a study that always refuses.
+    silent = {command.split()[0] for command in STUDIES} - set(answers)
+    if silent and counts.total() >= 2 * len(STUDIES):
+        sys.exit(f"These studies never answered: {sorted(silent)}")
     return int(counts["failed"] > 0 or 2 * counts["invalid"] > counts.total())
 
 
