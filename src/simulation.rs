@@ -125,7 +125,7 @@ impl Simulation {
         let (source, options) = (self.source(Some(&imported)), self.options());
         let format_command = |sets: &[String]| self.run_command(Audit::SCENARIO, sets);
         let audit = Audit::new(source, &format_command)?;
-        if !audit.has_limits() {
+        if !audit.can_judge() {
             return Err(SimulationError::NoLimits);
         }
         // Without workloads there is nothing to fit, and the scenario's example pods may not load.

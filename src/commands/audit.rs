@@ -68,9 +68,9 @@ pub fn audit(arguments: &arguments::Audit) -> Result<Completion, Failure> {
             )));
         }
     }
-    if !audit.has_limits() {
+    if !audit.can_judge() {
         return Err(Failure::Usage(
-            "audit judges services by their downtime limits, but your settings remove them all".to_owned(),
+            "audit judges services by their downtime limits, but your settings remove them all, or your files have no service".to_owned(),
         ));
     }
     let is_sharded = common.shard.is_some() || common.merged_shards.is_some();

@@ -116,6 +116,12 @@ impl<'a> Audit<'a> {
         self.cluster.judged_services().any(|(_, service)| service.limit.is_some())
     }
 
+    /// Returns whether the audit can give a verdict. That takes a limit, unless nothing runs at all, as in a new EKS
+    /// Auto Mode cluster. The verdict is then OPEN.
+    pub fn can_judge(&self) -> bool {
+        self.has_limits() || !self.cluster.has_application && self.cluster.judged_services().next().is_none()
+    }
+
     /// Sets whether a weakness that needs two failures makes the verdict MISSED.
     #[must_use]
     pub fn with_pairs_in_verdict(self, fails_on_pairs: bool) -> Self {

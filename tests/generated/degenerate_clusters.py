@@ -27,6 +27,10 @@ def remove_nodes(case: Case) -> None:
 
 def no_application(case: Case, draw: random.Random) -> None:
     case.objects = draw.choice([case.objects[:1], [each for each in case.objects if not is_application(each)]])
+    # Without node groups, Auto Mode does not even run CoreDNS.
+    if "autoModeConfig" in case.objects[0]:
+        for key in GROUP_LISTS:
+            case.objects[0].pop(key, None)
     case.settings = [line for line in case.settings if not line.startswith("traffic")]
     case.measurements = [line for line in case.measurements if "app/web" not in line]
 

@@ -94,3 +94,10 @@ fn workload_of_another_kind_may_have_the_name_of_an_add_on() {
         assert_eq!(code, 0, "{errors}");
     }
 }
+
+#[test]
+fn audit_of_auto_mode_without_any_pod_is_open() {
+    let (dir, (without_nodes, _)) = (TestDir::new(), CLUSTER.split_once("managedNodeGroups").expect("a node group"));
+    dir.write("cluster.yaml", &format!("{without_nodes}autoModeConfig: {{enabled: true}}\n"));
+    assert_eq!(result_of(&dir, &format!("{AUDIT} cluster.yaml"))["verdict"], "open");
+}
