@@ -12,7 +12,7 @@ use sim_eks::Model;
 use sim_eks::objects::AutoscalerPods;
 use sim_eks::plan::{
     AutoscalerKind, AwsService, Cluster, CreationOptions, NodeAutoscaler, NodeRequirement, Note, NoteKind, Operator,
-    PlannedWorkload, SYSTEM_CLUSTER_CRITICAL, Toleration, WorkloadSettings,
+    PlannedWorkload, SYSTEM_CLUSTER_CRITICAL, Toleration,
 };
 use sim_eks::quantity::Resources;
 
@@ -333,6 +333,11 @@ fn autoscaler_deployment(
     errors: &mut Errors,
 ) -> PlannedWorkload {
     let count = |key: &str, default: u64| fields.and_then(|fields| fields.count(key)).copied().unwrap_or(default);
+    let mut control = fields.map(|fields| read_settings(fields, errors)).unwrap_or_default();
+    // A table without an image is no whole Deployment, and gets the priority that both Helm charts set.
+    if present_keys(fields, &["image", "priority"]).next().is_none() {
+        control.priority = SYSTEM_CLUSTER_CRITICAL;
+    }
     PlannedWorkload {
         namespace: fields.and_then(|fields| fields.text("namespace")).map_or("kube-system", String::as_str).to_owned(),
         name: name.to_owned(),
@@ -344,10 +349,7 @@ fn autoscaler_deployment(
         node_selector: fields.map(|fields| string_map_of(fields, "node_selector")).unwrap_or_default(),
         tolerations: fields.map(|fields| read_tolerations(fields, errors)).unwrap_or_default(),
         spread_zones: false,
-        control: match fields {
-            Some(fields) => read_settings(fields, SYSTEM_CLUSTER_CRITICAL, errors),
-            None => WorkloadSettings { priority: SYSTEM_CLUSTER_CRITICAL, ..WorkloadSettings::default() },
-        },
+        control,
     }
 }
 

@@ -136,12 +136,12 @@ fn read_deployment(
         node_selector: string_map_of(fields, "node_selector"),
         tolerations,
         spread_zones: *fields.flag("spread_zones")?,
-        control: read_settings(fields, 0, errors),
+        control: read_settings(fields, errors),
     })
 }
 
 /// Reads the settings of a Deployment or StatefulSet, which may be a node autoscaler.
-pub(super) fn read_settings(fields: &Fields, default_priority: i32, errors: &mut Errors) -> WorkloadSettings {
+pub(super) fn read_settings(fields: &Fields, errors: &mut Errors) -> WorkloadSettings {
     WorkloadSettings {
         kind: match fields.text("kind").map(String::as_str) {
             Some("StatefulSet") => WorkloadKind::StatefulSet,
@@ -150,7 +150,7 @@ pub(super) fn read_settings(fields: &Fields, default_priority: i32, errors: &mut
         budget: read_disruption_budget(fields, errors),
         autoscaler: read_hpa_settings(fields, errors),
         load_milli_cpu: fields.count("load").copied(),
-        priority: read_priority(fields, errors).unwrap_or(default_priority),
+        priority: read_priority(fields, errors).unwrap_or(0),
         placing: scheduling::read_constraints(fields, errors),
         labels: string_map_of(fields, "labels"),
         max_unavailable: read_pod_count(fields, "max_unavailable", f64::floor, errors),
