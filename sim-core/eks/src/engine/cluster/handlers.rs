@@ -111,7 +111,8 @@ impl World {
         if is_agent {
             return self.cluster.metrics.on_pending_changed(now, before, after);
         }
-        let is_voluntary_disruption = node.is_some_and(|node| self.cluster.nodes[node.index()].is_emptied_by_will());
+        let is_voluntary_disruption = node.is_some_and(|node| self.cluster.nodes[node.index()].is_emptied_by_will())
+            || self.cluster.pods[pod.index()].is_preempted_without_fault;
         let workload = &mut self.cluster.deployments[deployment.index()];
         workload.serving = workload.serving + u32::from(after.serving) - u32::from(before.serving);
         workload.listed = workload.listed + u32::from(after.listed) - u32::from(before.listed);
@@ -131,9 +132,11 @@ impl World {
 
     /// Records that all workloads have their desired replicas available again.
     pub(crate) fn record_workloads_recovered(&mut self, now: SimTime, cause: Cause) {
-        self.metrics.timeline.record(now, Weight::Outcome, cause, EventKind::WorkloadWhole, (), || {
-            "all workloads have their desired replicas available again".to_owned()
-        });
+        let text = match self.cluster.metrics.replica_availability().is_some_and(|share| share < 1.0) {
+            true => "the replicas that the fault took down are available again",
+            false => "all workloads have their desired replicas available again",
+        };
+        self.metrics.timeline.record(now, Weight::Outcome, cause, EventKind::WorkloadWhole, (), || text.to_owned());
     }
 
     /// Saves the startup timestamps of a pod that has just started serving, if the pod completes the longest recovery

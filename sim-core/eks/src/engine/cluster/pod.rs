@@ -167,6 +167,8 @@ pub struct Pod {
     pub reports: bool,
     /// Whether a request to delete the pod is queued or in flight.
     pub is_being_deleted: bool,
+    /// Whether the pod was preempted by a pod that no fault had displaced, so that its loss starts no recovery.
+    pub(crate) is_preempted_without_fault: bool,
     /// Whether the scheduler has found the pod unschedulable.
     pub is_unschedulable: bool,
     /// Whether the pod has a scheduling gate.
@@ -296,6 +298,7 @@ impl Pod {
             is_evicted: false,
             reports: false,
             is_being_deleted: false,
+            is_preempted_without_fault: false,
             is_unschedulable: false,
             is_gated: false,
             is_left_out: false,

@@ -1,7 +1,7 @@
 //! Node, pod and workload metrics: event counts, gauges, recovery times, and the last times at which a node became
 //! NotReady, a node was tainted and a pod was evicted.
 
-use super::recovery::{AvailabilityWait, FaultTimes, RecoveryTimer, WorkloadRecoveryMetrics};
+use super::recovery::{AvailabilityWait, FaultTimes, RecoveryTimer, UnrelatedShortfall, WorkloadRecoveryMetrics};
 use super::service_connections::ServiceReachability;
 use crate::engine::cluster::node::{Instance, Node, Ready};
 use crate::engine::cluster::pod::{Pod, PodEndpointStatus, PodObjectState};
@@ -45,6 +45,7 @@ pub struct ClusterMetrics {
     last_evicted_at: Option<SimTime>,
     fault_times: FaultTimes,
     recovery: RecoveryTimer,
+    unrelated_shortfall: UnrelatedShortfall,
     /// The recovery and availability of each workload.
     workload_recoveries: WorkloadRecoveryMetrics,
     /// The start time of each workload's scale-up in progress.
@@ -148,6 +149,7 @@ impl ClusterMetrics {
             last_evicted_at: None,
             fault_times: FaultTimes::from_plan(plan, &Objects::default()),
             recovery: RecoveryTimer::default(),
+            unrelated_shortfall: UnrelatedShortfall::default(),
             workload_recoveries: WorkloadRecoveryMetrics::new(plan),
             scale_up_start_times: BTreeMap::new(),
             longest_scale_up: None,
@@ -262,6 +264,11 @@ impl ClusterMetrics {
         self.fault_times = FaultTimes::from_plan(plan, objects);
     }
 
+    /// Returns whether a workload lacks replicas only because of what happened after the last fault had ended.
+    pub(crate) fn is_shortfall_unrelated(&self, workload: WorkloadId) -> bool {
+        self.unrelated_shortfall.includes(workload.index())
+    }
+
     /// Returns the start and end times of the faults.
     pub(super) fn fault_times(&self) -> &FaultTimes {
         &self.fault_times
@@ -294,7 +301,8 @@ impl ClusterMetrics {
     }
 
     fn try_complete_recovery(&mut self, now: SimTime) -> bool {
-        self.total_replicas.are_all_desired_serving() && self.recovery.on_all_replicas_serving(now)
+        self.total_replicas.serving_up_to_desired + self.unrelated_shortfall.total() == self.total_replicas.desired
+            && self.recovery.on_all_replicas_serving(now)
     }
 
     /// Ends any recovery or scale-up that is still in progress at the end of the run, and marks its metric as
@@ -688,6 +696,8 @@ impl ClusterMetrics {
         }
         let has_dropped = new.serving_up_to_desired < old.serving_up_to_desired;
         if (new.serving_up_to_desired, new.desired) != (old.serving_up_to_desired, old.desired) {
+            let missing = [old, new].map(|counts| counts.desired - counts.serving_up_to_desired);
+            self.unrelated_shortfall.update(now, &self.fault_times, deployment.index(), missing, fault_time.is_some());
             self.workload_recoveries.update(
                 now,
                 deployment.index(),

@@ -5,6 +5,7 @@ use crate::measures::{build_metric, duration_metric};
 use crate::objects::Objects;
 use crate::plan::{Plan, WorkloadKind};
 use crate::record::{has_workload_objective, workload_metric_names, workloads_with_own_metrics};
+use sim_kernel::internal::SortedMap;
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::Metric;
 
@@ -41,10 +42,49 @@ impl FaultTimes {
         times.filter(|fault_time| *fault_time <= now).max()
     }
 
+    fn have_all_ended(&self, now: SimTime) -> bool {
+        !self.0.is_empty() && self.0.iter().all(|(_, fault_end)| fault_end.is_some_and(|fault_end| fault_end <= now))
+    }
+
     /// Returns the start of the first fault that was active at any time between `since` and `now`.
     fn start_of_first_overlapping_fault(&self, since: SimTime, now: SimTime) -> Option<SimTime> {
         let active = self.0.iter().filter(|(_, fault_end)| fault_end.is_none_or(|fault_end| fault_end >= since));
         active.map(|(start, _)| *start).filter(|start| *start <= now).min()
+    }
+}
+
+/// The missing replicas that a recovery does not wait for. Their workload was whole after the last fault had ended, and
+/// has had only voluntary disruptions since, such as the drains of zone rebalancing.
+#[derive(Clone, Debug, Default)]
+pub(super) struct UnrelatedShortfall {
+    missing_by_workload: SortedMap<usize, u64>,
+    total: u64,
+}
+
+impl UnrelatedShortfall {
+    /// Records that a workload's missing replicas go from `before` to `missing`. `is_lost` marks an involuntary loss.
+    pub fn update(
+        &mut self,
+        now: SimTime,
+        faults: &FaultTimes,
+        workload: usize,
+        [before, missing]: [u64; 2],
+        is_lost: bool,
+    ) {
+        let counted = self.missing_by_workload.remove(&workload);
+        self.total -= counted.unwrap_or(0);
+        if missing > 0 && !is_lost && (counted.is_some() || before == 0 && faults.have_all_ended(now)) {
+            self.missing_by_workload.insert(workload, missing);
+            self.total += missing;
+        }
+    }
+
+    pub fn includes(&self, workload: usize) -> bool {
+        self.missing_by_workload.contains_key(&workload)
+    }
+
+    pub fn total(&self) -> u64 {
+        self.total
     }
 }
 
@@ -222,6 +262,19 @@ mod tests {
         assert_eq!(unaffected.longest_duration(), Some(SimDuration::ZERO), "no workload was affected");
         assert!(short_of_pods.finish(at(480), &faults, Some(at(5))), "the added pods are unschedulable");
         assert_eq!(short_of_pods.longest_duration(), Some(SimDuration::from_mins(477)));
+    }
+
+    #[test]
+    fn drain_is_unrelated_only_after_the_faults_and_only_for_a_workload_that_was_whole() {
+        let (faults, mut unrelated) = (FaultTimes(vec![(at(3), Some(at(10)))]), UnrelatedShortfall::default());
+        unrelated.update(at(5), &faults, 0, [0, 1], false);
+        unrelated.update(at(11), &faults, 0, [1, 2], false);
+        assert_eq!(unrelated.total(), 0);
+        unrelated.update(at(11), &faults, 1, [0, 1], false);
+        unrelated.update(at(12), &faults, 1, [1, 2], false);
+        assert_eq!(unrelated.total(), 2);
+        unrelated.update(at(13), &faults, 1, [2, 3], true);
+        assert_eq!(unrelated.total(), 0);
     }
 
     #[test]

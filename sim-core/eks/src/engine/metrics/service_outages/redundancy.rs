@@ -5,7 +5,7 @@
 //! is restored, the remaining wait counts as recovery time.
 
 use super::Workloads;
-use crate::engine::metrics::recovery::{FaultTimes, RecoveryTimer};
+use crate::engine::metrics::recovery::{FaultTimes, RecoveryTimer, UnrelatedShortfall};
 use crate::ids::{PodId, WorkloadId};
 use crate::model::Model;
 use crate::plan::ZoneId;
@@ -36,6 +36,7 @@ pub(super) struct ReplicaRecovery {
     /// For each workload, the number of desired replicas that are neither serving nor waiting for a failed zone.
     missing: Vec<u32>,
     total_missing: u64,
+    unrelated: UnrelatedShortfall,
     waits: BTreeMap<usize, Waits>,
     /// The time from which each workload has had missing replicas.
     missing_since: Vec<SimTime>,
@@ -84,17 +85,19 @@ impl ReplicaRecovery {
             (_, 0) => self.longest_missing = self.longest_missing.max((now - self.missing_since[workload], workload)),
             _ => {}
         }
-        if missing > before && (is_lost || waits < waited) {
+        let is_lost = missing > before && (is_lost || waits < waited);
+        self.unrelated.update(now, workloads.fault_times, workload, [before, missing].map(u64::from), is_lost);
+        if is_lost {
             self.timer.begin(workloads.fault_times.last_start_or_end(now));
         }
         let longest = self.timer.longest_duration().unwrap_or(SimDuration::ZERO);
-        let is_complete = self.total_missing == 0 && self.timer.on_all_replicas_serving(now);
+        let is_complete = self.total_missing == self.unrelated.total() && self.timer.on_all_replicas_serving(now);
         if is_complete && self.timer.longest_duration() > Some(longest) {
             // A replica that waited for a failed zone can be the last to serve, although little of its wait counts as
             // recovery time. In that case, report the workload that had missing replicas for the longest time.
             self.slowest = Some(if self.waits.contains_key(&workload) { self.longest_missing.1 } else { workload });
         }
-        if self.total_missing == 0 {
+        if self.total_missing == self.unrelated.total() {
             self.longest_missing = (SimDuration::ZERO, 0);
         }
     }

@@ -35,6 +35,8 @@ impl World {
             let state = &self.cluster.pods[victim.index()];
             if state.is_active() && !state.is_being_deleted {
                 self.cluster.metrics.on_pod_preempted();
+                self.cluster.pods[victim.index()].is_preempted_without_fault =
+                    self.cluster.metrics.is_shortfall_unrelated(self.cluster.pods[pod.index()].deployment);
                 self.request_pod_deletion(now, victim, Controller::Scheduler, cause, calendar);
             }
         }
