@@ -72,15 +72,18 @@ pub fn tier_settings(tier: Tier) -> ParameterOverrides {
 }
 
 /// Like [`tier_settings`], for the Kubernetes version `1.minor`. From 1.34, the tiers have 2,000, 4,000, 8,000 and 16,000
-/// seats in total, instead of 1,700, 3,400, 6,800 and 13,600.
+/// seats in total, instead of 1,700, 3,400, 6,800 and 13,600, and 4XL and 8XL have 24 GB of etcd instead of 16.
 pub fn tier_settings_in(tier: Tier, minor: u32) -> impl Iterator<Item = (&'static str, &'static str)> {
     let seats = match tier {
         Tier::Standard | Tier::Xl => "1000",
         Tier::Xl2 => "2000",
         Tier::Xl4 | Tier::Xl8 => "2667",
     };
-    let in_version =
-        move |&(path, value)| (path, if path == "flow_control.seats" && minor >= 34 { seats } else { value });
+    let in_version = move |&(path, value)| match path {
+        "flow_control.seats" if minor >= 34 => (path, seats),
+        "etcd.quota_gb" if minor >= 34 && tier >= Tier::Xl4 => (path, "24"),
+        _ => (path, value),
+    };
     tier_settings(tier).iter().map(in_version)
 }
 
@@ -95,6 +98,13 @@ impl Parameters {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn largest_tiers_have_a_larger_database_from_1_34() {
+        let quota = |tier, minor| tier_settings_in(tier, minor).find(|(path, _)| *path == "etcd.quota_gb").unwrap().1;
+        assert_eq!([Tier::Xl2, Tier::Xl4, Tier::Xl8].map(|tier| quota(tier, 34)), ["16", "24", "24"]);
+        assert_eq!(quota(Tier::Xl4, 33), "16");
+    }
 
     #[test]
     fn tier_settings_are_valid_and_match_documented_seat_totals() {
