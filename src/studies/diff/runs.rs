@@ -11,9 +11,7 @@ use crate::trial::{Outcomes, ServiceOutcome, Task, Trial};
 use reports::diagnosis::Cause;
 use reports::diagnosis::{Diagnosis, RankedCause};
 use scenarios::Suite;
-use sim_eks::plan::ZoneId;
 use sim_eks::record::{DOWNTIME, DetailedRecord, SYNTHETIC_LOSS};
-use sim_eks::spec::{Spec, StepSpec};
 use sim_eks::{Collection, Model};
 use sim_kernel::internal::SortedSet;
 use sim_study::{Findings, StudyError};
@@ -207,39 +205,20 @@ impl ReplicationLosses<'_> {
 
 /// Returns one task for each zone in which the model's faults are placed.
 pub(super) fn zone_tasks(model: &Arc<Model>, replications: u32, study: &RunOptions<'_>) -> Vec<Task> {
-    let models = match is_suite_scenario(model) && !model.judges_every_zone() {
-        true => models_with_swapped_zones(model),
-        false => models_per_fault_zone(model, model.collection)
-            .into_iter()
-            .map(|model| Arc::unwrap_or_clone(model).in_this_zone())
-            .collect(),
+    // A benchmark suite fails the first zones. A change that moves a lone pod into one of them is no regression.
+    let model = match is_suite_scenario(model) {
+        true => &Arc::new(Model::clone(model).with_faults_in_each_zone()),
+        false => model,
     };
+    let models = models_per_fault_zone(model, model.collection);
     let metric_collection = Collection::for_metrics(model.objectives.iter().map(|it| it.measure.as_str()));
     let task = |model| Task { metric_collection, ..Task::new(&Arc::new(model), study) }.with_exact_runs(replications);
-    models.into_iter().map(task).collect()
+    models.into_iter().map(|model| task(Arc::unwrap_or_clone(model).in_this_zone())).collect()
 }
 
 /// Returns whether a model's scenario belongs to a benchmark suite.
 pub(super) fn is_suite_scenario(model: &Model) -> bool {
     [Suite::first(), Suite::second()].iter().flat_map(|suite| suite.questions).any(|it| it.name == model.scenario)
-}
-
-/// Returns the model, plus copies in which the faults hit other zones. There is one copy for each pair of a failed and
-/// an unaffected zone.
-///
-/// A benchmark suite always fails the first zones. Without the copies, a harmless change would look like a regression
-/// if it moved the only pod of a service into one of those zones.
-fn models_with_swapped_zones(model: &Model) -> Vec<Model> {
-    let failed: SortedSet<ZoneId> = Spec::of(model).steps().filter_map(StepSpec::affected_zone).collect();
-    let zones = (0..).map(ZoneId).zip(&model.cluster.zones);
-    let unaffected = zones.filter(|(id, zone)| zone.in_cluster && !failed.contains(id)).map(|(id, _)| id);
-    let with_zones_swapped = |(a, b)| {
-        let mut moved = model.clone();
-        moved.steps.iter_mut().for_each(|step| step.change = step.change.clone().exchanged(a, b));
-        moved
-    };
-    let exchanges = unaffected.flat_map(|unaffected| failed.iter().map(move |failed| (*failed, unaffected)));
-    std::iter::once(model.clone()).chain(exchanges.map(with_zones_swapped)).collect()
 }
 
 fn mean(losses: impl Iterator<Item = Loss>) -> Option<f64> {

@@ -4,6 +4,7 @@ use super::Model;
 use crate::objects::{InstanceZone, SubnetSelection};
 use crate::plan::ZoneId;
 use crate::spec::{Spec, StepSpec};
+use sim_kernel::internal::SortedSet;
 
 impl Model {
     /// Returns whether a study repeats the model's faults once per zone (`zone = "every"`). A single run applies the
@@ -23,20 +24,47 @@ impl Model {
     /// Returns the number of zones that a study targets with the faults, one after another. The result is 1 unless the
     /// faults have `zone = "every"`.
     pub fn zones_judged(&self) -> usize {
-        if self.judges_every_zone() { self.zones_in_use().len().max(1) } else { 1 }
+        self.fault_targets().len().max(1)
     }
 
     /// Returns a copy of the model for each zone, with the faults moved to that zone. Each copy is paired with the
     /// zone's name, and has no variants. The result is empty unless the faults have `zone = "every"`. The copies keep
     /// that setting, so [`Model::judges_every_zone`] is true for them too.
     pub fn in_every_zone(&self) -> Vec<(String, Model)> {
-        let zones = if self.judges_every_zone() { self.zones_in_use() } else { Vec::new() };
-        let in_zone = |zone: ZoneId| {
+        let in_zone = |[zone, other]: [ZoneId; 2]| {
             let mut model = self.clone().without_variants();
-            model.move_faults_to(zone);
+            model.move_faults_to_pair([zone, other]);
             (self.cluster.zones[zone.index()].name.clone(), model)
         };
-        zones.into_iter().map(in_zone).collect()
+        self.fault_targets().into_iter().map(in_zone).collect()
+    }
+
+    /// Returns the model with its zonal faults repeated in each zone, or in each pair of the cluster's zones if they hit two.
+    #[must_use]
+    pub fn with_faults_in_each_zone(mut self) -> Model {
+        let faults = Spec::of(&self).steps().enumerate().filter(|(_, step)| step.is_fault());
+        let (indices, zones): (Vec<_>, Vec<_>) =
+            faults.filter_map(|(index, step)| Some((index, step.affected_zone()?))).unzip();
+        if !self.judges_every_zone() && SortedSet::from_iter(zones).len() <= 2 {
+            self.objects.every_zone = indices;
+        }
+        self
+    }
+
+    /// Returns the zones that the repeated faults hit in each run. Both are the same unless the faults hit two at once.
+    fn fault_targets(&self) -> Vec<[ZoneId; 2]> {
+        let Some(first) = self.current_zone_of_every_zone_faults() else { return Vec::new() };
+        let mut zones = self.zones_in_use();
+        let mut steps = Spec::of(self).steps().enumerate().filter(|(index, _)| self.objects.every_zone.contains(index));
+        if steps.all(|(_, step)| step.affected_zone().is_none_or(|zone| zone == first)) {
+            return zones.into_iter().map(|zone| [zone; 2]).collect();
+        }
+        zones.retain(|zone| self.cluster.zones[zone.index()].in_cluster);
+        let mut pairs = Vec::new();
+        for (at, zone) in zones.iter().enumerate() {
+            pairs.extend(zones[at + 1..].iter().map(|other| [*zone, *other]));
+        }
+        pairs
     }
 
     /// Returns the model with its `zone = "every"` faults fixed to their current zone, so that studies do not repeat
@@ -48,13 +76,18 @@ impl Model {
 
     /// Sets the zone of all steps that are written with `zone = "every"`.
     pub fn move_faults_to(&mut self, zone: ZoneId) {
+        self.move_faults_to_pair([zone; 2]);
+    }
+
+    fn move_faults_to_pair(&mut self, [zone, other]: [ZoneId; 2]) {
+        let first = self.current_zone_of_every_zone_faults();
         for &index in &self.objects.every_zone {
             let step_zone = match index.checked_sub(self.plan.steps.len()) {
                 None => self.plan.steps[index].change.zone_mut(),
                 Some(index) => self.objects.faults.get_mut(index).and_then(|fault| fault.kind.zone_mut()),
             };
             if let Some(step_zone) = step_zone {
-                *step_zone = zone;
+                *step_zone = if Some(*step_zone) == first { zone } else { other };
             }
         }
     }
