@@ -168,6 +168,7 @@ fn run_study(
         correction: MultipleTestCorrection::SINGLE_PLAN,
         stops_at_first_miss: false,
         keeps_case_details: true,
+        judges_all_by_placement: false,
     };
     let mut zone_trials: Vec<ZoneSamplers<'_>> =
         sources.iter().map(|zones| ZoneSamplers::new(zones, analyses.clone(), rules)).collect();

@@ -247,6 +247,8 @@ pub(crate) struct Task {
     /// Whether the trial has a record and estimates for each case, which is a placement of the control plane. These
     /// take most of its memory.
     pub keeps_case_details: bool,
+    /// Whether every objective takes the worst zone of each placement, and not only limits and times lost.
+    pub judges_all_by_placement: bool,
 }
 
 /// The run counts at which a task checks for a clearly missed objective and for too many failing runs, if those checks
@@ -273,6 +275,7 @@ impl Task {
             known_decisions: Vec::new(),
             metric_collection: collection,
             keeps_case_details: true,
+            judges_all_by_placement: false,
         }
     }
 
@@ -355,6 +358,7 @@ impl Task {
             correction: MultipleTestCorrection { missed_error_divisor, ..self.correction },
             stops_at_first_miss: matches!(self.stopping_rule, StoppingRule::UntilDecided { .. }),
             keeps_case_details: self.keeps_case_details,
+            judges_all_by_placement: self.judges_all_by_placement,
         };
         let analyses = self.stopping_rule.interim_analyses(&self.plan).iter().collect();
         let mut zones = ZoneSamplers::new(sources, analyses, policy);

@@ -3,7 +3,9 @@
 
 pub use crate::answer::alternatives::{UNCHANGED, name_and_target};
 pub use crate::answer::leading_outage::leading_outage;
-pub use crate::diagnosis::run_warnings::{assumed_replicas_warning, is_met_on_average, is_same_warning};
+pub use crate::diagnosis::run_warnings::{
+    assumed_replicas_warning, is_met_on_average, is_same_warning, is_unfinished_change,
+};
 pub use crate::diagnosis::scope::{assumed_maximum, may_explain, only_name_if_gap};
 pub use crate::diagnosis::verdict::limits::{decide, is_judged_by_placement, is_limit, judged_metric, reported_metric};
 pub use crate::formats::drill_timeline::{Agreement, ComparedMilestone, MedianAndRange};
@@ -17,6 +19,11 @@ pub use crate::results::summary::shell_quote;
 /// The data of an audit.
 pub mod audit {
     pub use crate::results::audit::*;
+}
+
+/// The figures of a benchmark.
+pub mod benchmark {
+    pub use crate::results::benchmark::{FigureRow, Figures, Order, Sample};
 }
 
 /// The table of causes.

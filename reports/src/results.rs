@@ -1,6 +1,7 @@
 //! The lowest floor: what is stored in `record.json` and `result.json`, and how its values are written as text.
 
 pub(crate) mod audit;
+pub(crate) mod benchmark;
 pub(crate) mod diagram;
 pub(crate) mod numbers;
 pub(crate) mod question;

@@ -104,7 +104,7 @@ pub use source_values::{SourceValue, place_of_pool_key, size_of_group};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::account::{AccountEntry, Fate};
-    pub use crate::add_ons::{Watched, coredns, watched_by};
+    pub use crate::add_ons::{Watched, coredns, is_add_on, watched_by};
     pub use crate::audience::{has_application, is_user_facing};
     pub use crate::fis::{ExperimentClock, experiment_clock, is_experiment_file};
     pub use crate::growth::{

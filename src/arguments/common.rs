@@ -23,8 +23,8 @@ pub struct CommonArgs {
     #[arg(help_heading = help::RUNS)]
     pub replications: Option<u32>,
 
-    /// Maximum number of runs to decide the objectives [default: 8 times the scenario's number; 288 for size; 36 for
-    /// benchmark]
+    /// Maximum number of runs to decide the objectives [default: 8 times the scenario's number; 288 for size; 18 for
+    /// benchmark, and 36 for its suite 3]
     #[arg(long, value_name = "N", conflicts_with = "replications", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     #[arg(help_heading = help::RUNS)]
     pub max_replications: Option<u32>,

@@ -31,7 +31,7 @@ pub struct Diff {
     pub scenarios: Vec<String>,
 
     /// Also run this suite of scenarios, as for benchmark
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "NAME|N", value_parser = super::studies::parse_suite)]
     #[arg(help_heading = help::SCENARIO)]
     pub suite: Option<u32>,
 

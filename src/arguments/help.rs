@@ -226,10 +226,10 @@ several paths, every combination is run. Changing the cluster does not resize th
 
 pub const BENCHMARK_HELP: &str = concat!(
     heading!("Examples:"),
-    "  ekssim benchmark --suite 2                           all built-in architectures
+    "  ekssim benchmark --suite requests                    all built-in architectures
   ekssim benchmark --suite 2 today.yaml tomorrow.yaml -f manifests/ --traffic frontend=50/s
   ekssim benchmark --suite 2 today.yaml three-zones karpenter --format markdown
-  ekssim benchmark --suite 4                           where each control plane tier breaks
+  ekssim benchmark --suite control-plane               where each control plane tier breaks
   ekssim run suite-2/zone-lost -f today.yaml           one scenario of a suite
   ekssim compare DIR DIR                               what changed between two scorecards
 

@@ -123,13 +123,23 @@ pub struct Benchmark {
     #[arg(value_name = "FILE|NAME", value_hint = ValueHint::AnyPath)]
     pub architectures: Vec<PathBuf>,
 
-    /// The suite of scenarios. Suite 1 measures recovery, suite 2 user requests, and suite 4 the control plane's tiers
-    #[arg(long, value_name = "N", default_value_t = scenarios::SUITE)]
+    /// The suite of scenarios: recovery (1), requests (2) or control-plane (4)
+    #[arg(long, value_name = "NAME|N", value_parser = parse_suite, default_value_t = scenarios::SUITE)]
     pub suite: u32,
 
     /// The options that apply to every architecture.
     #[command(flatten)]
     pub common: CommonArgs,
+}
+
+/// Parses the name or the number of a benchmark suite.
+pub(super) fn parse_suite(text: &str) -> Result<u32, &'static str> {
+    match text {
+        "recovery" => Ok(1),
+        "requests" => Ok(2),
+        "control-plane" => Ok(4),
+        number => number.parse().map_err(|_| "expected recovery, requests, control-plane or the number of a suite"),
+    }
 }
 
 /// `ekssim audit`.

@@ -23,7 +23,7 @@ pub fn benchmark(arguments: &Benchmark) -> Result<Completion, Failure> {
         let has_files =
             !arguments.architectures.is_empty() || !inputs.input_files.filenames.is_empty() || inputs.cluster.is_some();
         if has_files || arguments.common.replication_rule().is_some() {
-            let problem = "--suite 4 runs fixed loads once on each tier, so it takes no files or replications. For your own load, use ekssim headroom";
+            let problem = "--suite 4 runs fixed loads on each tier, so it takes no files or replications. For your own load, use ekssim headroom";
             return Err(Failure::Usage(problem.to_owned()));
         }
         let study = studies::ControlPlaneBenchmark::new(ModelLoader::new(&scenario_args)?.source())?;

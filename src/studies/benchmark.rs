@@ -1,28 +1,43 @@
-//! Compares cluster architectures over a fixed suite of scenarios. For each scenario and architecture, the result table
-//! shows the verdict and the metric that decided it. There is no total score.
+//! Compares cluster architectures over a fixed suite of scenarios.
+//!
+//! | file | contents |
+//! | --- | --- |
+//! | `measurement` | the figures of each scenario |
+//! | `ranking` | the choice that follows from them |
+//! | `answer`, `report` | their words, charts and tables |
+//! | `verdicts`, `fix` | the suite's targets, and the cheapest fix of each miss |
+//! | `control_plane` | suite 4 |
 
 mod answer;
 mod control_plane;
+mod fix;
+mod measurement;
+mod ranking;
+mod report;
+mod verdicts;
 
 pub use control_plane::ControlPlaneBenchmark;
 
 use super::StudyDefinition;
 use super::shared::Source;
-use super::shared::fixes::{TestedFix, remedies_for_misses};
-use super::shared::remedies::Remedy;
+use super::shared::fixes::remedies_for_misses;
 use super::shared::runner::Runner;
 use crate::trial::{Task, Trial};
 use crate::{PlannedRuns, RunOptions, StoppingRule};
+use measurement::Figure;
+use ranking::Ranking;
 use reports::chart::{Diagram, Grid, Tile};
-use reports::internal::answer::{Label, Weight};
-use reports::{Cell, Column, Detail, Row, RunWarning, StudyResult, judge_all};
+use reports::internal::answer::{Answer, Label, Weight};
+use reports::internal::benchmark::{FigureRow, Sample};
+use reports::internal::{is_met_on_average, is_unfinished_change};
+use reports::{Cell, Column, Detail, Row, RunWarning, StudyResult};
 use scenarios::{BuiltIn, InputErrors, Suite};
 use serde_json::{Value, json};
 use sim_eks::internal::NoteTopic;
 use sim_eks::quantity::counted;
-use sim_eks::{Collection, Model, Plan};
-use sim_kernel::internal::CompactSort;
-use sim_study::{StudyError, VerdictStatus};
+use sim_eks::spec::{Spec, StepSpec};
+use sim_eks::{Model, Plan};
+use sim_study::{StudyError, Unit, VerdictStatus};
 use std::sync::Arc;
 
 /// A study that runs every scenario of a suite on each architecture, and searches for a fix wherever an objective is
@@ -49,18 +64,17 @@ struct CaseCells {
     verdict: Cell,
     latency: Cell,
     monthly_cost: Cell,
+    /// A sample for each figure of the scenario; empty if it does not apply.
+    samples: Vec<Sample>,
+    cluster: Vec<Cell>,
+    lacks_capacity: bool,
 }
 
-/// The default maximum number of runs for one scenario on one architecture. It is reached only if the verdict stays
-/// inconclusive.
+/// The default maximum number of runs for one scenario on one architecture in suite 3. It is reached only if the verdict
+/// stays inconclusive.
 const DEFAULT_RUNS_PER_CASE_MAX: u32 = 2 * StoppingRule::FIRST;
 const SUITE_3_CAVEAT: &str = "these loads stay far below what the tiers bear, so use --suite 4 to compare them. Runs last 90 s, \
     cores and rate limits are assumed, and pod startup does not slow down with the cluster's size as it really does";
-/// The number of runs in the first, quick test of a remedy. The remedy is tested further only if it meets every
-/// objective in all of these runs.
-const SCREENING_RUNS: u32 = 2;
-/// The maximum number of remedies that get a full test after passing the quick test. The cheapest are tested first.
-const FULLY_TESTED_REMEDIES_MAX: usize = 3;
 
 impl<'s> Benchmark<'s> {
     /// Creates a benchmark that runs the first built-in suite (`suite-1`). Each architecture is a display name and the
@@ -92,30 +106,44 @@ impl<'s> Benchmark<'s> {
         Ok(Benchmark { suite, architecture_names: architectures.iter().map(|(name, _)| name.clone()).collect(), cases })
     }
 
+    fn has_traffic(&self) -> bool {
+        self.cases.iter().any(|case| case.model.as_ref().is_ok_and(|model| model.has_traffic()))
+    }
+
     fn tasks(&self, study: &RunOptions<'_>) -> Vec<Task> {
-        let task = |model: &Arc<Model>| Task {
-            metric_collection: Collection::for_metrics(
-                model.objectives.iter().map(|objective| &*objective.measure).chain([latency_metric(model)]),
-            ),
-            ..task_with_run_limit(model, study)
-        };
-        self.cases.iter().filter_map(|case| case.model.as_ref().ok()).map(task).collect()
+        let mut tasks = Vec::new();
+        for model in self.cases.iter().filter_map(|case| case.model.as_ref().ok()) {
+            let task = task_in_each_zone(model, study).with_all_metrics();
+            // Pairs are best served by the same runs on every architecture and in every zone, whatever their verdicts.
+            let is_paired = study.runs == StoppingRule::default() && self.suite.number != Suite::third().number;
+            tasks.push(if is_paired { task.first_batch_only() } else { task });
+        }
+        tasks
     }
 
     /// Runs every scenario on every architecture, and returns the cells of each pair. Appends the warnings of the runs
     /// to `warnings`.
     fn run_cases(&self, runner: &Runner<'_>, warnings: &mut Vec<RunWarning>) -> Result<Vec<CaseCells>, StudyError> {
         let read = |task: &Task, trial: Trial| {
+            let figures = Figure::all_of(&task.plan.scenario, self.has_traffic());
             let mut cells = CaseCells {
                 verdict: deciding_objective_cell(&task.plan, &trial),
                 latency: Cell::measured(&trial.findings, latency_metric(&task.plan)),
                 monthly_cost: reports::price(&trial.findings),
+                samples: figures.iter().map(|figure| figure.measure(&trial)).collect(),
+                cluster: report::describe_cluster(&trial),
+                lacks_capacity: measurement::lacks_capacity(&trial),
             };
             // A suite asks every architecture the same questions, also one that has no target for a fault.
             let mut warnings = trial.warnings();
-            let undelivered = warnings.iter().find(|warning| warning.is_undelivered_load());
-            cells.verdict.why = cells.verdict.why.or(undelivered.map(|warning| warning.text.clone()));
-            warnings.retain(|warning| !warning.is_gap());
+            // The suite chose its targets, so what their mean hides is only a remark on the verdict.
+            let remark = warnings.iter().find(|warning| warning.is_undelivered_load() || is_met_on_average(warning));
+            cells.verdict.why = cells.verdict.why.or(remark.map(|warning| warning.text.clone()));
+            warnings.retain(|warning| !warning.is_gap() && !is_met_on_average(warning));
+            // It also chose to end before EKS does. An unfinished update of nodes may be the cluster's fault.
+            if Spec::of(&task.plan).steps().any(StepSpec::updates_control_plane) {
+                warnings.retain(|warning| !is_unfinished_change(warning));
+            }
             ((cells, remedies_for_misses(&trial)), warnings)
         };
         let (found, all_warnings): (Vec<_>, Vec<_>) =
@@ -141,6 +169,9 @@ impl<'s> Benchmark<'s> {
                 cells.verdict.fix = Some(case.find_cheapest_fix(remedies, monthly_cost_usd, runner)?);
             } else if let Some(target) = case.missing_fault_target() {
                 cells.verdict.why = Some(format!("it has no {target}, so the fault cannot happen"));
+                for sample in cells.samples.iter_mut().filter(|sample| sample.value() == 0.0) {
+                    sample.mean.text = "not exposed".to_owned();
+                }
             }
             Ok(cells)
         })
@@ -159,9 +190,51 @@ impl<'s> Benchmark<'s> {
         not_exposed.map(|(case, architecture)| json!({ "row": case.scenario.title, "column": architecture })).collect()
     }
 
+    /// Returns `None` for a suite without figures.
+    fn ranking(&self, cases: &[CaseCells]) -> Option<Ranking> {
+        let (names, mut rows) = (&self.architecture_names, Vec::new());
+        for (scenario, cases) in self.suite.questions.iter().zip(cases.chunks(names.len().max(1))) {
+            for (at, figure) in Figure::all_of(scenario.name, self.has_traffic()).into_iter().enumerate() {
+                let sample =
+                    |case: &CaseCells| case.samples.get(at).cloned().unwrap_or_else(|| Sample::new(Unit::Seconds, &[]));
+                let [scenario, when, name] = [scenario.name, scenario.title, figure.name].map(str::to_owned);
+                rows.push((
+                    FigureRow { scenario, when, figure: name, samples: cases.iter().map(sample).collect() },
+                    figure.total,
+                ));
+            }
+        }
+        let prices = cases.iter().take(names.len()).map(|case| case.monthly_cost.value.unwrap_or(0.0).round());
+        let too_small = (0..names.len()).filter(|at| cases[*at].lacks_capacity).collect();
+        Some(Ranking::new(rows, names, prices.collect(), too_small)).filter(|ranking| ranking.replications() > 0)
+    }
+
+    /// Adds the figures and what explains them to `result`, and returns their answer.
+    fn add_report(&self, ranking: &Ranking, cases: &[CaseCells], result: &mut StudyResult) -> Answer {
+        let (names, is_about_requests) = (&self.architecture_names[..], self.suite.number == Suite::second().number);
+        let is_example = self.cases[0].model.as_ref().is_ok_and(|model| {
+            NoteTopic::ExampleInput.is_among(&model.notes) || NoteTopic::NoWorkloads.is_among(&model.notes)
+        });
+        let workloads = if is_example { "the example workloads" } else { "these workloads" };
+        let wording = answer::Wording {
+            ranking,
+            names,
+            workloads,
+            impaired: if is_about_requests { "slow" } else { "impaired" },
+        };
+        ranking.figures.store_in(result);
+        result.named.insert("choice".to_owned(), wording.to_json());
+        result.pictures.push(report::cost_chart(ranking, &ranking.down, "down", names));
+        result.pictures.push(report::cost_chart(ranking, &ranking.impaired, wording.impaired, names));
+        result.details.push(report::architectures(names, cases.iter().map(|case| case.cluster.clone())));
+        result.details.push(report::assumptions());
+        let applications = self.cases[0].model.iter().map(|model| report::describe_workloads(model));
+        result.notes.splice(..0, applications.chain(report::method(ranking, is_about_requests)));
+        wording.answer(result)
+    }
+
     fn latency_table(&self, cases: &[CaseCells], columns: &[Column]) -> Detail {
-        let has_traffic = self.cases.iter().any(|case| case.model.as_ref().is_ok_and(|model| model.has_traffic()));
-        let heading = if has_traffic {
+        let heading = if self.has_traffic() {
             "p99 of successful requests when …"
         } else {
             "p99 of successful kubelet requests when …"
@@ -184,7 +257,7 @@ impl StudyDefinition for Benchmark<'_> {
         rows.push(row("a month", prices.collect()));
         let columns: Vec<Column> = self.architecture_names.iter().map(|name| Column::new(name, name)).collect();
         let latency = self.latency_table(&cases, &columns);
-        let title = format!("Scorecard, suite {number}");
+        let title = format!("{}, suite {number}", self.suite.title);
         let tiles = |row: &Row| (row.name.clone(), row.cells.iter().map(|cell| Tile::of(cell, 0.25)).collect());
         let grid = Grid {
             title: title.clone(),
@@ -193,7 +266,7 @@ impl StudyDefinition for Benchmark<'_> {
         };
         let suite_row =
             |scenario: &BuiltIn| row(scenario.title, vec![Cell::words(scenario.question), Cell::words(scenario.name)]);
-        let result = StudyResult {
+        let mut result = StudyResult {
             title,
             named: [("suite".to_owned(), json!(number)), ("not_exposed".to_owned(), json!(self.cases_without_fault()))]
                 .into(),
@@ -209,7 +282,7 @@ impl StudyDefinition for Benchmark<'_> {
                 latency,
             ],
             notes: vec![format!(
-                "✓ met, ✗ missed, ? inconclusive. Suite {number} has {}: {legend}. Each verdict uses its own 95 % \
+                "The suite's targets are no recommended service levels: ✓ met, ✗ missed, ? inconclusive. Suite {number} has {}: {legend}. Each verdict uses its own 95 % \
                  confidence interval, so 1 in 20 borderline verdicts may be wrong.",
                 counted(questions.len(), "question")
             )],
@@ -220,7 +293,8 @@ impl StudyDefinition for Benchmark<'_> {
         let first = self.cases.iter().take(self.architecture_names.len()).filter_map(|case| case.model.as_ref().ok());
         let defects = first.clone().next().map_or(&[][..], |model| &model.objects.defects);
         let mut plans: Vec<_> = first.map(|model| model.plan.clone()).collect();
-        let mut answer = answer::build(&result);
+        let by_figures = self.ranking(&cases).map(|ranking| self.add_report(&ranking, &cases, &mut result));
+        let mut answer = verdicts::build(&result, by_figures);
         if self.suite.number == Suite::third().number {
             // Its pods are its load, and stand for none of the user's.
             plans.iter_mut().for_each(|plan| plan.notes.retain(|note| NoteTopic::of(note) != NoteTopic::ExampleInput));
@@ -235,39 +309,6 @@ impl Case<'_> {
     fn missing_fault_target(&self) -> Option<&'static str> {
         Suite::missing_fault_target(self.scenario.name, self.model.as_ref().ok()?)
     }
-
-    /// Tests `remedies`, and returns the name and added cost of the cheapest one that meets all objectives. If none
-    /// does, the returned text says so.
-    fn find_cheapest_fix(
-        &self,
-        remedies: &[Remedy],
-        monthly_cost_usd: f64,
-        runner: &Runner<'_>,
-    ) -> Result<String, StudyError> {
-        let load_remedy = |remedy: Remedy| {
-            Some((Arc::new(self.source.model_variation(self.scenario.name, &remedy.sets).ok()?), remedy))
-        };
-        let mut finalists = Vec::new();
-        for (plan, remedy) in remedies.iter().cloned().filter_map(load_remedy) {
-            let task = task_with_run_limit(&plan, runner.options);
-            let findings =
-                runner.run_task(&task.clone().with_exact_runs(SCREENING_RUNS.min(task.first_batch_size())))?.findings;
-            if judge_all(&plan.objectives, &findings).iter().all(|judgement| judgement.missed_runs.0 == 0) {
-                finalists.push((reports::month(&findings).unwrap_or(0.0), task, remedy));
-            }
-        }
-        finalists.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
-        for (_, task, remedy) in finalists.into_iter().take(FULLY_TESTED_REMEDIES_MAX) {
-            let trial = runner.run_task(&task.with_early_miss_checks().first_batch_only())?;
-            let helps = trial.verdict == Some(VerdictStatus::Met);
-            let fix = TestedFix { model: &trial.model, is_missed_without: true, verdict: trial.verdict, helps };
-            if fix.accept().is_some_and(|accepted| accepted.verdict == Some(VerdictStatus::Met)) {
-                let added_usd = reports::month(&trial.findings).unwrap_or(0.0) - monthly_cost_usd;
-                return Ok(format!("{} ({} a month)", remedy.name, reports::Difference::usd(added_usd).text));
-            }
-        }
-        Ok("none of the tested changes is enough on its own".to_owned())
-    }
 }
 
 fn row(name: &str, cells: Vec<Cell>) -> Row {
@@ -279,8 +320,23 @@ fn latency_metric(model: &Model) -> &'static str {
     if model.has_traffic() { "traffic.latency.p99" } else { "api.latency.p99.kubelet" }
 }
 
-fn task_with_run_limit(plan: &Arc<Model>, study: &RunOptions<'_>) -> Task {
-    Task { stopping_rule: study.runs.with_default_limit(DEFAULT_RUNS_PER_CASE_MAX), ..Task::new(plan, study) }
+/// Returns a table of words. Each of `rows` begins with its name.
+fn text_table(heading: &str, columns: &[&str], rows: &[&[&str]]) -> Detail {
+    Detail {
+        heading: heading.to_owned(),
+        columns: columns.iter().map(|name| Column::new(*name, *name)).collect(),
+        rows: rows.iter().map(|texts| row(texts[0], texts[1..].iter().copied().map(Cell::words).collect())).collect(),
+    }
+}
+
+/// A suite's scenarios fail the first zones, which may have nothing to lose.
+fn task_in_each_zone(model: &Model, study: &RunOptions<'_>) -> Task {
+    let task = Task::new(&Arc::new(model.clone().with_faults_in_each_zone()), study);
+    Task {
+        stopping_rule: study.runs.with_default_limit(DEFAULT_RUNS_PER_CASE_MAX),
+        judges_all_by_placement: task.plan.zones_judged() > 1,
+        ..task
+    }
 }
 
 /// Returns the table cell of the first objective that decides the verdict. If that objective is missed, the cell

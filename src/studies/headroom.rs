@@ -116,7 +116,14 @@ impl<'s> Headroom<'s> {
         size_at: &'m dyn Fn(f64) -> ClusterSize,
         [required_growth, horizon]: [f64; 2],
     ) -> GrowingLoad<'m> {
-        GrowingLoad { model: &cluster.model, small_cluster: &self.small_cluster, size_at, horizon, required_growth }
+        GrowingLoad {
+            model: &cluster.model,
+            small_cluster: &self.small_cluster,
+            size_at,
+            horizon,
+            required_growth,
+            equal_runs: None,
+        }
     }
 
     /// Returns the limit that the answer is about: the first known one that the required growth breaks, or else the

@@ -24,8 +24,9 @@ pub(super) struct PlacementVerdicts {
 
 impl PlacementVerdicts {
     /// Splits the objectives of a model. The second result holds those that are judged for each zone separately.
-    pub fn split_objectives(model: &Model) -> (PlacementVerdicts, Vec<Objective>) {
-        let (objectives, by_zone) = model.objectives.iter().cloned().partition(is_judged_by_placement);
+    pub fn split_objectives(model: &Model, takes_all: bool) -> (PlacementVerdicts, Vec<Objective>) {
+        let (objectives, by_zone) =
+            model.objectives.iter().cloned().partition(|it| takes_all || is_judged_by_placement(it));
         (PlacementVerdicts { objectives, decisions: Vec::new() }, by_zone)
     }
 

@@ -37,6 +37,8 @@ pub(crate) struct SamplingPolicy {
     pub stops_at_first_miss: bool,
     /// See [`super::Task::keeps_case_details`].
     pub keeps_case_details: bool,
+    /// See [`super::Task::judges_all_by_placement`].
+    pub judges_all_by_placement: bool,
 }
 
 /// The runs of one model, grouped by the zone that the faults target. Each [`ZoneSampler`] holds the runs for one zone.
@@ -61,7 +63,8 @@ impl<'a> ZoneSamplers<'a> {
         let placement_correction = policy.correction;
         policy.correction.missed_error_divisor =
             policy.correction.missed_error_divisor.saturating_mul(sources.len() as u32);
-        let (placements, objectives) = PlacementVerdicts::split_objectives(&sources[0].model);
+        let (placements, objectives) =
+            PlacementVerdicts::split_objectives(&sources[0].model, policy.judges_all_by_placement);
         ZoneSamplers {
             samplers: sources
                 .iter()

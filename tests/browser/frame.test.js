@@ -75,7 +75,7 @@ for (const { command, check, parts = ["picture", "table-1"] } of PAGES) {
 
     await page.emulateMedia({ media: "print" });
     await resize(page, SHEET);
-    const bottom = await edge("#findings, #actions", "bottom");
+    const bottom = await edge(command[0] === "benchmark" ? "#scorecard" : "#findings, #actions", "bottom");
     assert.ok(bottom <= SHEET.height, `the answer and the actions end at ${bottom} px`);
 
     await page.emulateMedia({ media: "screen" });

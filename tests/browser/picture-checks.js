@@ -100,12 +100,14 @@ export async function limits(page, { rows, headroom }) {
 }
 
 /** @type {Check} */
-export async function benchmark(page, { rows, columns }) {
-  const [totals, costs, ...scenarios] = await readLines(page);
-  assert.deepEqual(await headings(page), columns.map((column) => column.heading));
-  assert.deepEqual([...scenarios, costs].map((line) => line.marks), rows.map((row) => row.cells.map(markOf)));
-  const met = columns.map((_, at) => rows.filter((row) => row.cells[at].verdict === "met").length);
-  assert.deepEqual(totals.marks.map((mark) => mark.value), met);
+export async function benchmark(page, { columns }) {
+  const names = columns.map((column) => column.heading);
+  const labels = (await page.locator("#picture .wide text").allTextContents()).map((text) => text.trim());
+  assert.deepEqual(["Total time down against cost", ...names].filter((text) => !labels.includes(text)), []);
+  assert.deepEqual(await page.locator("#scorecard thead th").allTextContents(), names);
+  const zoneLoss = page.locator("#scorecard tr", { hasText: "a zone is lost recovery time" });
+  const [threeZones, singleNat] = await zoneLoss.locator(".figure").evaluateAll((all) => all.map((it) => Number(it.dataset.value)));
+  assert.ok(threeZones < 600 && singleNat > 1800, `${threeZones} s and ${singleNat} s`);
 }
 
 /** @type {Check} */

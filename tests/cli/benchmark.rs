@@ -1,4 +1,7 @@
-//! Tests `ekssim benchmark --suite 2`. The objectives of this benchmark suite are about application requests.
+//! Tests `ekssim benchmark`.
+
+mod control_plane;
+mod figures;
 
 use crate::output_formats::run_study;
 use crate::support::TestDir;
@@ -65,7 +68,7 @@ fn suite_2_replaces_its_example_app_with_the_given_workloads() {
 
 fn assert_scorecard_can_be_read_alone(dir: &TestDir) {
     let (_, shown, errors) = dir.run("report card --format markdown");
-    let spot_row = shown.lines().find(|line| line.starts_with("| EC2 reclaims Spot")).expect(&errors);
+    let spot_row = shown.lines().find(|line| line.starts_with("| EC2 reclaims Spot Instances |")).expect(&errors);
     assert!(spot_row.contains("success rate") && spot_row.contains("99%") && spot_row.ends_with("| n/a |"), "{shown}");
     for text in ["it has no Spot Instances", "| monthly cost |", "| p99 of successful requests when"] {
         assert!(shown.contains(text), "{text}: {shown}");
@@ -92,26 +95,6 @@ fn suite_3_shows_that_only_a_provisioned_tier_delivers_a_high_churn() {
     let mut rows = result["rows"].as_array().into_iter().flatten();
     let row = rows.find(|row| row["name"].as_str().is_some_and(|name| name.contains("churn 100/s"))).expect(&errors);
     assert_eq!(row.to_string().matches("asks for 50.0 new pods a second").count(), 1, "{row}");
-}
-
-#[test]
-fn suite_4_breaks_every_tier_and_marks_what_it_assumes() {
-    let dir = TestDir::new();
-    let (code, out, errors) = dir.run("benchmark --suite 4 --format json --out out");
-    assert_eq!(code, 0, "{errors}");
-    assert!(dir.read("out/report.html").matches("<svg").count() >= 4, "each load has a chart");
-    let result = crate::studies::parse_json(&out);
-    let points = result["breaking_points"].as_array().expect("a list");
-    assert_eq!(points.len(), 20);
-    for of_load in points.chunks(5) {
-        let loads: Vec<f64> = of_load.iter().map(|point| point["load"].as_f64().expect("it breaks")).collect();
-        assert!(loads.is_sorted() && loads[0] < loads[4], "{loads:?}");
-    }
-    // AWS publishes 167 pods a second for XL, and no rate for Standard.
-    assert_eq!((&points[1]["load"], points[1]["assumes"].is_null()), (&160.0.into(), true));
-    assert!(points[0]["assumes"].is_string());
-    let endpoints = result["details"][1]["rows"].as_array().expect("the endpoint modes");
-    assert_eq!(Vec::from_iter(endpoints.iter().map(|row| row["cells"][3]["value"].as_f64())), [Some(1.0); 3]);
 }
 
 #[test]

@@ -200,11 +200,12 @@ fn benchmark_scores_an_architecture_and_scorecards_can_be_compared() {
         "{cell}"
     );
 
-    assert!(dir.run("compare private private").1.starts_with("there is no difference in any of 13 cells"));
+    assert!(dir.run("compare private private").1.starts_with("there is no difference in any of 25 figures"));
     let mut later = found.clone();
     later["rows"][outside]["cells"][0]["verdict"] = "met".into();
     dir.write("later.json", &later.to_string());
     assert_eq!(run_study(&dir, "compare private later.json")["differences"], 1);
+    assert!(dir.run("compare private later.json").1.contains("private now meets"));
     later["suite"] = 2.into();
     dir.write("later.json", &later.to_string());
     assert!(dir.run("compare private later.json").2.contains("different benchmark suites"));

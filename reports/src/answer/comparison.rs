@@ -1,6 +1,9 @@
 //! Compares two stored results cell by cell, to find the verdicts and values that changed. Both results must come from
 //! the same subcommand.
 
+mod figures;
+
+use crate::results::benchmark::Figures;
 use crate::results::numbers::show;
 use crate::results::summary::count_with_noun;
 use crate::results::{Cell, Column, Difference, Row, Sentence, StudyResult};
@@ -80,8 +83,16 @@ impl StudyResult {
             notes: comparison_notes(before, self, &columns),
             ..StudyResult::default()
         };
+        let figures = Figures::of(before).zip(Figures::of(self));
+        if let Some((old, new)) = &figures {
+            comparison = figures::with_changes(comparison, [old, new], &columns);
+            comparison.edit_answer(|answer| answer.extend(figures::reversed_verdicts(before, self, &columns)));
+        }
         comparison.merge_warnings(self);
-        comparison.merge_warnings(before);
+        // What only the earlier benchmark of the same architectures warns of has been fixed.
+        if figures.is_none() || before.columns != self.columns {
+            comparison.merge_warnings(before);
+        }
         Ok(comparison)
     }
 }

@@ -201,6 +201,11 @@ pub fn is_met_on_average(warning: &RunWarning) -> bool {
     warning.kind == MET_ON_AVERAGE_KIND
 }
 
+/// Returns whether a warning says that a rollout or update outlasts the run.
+pub fn is_unfinished_change(warning: &RunWarning) -> bool {
+    warning.kind == UNFINISHED_CHANGE_KIND
+}
+
 impl Report {
     /// Returns all warnings from the runs of the plan and its variants. If there is a warning that the simulation
     /// matches the user's measurements poorly, it comes first.

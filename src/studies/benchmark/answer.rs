@@ -1,133 +1,207 @@
-//! Builds the answer of `ekssim benchmark`: a row for every architecture, and an entry for each scenario in which
-//! one misses an objective.
+//! The answer of suites 1 and 2: what to choose, what the next step costs, and where the choice is weak.
 
-use reports::internal::answer::{Answer, Entry, Label, Problem, Table, TableRow, Topic, Weight, capitalized};
-use reports::{Cell, Column, Row, StudyResult, VerdictStatus};
-use serde_json::json;
+use super::ranking::Ranking;
+use reports::StudyResult;
+use reports::internal::answer::{
+    Answer, Entry, Label, Problem, Table, TableRow, Topic, Weight, capitalized, format_names,
+};
+use reports::internal::benchmark::{FigureRow, Sample};
+use serde_json::{Value, json};
 use sim_eks::quantity::counted;
 use sim_kernel::internal::CompactSort;
 
-/// The last row of `result` must hold the prices.
-pub(super) fn build(result: &StudyResult) -> Answer {
-    let Some((prices, scenarios)) = result.rows.split_last() else { return Answer::default() };
-    let mut answer = Answer::new(None, conclusion(&result.columns, scenarios));
-    // A pass in a scenario whose fault does not apply says nothing about the architecture.
-    let outcome = |row: &Row, column: usize| {
-        let cell = json!({ "row": row.name, "column": result.columns[column].name });
-        let is_spared = result.named["not_exposed"].as_array().is_some_and(|cells| cells.contains(&cell));
-        row.cells[column].outcome.filter(|outcome| !(is_spared && *outcome == VerdictStatus::Met))
-    };
-    let row = |(column, architecture): (usize, &Column)| {
-        let count = |verdicts: &[VerdictStatus]| {
-            scenarios
-                .iter()
-                .filter(|row| outcome(row, column).is_some_and(|it| verdicts.contains(&it)))
-                .count()
-                .to_string()
-        };
-        let cells = vec![
-            architecture.name.clone(),
-            count(&[VerdictStatus::Missed]),
-            count(&[VerdictStatus::Open, VerdictStatus::Unknown]),
-            count(&[VerdictStatus::Met]),
-            prices.cells[column].brief().to_owned(),
-        ];
-        // An architecture is never left out for a scenario.
-        TableRow::new(None, Weight::Essential, cells)
-    };
-    let rows = result.columns.iter().enumerate().map(row).collect();
-    answer.screen.add_table(Table::new(
-        "architecture",
-        &["architecture", "missed", "open", "met", "monthly cost"],
-        1..5,
-        rows,
-    ));
-    let tally = |column: usize, verdict| scenarios.iter().filter(|row| outcome(row, column) == Some(verdict)).count();
-    let beats = |one: usize, other: usize| {
-        tally(one, VerdictStatus::Missed) < tally(other, VerdictStatus::Missed)
-            && tally(one, VerdictStatus::Met) > tally(other, VerdictStatus::Met)
-    };
-    let all = 0..result.columns.len();
-    let best = all.clone().find(|one| all.len() > 1 && all.clone().all(|other| other == *one || beats(*one, other)));
-    answer.extend(
-        best.map(|best| {
-            Entry::conclusion(None, format!("The most scenarios are met with {}", result.columns[best].name))
-        }),
-    );
-    let mut missed: Vec<&Row> = scenarios.iter().filter(|row| has(row, VerdictStatus::Missed)).collect();
-    missed.compact_sort_by_key(|row| !has(row, VerdictStatus::Met));
-    for (index, row) in missed.into_iter().enumerate() {
-        answer.add(Entry::problem(problem(row, &result.columns)));
-        let mut cells = row.cells.iter().zip(&result.columns);
-        let fix = cells.find_map(|(cell, column)| Some(format!("For {}: {}", column.name, cell.fix.as_ref()?)));
-        answer
-            .extend(fix.map(|text| Label::Fix.entry(text).under(Topic::Fix).weighing(Weight::Important).about(index)));
-    }
-    let undecided = scenarios.iter().filter(|row| has(row, VerdictStatus::Open) || has(row, VerdictStatus::Unknown));
-    let undecided = undecided.map(|row| row.name.clone()).reduce(|all, next| format!("{all}; {next}"));
-    answer.extend(
-        undecided.map(|names| Entry::also(format!("Some results are inconclusive when: {names}")).only_in_account()),
-    );
-    answer
+/// With more architectures than this, a second weakness would push one of them off the first screen.
+const FEW_ARCHITECTURES: usize = 4;
+
+/// Puts a ranking into words.
+pub(super) struct Wording<'a> {
+    pub ranking: &'a Ranking,
+    pub names: &'a [String],
+    /// Whose workloads ran.
+    pub workloads: &'static str,
+    /// What the suite calls its time impaired.
+    pub impaired: &'static str,
 }
 
-fn has(row: &Row, verdict: VerdictStatus) -> bool {
-    row.cells.iter().any(|cell| cell.outcome == Some(verdict))
-}
-
-fn conclusion(architectures: &[Column], scenarios: &[Row]) -> String {
-    let missed = || scenarios.iter().filter(|row| has(row, VerdictStatus::Missed));
-    let all = counted(scenarios.len(), "scenario");
-    match (architectures, missed().count(), missed().filter(|row| has(row, VerdictStatus::Met)).count()) {
-        ([only], 0, _) => format!("{} misses no objective in {all}", only.name),
-        ([only], missed, _) => format!("{} misses an objective in {missed} of {all}", only.name),
-        (_, 0, _) => format!("No architecture misses an objective in {all}"),
-        (_, missed, 0) => {
-            format!("Objectives are missed in {missed} of {all}, and no architecture is shown to avoid that")
+impl Wording<'_> {
+    /// `result` has the causes and fixes.
+    pub fn answer(&self, result: &StudyResult) -> Answer {
+        let (ranking, choice) = (self.ranking, self.ranking.choice());
+        let mut answer = Answer::new(None, self.headline());
+        if self.names.len() > 1 && ranking.is_decided() {
+            answer.add(Entry::conclusion(None, self.next_step()));
+        } else if self.names.len() > 1 && !ranking.fits_nowhere() {
+            let runs = (2 * ranking.replications()).max(crate::StoppingRule::FIRST as usize);
+            answer.screen.next_note = Some(format!("To decide, repeat it with --replications {runs}."));
         }
-        (_, missed, differing) => format!(
-            "Objectives are missed in {missed} of {all}, and the choice of architecture decides {differing} of them"
-        ),
-    }
-}
-
-/// Gives the value of each architecture that misses the objective, and that of the first one that meets it.
-fn problem(row: &Row, architectures: &[Column]) -> Problem {
-    let with = |verdict| row.cells.iter().zip(architectures).filter(move |(cell, _)| cell.outcome == Some(verdict));
-    let first = with(VerdictStatus::Missed).next().and_then(|(cell, _)| metric_and_target(cell));
-    let value = |(cell, architecture): (&Cell, &Column)| match metric_and_target(cell)
-        .filter(|own| Some(own) != first.as_ref())
-    {
-        Some([metric, target]) => format!("{} with {} ({metric}, target {target})", cell.brief(), architecture.name),
-        None => format!("{} with {}", cell.brief(), architecture.name),
-    };
-    let misses = Vec::from_iter(with(VerdictStatus::Missed).map(value)).join(", ");
-    let passing = with(VerdictStatus::Met).find(|(cell, _)| metric_and_target(cell) == first);
-    let passing = passing.map_or_else(String::new, |it| format!(", but {}", value(it)));
-    let harm = match &first {
-        Some([metric, target]) => format!("{} (target {target}): {misses}{passing}", capitalized(metric)),
-        None => format!("Missed: {misses}{passing}"),
-    };
-    Problem { title: capitalized(&row.name), source: String::new(), harm }
-}
-
-fn metric_and_target(cell: &Cell) -> Option<[String; 2]> {
-    Some([Column::of_measure(cell.measure.as_ref()?).heading, cell.wanted.clone()?])
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn inconclusive_result_is_summarized_as_neither_missed_nor_met() {
-        use VerdictStatus::{Met, Missed, Open};
-        let conclude = |outcomes: [VerdictStatus; 2]| {
-            let cells = outcomes.map(|outcome| Cell { outcome: Some(outcome), ..Cell::default() }).into();
-            conclusion(&["one", "other"].map(|name| Column::new(name, name)), &[Row { cells, ..Row::default() }])
+        let beaten = ranking.beaten();
+        if !beaten.is_empty() {
+            let pairs = Vec::from_iter(
+                beaten.iter().map(|(loser, by)| format!("{} by {}", self.names[*loser], self.names[*by])),
+            );
+            answer.add(Entry::conclusion(
+                None,
+                format!("Beaten or matched on price and, within 10 %, on every row: {}", format_names(&pairs)),
+            ));
+        }
+        if !ranking.too_small.is_empty() && !ranking.fits_nowhere() {
+            let names = Vec::from_iter(ranking.too_small.iter().map(|it| &self.names[*it]));
+            answer.add(Entry::conclusion(None, format!("The workloads do not fit on {}", format_names(&names))));
+        }
+        answer.screen.add_table(self.table());
+        answer.extend(self.next_step_down().map(Entry::also));
+        for other in ranking.by_price.iter().rev().filter(|it| **it != choice) {
+            let Some(loss) = ranking.advantages(choice, *other).first().map(|row| self.versus(row, *other, choice))
+            else {
+                continue;
+            };
+            answer.add(Entry::also(format!("with {}, {loss}", self.names[*other])).weighing(Weight::Useful));
+        }
+        self.add_weaknesses(result, &mut answer);
+        let is_partial = |row: &&FigureRow| {
+            row.samples.iter().any(|it| it.values.is_empty()) && row.samples.iter().any(|it| !it.values.is_empty())
         };
-        assert!(conclude([Missed, Open]).ends_with("1 of 1 scenario, and no architecture is shown to avoid that"));
-        assert!(conclude([Missed, Met]).ends_with("the choice of architecture decides 1 of them"));
-        assert_eq!(conclude([Met, Open]), "No architecture misses an objective in 1 scenario");
+        let mut partial = Vec::from_iter(ranking.figures.rows.iter().filter(is_partial).map(|row| &row.when));
+        partial.dedup();
+        if !partial.is_empty() {
+            let text = format!(
+                "where a scenario does not apply, the totals count the worst figure of the other architectures: {}",
+                format_names(&partial)
+            );
+            answer.add(Label::Caveat.entry(text).weighing(Weight::Essential));
+        }
+        answer
     }
+
+    fn headline(&self) -> String {
+        let (ranking, choice) = (self.ranking, self.ranking.choice());
+        let (name, price) = (&self.names[choice], usd(ranking.usd[choice]));
+        let [down, impaired] = [&ranking.down, &ranking.impaired].map(|total| total.samples[choice].mean.brief());
+        let runs = counted(ranking.replications(), "replication");
+        let doubt = match ranking.undecided_rival() {
+            _ if ranking.fits_nowhere() => {
+                return format!("Some pods are unschedulable on {} even before a fault", format_names(self.names));
+            }
+            _ if self.names.len() == 1 => {
+                return format!(
+                    "Over all scenarios, {name} is down for {down} and {} for {impaired}, at {price} a month",
+                    self.impaired
+                );
+            }
+            _ if ranking.replications() < Sample::PAIRS_MIN => "cannot show a difference".to_owned(),
+            Some(rival) => {
+                format!("do not decide between it and {}, at {}", self.names[rival], usd(ranking.usd[rival]))
+            }
+            None => return format!("For {}, choose {name}, at {price} a month", self.workloads),
+        };
+        format!("For {}, {name} looks best, at {price} a month, but {runs} {doubt}", self.workloads)
+    }
+
+    fn next_step(&self) -> String {
+        let (ranking, choice) = (self.ranking, self.ranking.choice());
+        if let Some(next) = ranking.next_step_up() {
+            let (more, gain) = (usd(ranking.usd[next] - ranking.usd[choice]), ranking.advantages(next, choice)[0]);
+            let mut losses =
+                Vec::from_iter(ranking.advantages(choice, next).iter().map(|row| format!("when {}", row.when)));
+            losses.compact_sort();
+            losses.dedup();
+            let loss = match &losses[..] {
+                [] => String::new(),
+                [only] => format!(", but it is worse {only}"),
+                all => format!(", but it is worse in {} scenarios", all.len()),
+            };
+            return format!(
+                "The next step up, {}, costs {more} more: {}{loss}",
+                self.names[next],
+                self.versus(gain, next, choice)
+            );
+        }
+        if ranking.usd.iter().any(|price| *price > ranking.usd[choice]) {
+            return "No more expensive one is shown to be a step up".to_owned();
+        }
+        let cheaper = ranking.by_price.iter().copied().rfind(|it| ranking.usd[*it] < ranking.usd[choice]);
+        let Some(cheaper) = cheaper else { return "All cost the same".to_owned() };
+        format!(
+            "The step up to it from {} costs {}",
+            self.names[cheaper],
+            usd(ranking.usd[choice] - ranking.usd[cheaper])
+        )
+    }
+
+    /// Describes the cheaper architecture with the least time down, among those that are better somewhere.
+    fn next_step_down(&self) -> Option<String> {
+        let (ranking, choice) = (self.ranking, self.ranking.choice());
+        let cheaper = ranking
+            .candidates()
+            .filter(|it| ranking.usd[*it] < ranking.usd[choice] && !ranking.advantages(*it, choice).is_empty());
+        let down = |it: usize| &ranking.down.samples[it];
+        let other = cheaper.min_by(|a, b| down(*a).value().total_cmp(&down(*b).value()))?;
+        Some(format!(
+            "for {} less, {} is better when {}. Its total time down is {}",
+            usd(ranking.usd[choice] - ranking.usd[other]),
+            self.names[other],
+            ranking.advantages(other, choice)[0].when,
+            down(other).mean.brief()
+        ))
+    }
+
+    fn versus(&self, row: &FigureRow, one: usize, other: usize) -> String {
+        let [one, other] =
+            [one, other].map(|it| &row.samples[it]).map(|it| if it.value() > 0.0 { it.mean.brief() } else { "none" });
+        format!("when {}, {one} instead of {other} ({})", row.when, row.figure)
+    }
+
+    fn table(&self) -> Table {
+        let (ranking, choice, mut rows) = (self.ranking, self.ranking.choice(), Vec::new());
+        for &at in &ranking.by_price {
+            let [down, impaired] = [&ranking.down, &ranking.impaired].map(|total| total.samples[at].mean.text.clone());
+            let cells = vec![self.names[at].clone(), usd(ranking.usd[at]), down, impaired];
+            let is_chosen = at == choice && self.names.len() > 1 && ranking.is_decided();
+            rows.push(TableRow { is_chosen, ..TableRow::new(None, Weight::Essential, cells) });
+        }
+        let impaired = format!("total time {}", self.impaired);
+        Table::new("architecture", &["architecture", "monthly cost", "total time down", &impaired], 1..4, rows)
+    }
+
+    /// Adds the scenarios in which the choice misses the suite's target, each with its figures and its fix.
+    fn add_weaknesses(&self, result: &StudyResult, answer: &mut Answer) {
+        let choice = self.ranking.choice();
+        for (rows, verdicts) in self.ranking.figures.rows.chunk_by(|a, b| a.scenario == b.scenario).zip(&result.rows) {
+            let Some(fix) = &verdicts.cells[choice].fix else { continue };
+            let harmed = rows.iter().filter(|row| row.samples[choice].value() > 0.0);
+            let mut figures =
+                Vec::from_iter(harmed.map(|row| format!("{} {}", row.figure, row.samples[choice].mean.brief())));
+            if figures.is_empty() {
+                figures.push("the suite's target is missed".to_owned());
+            }
+            let (index, harm) =
+                (answer.screen.problems.len(), format!("With {}: {}", self.names[choice], figures.join("; ")));
+            answer.add(
+                Entry::problem(Problem { title: capitalized(&verdicts.name), source: String::new(), harm })
+                    .only_on_screen(),
+            );
+            answer.add(Entry::context(Topic::Fix, Weight::Important, fix).about(index));
+            if self.names.len() > FEW_ARCHITECTURES {
+                break;
+            }
+        }
+    }
+
+    pub fn to_json(&self) -> Value {
+        let (ranking, names) = (self.ranking, self.names);
+        let total = |at: usize| json!({ "architecture": names[at], "down": ranking.down.samples[at].mean, "impaired": ranking.impaired.samples[at].mean });
+        let beaten =
+            ranking.beaten().into_iter().map(|(loser, by)| json!({ "architecture": names[loser], "by": names[by] }));
+        json!({
+            "architecture": names[ranking.choice()],
+            "decided": ranking.is_decided(),
+            "next_step_up": ranking.next_step_up().map(|it| &names[it]),
+            "beaten": Value::from_iter(beaten),
+            "totals": Value::from_iter((0..names.len()).map(total)),
+        })
+    }
+}
+
+fn usd(amount: f64) -> String {
+    reports::Cell::usd(amount).text
 }

@@ -1,23 +1,26 @@
-//! Suite 4: raises each kind of load on each control plane tier until a Kubernetes SLO breaks, with `headroom`'s replay.
+//! Suite 4: raises each kind of load on each control plane tier until it is not served, with `headroom`'s replay.
 
+mod breaking_point;
 mod output;
 
-use crate::studies::shared::limits::replay::{self, GrowingLoad};
-use crate::studies::shared::limits::tiers::{self, BISECTIONS, TIERS, TierReach};
+use crate::studies::shared::limits::replay::{self, EqualRuns, GrowingLoad};
+use crate::studies::shared::limits::tiers::{self, TIERS, TierReach};
 use crate::studies::shared::{Runner, Source};
 use crate::studies::{StudyDefinition, StudyResult};
 use crate::trial::Task;
 use crate::{PlannedRuns, RunOptions};
 use scenarios::InputErrors;
+use scenarios::internal::PlatformLimit;
 use sim_eks::Model;
-use sim_eks::internal::ClusterSize;
+use sim_eks::internal::{ClusterSize, control_plane_parameters};
+use sim_eks::quantity::Tier;
+use sim_kernel::SimDuration;
 use sim_study::StudyError;
 use std::sync::Arc;
 
 /// The highest multiple of a scenario's load that is tried.
 const HORIZON: f64 = 1_000.0;
-/// How far beyond its first estimated limit a tier is loaded.
-const OVERLOAD: f64 = 1.3;
+const REPLICATIONS: u32 = 3;
 const ENDPOINT_MODES: [&str; 3] = ["public", "public-and-private", "private"];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -68,23 +71,49 @@ impl ControlPlaneBenchmark {
         self.endpoints.iter().map(task).collect()
     }
 
-    fn raise(&self, load: &Load, runner: &Runner<'_>) -> Result<[TierReach; 5], StudyError> {
-        let (model, size_at) = (&load.model, &|growth| load.size_at(growth));
-        let whole =
-            GrowingLoad { model, small_cluster: &self.small_cluster, size_at, horizon: HORIZON, required_growth: 1.0 };
-        let mut tiers = TIERS.map(|tier| {
-            let estimate = TierReach::estimate(&whole, tier).certain_reach();
-            let (required_growth, horizon) = (HORIZON.min(estimate), HORIZON.min(estimate * OVERLOAD));
-            let mut tier = TierReach::estimate(&GrowingLoad { horizon, required_growth, ..whole }, tier);
-            tier.bisections = BISECTIONS;
-            tier
-        });
-        tiers::simulate(&whole, &mut tiers, runner)?;
-        Ok(tiers)
+    fn raise(&self, load: &Load, tier: Tier, runner: &Runner<'_>) -> Result<TierReach, StudyError> {
+        let growth_max = if load.kind == LoadKind::Nodes { supported_nodes() / load.amount(1.0) } else { HORIZON };
+        let growing = GrowingLoad {
+            model: &load.model_on(tier),
+            small_cluster: &self.small_cluster,
+            size_at: &|growth| load.size_at(growth),
+            horizon: HORIZON,
+            required_growth: 1.0,
+            equal_runs: Some(EqualRuns { measured: load.measured_time(), replications: REPLICATIONS, growth_max }),
+        };
+        let mut reach = TierReach::estimate(&growing, tier);
+        // Every tier gets the same steps around its limit.
+        reach.bisections = 0;
+        tiers::simulate(&growing, std::slice::from_mut(&mut reach), runner)?;
+        Ok(reach)
     }
 }
 
+fn supported_nodes() -> f64 {
+    PlatformLimit::NODES.default.map_or(f64::MAX, |nodes| nodes as f64)
+}
+
 impl Load {
+    /// Returns the same load for another tier. Watchers are stated for each API server, so more servers have fewer each.
+    fn model_on(&self, tier: Tier) -> Model {
+        let [stated, servers] =
+            [Tier::Standard, tier].map(|it| control_plane_parameters(&self.model, it, 0).api_server.count as f64);
+        let mut model = self.model.clone();
+        for requests in &mut model.objects.api_load.requests {
+            requests.watchers = (f64::from(requests.watchers) * stated / servers).round() as u32;
+        }
+        model
+    }
+
+    /// Lists are few and need time to fill a queue.
+    fn measured_time(&self) -> SimDuration {
+        SimDuration::from_secs(match self.kind {
+            LoadKind::Lists => 120,
+            LoadKind::Nodes => 20,
+            LoadKind::PodCreation | LoadKind::Writes => 3,
+        })
+    }
+
     fn size_at(&self, growth: f64) -> ClusterSize {
         let (size, grown) = (ClusterSize::of(&self.model), |count: u64| (count as f64 * growth) as u64);
         match self.kind {
@@ -122,8 +151,10 @@ impl StudyDefinition for ControlPlaneBenchmark {
 
     fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
         let runner = Runner::new(options)?;
-        let results = self.loads.iter().map(|load| Ok((load, self.raise(load, &runner)?)));
-        let results: Vec<_> = results.collect::<Result<_, StudyError>>()?;
+        let mut results = Vec::new();
+        for load in &self.loads {
+            results.push((load, runner.parallel_map(&TIERS, |tier| self.raise(load, *tier, &runner))?));
+        }
         let endpoints = runner.run_tasks(&self.endpoint_tasks(options), |_, trial| trial.findings)?;
         Ok(output::build_result(&results, &endpoints, options.empty_result("benchmark")))
     }

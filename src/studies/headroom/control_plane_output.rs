@@ -121,7 +121,7 @@ pub(super) fn margin_caveat(study: &Headroom<'_>, limits: &[Limit]) -> Option<St
 }
 
 pub(super) fn latency_caveat(streams: &[RequestStream], today: Option<&Replay>) -> Option<String> {
-    let frequent = today.filter(|replay| replay.keeps_up)?.verbs.iter().filter(|verb| verb.offered_per_s >= 1.0);
+    let frequent = today.filter(|replay| replay.keeps_up())?.verbs.iter().filter(|verb| verb.offered_per_s >= 1.0);
     let pairs = frequent.filter_map(|verb| Some((verb.call, measured_latency_s(streams, verb.call)?, verb.latency_s?)));
     let (call, measured, simulated) = pairs.max_by(|a, b| (a.1 / a.2).total_cmp(&(b.1 / b.2)))?;
     let [shown, expected] = [measured, simulated].map(|seconds| show_value(Unit::Seconds, seconds));
@@ -186,7 +186,7 @@ pub(super) fn charts(study: &Headroom<'_>, tiers: &[TierReach]) -> Vec<Diagram> 
     let assumed = if control_plane::is_load_known(study.model()) { "" } else { " (assumed load)" };
     let chart = |title: &str, y: Axis, value: fn(&Replay) -> Option<f64>| {
         let dot = |replay: &Replay| {
-            let verdict = (!replay.keeps_up).then_some(VerdictStatus::Missed);
+            let verdict = (!replay.keeps_up()).then_some(VerdictStatus::Missed);
             Some(Dot { x: replay.growth, y: Some(value(replay)?), verdict, ..Dot::default() })
         };
         let curves =
@@ -196,10 +196,10 @@ pub(super) fn charts(study: &Headroom<'_>, tiers: &[TierReach]) -> Vec<Diagram> 
         let x = Axis { limit, ..Axis::new("growth, as a multiple of today's load", Unit::Count) };
         Diagram::Scatter(Scatter { title: format!("{title}, by tier{assumed}"), x, y, curves: curves.collect() })
     };
-    let is_slow = tiers.iter().flat_map(|tier| &tier.replays).any(|replay| replay.p99_s > Some(SLO_SECONDS / 4.0));
+    let is_slow = tiers.iter().flat_map(|tier| &tier.replays).any(|replay| replay.p99_s() > Some(SLO_SECONDS / 4.0));
     let latency = Axis { limit: is_slow.then(|| (SLO_SECONDS, "SLO: 1 s".to_owned())), ..Axis::new("", Unit::Seconds) };
     vec![
-        chart("Latency p99 of API reads and writes", latency, |replay| replay.p99_s),
+        chart("Latency p99 of API reads and writes", latency, Replay::p99_s),
         chart("API requests that fail or are not served", Axis::new("", Unit::Share), |replay| Some(replay.unserved)),
     ]
 }

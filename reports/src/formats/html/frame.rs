@@ -27,6 +27,8 @@ pub(super) struct Page {
     pub cluster: String,
     pub not_covered: Vec<String>,
     pub notes: Vec<String>,
+    /// Whether the note on accuracy is about the capacity of the API, and not about outages.
+    pub is_about_api_load: bool,
     pub seed: String,
     pub hashes: Vec<(&'static str, String)>,
     pub data_file: &'static str,

@@ -11,6 +11,7 @@ mod size;
 mod sweep;
 
 use super::{frame, render_template};
+use crate::results::benchmark::Figures;
 use crate::results::summary::count_with_noun;
 use crate::results::{Cell, Row, StudyResult, VerdictStatus};
 use serde::Serialize;
@@ -53,18 +54,20 @@ struct Mark {
     value: Option<f64>,
     /// Whether the true value is larger. Without a value, such a bar fills the scale.
     is_lower_bound: bool,
+    /// Whether another mark of its line is shown to be better.
+    is_beaten: bool,
     /// The length of the bar, as a percentage of the scale.
     length: Option<f64>,
 }
 
 /// Renders the picture of a study. Returns `None` if the result has nothing to draw.
 pub(super) fn render(result: &StudyResult) -> Option<String> {
-    let mut picture = match result.study.as_str() {
+    let picture = match result.study.as_str() {
         "advise" => alternatives::with_changes(result),
         "availability" => availability::bars(result)?,
         "benchmark" => benchmark::scorecard(result),
         "calibrate" => calibrate::bars(result)?,
-        "compare" if result.named.contains_key("differences") => alternatives::changed_cells(result),
+        "compare" if result.named.contains_key("differences") => alternatives::changed_cells(&result.for_display()),
         "compare" => alternatives::scorecard(result),
         "diff" => diff::scorecard(result),
         "headroom" => headroom::bars(result)?,
@@ -72,6 +75,15 @@ pub(super) fn render(result: &StudyResult) -> Option<String> {
         "sweep" => sweep::picture(result)?,
         _ => return None,
     };
+    render_section(result, picture, "picture")
+}
+
+/// Renders the figures of a benchmark, which follow its opening chart.
+pub(super) fn render_figures(result: &StudyResult, figures: &Figures) -> Option<String> {
+    render_section(result, benchmark::figures(result, figures), "scorecard")
+}
+
+fn render_section(result: &StudyResult, mut picture: Picture, id: &str) -> Option<String> {
     if picture.lines.is_empty() {
         return None;
     }
@@ -80,7 +92,8 @@ pub(super) fn render(result: &StudyResult) -> Option<String> {
     }
     let verdicts = picture.lines.iter().flat_map(|line| &line.marks).filter_map(|mark| mark.verdict);
     let data = json!({
-        "picture": picture,
+        "id": id,
+    "picture": picture,
         "verdicts": Vec::from_iter(verdicts),
         "unexplained": result.short_answer().verdict.filter(|verdict| picture.looks_better_than(*verdict)),
     });
@@ -117,7 +130,7 @@ impl Mark {
             verdict: cell.outcome,
             value: cell.value,
             is_lower_bound: cell.is_unfinished,
-            length: None,
+            ..Mark::default()
         }
     }
 

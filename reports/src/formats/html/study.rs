@@ -5,6 +5,7 @@ use super::{audit, frame, picture, render_template};
 use crate::formats::chart::{Gantt, render_inline_gantt};
 use crate::formats::drill_timeline;
 use crate::results::audit::AuditData;
+use crate::results::benchmark::Figures;
 use crate::results::diagram::Diagram;
 use crate::results::study_result::BorrowedTable;
 use crate::results::text::harmless;
@@ -17,11 +18,16 @@ struct StudyPage {
     /// The title of each chart, and its SVG for wide and for narrow screens.
     charts: Vec<(String, String, String)>,
     tables: Vec<Table>,
+    /// Whether the page is a report to be printed, whose charts come first and unfolded.
+    is_report: bool,
+    /// The causes and fixes in each scenario of a benchmark.
+    causes: Vec<(String, Vec<String>)>,
 }
 
 #[derive(Serialize)]
 struct Table {
     heading: String,
+    is_unfolded: bool,
     has_verdicts: bool,
     /// The heading of each column, with a flag that is true if the column is numeric.
     columns: Vec<(String, bool)>,
@@ -51,7 +57,10 @@ impl StudyResult {
         let (mut answer, audit) = (self.short_answer(), AuditData::of(self));
         let (picture, evidence) = match &audit {
             Some(audit) => audit::render_audit(audit, answer.verdict),
-            None => (picture::render(self).or_else(|| render_drill(self)).unwrap_or_default(), render_evidence(self)),
+            None if self.is_scorecard() => render_benchmark(self),
+            None => {
+                (picture::render(self).or_else(|| render_drill(self)).unwrap_or_default(), StudyPage::of(self).render())
+            }
         };
         if audit.is_none() && !picture.is_empty() {
             // The picture has their values, and the full tables follow.
@@ -78,6 +87,7 @@ impl StudyResult {
                 .iter()
                 .find(|it| it.heading == crate::results::audit::FIX_TABLE)
                 .and_then(frame::fixes_table),
+            is_about_api_load: self.has_breaking_points(),
             data_file: "result.json",
             command: self.command.clone(),
             ..frame::Page::default()
@@ -90,17 +100,51 @@ fn render_drill(result: &StudyResult) -> Option<String> {
     let chart = drill_timeline::chart(result)?;
     let wide = render_inline_gantt(&chart, false);
     let narrow = render_inline_gantt(&Gantt { width: NARROW_CHART_SIZE[0], ..chart }, false);
-    let figure = format!(r#"<figure><div class="wide">{wide}</div><div class="narrow">{narrow}</div></figure>"#);
-    Some(format!(r#"<section id="picture" class="picture">{figure}</section>"#))
+    Some(opening_chart(&wide, &narrow))
 }
 
-fn render_evidence(result: &StudyResult) -> String {
-    let charts = result.pictures.iter().filter(|chart| adds_to_picture(result, chart));
-    let evidence = StudyPage {
-        charts: charts.map(|chart| (harmless(chart.title()), chart.inline_svg(), chart.narrow_svg())).collect(),
-        tables: result.for_display().tables().map(build_table).collect(),
+fn opening_chart(wide: &str, narrow: &str) -> String {
+    let figure = format!(r#"<figure><div class="wide">{wide}</div><div class="narrow">{narrow}</div></figure>"#);
+    format!(r#"<section id="picture" class="picture">{figure}</section>"#)
+}
+
+/// Returns the pictures and the evidence of a benchmark.
+fn render_benchmark(result: &StudyResult) -> (String, String) {
+    let mut page = StudyPage { is_report: true, ..StudyPage::of(result) };
+    for (index, table) in page.tables.iter_mut().enumerate() {
+        // The scorecard has the first table, and the figures of the other ones that have a column for each architecture.
+        let is_text = table.columns.iter().all(|(_, is_numeric)| !is_numeric);
+        table.is_unfolded = index > 0 && (is_text || result.has_breaking_points());
+        table.rows.iter_mut().for_each(|row| row.is_minor = false);
+    }
+    let Some((figures, verdicts)) = Figures::of(result).zip(result.tables().next()) else {
+        return (picture::render(result).unwrap_or_default(), page.render());
     };
-    render_template("study.html", include_str!("../../../templates/study.html"), &evidence)
+    for row in verdicts.rows {
+        page.causes
+            .push((harmless(&row.name), verdicts.cell_explanations(row).iter().map(|it| harmless(it)).collect()));
+    }
+    page.causes.retain(|(_, causes)| !causes.is_empty());
+    let mut charts = std::mem::take(&mut page.charts).into_iter();
+    let opening = charts.next().map(|(_, wide, narrow)| opening_chart(&wide, &narrow)).unwrap_or_default();
+    page.charts = charts.collect();
+    (opening + &picture::render_figures(result, &figures).unwrap_or_default(), page.render())
+}
+
+impl StudyPage {
+    fn of(result: &StudyResult) -> StudyPage {
+        let charts = result.pictures.iter().filter(|chart| adds_to_picture(result, chart));
+        StudyPage {
+            charts: charts.map(|chart| (harmless(chart.title()), chart.inline_svg(), chart.narrow_svg())).collect(),
+            tables: result.for_display().tables().map(build_table).collect(),
+            is_report: false,
+            causes: Vec::new(),
+        }
+    }
+
+    fn render(&self) -> String {
+        render_template("study.html", include_str!("../../../templates/study.html"), self)
+    }
 }
 
 /// Returns whether a stored chart says more than the opening picture. `plots/` has all of them.
@@ -125,6 +169,7 @@ fn build_table(table_ref: BorrowedTable<'_>) -> Table {
     };
     Table {
         heading: harmless(table_ref.heading),
+        is_unfolded: false,
         has_verdicts: table_ref.has_verdicts(),
         columns: table_ref
             .columns

@@ -1,12 +1,16 @@
 //! The scorecard of `ekssim benchmark`, formatted for display.
 //!
 //! The stored table has one column for each architecture, and each cell has its own metric and target. Programs rely on
-//! that layout. The displayed table has an extra column with each row's metric and target.
+//! that layout. The displayed table has an extra column with each row's metric and target, and follows the figures.
 
-use crate::results::{Cell, Column, Row, StudyResult};
+use crate::results::benchmark::Figures;
+use crate::results::{Cell, Column, Detail, Row, StudyResult};
 use serde_json::json;
 use sim_study::{Unit, VerdictStatus};
 use std::borrow::Cow;
+
+/// The field that counts the changed figures of two benchmarks. Their table is the first of `details`.
+pub(crate) const CHANGED_FIGURES_KEY: &str = "changed_figures";
 
 impl StudyResult {
     pub(crate) fn is_scorecard(&self) -> bool {
@@ -24,12 +28,38 @@ impl StudyResult {
             }
             return Cow::Owned(shown);
         }
+        if self.named.contains_key(CHANGED_FIGURES_KEY)
+            && let Some(Detail { heading, columns, rows }) = self.details.first().cloned()
+        {
+            return Cow::Owned(StudyResult { heading, columns, rows, details: Vec::new(), ..self.clone() });
+        }
         if !self.is_scorecard() {
             return Cow::Borrowed(self);
         }
+        let mut shown = self.clone();
+        for row in shown.rows.iter_mut().filter(|row| row.is_monthly_cost()) {
+            row.name = "monthly cost".to_owned();
+        }
+        if self.has_breaking_points() {
+            return Cow::Owned(shown);
+        }
         let columns = std::iter::once(Column::new("target", "target")).chain(self.columns.iter().cloned()).collect();
-        let rows = self.rows.iter().map(|row| self.scorecard_row(row)).collect();
-        Cow::Owned(StudyResult { columns, rows, ..self.clone() })
+        let mut rows = Vec::from_iter(shown.rows.iter().map(|row| self.scorecard_row(row)));
+        match Figures::of(self) {
+            Some(figures) => {
+                rows.retain(|row| !row.is_monthly_cost());
+                shown.details.insert(0, Detail { heading: "the suite's targets when …".to_owned(), columns, rows });
+                shown.rows.retain(Row::is_monthly_cost);
+                shown.rows.splice(..0, figures.table_rows());
+            }
+            None => (shown.columns, shown.rows) = (columns, rows),
+        }
+        Cow::Owned(shown)
+    }
+
+    /// Returns whether this is a benchmark of the control plane's tiers.
+    pub(crate) fn has_breaking_points(&self) -> bool {
+        self.named.contains_key("breaking_points")
     }
 
     fn scorecard_row(&self, row: &Row) -> Row {
@@ -47,11 +77,7 @@ impl StudyResult {
             }
             _ => cell.clone(),
         });
-        Row {
-            name: if row.is_monthly_cost() { "monthly cost".to_owned() } else { row.name.clone() },
-            cells: std::iter::once(Cell::words(targets.join(", "))).chain(cells).collect(),
-            ..row.clone()
-        }
+        Row { cells: std::iter::once(Cell::words(targets.join(", "))).chain(cells).collect(), ..row.clone() }
     }
 
     fn runs_without_fault(&self, row: &Row, column: &Column) -> bool {

@@ -8,6 +8,8 @@ use super::{ARCHITECTURES, Architecture, BuiltIn, SUITE_1, SUITE_2, SUITE_3};
 pub struct Suite {
     /// The suite's number, as passed to `--suite`.
     pub number: u32,
+    /// What the suite measures.
+    pub title: &'static str,
     /// The suite's scenarios. Each scenario has one objective.
     pub questions: &'static [BuiltIn],
     /// The suite's reference architectures.
@@ -64,6 +66,7 @@ impl Suite {
     pub fn first() -> Suite {
         Suite {
             number: 1,
+            title: "Recovery from failures",
             questions: &SUITE_1,
             architectures: ARCHITECTURES.iter().collect(),
             legend: "times are recovery times, percentages are availability",
@@ -74,6 +77,7 @@ impl Suite {
     pub fn second() -> Suite {
         Suite {
             number: 2,
+            title: "Requests in incidents",
             questions: &SUITE_2,
             architectures: ARCHITECTURES.iter().chain(&SPOT_ARCHITECTURES).collect(),
             legend: "percentages are success rates, counts are failed requests",
@@ -84,6 +88,7 @@ impl Suite {
     pub fn third() -> Suite {
         Suite {
             number: 3,
+            title: "Scalability SLOs",
             questions: &SUITE_3,
             architectures: TIER_ARCHITECTURES.iter().collect(),
             legend: "times are 99th percentiles of API writes, API lists or pod startup",

@@ -1,69 +1,32 @@
 //! The report of suite 4: the breaking points with their assumptions, the fees, latency against load, and the endpoint modes.
 
-use super::{ControlPlaneBenchmark, ENDPOINT_MODES, HORIZON, Load, LoadKind};
-use crate::studies::shared::limits::limit::{Kind, Limit};
-use crate::studies::shared::limits::replay::Replay;
+use super::breaking_point::BreakingPoint;
+use super::{ControlPlaneBenchmark, ENDPOINT_MODES, Load, LoadKind, REPLICATIONS, supported_nodes};
+use crate::studies::benchmark::text_table;
 use crate::studies::shared::limits::tiers::{TIERS, TierReach, tier_name};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
-use reports::internal::answer::{Answer, Label, Weight};
+use reports::internal::answer::{Answer, Entry, Label, Topic, Weight};
 use reports::{Cell, Column, Detail, Row, StudyResult, show_value};
-use scenarios::internal::PlatformLimit;
 use serde_json::json;
+use sim_eks::internal::control_plane_parameters;
 use sim_study::{Findings, Unit, VerdictStatus};
 
-/// Where one kind of load breaks one tier.
-struct BreakingPoint<'p> {
-    load: &'p Load,
-    tier: &'p TierReach,
-    /// `None` if nothing breaks within the horizon.
-    limit: Option<&'p Limit>,
-    /// The load, rounded down to two digits.
-    amount: f64,
+fn count(amount: f64) -> String {
+    if amount < 100.0 { amount.to_string() } else { show_value(Unit::Count, amount) }
 }
 
-impl<'p> BreakingPoint<'p> {
-    fn of(load: &'p Load, tier: &'p TierReach) -> Self {
-        let amount = load.amount(tier.certain_reach().min(HORIZON));
-        let step = libm::pow(10.0, libm::log10(amount.max(1.0)).floor() - 1.0);
-        let limit = tier.limits.first().filter(|limit| limit.breaks_at.is_some());
-        BreakingPoint { load, tier, limit, amount: ((amount / step).floor() * step * 10.0).round() / 10.0 }
-    }
-
-    /// Returns the SLO that breaks, and what the figure assumes.
-    fn slo_and_assumption(&self) -> (&'static str, Option<&'static str>) {
-        let Some(limit) = self.limit else { return ("none", Some("the API servers' size")) };
-        match limit.today.kind {
-            Kind::PodCreation | Kind::PodScheduling => ("pod startup", (!limit.is_known()).then_some("the rate limit")),
-            Kind::EtcdSize => ("API calls fail", Some("the size of objects and revisions")),
-            Kind::EtcdThroughput => ("API call latency", Some("etcd's cores and disks")),
-            Kind::ApiMemory => ("API calls fail", Some("the API servers' memory")),
-            _ => ("API call latency", Some("the API servers' cores")),
-        }
-    }
-
-    /// Returns the latency at the highest replayed load below the breaking point.
-    fn latency_s(&self) -> Option<f64> {
-        let replay = self.tier.replays.iter().rfind(|it| it.keeps_up && it.growth <= self.tier.certain_reach())?;
-        latency_s(self.load, replay)
-    }
-
-    fn amount_cell(&self) -> Cell {
-        let (more, mark) =
-            (if self.limit.is_some() { "" } else { "> " }, self.slo_and_assumption().1.map_or("", |_| "*"));
-        Cell::figure(Unit::Count, self.amount, format!("{more}{}{mark}", self.amount))
-    }
-
-    fn explanation(&self) -> Row {
-        let ((slo, assumption), limit) = (self.slo_and_assumption(), self.limit.map_or("", |it| &it.today.name));
-        let method = if self.limit.is_some_and(|limit| limit.is_confirmed) { "replay" } else { "arithmetic" };
-        let cells =
-            [self.amount_cell()].into_iter().chain([slo, limit, method, assumption.unwrap_or("")].map(Cell::words));
-        row(&format!("{}, {}", self.load.unit(), tier_name(self.tier.tier)), cells)
-    }
+fn amount_cell(point: &BreakingPoint<'_>) -> Cell {
+    let more = if point.limit.is_some() { "" } else { "> " };
+    let (assumed, computed) = (point.assumption().map_or("", |_| "*"), point.overload.map_or("†", |_| ""));
+    Cell::figure(Unit::Count, point.amount, format!("{more}{}{assumed}{computed}", count(point.amount)))
 }
 
-fn latency_s(load: &Load, replay: &Replay) -> Option<f64> {
-    if load.kind == LoadKind::Lists { replay.list_p99_s } else { replay.p99_s }
+fn explanation(point: &BreakingPoint<'_>) -> Row {
+    let (limit, method) =
+        (point.limit.map_or("", |it| &it.today.name), point.overload.map_or("arithmetic", |_| "replay"));
+    let texts = [point.failure().1, limit, method, point.assumption().unwrap_or("")];
+    let name = format!("{}, {}", point.load.unit(), tier_name(point.tier.tier));
+    row(&name, [amount_cell(point)].into_iter().chain(texts.map(Cell::words)))
 }
 
 fn row(name: &str, cells: impl IntoIterator<Item = Cell>) -> Row {
@@ -80,67 +43,125 @@ fn figure(unit: Unit, value: Option<f64>) -> Cell {
 }
 
 pub(super) fn build_result(
-    results: &[(&Load, [TierReach; 5])],
+    results: &[(&Load, Vec<TierReach>)],
     endpoints: &[Findings],
     empty: StudyResult,
 ) -> StudyResult {
-    let points: Vec<[BreakingPoint<'_>; 5]> =
-        results.iter().map(|(load, tiers)| tiers.each_ref().map(|it| BreakingPoint::of(load, it))).collect();
+    let points: Vec<Vec<BreakingPoint<'_>>> =
+        results.iter().map(|(load, tiers)| tiers.iter().map(|it| BreakingPoint::of(load, it)).collect()).collect();
     let rows_of = |cell: &dyn Fn(&BreakingPoint<'_>) -> Cell| -> Vec<Row> {
         points.iter().map(|of_load| row(of_load[0].load.unit(), of_load.iter().map(cell))).collect()
     };
     let latencies = Detail {
-        heading: "API p99 just below".to_owned(),
+        heading: "API p99 at the highest replayed load that is served".to_owned(),
         columns: columns(TIERS.map(tier_name)),
-        rows: rows_of(&|point| figure(Unit::Seconds, point.latency_s())),
+        rows: rows_of(&|point| {
+            point.served.last().and_then(|replay| point.latency(replay)).cloned().unwrap_or_default()
+        }),
     };
-    let mut rows = rows_of(&|point| point.amount_cell());
+    let mut rows = rows_of(&amount_cell);
     rows.push(row("a month", points[0].iter().map(|point| Cell::usd(point.tier.usd_a_month))));
-    let on_standard = Vec::from_iter(points.iter().map(|[it, ..]| format!("{} {}", it.amount, it.load.unit())));
-    let mut answer = Answer::new(None, format!("An SLO breaks on Standard at about {}", on_standard.join(", or ")));
-    let caveat = format!(
-        "a figure with * rests on a size or rate that AWS does not publish, and may be off by a factor of two. \
-         Idle nodes are an upper bound: Kubernetes is tested only up to {}",
-        PlatformLimit::NODES.default.unwrap_or_default()
-    );
-    answer.add(Label::Caveat.entry(caveat).weighing(Weight::Essential));
-    let to_json = |point: &BreakingPoint<'_>| {
-        json!({
-            "scenario": point.load.model.scenario,
-            "tier": point.tier.tier.to_string(),
-            "load": point.limit.map(|_| point.amount),
-            "limit": point.limit.map(|limit| limit.today.kind.name()),
-            "assumes": point.slo_and_assumption().1,
-        })
-    };
-    let explanations = Detail {
+    let mut explanations = Detail {
         heading: "breaking point".to_owned(),
         columns: columns(["load", "SLO", "limit", "found by", "assumes"]),
-        rows: points.iter().flatten().map(BreakingPoint::explanation).collect(),
+        rows: points.iter().flatten().map(explanation).collect(),
     };
-    let loads = results.iter().map(|(load, _)| format!("{}: {}", load.model.scenario, load.model.question));
+    explanations.columns[1].heading = "what fails above it".to_owned();
+    let loads = results.iter().map(|(load, _)| {
+        let time = show_value(Unit::Seconds, load.measured_time().as_secs_f64());
+        format!(
+            "{}: {} Each load is replayed {REPLICATIONS} times for {time}.",
+            load.model.scenario, load.model.question
+        )
+    });
     let result = StudyResult {
-        title: "Control plane tiers, suite 4".to_owned(),
-        heading: "breaks at".to_owned(),
+        title: "Control plane capacity, suite 4".to_owned(),
+        heading: "serves up to".to_owned(),
         named: [
             ("suite".to_owned(), json!(ControlPlaneBenchmark::SUITE)),
-            ("breaking_points".to_owned(), points.iter().flatten().map(to_json).collect()),
+            ("breaking_points".to_owned(), points.iter().flatten().map(BreakingPoint::to_json).collect()),
         ]
         .into(),
         columns: columns(TIERS.map(tier_name)),
         rows,
-        details: vec![latencies, endpoints_table(endpoints), explanations],
+        details: vec![latencies, endpoints_table(endpoints), explanations, tiers_table(results[0].0), assumptions()],
         notes: loads.chain([METHOD.to_owned()]).collect(),
-        pictures: results.iter().map(|(load, tiers)| chart(load, tiers)).collect(),
+        pictures: points.iter().map(|of_load| chart(of_load)).collect(),
         ..empty
     };
-    result.with_answer_and_tables(answer, 2)
+    result.with_answer_and_tables(answer(&points), 1)
 }
 
-const METHOD: &str = "Each load rises alone, from a cluster of 100 nodes, and is replayed once for 4 to 60 s. An SLO breaks at the \
-    first 429, when the p99 of reads or writes exceeds 1 s or that of lists 30 s, when 3 % of a verb's requests are not served, \
-    when etcd is full, or when pods are created faster than a rate limit. Standard keeps the size that EKS is assumed to give \
-    its node count, although EKS also enlarges it under load. No figure was measured on EKS.";
+/// The headline has only what was simulated.
+fn answer(points: &[Vec<BreakingPoint<'_>>]) -> Answer {
+    let simulated = |tier: usize| {
+        let found =
+            points.iter().map(|of_load| &of_load[tier]).filter(|point| point.overload.is_some() && point.amount > 0.0);
+        found
+            .map(|it| format!("{} {}", count(it.amount), it.load.unit()))
+            .reduce(|all, next| format!("{all} or {next}"))
+    };
+    let mut answer = Answer::new(
+        None,
+        match simulated(0) {
+            Some(loads) => {
+                format!("At its assumed initial size, Standard serves one client process up to about {loads}")
+            }
+            None => "The replays find no load up to which Standard keeps up and beyond which it does not".to_owned(),
+        },
+    );
+    if let Some(loads) = simulated(1) {
+        let more = Cell::usd((points[0][1].tier.usd_a_month - points[0][0].tier.usd_a_month).round()).text;
+        answer.add(Entry::conclusion(
+            None,
+            format!("The next step up, XL, costs {more} a month more and serves {loads}"),
+        ));
+    }
+    for point in points.iter().map(|of_load| &of_load[0]).filter(|point| point.overload.is_some()) {
+        let text = format!("{} Beyond Standard's limit, {}", point.load.model.question, point.failure().1);
+        answer.add(Entry::context(Topic::Load, Weight::Important, text));
+    }
+    let caveat = format!(
+        "a figure with * rests on a size or rate that AWS does not publish, and may be off by a factor of two. One with † is \
+         arithmetic, and was not simulated. Kubernetes supports only {} nodes",
+        count(supported_nodes())
+    );
+    answer.add(Label::Caveat.entry(caveat).under(Topic::Assumed).weighing(Weight::Essential));
+    answer
+}
+
+const METHOD: &str = "Each load rises alone from its scenario's value. It doubles, and ends with 0.8, 0.95 and 1.25 times a tier's \
+    computed limit. A figure is the highest load that is served, rounded down to two digits. Every tier \
+    has as many watchers in all as Standard. A load is served if no request gets 429, 97 % of each verb's requests complete, and the \
+    p99 meets the Kubernetes SLOs: 1 s, and 30 s for lists. The latency is that of the replayed lists or updates at their client, \
+    with its 95 % interval. A cross marks a load that is not served, and has the p99 of the requests that are. \
+    Rate limits, and memory and etcd's size beyond the supported number of nodes, are arithmetic.";
+
+fn tiers_table(load: &Load) -> Detail {
+    let mut table = text_table("tiers", &["API servers", "cores each*", "GiB each*", "seats in all", "etcd, GB"], &[]);
+    for tier in TIERS {
+        let parameters = control_plane_parameters(&load.model, tier, 0);
+        let (api, seats) = (&parameters.api_server, parameters.api_server.count * parameters.flow_control.seats);
+        let values = [api.count as f64, api.cores as f64, api.memory_gib, seats as f64, parameters.etcd.quota_gb];
+        table.rows.push(row(&tier_name(tier), values.map(|value| figure(Unit::Count, Some(value)))));
+    }
+    table
+}
+
+fn assumptions() -> Detail {
+    let rows: [&[&str]; 3] = [
+        &[
+            "The cores of each tier",
+            "The limits for lists and writes are proportional to them, and AWS does not publish them",
+        ],
+        &["Standard keeps the size for its node count", "EKS also enlarges it under load, after some minutes"],
+        &[
+            "One process sends the lists or writes",
+            "It reaches one API server, so the further servers of 4XL and 8XL help only with watchers",
+        ],
+    ];
+    text_table("assumptions that could reverse a ranking", &["why"], &rows)
+}
 
 fn endpoints_table(endpoints: &[Findings]) -> Detail {
     let of_mode = |(mode, findings): (&&str, &Findings)| {
@@ -156,22 +177,27 @@ fn endpoints_table(endpoints: &[Findings]) -> Detail {
     }
 }
 
-/// Plots latency against the logarithm of the load.
-fn chart(load: &Load, tiers: &[TierReach]) -> Diagram {
-    let curve = |tier: &TierReach| {
-        let dot = |replay: &Replay| Dot {
-            x: libm::log10(load.amount(replay.growth).max(1.0)),
-            y: latency_s(load, replay),
-            verdict: (!replay.keeps_up || replay.growth > tier.certain_reach()).then_some(VerdictStatus::Missed),
-            ..Dot::default()
-        };
-        Curve::line(tier_name(tier.tier), tier.replays.iter().map(dot).filter(|dot| dot.y.is_some()).collect())
-    };
-    let highest = tiers.iter().flat_map(|tier| &tier.replays).map(|replay| replay.growth).fold(1.0, f64::max);
-    let [low, high] = [1.0, highest].map(|growth| libm::log10(load.amount(growth).max(1.0)));
+/// Plots latency against the logarithm of the load, up to the first load that is not served.
+fn chart(points: &[BreakingPoint<'_>]) -> Diagram {
+    let (load, mut curves) = (points[0].load, Vec::new());
+    let position = |growth| libm::log10(load.amount(growth).max(1.0));
+    for point in points {
+        let mut dots = Vec::new();
+        for replay in point.tier.replays.iter().take(point.served.len() + 1) {
+            let Some(dot) = point.latency(replay).and_then(|cell| Dot::of(position(replay.growth), cell)) else {
+                continue;
+            };
+            dots.push(Dot { verdict: replay.overload.map(|_| VerdictStatus::Missed), ..dot });
+        }
+        curves.push(Curve::line(tier_name(point.tier.tier), dots));
+    }
+    let (low, high) = (position(1.0), curves.iter().flat_map(|curve| &curve.dots).map(|dot| dot.x).fold(0.0, f64::max));
+    let round_loads = (0..9).flat_map(|power| [1, 2, 5].map(|digit| f64::from(digit * 10_u32.pow(power))));
+    // Neighboring ticks are at most a factor of 2.5 apart.
     let ticks =
-        (low.floor() as u32..=high.ceil() as u32).map(|power| (power.into(), 10_u64.saturating_pow(power).to_string()));
+        round_loads.map(|it| (libm::log10(it), count(it))).filter(|(x, _)| (low - 0.39..high + 0.39).contains(x));
     let x = Axis { ticks: ticks.collect(), ..Axis::new(load.unit(), Unit::Count) };
-    let title = format!("API latency p99 against {}", load.model.title);
-    Diagram::Scatter(Scatter { title, x, y: Axis::new("", Unit::Seconds), curves: tiers.iter().map(curve).collect() })
+    let title =
+        format!("p99 of {} against {}", if load.kind == LoadKind::Lists { "lists" } else { "updates" }, load.unit());
+    Diagram::Scatter(Scatter { title, x, y: Axis::new("", Unit::Seconds), curves })
 }

@@ -34,6 +34,26 @@ pub(crate) struct GrowingLoad<'m> {
     pub horizon: f64,
     /// A growth that must be among those that are replayed.
     pub required_growth: f64,
+    /// `None` for one run, which is the shorter the higher its load.
+    pub equal_runs: Option<EqualRuns>,
+}
+
+/// The replays of a benchmark, whose latencies must be comparable. The load doubles from one to the next.
+#[derive(Clone, Copy)]
+pub(crate) struct EqualRuns {
+    pub measured: SimDuration,
+    pub replications: u32,
+    /// The highest growth that is replayed.
+    pub growth_max: f64,
+}
+
+/// How a control plane fails to keep up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Overload {
+    OutOfMemory,
+    Rejected,
+    Unserved,
+    Slow,
 }
 
 /// The requests of one verb in a replay.
@@ -43,6 +63,8 @@ pub(crate) struct VerbResult {
     pub offered_per_s: f64,
     pub served_per_s: f64,
     pub latency_s: Option<f64>,
+    /// The p99 that the client sees. If over 1 % of its requests are not served, it is that of the others.
+    pub p99: Cell,
 }
 
 /// The result of a replay.
@@ -50,12 +72,9 @@ pub(crate) struct VerbResult {
 pub(crate) struct Replay {
     pub growth: f64,
     pub verbs: Vec<VerbResult>,
-    /// The 99th percentile latency of the slower of reads and writes of one object.
-    pub p99_s: Option<f64>,
-    pub list_p99_s: Option<f64>,
     /// The fraction of the requests that were not served.
     pub unserved: f64,
-    pub keeps_up: bool,
+    pub overload: Option<Overload>,
 }
 
 pub(crate) fn task(load: &GrowingLoad<'_>, tier: Tier, growth: f64, options: &RunOptions<'_>) -> Task {
@@ -74,15 +93,18 @@ pub(crate) fn task(load: &GrowingLoad<'_>, tier: Tier, growth: f64, options: &Ru
     let seconds = (MEASURED_REQUESTS / rate)
         .max((100.0 / rarest_list).min(10.0 * MEASURED_REQUESTS / rate) * f64::from(demand.cpu > 0.5));
     model.plan.warm_up = SimDuration::from_secs(2);
-    model.plan.duration =
-        model.warm_up + SimDuration::from_secs(seconds.clamp(MEASURED_SECONDS[0], MEASURED_SECONDS[1]) as u64);
+    let measured = SimDuration::from_secs(seconds.clamp(MEASURED_SECONDS[0], MEASURED_SECONDS[1]) as u64);
+    model.plan.duration = model.warm_up + load.equal_runs.map_or(measured, |runs| runs.measured);
     model.plan.cluster.version = load.model.cluster.version;
     model.plan.parameters = parameters;
     model.plan.clients.clear();
     model.objects.api_load.cpu_factor = load.model.objects.api_load.cpu_factor;
     model.objects.api_load.other_memory_bytes = demand.cache_bytes as u64;
     demand.add_replay_to(&streams, &mut model);
-    Task::new(&Arc::new(model), options).with_all_metrics().without_case_details().with_exact_runs(1)
+    Task::new(&Arc::new(model), options)
+        .with_all_metrics()
+        .without_case_details()
+        .with_exact_runs(load.equal_runs.map_or(1, |runs| runs.replications))
 }
 
 impl Replay {
@@ -90,11 +112,14 @@ impl Replay {
         let (model, value) = (&trial.model, |metric: &str| Cell::measured(&trial.findings, metric).value);
         let verbs = model.workloads.iter().map(|client| {
             let value = |suffix: &str| value(&format!("client.{}.{suffix}", client.name));
+            let [pooled, served] = [".pooled", ""]
+                .map(|it| Cell::measured(&trial.findings, &format!("client.{}.latency.p99{it}", client.name)));
             VerbResult {
                 call: client.does,
                 offered_per_s: value("offered").unwrap_or(0.0),
                 served_per_s: value("rate").unwrap_or(0.0),
                 latency_s: value("server_time"),
+                p99: if pooled.value.is_some() { pooled } else { served },
             }
         });
         let verbs: Vec<VerbResult> = verbs.collect();
@@ -104,15 +129,32 @@ impl Replay {
             let in_flight = verb.offered_per_s * verb.latency_s.unwrap_or(0.0).min(SLO_SECONDS) * 2.0 + 3.0;
             (verb.offered_per_s - verb.served_per_s - in_flight / seconds).max(0.0)
         };
-        let p99_s = ["slo.mutating", "slo.read.resource"].into_iter().filter_map(value).reduce(f64::max);
-        let list_p99_s = value("slo.read.cluster");
-        let keeps_up = value("api.rejected").unwrap_or(0.0) == 0.0
-            && p99_s.is_none_or(|p99| p99 <= SLO_SECONDS)
-            && list_p99_s.is_none_or(|p99| p99 <= LIST_SLO_SECONDS)
-            && value("limit.api_server.memory").is_none_or(|used| used <= 1.0)
-            && verbs.iter().all(|verb| lost(verb) <= (1.0 - SERVED_SHARE_MIN) * verb.offered_per_s);
+        let slos =
+            [("slo.mutating", SLO_SECONDS), ("slo.read.resource", SLO_SECONDS), ("slo.read.cluster", LIST_SLO_SECONDS)];
+        let overload = if value("limit.api_server.memory") > Some(1.0) {
+            Some(Overload::OutOfMemory)
+        } else if value("api.rejected") > Some(0.0) {
+            Some(Overload::Rejected)
+        } else if verbs.iter().any(|verb| lost(verb) > (1.0 - SERVED_SHARE_MIN) * verb.offered_per_s) {
+            Some(Overload::Unserved)
+        } else {
+            slos.iter().any(|(metric, limit)| value(metric) > Some(*limit)).then_some(Overload::Slow)
+        };
         let unserved =
             verbs.iter().map(lost).sum::<f64>() / verbs.iter().map(|it| it.offered_per_s).sum::<f64>().max(1e-9);
-        Replay { growth, verbs, p99_s, list_p99_s, unserved, keeps_up }
+        Replay { growth, verbs, unserved, overload }
+    }
+
+    pub fn keeps_up(&self) -> bool {
+        self.overload.is_none()
+    }
+
+    /// Returns the highest p99 of the replayed reads and writes of one object.
+    pub fn p99_s(&self) -> Option<f64> {
+        self.verbs
+            .iter()
+            .filter(|verb| verb.call != WorkloadCall::List)
+            .filter_map(|verb| verb.p99.value)
+            .reduce(f64::max)
     }
 }

@@ -21,7 +21,7 @@ const REPLAYED_RATE_MAX: f64 = 60_000.0;
 /// The highest estimated utilization that is replayed on a tier that the cluster does not have.
 const REPLAYED_USE_MAX: f64 = 1.3;
 /// The number of further replays that narrow down the reach of the cluster's own tier.
-pub(crate) const BISECTIONS: usize = 3;
+const BISECTIONS: usize = 3;
 
 /// One tier under the growing load.
 pub(crate) struct TierReach {
@@ -49,10 +49,20 @@ impl TierReach {
             Limit::find_all(&|growth| control_plane::usage(load.model, tier, size_at(growth)), load.horizon);
         Limit::sort(&mut limits);
         let estimate = limits.iter().filter(|it| it.today.kind.holds_back_requests()).find_map(|it| it.breaks_at);
-        let charted =
-            CHARTED_POWERS.map(|power| libm::pow(load.horizon, power)).into_iter().chain([load.required_growth]);
         let around = estimate.into_iter().flat_map(|estimate| AROUND_ESTIMATE.map(|multiple| multiple * estimate));
-        let end = estimate.map_or(load.horizon, |estimate| load.horizon.min(estimate * 1.25));
+        let mut end = estimate.map_or(load.horizon, |estimate| load.horizon.min(estimate * 1.25));
+        let mut charted = Vec::from(CHARTED_POWERS.map(|power| libm::pow(load.horizon, power)));
+        if let Some(runs) = load.equal_runs {
+            // A replay knows no other limits, such as the scheduler's rate, and would go on beyond them.
+            let other = limits.iter().filter(|it| !it.today.kind.holds_back_requests()).find_map(|it| it.breaks_at);
+            end = end.min(runs.growth_max).min(other.unwrap_or(end));
+            let last = estimate.map_or(end, |estimate| estimate * AROUND_ESTIMATE[0]);
+            charted = std::iter::successors(Some(1.0), |it| Some(2.0 * it))
+                .take_while(|it| *it < last)
+                .chain([end])
+                .collect();
+        }
+        let charted = charted.into_iter().chain([load.required_growth]);
         let is_affordable = |growth: f64| {
             let (streams, demand) = control_plane::demand(load.model, tier, size_at(growth));
             let is_needed = tier == load.model.parameters.control_plane.tier
@@ -84,7 +94,7 @@ impl TierReach {
 
     /// Returns the highest growth that works below the lowest one that fails, and that one.
     fn bracket(&self) -> (Option<f64>, Option<f64>) {
-        let works = self.replays.iter().take_while(|replay| replay.keeps_up).count();
+        let works = self.replays.iter().take_while(|replay| replay.keeps_up()).count();
         (works.checked_sub(1).map(|last| self.replays[last].growth), self.replays.get(works).map(|it| it.growth))
     }
 

@@ -8,7 +8,7 @@ use crate::formats::chart::paint::PaintRole;
 use crate::formats::chart::scale::{AxisScale, linear_scale_for_values};
 use crate::results::text::harmless;
 use plotters::chart::ChartBuilder;
-use plotters::element::PathElement;
+use plotters::element::{PathElement, Polygon};
 use plotters::style::text_anchor::{HPos, VPos};
 use plotters_backend::DrawingBackend;
 use sim_study::{Unit, VerdictStatus};
@@ -108,7 +108,12 @@ fn draw_curve<B: DrawingBackend>(
                 PaintRole::MutedForeground.line_style(2),
             ))?;
         }
-        draw_verdict_marker(area, to_pixel(dot.x, dot.y), dot.verdict.unwrap_or(VerdictStatus::Unknown))?;
+        let (x, y) = to_pixel(dot.x, dot.y);
+        match dot.verdict {
+            Some(verdict) => draw_verdict_marker(area, (x, y), verdict)?,
+            None if curve.is_joined => {}
+            None => area.draw(&Polygon::new([(x - 10, y), (x, y - 10), (x + 10, y), (x, y + 10)], paint.colour()))?,
+        }
     }
     Ok(())
 }

@@ -1,0 +1,262 @@
+//! Which architecture to choose, which is the next step up, and which are beaten.
+//!
+//! The choice goes by the means, so that noise never favors a cheap architecture. It is decided only if paired runs
+//! back it.
+
+use super::measurement::Total;
+use reports::internal::benchmark::{FigureRow, Figures, Order, Sample};
+use sim_kernel::internal::CompactSort;
+use sim_study::Unit;
+
+/// A total time down within this many seconds, or this fraction, of the lowest counts as the lowest. Both are assumed.
+const DOWN_TOLERANCE_S: f64 = 60.0;
+const DOWN_TOLERANCE: f64 = 0.1;
+
+pub(super) struct Ranking {
+    pub figures: Figures,
+    /// The sums over the scenarios.
+    pub down: FigureRow,
+    pub impaired: FigureRow,
+    failed: FigureRow,
+    /// The architectures on which the workloads do not fit.
+    pub too_small: Vec<usize>,
+    /// The monthly price of each architecture, in whole US dollars.
+    pub usd: Vec<f64>,
+    /// The architectures, the cheapest first.
+    pub by_price: Vec<usize>,
+}
+
+impl Ranking {
+    pub fn new(
+        rows: Vec<(FigureRow, Option<Total>)>,
+        names: &[String],
+        usd: Vec<f64>,
+        too_small: Vec<usize>,
+    ) -> Ranking {
+        let [down, impaired, failed] = [Total::Down, Total::Impaired, Total::Failed].map(|total| {
+            let parts = rows.iter().filter(|(_, it)| *it == Some(total));
+            sum(&Vec::from_iter(parts.map(|(row, _)| row)), names.len())
+        });
+        let mut figures = Figures { rows: rows.into_iter().map(|(row, _)| row).collect() };
+        for rows in figures.rows.chunk_by_mut(|a, b| a.scenario == b.scenario) {
+            for (one, name) in names.iter().enumerate() {
+                for other in 0..names.len() {
+                    for at in rows_won(rows, one, other) {
+                        rows[at].samples[other].worse_than.push(name.clone());
+                    }
+                }
+            }
+        }
+        let mut by_price = Vec::from_iter(0..names.len());
+        by_price.compact_sort_by(|a, b| usd[*a].total_cmp(&usd[*b]).then(names[*a].cmp(&names[*b])));
+        Ranking { figures, down, impaired, failed, too_small, usd, by_price }
+    }
+
+    pub fn fits_nowhere(&self) -> bool {
+        self.too_small.len() == self.usd.len()
+    }
+
+    /// Returns the architectures that can be chosen, the cheapest first.
+    pub fn candidates(&self) -> impl Iterator<Item = usize> {
+        self.by_price.iter().copied().filter(|it| self.fits_nowhere() || !self.too_small.contains(it))
+    }
+
+    /// Returns the total time down up to which an architecture is as good as the one with the least.
+    fn tolerated_down_s(&self) -> f64 {
+        let least = self.candidates().map(|it| self.down.samples[it].value()).fold(f64::MAX, f64::min);
+        least + DOWN_TOLERANCE_S.max(DOWN_TOLERANCE * least)
+    }
+
+    /// Returns the architectures with the least time down, the cheapest first.
+    fn least_down(&self) -> impl Iterator<Item = usize> {
+        let most = self.tolerated_down_s();
+        self.candidates().filter(move |it| self.down.samples[*it].value() <= most)
+    }
+
+    /// Of those with the least time down, returns the cheapest. A more expensive one replaces it by cutting the time
+    /// impaired or the failed requests by a larger factor than it raises the price.
+    pub fn choice(&self) -> usize {
+        let is_worth_it = |next: usize, best: usize| {
+            let pays_off = |total: &FigureRow| {
+                let [new, old] = [next, best].map(|it| self.usd[it] * total.samples[it].value());
+                looks_worse(total, best, next) && new < old
+            };
+            pays_off(&self.failed) || pays_off(&self.impaired) && !looks_worse(&self.failed, next, best)
+        };
+        let choice =
+            self.least_down().reduce(|best, next| if is_worth_it(next, best) { next } else { best }).unwrap_or(0);
+        self.least_down().find(|other| self.beats(*other, choice)).unwrap_or(choice)
+    }
+
+    /// Returns an architecture that more runs could make the choice: a cheaper one whose totals are not shown to be
+    /// higher, or one that may be down for much less. All must be ruled out, so the tests need no correction.
+    pub fn undecided_rival(&self) -> Option<usize> {
+        let choice = self.choice();
+        self.candidates().find(|&other| {
+            let excess = |total: &FigureRow| {
+                total.samples[other].excess_over(&total.samples[choice]).map_or(0.0, |[low, _]| low)
+            };
+            let down_s = self.down.samples[other].value();
+            let is_ruled_out = match down_s > self.tolerated_down_s() {
+                true => excess(&self.down) > 0.0,
+                false => excess(&self.impaired) > 0.0 || excess(&self.failed) > 0.0,
+            };
+            self.usd[other] < self.usd[choice] && !is_ruled_out
+                || -excess(&self.down) > DOWN_TOLERANCE_S.max(DOWN_TOLERANCE * down_s)
+        })
+    }
+
+    pub fn replications(&self) -> usize {
+        self.down.samples.iter().map(|sample| sample.values.len()).min().unwrap_or(0)
+    }
+
+    pub fn is_decided(&self) -> bool {
+        self.replications() >= Sample::PAIRS_MIN && !self.fits_nowhere() && self.undecided_rival().is_none()
+    }
+
+    /// Returns the cheapest architecture above the choice that is better in some scenario, and looks worse in no total.
+    pub fn next_step_up(&self) -> Option<usize> {
+        let choice = self.choice();
+        let is_no_worse = |it| !looks_worse(&self.impaired, it, choice) && !looks_worse(&self.failed, it, choice);
+        self.least_down()
+            .find(|it| self.usd[*it] > self.usd[choice] && is_no_worse(*it) && !self.advantages(*it, choice).is_empty())
+    }
+
+    /// Returns the rows in which `one` is better than `other`, the largest gain of time first.
+    pub fn advantages(&self, one: usize, other: usize) -> Vec<&FigureRow> {
+        let mut found = Vec::new();
+        for rows in self.figures.rows.chunk_by(|a, b| a.scenario == b.scenario) {
+            found.extend(rows_won(rows, one, other).into_iter().map(|at| &rows[at]));
+        }
+        let gain = |row: &FigureRow| row.samples[other].value() - row.samples[one].value();
+        found.compact_sort_by(|a, b| gain(b).total_cmp(&gain(a)));
+        found
+    }
+
+    /// Returns whether `one` costs no more than `other` and looks worse in no row, and is cheaper or better in one.
+    fn beats(&self, one: usize, other: usize) -> bool {
+        let may_be_worse = |row: &FigureRow| match row.compare(one, other) {
+            Order::Unknown => row.samples[one].values.len() != row.samples[other].values.len(),
+            Order::Close => row.samples[one].unfinished.len() > row.samples[other].unfinished.len(),
+            order => matches!(order, Order::Worse | Order::MaybeWorse),
+        };
+        self.replications() >= Sample::PAIRS_MIN
+            && self.usd[one] <= self.usd[other]
+            && !self.figures.rows.iter().any(may_be_worse)
+            && (self.usd[one] < self.usd[other] || !self.advantages(one, other).is_empty())
+    }
+
+    /// Returns each architecture that is beaten, with the cheapest one that beats it.
+    pub fn beaten(&self) -> Vec<(usize, usize)> {
+        let winner = |loser: usize| self.candidates().find(|it| self.beats(*it, loser));
+        let choice = self.choice();
+        self.by_price.iter().filter(|it| **it != choice).filter_map(|loser| Some((*loser, winner(*loser)?))).collect()
+    }
+}
+
+/// Returns the rows of one scenario in which `one` is better than `other`. A lesser figure counts only if no graver one
+/// looks worse: a quick recovery from a total outage is no win.
+fn rows_won(rows: &[FigureRow], one: usize, other: usize) -> Vec<usize> {
+    let mut won = Vec::new();
+    for (at, row) in rows.iter().enumerate() {
+        match row.compare(one, other) {
+            Order::Better => won.push(at),
+            Order::Worse | Order::MaybeWorse => break,
+            _ => {}
+        }
+    }
+    won
+}
+
+fn looks_worse(row: &FigureRow, one: usize, other: usize) -> bool {
+    matches!(row.compare(one, other), Order::Worse | Order::MaybeWorse)
+}
+
+/// Adds up rows, replication by replication. An architecture gains nothing from a scenario that does not apply to it,
+/// such as the loss of two zones to a cluster in one: it gets the worst figure of the others.
+fn sum(rows: &[&FigureRow], columns: usize) -> FigureRow {
+    let mut samples = Vec::new();
+    for column in 0..columns {
+        let mut parts = Vec::new();
+        for row in rows {
+            let worst =
+                row.samples.iter().filter(|it| !it.values.is_empty()).max_by(|a, b| a.value().total_cmp(&b.value()));
+            parts.extend(if row.samples[column].values.is_empty() { worst } else { Some(&row.samples[column]) });
+        }
+        let mut sums = Vec::new();
+        for at in 0..parts.iter().map(|part| part.values.len()).min().unwrap_or(0) {
+            let is_unfinished = parts.iter().any(|part| part.unfinished.binary_search(&at).is_ok());
+            sums.push((parts.iter().map(|part| part.values[at]).sum(), is_unfinished));
+        }
+        samples.push(Sample::new(parts.first().and_then(|part| part.mean.unit).unwrap_or(Unit::Seconds), &sums));
+    }
+    FigureRow { scenario: String::new(), when: String::new(), figure: String::new(), samples }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each architecture is its price, its time down and its time impaired in one scenario.
+    fn rank(architectures: &[[u32; 3]], replications: usize) -> Ranking {
+        let row = |at: usize| {
+            let sample = |it: &[u32; 3]| Sample::new(Unit::Seconds, &vec![(it[at].into(), false); replications]);
+            FigureRow { samples: architectures.iter().map(sample).collect(), ..sum(&[], 0) }
+        };
+        let names = Vec::from_iter((0..architectures.len()).map(|at| at.to_string()));
+        let rows = vec![(row(1), Some(Total::Down)), (row(2), Some(Total::Impaired))];
+        Ranking::new(rows, &names, architectures.iter().map(|it| it[0].into()).collect(), Vec::new())
+    }
+
+    #[test]
+    fn quick_recovery_and_a_low_price_do_not_make_up_for_an_outage() {
+        let ranking = rank(&[[500, 300, 300], [750, 0, 400]], 6);
+        assert_eq!((ranking.choice(), ranking.is_decided()), (1, true));
+        assert!(ranking.advantages(0, 1).is_empty());
+    }
+
+    #[test]
+    fn higher_price_must_buy_more_than_it_costs() {
+        let ranking = rank(&[[700, 0, 1800], [750, 0, 400], [2000, 0, 300]], 6);
+        assert_eq!((ranking.choice(), ranking.next_step_up()), (1, Some(2)));
+        assert_eq!(ranking.beaten(), []);
+    }
+
+    #[test]
+    fn architecture_is_beaten_by_a_cheaper_one_that_is_nowhere_worse_but_not_by_its_copy() {
+        assert_eq!(rank(&[[700, 0, 400], [700, 0, 400], [900, 0, 400], [800, 90, 100]], 6).beaten(), [(2, 0)]);
+    }
+
+    #[test]
+    fn rare_outage_of_the_cheapest_leaves_the_choice_open() {
+        for (outage_s, choice) in [(300.0, 0), (900.0, 1)] {
+            let mut ranking = rank(&[[500, 0, 400], [750, 0, 400]], 6);
+            ranking.down.samples[0] =
+                Sample::new(Unit::Seconds, &[0.0, 0.0, outage_s, 0.0, 0.0, 0.0].map(|it| (it, false)));
+            assert_eq!((ranking.choice(), ranking.undecided_rival()), (choice, Some(1 - choice)));
+        }
+    }
+
+    #[test]
+    fn cluster_that_is_too_small_or_fails_far_more_requests_is_not_chosen() {
+        let equals = || rank(&[[500, 0, 400], [750, 0, 400]], 6);
+        assert_eq!(equals().choice(), 0);
+        assert_eq!(Ranking { too_small: vec![0], ..equals() }.choice(), 1);
+        let samples = [0.45, 0.02].map(|share| Sample::new(Unit::Share, &[(share, false); 6])).into();
+        assert_eq!(Ranking { failed: FigureRow { samples, ..sum(&[], 0) }, ..equals() }.choice(), 1);
+    }
+
+    #[test]
+    fn scenario_that_does_not_apply_counts_like_the_worst_of_the_others() {
+        let samples = [&[][..], &[(600.0, false)], &[(0.0, false)]].map(|runs| Sample::new(Unit::Seconds, runs)).into();
+        let total = sum(&[&FigureRow { samples, ..sum(&[], 0) }], 3);
+        assert_eq!(Vec::from_iter(total.samples.iter().map(Sample::value)), [600.0, 600.0, 0.0]);
+    }
+
+    #[test]
+    fn few_runs_leave_the_choice_open_and_do_not_favor_the_cheapest() {
+        let ranking = rank(&[[500, 300, 300], [750, 0, 400], [900, 0, 400]], 2);
+        assert_eq!((ranking.choice(), ranking.is_decided()), (1, false));
+        assert_eq!(ranking.beaten(), []);
+    }
+}

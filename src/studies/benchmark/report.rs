@@ -1,0 +1,147 @@
+//! What makes the result of suites 1 and 2 a report: the charts, the architectures, the assumptions and the method.
+
+use super::ranking::Ranking;
+use super::{row, text_table};
+use crate::trial::Trial;
+use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
+use reports::internal::answer::format_names;
+use reports::internal::benchmark::FigureRow;
+use reports::{Cell, Detail};
+use scenarios::internal::is_add_on;
+use sim_eks::Model;
+use sim_eks::quantity::counted;
+use sim_kernel::internal::SortedSet;
+use sim_study::Unit;
+
+pub(super) fn cost_chart(ranking: &Ranking, total: &FigureRow, state: &str, names: &[String]) -> Diagram {
+    let dot =
+        |at: &usize| Some(Dot { label: names[*at].clone(), ..Dot::of(ranking.usd[*at], &total.samples[*at].mean)? });
+    Diagram::Scatter(Scatter {
+        title: format!("Total time {state} against cost"),
+        x: Axis::new("monthly cost", Unit::Usd),
+        y: Axis::new("", Unit::Seconds),
+        curves: vec![Curve {
+            label: String::new(),
+            is_joined: false,
+            dots: ranking.by_price.iter().filter_map(dot).collect(),
+        }],
+    })
+}
+
+/// Describes the cluster before the fault of a trial's first stored run, in the columns of [`architectures`].
+pub(super) fn describe_cluster(trial: &Trial) -> Vec<Cell> {
+    let (cluster, network) = (&trial.model.cluster, &trial.model.cluster.network);
+    let baseline = trial.records.iter().find_map(|record| record.details.baseline.clone()).unwrap_or_default();
+    let mut nodes = Vec::new();
+    for (used, group) in baseline.node_groups.iter().zip(&cluster.node_groups) {
+        let spot = if group.offerings.iter().any(|offering| offering.spot) { " (Spot)" } else { "" };
+        nodes.extend(used.types.iter().map(|(instance_type, count)| format!("{count} {instance_type}{spot}")));
+    }
+    if !cluster.fargate_profiles.is_empty() {
+        nodes.push("Fargate".to_owned());
+    }
+    let with_pods = baseline.pods_by_zone.iter().filter(|(_, pods)| **pods > 0).map(|(zone, _)| zone);
+    let zones: SortedSet<&String> =
+        baseline.node_groups.iter().flat_map(|it| it.zones.keys()).chain(with_pods).collect();
+    let texts = [
+        format_names(&nodes),
+        format!("{} of {}", zones.len(), cluster.zones.iter().filter(|zone| zone.in_cluster).count()),
+        trial.model.autoscaler.as_ref().map_or("none", |autoscaler| autoscaler.name()).to_owned(),
+        if network.regional_nat { "regional".to_owned() } else { network.nat_gateways.len().to_string() },
+        match (network.access.public, network.access.private) {
+            (true, true) => "public and private".to_owned(),
+            (true, false) => "public".to_owned(),
+            _ => "private".to_owned(),
+        },
+        network.vpc_endpoints.len().to_string(),
+    ];
+    texts.map(Cell::words).into()
+}
+
+pub(super) fn architectures(names: &[String], descriptions: impl Iterator<Item = Vec<Cell>>) -> Detail {
+    let headings =
+        ["nodes in one run", "zones with nodes", "autoscaler", "NAT gateways", "API endpoint", "VPC endpoints"];
+    let rows = names.iter().zip(descriptions).map(|(name, cells)| row(name, cells)).collect();
+    Detail { rows, ..text_table("architectures", &headings, &[]) }
+}
+
+pub(super) fn describe_workloads(model: &Model) -> String {
+    let (mut names, mut milli_cpu) = (Vec::new(), 0.0);
+    for (_, workload) in model.deployments.iter().enumerate().filter(|(at, _)| !is_add_on(model, *at)) {
+        names.push(format!("{} ({})", workload.name, counted(workload.replicas as usize, "pod")));
+        milli_cpu += workload.requests.milli_cpu as f64 * f64::from(workload.replicas);
+    }
+    format!("The applications request {:.1} cores: {}.", milli_cpu / 1000.0, format_names(&names))
+}
+
+pub(super) fn assumptions() -> Detail {
+    let rows: [&[&str]; 7] = [
+        &[
+            "Each scenario counts once",
+            "Frequent ones, such as node failures, matter more in a year",
+            "ekssim availability",
+        ],
+        &[
+            "Pods spread only as their manifests say",
+            "Karpenter and Auto Mode pack pods without a spread constraint onto few nodes, and Fargate draws their zones",
+            "--set deployments.NAME.zone_skew=1",
+        ],
+        &[
+            "Only stated calls are made",
+            "A call to the internet fails with its NAT gateway, and any call needs CoreDNS",
+            "add [[calls]] with -f",
+        ],
+        &[
+            "The time that EC2 takes to replace a dead instance",
+            "It sets the recovery time of node groups",
+            "--set node_group.impaired_detection=10m",
+        ],
+        &[
+            "The time that a node takes to start",
+            "It orders node groups, Karpenter and Fargate in a burst",
+            "--set node_group.boot_time=90s",
+        ],
+        &[
+            "The size of the workloads",
+            "Nodes come in sizes, so one architecture may have the spare capacity that another must launch",
+            "--set deployments.NAME.replicas=N",
+        ],
+        &[
+            "The prices",
+            "Discounts differ between EC2, Spot and Fargate, and leave NAT gateways alone",
+            "--prices, --savings-plan",
+        ],
+    ];
+    text_table("assumptions that could reverse a ranking", &["why", "to test it"], &rows)
+}
+
+pub(super) fn method(ranking: &Ranking, is_about_requests: bool) -> Vec<String> {
+    let figures = match is_about_requests {
+        true => {
+            "Time down is the time in which most requests fail. Time slow includes it, and the time in which over 1 % of them \
+            fail or take three times the earlier p99."
+        }
+        false => {
+            "Time down is the longest downtime of any application. Time impaired adds up each scenario's last figure: the time \
+            until all pods serve, or for which the API is down or slow."
+        }
+    };
+    vec![
+        format!(
+            "Each scenario has at least {} with the same random numbers on every architecture. A replication places the pods, repeats a \
+             zonal fault in each zone, and counts the worst. A fault of one node or API server draws it. The totals add up each scenario \
+             once, until its run ends, with the average pair for the time down when two zones fail.",
+            counted(ranking.replications(), "replication")
+        ),
+        format!("{figures} A figure is a mean with its 95 % interval, and > marks one that some runs cut short."),
+        "! marks a figure that another architecture beats: their paired runs differ beyond chance (95 % over all pairs of the row), \
+         and by at least 10 % and 5 s or 0.1 % of the requests. One that looks worse in an earlier figure of the scenario beats none."
+            .to_owned(),
+        "The choice is the cheapest architecture that fits the workloads and is within a minute or 10 % of the least total time down. \
+         Another of those replaces it by beating it on every row, or by cutting the other total or the failed requests by at least \
+         10 %, and by a larger factor than it raises the price. It is stated as decided if paired runs show a higher total for each \
+         cheaper one, and rule out that any is down for much less."
+            .to_owned(),
+        format!("A fix is the cheapest tested change that meets the suite's target. For a zonal fault, it is tested in at most {} replications.", super::fix::ZONAL_PLACEMENTS),
+    ]
+}

@@ -1,0 +1,69 @@
+//! Tests suite 4.
+
+use crate::support::TestDir;
+use serde_json::Value;
+
+#[test]
+fn suite_4_breaks_every_tier_and_marks_what_it_assumes() {
+    let dir = TestDir::new();
+    let (code, out, errors) = dir.run("benchmark --suite control-plane --format json --out out");
+    assert_eq!(code, 0, "{errors}");
+    assert!(dir.read("out/report.html").matches("<svg").count() >= 4, "each load has a chart");
+    let result = crate::studies::parse_json(&out);
+    let points = result["breaking_points"].as_array().expect("a list");
+    assert_eq!(points.len(), 20);
+    for of_load in points.chunks(5) {
+        let loads: Vec<f64> = of_load.iter().map(|point| point["load"].as_f64().expect("it breaks")).collect();
+        assert!(loads.is_sorted() && loads[0] < loads[4], "{loads:?}");
+    }
+    // AWS publishes 167 pods a second for XL, and no rate for Standard.
+    assert_eq!((&points[1]["load"], points[1]["assumes"].is_null()), (&160.0.into(), true));
+    assert!(points[0]["assumes"].is_string());
+    let endpoints = result["details"][1]["rows"].as_array().expect("the endpoint modes");
+    assert_eq!(Vec::from_iter(endpoints.iter().map(|row| row["cells"][3]["value"].as_f64())), [Some(1.0); 3]);
+    assert_headline_is_simulated(&result);
+    assert_no_curve_falls(&result);
+    let simulated = Vec::from_iter(points.iter().filter(|point| point["simulated"] == true));
+    assert_eq!(simulated.len(), 10);
+    assert_eq!(simulated[9]["set"][1], "clients.0.requests.0.watchers=33", "six servers share the watchers of two");
+    // `benches/report/check.py` runs all ten.
+    for point in [simulated[0], simulated[4], simulated[5]] {
+        assert_eq!(point["failure"], "rejected");
+        assert_eq!([0.8, 1.25].map(|factor| are_requests_rejected(&dir, point, factor)), [false, true], "{point}");
+    }
+}
+
+fn list(value: &Value) -> &[Value] {
+    value.as_array().expect("a list")
+}
+
+fn assert_headline_is_simulated(result: &Value) {
+    let headline = result["short_answer"]["conclusion"].to_string();
+    assert_eq!(["lists", "writes", "pods", "nodes"].map(|it| headline.contains(it)), [true, true, false, false]);
+}
+
+fn assert_no_curve_falls(result: &Value) {
+    for curve in list(&result["pictures"]).iter().flat_map(|chart| list(&chart["curves"])) {
+        let mut floor = 0.0;
+        for dot in list(&curve["dots"]) {
+            let [low, high] = [0, 1].map(|end| dot["interval"][end].as_f64().expect("an interval"));
+            assert!(high + 1e-9 >= floor, "{curve}");
+            floor = low.max(floor);
+        }
+    }
+}
+
+/// Runs the scenario of a breaking point at `factor` times its load.
+fn are_requests_rejected(dir: &TestDir, point: &Value, factor: f64) -> bool {
+    let text = |value: &Value| value.as_str().expect("a text").to_owned();
+    let mut sets = Vec::from_iter(list(&point["set"]).iter().map(text));
+    sets.pop();
+    sets.push(format!("clients.0.requests.0.rate={}/s", factor * point["load"].as_f64().expect("a load")));
+    dir.run(&format!(
+        "run {} --set {} --replications 1 --sensitivity off --out run",
+        text(&point["scenario"]),
+        sets.join(" --set ")
+    ));
+    let report = reports::Report::from_json(&dir.read("run/record.json")).expect("a record");
+    reports::Cell::measured(&report.findings, "api.rejected").value.expect("a count") > 0.0
+}
