@@ -1,0 +1,88 @@
+"""Checks the benchmarks with three seeds: against theory, against each other, and against `ekssim run`."""
+
+import argparse
+import itertools
+import json
+import subprocess
+import sys
+from collections.abc import Iterator
+
+from results import Json, Result, orderings, parse_arguments, run
+
+SEEDS = (1, 2, 3)
+
+# What is claimed, whether it holds, and its case.
+Claim = tuple[str, bool, str]
+
+
+def predictions(suites: dict[str, Result]) -> Iterator[Claim]:
+    for it in orderings():
+        suite, scenario = it["scenario"].split("/")
+        case = f"{it['scenario']}: {it['better']} and {it['worse']}"
+        yield "no prediction is reversed", not suites[suite].advantage(scenario, it["worse"], it["better"]), case
+        if not suites[suite].advantage(scenario, it["better"], it["worse"]):
+            print(f"not shown with seed {suites[suite].data['seed']}: {case}")
+
+
+def zone_losses(first: Result, second: Result) -> Iterator[Claim]:
+    for scenario in ("zone-lost", "two-zones-lost"):
+        for one, other in itertools.permutations(first.columns, 2):
+            if first.advantage(scenario, one, other):
+                yield "suites 1 and 2 agree", not second.advantage(scenario, other, one), f"{scenario}: {one}, {other}"
+
+
+def differences(stated: Result, repeated: Result) -> Iterator[Claim]:
+    """A difference reverses if even the means of another seed are in the opposite order."""
+    for row, again in zip(stated.data["scorecard"]["rows"], repeated.data["scorecard"]["rows"], strict=True):
+        for worse in stated.columns:
+            for better in stated.sample(row, worse)["worse_than"]:
+                low, high = (repeated.sample(again, it)["mean"]["value"] for it in (better, worse))
+                yield "no difference reverses", low <= high, f"{row['scenario']}, {row['figure']}: {better}, {worse}"
+
+
+def curves(result: Result) -> Iterator[Claim]:
+    for chart in result.data["pictures"]:
+        for curve in chart["curves"]:
+            pairs = itertools.combinations(curve["dots"], 2)
+            rises = all(later["interval"][1] + 1e-9 >= earlier["interval"][0] for earlier, later in pairs)
+            yield "no curve falls", rises, f"{chart['title']}, {curve['label']}, seed {result.data['seed']}"
+
+
+def breaking_point(arguments: argparse.Namespace, point: Json) -> Iterator[Claim]:
+    *settings, load = point["set"]
+    out = arguments.out / "breaking-point"
+    for factor in (0.8, 1.25):
+        sets = [f"--set={it}" for it in (*settings, f"{load.split('=')[0]}={factor * point['load']:g}/s")]
+        options = ["--replications", "1", "--sensitivity", "off", "--quiet", "--out", out]
+        ended = subprocess.run(
+            [arguments.program, "run", point["scenario"], *sets, *options], capture_output=True, check=False
+        )
+        if ended.returncode not in (0, 99):
+            sys.exit(ended.stderr.decode())
+        record = json.loads((out / "record.json").read_text(encoding="utf-8"))
+        means = {it["name"]: it["mean"] for it in record["findings"]["total"]}
+        failures = {"rejected": means["api.rejected"] > 0, "unserved": means["api.availability.workload"] < 0.97}
+        agrees = failures.get(point["failure"], False) if factor > 1 else not any(failures.values())
+        yield "run agrees with the breaking point", agrees, f"{point['scenario']} {' '.join(sets)}"
+
+
+def main() -> None:
+    arguments = parse_arguments(__doc__)
+    seeds = [{name: run(arguments, name, seed) for name in ("suite-1", "suite-2", "suite-4")} for seed in SEEDS]
+    claims: list[Claim] = []
+    for suites in seeds:
+        claims += [*predictions(suites), *zone_losses(suites["suite-1"], suites["suite-2"]), *curves(suites["suite-4"])]
+    for one, other in itertools.permutations(seeds, 2):
+        claims += [*differences(one["suite-1"], other["suite-1"]), *differences(one["suite-2"], other["suite-2"])]
+    for point in seeds[0]["suite-4"].data["breaking_points"]:
+        if point["simulated"]:
+            claims += breaking_point(arguments, point)
+    for kind, group in itertools.groupby(sorted(claims), key=lambda claim: claim[0]):
+        cases = list(group)
+        failed = [f"  FAILED {case}" for _, holds, case in cases if not holds]
+        print(f"{kind}: {len(cases) - len(failed)} of {len(cases)}", *failed, sep="\n")
+    sys.exit(0 if all(holds for _, holds, _ in claims) else 1)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,78 @@
+"""Runs the benchmarks behind docs/benchmarks.md, and reads their results."""
+
+import argparse
+import csv
+import json
+import subprocess
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+HERE = Path(__file__).resolve().parent
+REPOSITORY = HERE.parent.parent
+COMMANDS = {
+    "suite-1": "benchmark --suite recovery",
+    "suite-2": "benchmark --suite requests",
+    "suite-4": "benchmark --suite control-plane",
+    "network": "benchmark three-zones "
+    + " ".join(f"benches/report/{name}.toml" for name in ("one-nat", "public-only", "private-only")),
+    "spread": "benchmark three-zones karpenter auto-mode -f benches/report/spread.toml",
+}
+
+Json = dict[str, Any]
+
+
+@dataclass(frozen=True)
+class Result:
+    directory: Path
+    data: Json
+
+    @property
+    def columns(self) -> list[str]:
+        return [column["name"] for column in self.data["columns"]]
+
+    def rows(self, scenario: str) -> list[Json]:
+        """Returns the figures of a scenario, which is named without its suite."""
+        return [row for row in self.data["scorecard"]["rows"] if row["scenario"].endswith(f"/{scenario}")]
+
+    def sample(self, row: Json, architecture: str) -> Json:
+        sample: Json = row["samples"][self.columns.index(architecture)]
+        return sample
+
+    def advantage(self, scenario: str, better: str, worse: str) -> str | None:
+        """Describes the first figure in which `better` is shown to beat `worse`."""
+        if "breaking_points" in self.data:
+            points = [it for it in self.data["breaking_points"] if it["scenario"].endswith(f"/{scenario}")]
+            loads = {it["tier"]: it["load"] for it in points}
+            method = "load" if all(it["simulated"] for it in points) else "load, by arithmetic"
+            return f"{method}: {loads[better]:g} against {loads[worse]:g}" if loads[better] > loads[worse] else None
+        for row in self.rows(scenario):
+            one, other = self.sample(row, better), self.sample(row, worse)
+            if better in other["worse_than"]:
+                return f"{row['figure']}: {one['mean']['text']} against {other['mean']['text']}"
+        return None
+
+
+def orderings() -> list[dict[str, str]]:
+    with (HERE / "orderings.csv").open(encoding="utf-8", newline="") as file:
+        return list(csv.DictReader(file))
+
+
+def parse_arguments(description: str | None) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=description)
+    parser.add_argument("program", type=Path, help="the ekssim program")
+    parser.add_argument("--out", type=Path, default=REPOSITORY / "ekssim-out", help="where the reports are written")
+    parser.add_argument("--reuse", action="store_true", help="read the reports that are already there")
+    arguments = parser.parse_args()
+    if not arguments.program.is_file():
+        parser.error(f"{arguments.program} is not a file")
+    arguments.program, arguments.out = arguments.program.resolve(), arguments.out.resolve()
+    return arguments
+
+
+def run(arguments: argparse.Namespace, name: str, seed: int = 1) -> Result:
+    directory = arguments.out / f"{name}-seed-{seed}"
+    if not (arguments.reuse and (directory / "result.json").exists()):
+        command = [arguments.program, *COMMANDS[name].split(), "--seed", str(seed), "--out", directory, "--quiet"]
+        subprocess.run(command, cwd=REPOSITORY, stdout=subprocess.DEVNULL, check=True)
+    return Result(directory, json.loads((directory / "result.json").read_text(encoding="utf-8")))
