@@ -149,6 +149,11 @@ pub(super) fn is_ec2_outage(step: StepSpec<'_>) -> bool {
     injected_fault(step) == Some(ChaosFault::AwsOutage(AwsService::Ec2))
 }
 
+/// Returns whether a fault leaves EC2 without capacity for any type in any zone.
+pub(super) fn sells_out_everything(step: StepSpec<'_>) -> bool {
+    matches!(step.as_change(), Some(Change::CapacityShortage { zone: None, node_group: None, instance_type: None, .. }))
+}
+
 /// Returns whether a fault lowers the account's vCPU quota.
 pub(super) fn lowers_vcpu_quota(step: StepSpec<'_>) -> bool {
     matches!(injected_fault(step), Some(ChaosFault::VcpuQuota { .. }))

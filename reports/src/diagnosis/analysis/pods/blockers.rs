@@ -45,12 +45,19 @@ pub(super) fn full_etcd_cause(run: &IndexedRun<'_>, window: TimeWindow) -> Optio
     Some(api::full_database_cause(run.model).with_events(run.causal_chain_ids(Some(first.id))))
 }
 
-/// Blames the only NAT gateway, if it is down during `window`.
+/// Blames a NAT gateway on the path to the ELB API, if it is down during `window`. Of several gateways, one that fails
+/// with its zone is not to blame, because its nodes are down too.
 pub(super) fn lost_egress_cause(run: &IndexedRun<'_>, window: TimeWindow) -> Option<Part> {
-    let [gateway] = &run.model.cluster.network.nat_gateways[..] else { return None };
-    let fails = |step: StepSpec<'_>| matches!(step.as_change(), Some(Change::NatLoss { zone, .. }) if zone.is_none_or(|it| it == gateway.zone));
-    let is_down = run.has_zone_failed(gateway.zone, window) || run.describe_active_fault(window, fails).is_some();
-    is_down.then(|| failed_nat_gateway_cause(run, run.zone_name(gateway.zone)))
+    let network = &run.model.cluster.network;
+    let is_only = network.nat_gateways.len() == 1;
+    if !is_only && network.vpc_endpoints.contains(&sim_eks::plan::AwsService::Elasticloadbalancing) {
+        return None;
+    }
+    let gateway = network.nat_gateways.iter().find(|gateway| {
+        let fails = |step: StepSpec<'_>| matches!(step.as_change(), Some(Change::NatLoss { zone, .. }) if zone.is_none_or(|it| it == gateway.zone));
+        is_only && run.has_zone_failed(gateway.zone, window) || run.describe_active_fault(window, fails).is_some()
+    })?;
+    Some(failed_nat_gateway_cause(run, run.zone_name(gateway.zone)))
 }
 
 /// Returns the cause of an API outage that covered more than half of `window`. These kinds count: etcd was full or had no
@@ -345,7 +352,9 @@ fn launch_failure_cause(run: &IndexedRun<'_>, event: &TimelineEvent, groups: &[u
     } else if run.event_by_id(event.cause).is_some_and(|cause| cause.is(EventKind::CapacityShort)) {
         let first = &group.offerings.first()?.instance_type;
         let has_one_type = group.offerings.iter().all(|offering| offering.instance_type == *first);
-        let types = if has_one_type {
+        let types = if has_one_type && run.describe_active_fault(window, faults::sells_out_everything).is_some() {
+            format!("its only instance type, {first}, as it would for any type")
+        } else if has_one_type {
             format!("its only instance type, {first}")
         } else {
             "all of its instance types".to_owned()

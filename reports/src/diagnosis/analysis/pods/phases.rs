@@ -209,6 +209,10 @@ fn node_eviction_rate_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> Part 
         let root = run.causal_chain(span.step.event).last().map_or("no node is Ready", |event| &event.text);
         return part_blaming_cluster(Cause::Fault, format!("{root}, and no pod is evicted while no node is Ready"));
     }
+    let is_running = run.causal_chain(span.step.event).any(|event| event.is(EventKind::NodeNotReadyFalsely));
+    if is_running && let Some(outage) = blockers::api_outage_cause(run, span.window) {
+        return outage;
+    }
     let is_partial = latest_occurrence(EventKind::ZonePartial) > latest_occurrence(EventKind::ZoneFull);
     let text = if is_long && is_partial {
         let share = (100.0 * rules.unhealthy_zone_threshold).round();

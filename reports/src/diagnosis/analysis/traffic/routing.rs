@@ -5,7 +5,7 @@ use super::overload;
 use crate::diagnosis::analysis::events::event_by_id;
 use crate::diagnosis::analysis::metrics::metric_value;
 use crate::diagnosis::analysis::{api, fallback, faults, pods};
-use crate::diagnosis::{Cause, Part, Stage};
+use crate::diagnosis::{Cause, Part, Stage, Subject};
 use sim_eks::api_op::ClientClass;
 use sim_eks::plan::traffic::{Reuse, TargetType};
 use sim_eks::quantity::show_duration;
@@ -285,6 +285,15 @@ pub(super) fn explain_hung_pods(context: &TrafficContext<'_>, episode: &FailureE
 }
 
 pub(super) fn explain_stale_dns_records(context: &TrafficContext<'_>, episode: &FailureEpisode<'_>) -> Part {
+    if have_all_zones_failed(context, episode.send_time_range()) {
+        return Part::new(
+            Stage::Connection,
+            Cause::Fault,
+            Subject::Cluster,
+            1.0,
+            "every zone of the cluster has failed",
+        );
+    }
     let parameters = &context.model.parameters;
     let (ttl, cache) = (parameters.elb.dns_ttl, parameters.app_client.dns_cache);
     let title = context
@@ -300,6 +309,15 @@ pub(super) fn explain_stale_dns_records(context: &TrafficContext<'_>, episode: &
     );
     let part = blame_entry_point(context, episode, Cause::ZoneInDns, text);
     if cache > ttl { part } else { part.into_ordinary() }
+}
+
+/// Returns whether no zone is left in the middle of a period, so that no change to DNS could help.
+fn have_all_zones_failed(context: &TrafficContext<'_>, (from, until): SendTimeRange) -> bool {
+    let at = from + (until - from).scaled(0.5);
+    let started = Spec::of(context.model).steps().filter(|step| step.start_time() <= at);
+    let active = started.filter(|step| step.duration().is_none_or(|duration| at < step.start_time() + duration));
+    let failed = Vec::from_iter(active.filter_map(|step| Some(step.failed_zone()?.index())));
+    context.model.cluster.zones.iter().enumerate().all(|(index, zone)| !zone.in_cluster || failed.contains(&index))
 }
 
 pub(super) fn explain_undersized_balancer(context: &TrafficContext<'_>, episode: &FailureEpisode<'_>) -> Part {
