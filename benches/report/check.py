@@ -27,12 +27,20 @@ def predictions(suites: dict[str, Result]) -> Iterator[Claim]:
 def zone_losses(first: Result, second: Result) -> Iterator[Claim]:
     for scenario in ("zone-lost", "two-zones-lost"):
         for one, other in itertools.permutations(first.columns, 2):
-            if first.advantage(scenario, one, other):
-                yield "suites 1 and 2 agree", not second.advantage(scenario, other, one), f"{scenario}: {one}, {other}"
+            won, lost = first.advantage(scenario, one, other), second.advantage(scenario, other, one)
+            if won and lost:
+                print(f"trade-off in {scenario}: {one} wins suite 1 ({won}), and {other} suite 2 ({lost})")
+            # Only the time down is a figure of both suites.
+            if won:
+                is_reversed = second.advantage(scenario, other, one, "time down")
+                yield "suite 2's time down agrees with suite 1", not is_reversed, f"{scenario}: {one}, {other}"
 
 
 def differences(stated: Result, repeated: Result) -> Iterator[Claim]:
     """A difference reverses if even the means of another seed are in the opposite order."""
+    one, other = stated.data["choice"], repeated.data["choice"]
+    if one["decided"] and other["decided"]:
+        yield "no decided choice changes", one["architecture"] == other["architecture"], stated.data["title"]
     for row, again in zip(stated.data["scorecard"]["rows"], repeated.data["scorecard"]["rows"], strict=True):
         for worse in stated.columns:
             for better in stated.sample(row, worse)["worse_than"]:
@@ -63,7 +71,7 @@ def breaking_point(arguments: argparse.Namespace, point: Json) -> Iterator[Claim
         means = {it["name"]: it["mean"] for it in record["findings"]["total"]}
         failures = {"rejected": means["api.rejected"] > 0, "unserved": means["api.availability.workload"] < 0.97}
         agrees = failures.get(point["failure"], False) if factor > 1 else not any(failures.values())
-        yield "run agrees with the breaking point", agrees, f"{point['scenario']} {' '.join(sets)}"
+        yield "run brackets the breaking point", agrees, f"{point['scenario']} {' '.join(sets)}"
 
 
 def main() -> None:

@@ -1,6 +1,7 @@
 """Writes docs/benchmarks.md and its charts from page.md. It fails if a result no longer supports a claim of the text."""
 
 import re
+import statistics
 import sys
 from collections.abc import Iterable
 from pathlib import Path
@@ -9,6 +10,7 @@ from results import COMMANDS, HERE, REPOSITORY, Json, Result, orderings, parse_a
 
 DOCS = REPOSITORY / "docs"
 SUITE_NAMES = {1: "recovery", 2: "requests"}
+T_FOR_18_PAIRS = 2.11
 # The text explains why these predictions are not shown.
 EXPLAINED = ["suite-1/nat-lost", "suite-1/spike"]
 
@@ -41,10 +43,10 @@ class Page:
         name, scenario = case.split("/")
         return self.results[name], scenario
 
-    def shown(self, case: str, better: str, others: str) -> str:
+    def shown(self, case: str, figure: str, better: str, others: str) -> str:
         result, scenario = self.find(case)
         for worse in others.split(","):
-            if not result.advantage(scenario, better, worse):
+            if not result.advantage(scenario, better, worse, figure):
                 sys.exit(f"page.md says that {better} beats {worse} in {case}, which the runs do not show")
         return ""
 
@@ -62,6 +64,13 @@ class Page:
     def figure(self, case: str, architecture: str) -> str:
         result, scenario = self.find(case)
         return str(result.sample(result.rows(scenario)[-1], architecture)["mean"]["text"])
+
+    def lead(self, case: str, better: str, worse: str) -> str:
+        """Returns the paired difference of a time, with its plain 95 % interval."""
+        result, scenario = self.find(case)
+        low, high = (result.sample(result.rows(scenario)[-1], name)["values"] for name in (better, worse))
+        gaps = [b - a for a, b in zip(low, high, strict=True)]
+        return f"{statistics.mean(gaps):.0f} s ±{T_FOR_18_PAIRS * statistics.stdev(gaps) / len(gaps) ** 0.5:.0f}"
 
     def load(self, scenario: str, tier: str) -> str:
         loads = {(it["scenario"], it["tier"]): it["load"] for it in self.results["suite-4"].data["breaking_points"]}

@@ -15,7 +15,8 @@ COMMANDS = {
     "suite-2": "benchmark --suite requests",
     "suite-4": "benchmark --suite control-plane",
     "network": "benchmark three-zones "
-    + " ".join(f"benches/report/{name}.toml" for name in ("one-nat", "public-only", "private-only")),
+    + " ".join(f"benches/report/{name}.toml" for name in ("one-nat", "vpc-endpoints", "public-only", "private-only")),
+    "egress": "benchmark --suite requests three-zones benches/report/one-nat.toml benches/report/vpc-endpoints.toml",
     "spread": "benchmark three-zones karpenter auto-mode -f benches/report/spread.toml",
 }
 
@@ -39,8 +40,8 @@ class Result:
         sample: Json = row["samples"][self.columns.index(architecture)]
         return sample
 
-    def advantage(self, scenario: str, better: str, worse: str) -> str | None:
-        """Describes the first figure in which `better` is shown to beat `worse`."""
+    def advantage(self, scenario: str, better: str, worse: str, figure: str = "") -> str | None:
+        """Describes the first figure in which `better` is shown to beat `worse`, of those with `figure` in their name."""
         if "breaking_points" in self.data:
             points = [it for it in self.data["breaking_points"] if it["scenario"].endswith(f"/{scenario}")]
             loads = {it["tier"]: it["load"] for it in points}
@@ -48,7 +49,7 @@ class Result:
             return f"{method}: {loads[better]:g} against {loads[worse]:g}" if loads[better] > loads[worse] else None
         for row in self.rows(scenario):
             one, other = self.sample(row, better), self.sample(row, worse)
-            if better in other["worse_than"]:
+            if better in other["worse_than"] and figure in row["figure"]:
                 return f"{row['figure']}: {one['mean']['text']} against {other['mean']['text']}"
         return None
 
@@ -62,7 +63,9 @@ def parse_arguments(description: str | None) -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=description)
     parser.add_argument("program", type=Path, help="the ekssim program")
     parser.add_argument("--out", type=Path, default=REPOSITORY / "ekssim-out", help="where the reports are written")
-    parser.add_argument("--reuse", action="store_true", help="read the reports that are already there")
+    parser.add_argument(
+        "--reuse", action="store_true", help="read the reports that are already there, whichever program wrote them"
+    )
     arguments = parser.parse_args()
     if not arguments.program.is_file():
         parser.error(f"{arguments.program} is not a file")

@@ -53,6 +53,9 @@
   markTokens(document.body);
   wrapTiles();
   addEventListener("resize", wrapTiles);
+  // Ten architectures fit on paper in small type, whatever the window's width.
+  addEventListener("beforeprint", () => document.querySelector("#scorecard .tiles:not(:has(th:nth-child(12)))")?.classList.remove("wrapped"));
+  addEventListener("afterprint", wrapTiles);
   stackWideTables();
   addEventListener("resize", stackWideTables);
   document.addEventListener("toggle", stackWideTables, true);

@@ -137,7 +137,9 @@ impl<'s> Benchmark<'s> {
             // A suite asks every architecture the same questions, also one that has no target for a fault.
             let mut warnings = trial.warnings();
             // The suite chose its targets, so what their mean hides is only a remark on the verdict.
-            let remark = warnings.iter().find(|warning| warning.is_undelivered_load() || is_met_on_average(warning));
+            let remark = warnings.iter().find(|warning| {
+                warning.is_undelivered_load() || is_met_on_average(warning) && trial.other_zones.is_empty()
+            });
             cells.verdict.why = cells.verdict.why.or(remark.map(|warning| warning.text.clone()));
             warnings.retain(|warning| !warning.is_gap() && !is_met_on_average(warning));
             // It also chose to end before EKS does. An unfinished update of nodes may be the cluster's fault.

@@ -94,7 +94,8 @@ fn autoscaler_outage_is_fixed_by_nodes_in_every_zone_and_a_standby_is_a_question
         "Cluster Autoscaler is itself down, so no node is added",
         "run nodes in every zone",
     );
-    let (_, out, _) = TestDir::new().run(&format!("advise {} --replications 1", scenario_path("healer")));
+    // A standby helps only in a placement that has the autoscaler in the failed zone.
+    let (_, out, _) = TestDir::new().run(&format!("advise {} --replications 3", scenario_path("healer")));
     assert_contains_all(&out, &["question: ", "2 replicas of cluster-autoscaler", "autoscaler.replicas=2"]);
 }
 

@@ -11,6 +11,10 @@ const JSON_KEY: &str = "scorecard";
 const RELATIVE_DIFFERENCE_MIN: f64 = 0.1;
 const SECONDS_DIFFERENCE_MIN: f64 = 5.0;
 const SHARE_DIFFERENCE_MIN: f64 = 0.001;
+/// The part of the error probability that the sign test gets.
+const SIGN_TEST_SHARE: f64 = 0.1;
+/// A time of this length in some runs, and none in the others, divides them into two groups.
+const GROUP_GAP_S: f64 = 60.0;
 
 /// The figures of all scenarios. Less is better in each.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -80,13 +84,18 @@ impl Sample {
         };
         let unfinished = Vec::from_iter((0..runs.len()).filter(|at| runs[*at].1));
         let (half, highest) = (mean.half_width(0.05), if unit == Unit::Share { 1.0 } else { f64::MAX });
-        let text = match half {
+        let mut text = match half {
+            Some(half) if half < 0.5 && mean.value >= 120.0 => show(unit, mean.value),
             Some(half) if half > 0.0 && unit == Unit::Seconds && mean.value < 1.0 => {
                 format!("{:.1} s ±{:.1}", mean.value, half.max(0.1))
             }
             Some(half) if half > 0.0 => format_with_half_width(unit, mean.value, half),
             _ => show(unit, mean.value),
         };
+        let harmed = values.iter().filter(|value| **value > 0.0).count();
+        if harmed < values.len() && harmed > 0 && values.iter().sum::<f64>() >= GROUP_GAP_S * harmed as f64 {
+            text += &format!(" (0 s in {} of {})", values.len() - harmed, values.len());
+        }
         let mean = Cell {
             interval: half.map(|half| [-half, half].map(|offset| (mean.value + offset).clamp(0.0, highest))),
             is_unfinished: !unfinished.is_empty(),
@@ -119,14 +128,20 @@ impl Sample {
             let pair = if difference < 0.0 { [self, other] } else { [other, self] };
             if pair.map(|it| it.unfinished.binary_search(&at).is_ok()) == [true, false] { 0.0 } else { difference }
         });
-        let Some(difference) = mean_of(differences) else { return Order::Unknown };
+        let Some(difference) = mean_of(differences.clone()) else { return Order::Unknown };
         let [own, others] = [self, other].map(|it| it.values[..pairs].iter().sum::<f64>() / pairs as f64);
         let gap = own - others;
         if gap.abs() < self.least_difference().max(RELATIVE_DIFFERENCE_MIN * own.max(others)) {
             return Order::Close;
         }
-        let margin = difference.half_width(0.05 / comparisons.max(1) as f64);
-        let is_shown = pairs >= Self::PAIRS_MIN && margin.is_some_and(|it| difference.value * gap.signum() > it);
+        let alpha = 0.05 / comparisons.max(1) as f64;
+        let passes_t_test = difference
+            .half_width((1.0 - SIGN_TEST_SHARE) * alpha)
+            .is_some_and(|it| difference.value * gap.signum() > it);
+        // A few very bad runs hide from a t-test that every pair agrees.
+        let passes_sign_test =
+            differences.clone().all(|it| it * gap > 0.0) && libm::exp2(1.0 - pairs as f64) <= SIGN_TEST_SHARE * alpha;
+        let is_shown = pairs >= Self::PAIRS_MIN && (passes_t_test || passes_sign_test);
         match (gap < 0.0, is_shown) {
             (true, true) => Order::Better,
             (true, false) => Order::MaybeBetter,
@@ -209,6 +224,18 @@ mod tests {
         assert_eq!(seconds(&[0.0; 6]).compare(&seconds(&[0.0, 0.0, 600.0, 0.0, 0.0, 0.0]), 1), Order::MaybeBetter);
         assert_eq!(seconds(&[0.0; 5]).compare(&seconds(&[600.0; 5]), 1), Order::MaybeBetter);
         assert_eq!(seconds(&[]).compare(&seconds(&[600.0; 6]), 1), Order::Unknown);
+    }
+
+    #[test]
+    fn many_pairs_that_agree_show_a_difference_despite_an_outlier() {
+        let worse = seconds(&[&[20.0; 17][..], &[6000.0]].concat());
+        assert_eq!(seconds(&[10.0; 18]).compare(&worse, 36), Order::Better);
+    }
+
+    #[test]
+    fn mean_of_two_groups_of_runs_says_so() {
+        let mean = seconds(&[0.0, 0.0, 1200.0, 0.0]).mean;
+        assert_eq!((mean.brief(), mean.text.ends_with("(0 s in 3 of 4)")), ("5m", true));
     }
 
     #[test]

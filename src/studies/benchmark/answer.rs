@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use sim_eks::quantity::counted;
 use sim_kernel::internal::CompactSort;
 
-/// With more architectures than this, a second weakness would push one of them off the first screen.
+/// With more architectures than this, a second numbered problem would push one of them off the first screen.
 const FEW_ARCHITECTURES: usize = 4;
 
 /// Puts a ranking into words.
@@ -65,7 +65,7 @@ impl Wording<'_> {
         partial.dedup();
         if !partial.is_empty() {
             let text = format!(
-                "where a scenario does not apply, the totals count the worst figure of the other architectures: {}",
+                "the totals count the best figure of the other architectures where a scenario does not apply: {}",
                 format_names(&partial)
             );
             answer.add(Label::Caveat.entry(text).weighing(Weight::Essential));
@@ -136,8 +136,12 @@ impl Wording<'_> {
             .filter(|it| ranking.usd[*it] < ranking.usd[choice] && !ranking.advantages(*it, choice).is_empty());
         let down = |it: usize| &ranking.down.samples[it];
         let other = cheaper.min_by(|a, b| down(*a).value().total_cmp(&down(*b).value()))?;
+        let excess = |row: &FigureRow| row.samples[other].value() - row.samples[choice].value();
+        let times_down = ranking.figures.rows.chunk_by(|a, b| a.scenario == b.scenario).map(|rows| &rows[0]);
+        let worst = times_down.max_by(|a, b| excess(a).total_cmp(&excess(b))).filter(|row| excess(row) > 0.0);
+        let worst = worst.map_or_else(String::new, |row| format!(", and it falls behind most when {}", row.when));
         Some(format!(
-            "for {} less, {} is better when {}. Its total time down is {}",
+            "for {} less, {} is better when {}. Its total time down is {}{worst}",
             usd(ranking.usd[choice] - ranking.usd[other]),
             self.names[other],
             ranking.advantages(other, choice)[0].when,
@@ -174,16 +178,19 @@ impl Wording<'_> {
             if figures.is_empty() {
                 figures.push("the suite's target is missed".to_owned());
             }
-            let (index, harm) =
-                (answer.screen.problems.len(), format!("With {}: {}", self.names[choice], figures.join("; ")));
-            answer.add(
-                Entry::problem(Problem { title: capitalized(&verdicts.name), source: String::new(), harm })
-                    .only_on_screen(),
-            );
-            answer.add(Entry::context(Topic::Fix, Weight::Important, fix).about(index));
-            if self.names.len() > FEW_ARCHITECTURES {
-                break;
+            let (index, name, figures) = (answer.screen.problems.len(), &self.names[choice], figures.join("; "));
+            if index > 0 && self.names.len() > FEW_ARCHITECTURES {
+                let text = format!("for {name} when {} ({figures}): {fix}", verdicts.name);
+                answer.add(Entry::context(Topic::Fix, Weight::Important, text));
+                continue;
             }
+            let problem = Problem {
+                title: capitalized(&verdicts.name),
+                source: String::new(),
+                harm: format!("With {name}: {figures}"),
+            };
+            answer.add(Entry::problem(problem).only_on_screen());
+            answer.add(Entry::context(Topic::Fix, Weight::Important, fix).about(index));
         }
     }
 

@@ -16,7 +16,7 @@ const SCREENING_RUNS: u32 = 2;
 /// The maximum number of remedies that get a full test after passing the quick test. The cheapest are tested first.
 const FULLY_TESTED_REMEDIES_MAX: usize = 3;
 
-/// The placements in which a remedy for a zonal fault is tested. With so few, each must meet the objective in every zone.
+/// The placements in which a remedy for a zonal fault is tested, in every zone. It gets a whole batch if they disagree.
 pub(super) const ZONAL_PLACEMENTS: u32 = 5;
 
 impl Case<'_> {
@@ -45,7 +45,11 @@ impl Case<'_> {
         for (_, task, remedy) in finalists.into_iter().take(FULLY_TESTED_REMEDIES_MAX) {
             let runs =
                 task.first_batch_size().min(if task.judges_all_by_placement { ZONAL_PLACEMENTS } else { u32::MAX });
-            let trial = runner.run_task(&task.with_early_miss_checks().with_exact_runs(runs))?;
+            let task = task.with_early_miss_checks();
+            let mut trial = runner.run_task(&task.clone().with_exact_runs(runs))?;
+            if trial.verdict == Some(VerdictStatus::Open) && runs < task.first_batch_size() {
+                trial = runner.run_task(&task.first_batch_only())?;
+            }
             let helps = trial.verdict == Some(VerdictStatus::Met);
             let fix = TestedFix { model: &trial.model, is_missed_without: true, verdict: trial.verdict, helps };
             if fix.accept().is_some_and(|accepted| accepted.verdict == Some(VerdictStatus::Met)) {
@@ -53,6 +57,6 @@ impl Case<'_> {
                 return Ok(format!("{} ({} a month)", remedy.name, reports::Difference::usd(added_usd).text));
             }
         }
-        Ok("none of the tested changes is enough on its own".to_owned())
+        Ok("none of the tested changes is shown to be enough on its own".to_owned())
     }
 }

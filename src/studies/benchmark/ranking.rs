@@ -117,7 +117,10 @@ impl Ranking {
     /// Returns the cheapest architecture above the choice that is better in some scenario, and looks worse in no total.
     pub fn next_step_up(&self) -> Option<usize> {
         let choice = self.choice();
-        let is_no_worse = |it| !looks_worse(&self.impaired, it, choice) && !looks_worse(&self.failed, it, choice);
+        let is_no_worse = |it: usize| {
+            self.impaired.samples[it].value() <= self.impaired.samples[choice].value()
+                && !looks_worse(&self.failed, it, choice)
+        };
         self.least_down()
             .find(|it| self.usd[*it] > self.usd[choice] && is_no_worse(*it) && !self.advantages(*it, choice).is_empty())
     }
@@ -172,16 +175,16 @@ fn looks_worse(row: &FigureRow, one: usize, other: usize) -> bool {
     matches!(row.compare(one, other), Order::Worse | Order::MaybeWorse)
 }
 
-/// Adds up rows, replication by replication. An architecture gains nothing from a scenario that does not apply to it,
-/// such as the loss of two zones to a cluster in one: it gets the worst figure of the others.
+/// Adds up rows, replication by replication. Where a fault cannot happen, such as a NAT failure without a gateway, the
+/// architecture gets the best figure of the others: it would still take time to scale out.
 fn sum(rows: &[&FigureRow], columns: usize) -> FigureRow {
     let mut samples = Vec::new();
     for column in 0..columns {
         let mut parts = Vec::new();
         for row in rows {
-            let worst =
-                row.samples.iter().filter(|it| !it.values.is_empty()).max_by(|a, b| a.value().total_cmp(&b.value()));
-            parts.extend(if row.samples[column].values.is_empty() { worst } else { Some(&row.samples[column]) });
+            let best =
+                row.samples.iter().filter(|it| !it.values.is_empty()).min_by(|a, b| a.value().total_cmp(&b.value()));
+            parts.extend(if row.samples[column].values.is_empty() { best } else { Some(&row.samples[column]) });
         }
         let mut sums = Vec::new();
         for at in 0..parts.iter().map(|part| part.values.len()).min().unwrap_or(0) {
@@ -243,14 +246,17 @@ mod tests {
         assert_eq!(equals().choice(), 0);
         assert_eq!(Ranking { too_small: vec![0], ..equals() }.choice(), 1);
         let samples = [0.45, 0.02].map(|share| Sample::new(Unit::Share, &[(share, false); 6])).into();
-        assert_eq!(Ranking { failed: FigureRow { samples, ..sum(&[], 0) }, ..equals() }.choice(), 1);
+        let mut ranking = Ranking { failed: FigureRow { samples, ..sum(&[], 0) }, ..equals() };
+        ranking.figures.rows.insert(1, ranking.failed.clone());
+        assert_eq!(ranking.choice(), 1);
     }
 
     #[test]
-    fn scenario_that_does_not_apply_counts_like_the_worst_of_the_others() {
-        let samples = [&[][..], &[(600.0, false)], &[(0.0, false)]].map(|runs| Sample::new(Unit::Seconds, runs)).into();
+    fn scenario_that_does_not_apply_counts_like_the_best_of_the_others() {
+        let samples =
+            [&[][..], &[(600.0, false)], &[(90.0, false)]].map(|runs| Sample::new(Unit::Seconds, runs)).into();
         let total = sum(&[&FigureRow { samples, ..sum(&[], 0) }], 3);
-        assert_eq!(Vec::from_iter(total.samples.iter().map(Sample::value)), [600.0, 600.0, 0.0]);
+        assert_eq!(Vec::from_iter(total.samples.iter().map(Sample::value)), [90.0, 600.0, 90.0]);
     }
 
     #[test]

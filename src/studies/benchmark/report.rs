@@ -16,8 +16,9 @@ use sim_study::Unit;
 pub(super) fn cost_chart(ranking: &Ranking, total: &FigureRow, state: &str, names: &[String]) -> Diagram {
     let dot =
         |at: &usize| Some(Dot { label: names[*at].clone(), ..Dot::of(ranking.usd[*at], &total.samples[*at].mean)? });
+    let cut = if total.samples.iter().any(|it| it.mean.is_unfinished) { ", until the runs end" } else { "" };
     Diagram::Scatter(Scatter {
-        title: format!("Total time {state} against cost"),
+        title: format!("Total time {state} against cost{cut}"),
         x: Axis::new("monthly cost", Unit::Usd),
         y: Axis::new("", Unit::Seconds),
         curves: vec![Curve {
@@ -98,8 +99,8 @@ pub(super) fn assumptions() -> Detail {
         ],
         &[
             "The time that a node takes to start",
-            "It orders node groups, Karpenter and Fargate in a burst",
-            "--set node_group.boot_time=90s",
+            "It decides a burst. An Auto Mode node takes a third of the time of others, as in one published test",
+            "--set instances.auto_mode_boot_percent=100",
         ],
         &[
             "The size of the workloads",
@@ -122,7 +123,8 @@ pub(super) fn method(ranking: &Ranking, is_about_requests: bool) -> Vec<String> 
             fail or take three times the earlier p99."
         }
         false => {
-            "Time down is the longest downtime of any application. Time impaired adds up each scenario's last figure: the time \
+            "Time down is the longest time for which any application does not work at all. Add-ons count only through \
+            the applications that need them. Time impaired adds up each scenario's last figure: the time \
             until all pods serve, or for which the API is down or slow."
         }
     };
@@ -142,6 +144,6 @@ pub(super) fn method(ranking: &Ranking, is_about_requests: bool) -> Vec<String> 
          10 %, and by a larger factor than it raises the price. It is stated as decided if paired runs show a higher total for each \
          cheaper one, and rule out that any is down for much less."
             .to_owned(),
-        format!("A fix is the cheapest tested change that meets the suite's target. For a zonal fault, it is tested in at most {} replications.", super::fix::ZONAL_PLACEMENTS),
+        format!("A fix is the cheapest tested change that meets the suite's target. For a zonal fault, {} replications decide that if they all agree.", super::fix::ZONAL_PLACEMENTS),
     ]
 }

@@ -99,7 +99,7 @@ fn loss_of_two_zones_visits_each_pair_once() {
 #[test]
 fn rebalancing_leaves_no_recovery_unfinished() {
     for on in ["three-zones", "karpenter"] {
-        let model = model("suite-1/two-zones-lost", on, &["autoscaler.priority=\"0\"".to_owned()]);
+        let model = model("suite-1/two-zones-lost", on, &["autoscaler.priority=0".to_owned()]);
         let report =
             study_model(model, &RunOptions { runs: StoppingRule::Exactly(18), ..RunOptions::default() }).unwrap();
         assert!(!reports::Cell::measured(&report.findings, "workload.recovery").is_unfinished, "{on}");
@@ -112,5 +112,21 @@ fn autoscaler_has_the_priority_of_its_chart_unless_its_deployment_is_given() {
         let priority =
             |sets: &[String]| model("suite-1/zone-lost", on, sets).deployments.last().unwrap().control.priority;
         assert_eq!([priority(&[]), priority(&["autoscaler.image=mine".to_owned()])], [2_000_000_000, 0]);
+    }
+}
+
+#[test]
+fn cause_of_a_miss_is_what_the_fault_took_away() {
+    for (scenario, on, cause) in [
+        ("suite-2/peak-nat-lost", "private", "NAT gateway"),
+        ("suite-2/peak-nat-lost", "single-nat", "NAT gateway"),
+        ("suite-2/two-zones-lost", "two-zones", "every zone"),
+        ("suite-1/zone-lost-no-capacity", "three-zones", "for any type"),
+    ] {
+        let options = RunOptions { runs: StoppingRule::Exactly(3), ..RunOptions::default() };
+        let report = study_model(model(scenario, on, &[]), &options).unwrap();
+        let diagnosis = report.diagnoses.iter().find(|it| it.metric == report.plan.objectives[0].measure).unwrap();
+        let found = diagnosis.main_cause().unwrap().text();
+        assert!(found.contains(cause), "{scenario} on {on}: {found}");
     }
 }

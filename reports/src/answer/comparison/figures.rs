@@ -52,7 +52,7 @@ pub(super) fn with_changes(
         match better + worse + undecided {
             0 => format!("there is no difference in any of {all} beyond 10 %"),
             _ => format!(
-                "of {all}, paired runs show {better} to be better and {worse} to be worse, and leave {undecided} undecided"
+                "the paired runs show {better} of {all} to be better and {worse} to be worse, and leave {undecided} undecided"
             ),
         },
     );

@@ -118,11 +118,11 @@ fn answer(points: &[Vec<BreakingPoint<'_>>]) -> Answer {
         ));
     }
     for point in points.iter().map(|of_load| &of_load[0]).filter(|point| point.overload.is_some()) {
-        let text = format!("{} Beyond Standard's limit, {}", point.load.model.question, point.failure().1);
-        answer.add(Entry::context(Topic::Load, Weight::Important, text));
+        let text = format!("Beyond Standard's limit for {}, {}", point.load.model.title, point.failure().1);
+        answer.add(Entry::context(Topic::Load, Weight::Useful, text));
     }
     let caveat = format!(
-        "a figure with * rests on a size or rate that AWS does not publish, and may be off by a factor of two. One with † is \
+        "a figure with * rests on a size or rate that AWS does not publish, and is proportional to our estimate of it. One with † is \
          arithmetic, and was not simulated. Kubernetes supports only {} nodes",
         count(supported_nodes())
     );
@@ -130,7 +130,7 @@ fn answer(points: &[Vec<BreakingPoint<'_>>]) -> Answer {
     answer
 }
 
-const METHOD: &str = "Each load rises alone from its scenario's value. It doubles, and ends with 0.8, 0.95 and 1.25 times a tier's \
+const METHOD: &str = "Each load rises alone from its scenario's value. It doubles, and ends with 0.9 and 1.25 times a tier's \
     computed limit. A figure is the highest load that is served, rounded down to two digits. Every tier \
     has as many watchers in all as Standard. A load is served if no request gets 429, 97 % of each verb's requests complete, and the \
     p99 meets the Kubernetes SLOs: 1 s, and 30 s for lists. The latency is that of the replayed lists or updates at their client, \

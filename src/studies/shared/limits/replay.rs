@@ -92,7 +92,9 @@ pub(crate) fn task(load: &GrowingLoad<'_>, tier: Tier, growth: f64, options: &Ru
         streams.iter().filter(|it| it.call == WorkloadCall::List).map(|it| it.requests.per_second).sum::<f64>();
     let seconds = (MEASURED_REQUESTS / rate)
         .max((100.0 / rarest_list).min(10.0 * MEASURED_REQUESTS / rate) * f64::from(demand.cpu > 0.5));
-    model.plan.warm_up = SimDuration::from_secs(2);
+    // Near the limit, the queue from before the seats have settled takes a while to drain, and would set the p99.
+    model.plan.warm_up =
+        SimDuration::from_secs(if load.equal_runs.is_some() && (0.5..1.0).contains(&demand.cpu) { 5 } else { 2 });
     let measured = SimDuration::from_secs(seconds.clamp(MEASURED_SECONDS[0], MEASURED_SECONDS[1]) as u64);
     model.plan.duration = model.warm_up + load.equal_runs.map_or(measured, |runs| runs.measured);
     model.plan.cluster.version = load.model.cluster.version;

@@ -16,6 +16,8 @@ pub(crate) const TIERS: [Tier; 5] = [Tier::Standard, Tier::Xl, Tier::Xl2, Tier::
 const CHARTED_POWERS: [f64; 5] = [0.0, 0.3, 0.55, 0.8, 1.0];
 /// The multiples of a tier's estimated reach that are replayed.
 const AROUND_ESTIMATE: [f64; 3] = [0.8, 0.95, 1.25];
+/// The same for a benchmark, which publishes the lower one. Closer to the estimate, a long run can still fill a queue.
+const AROUND_ESTIMATE_IN_BENCHMARK: [f64; 2] = [0.9, 1.25];
 /// The highest request rate that is replayed, per second.
 const REPLAYED_RATE_MAX: f64 = 60_000.0;
 /// The highest estimated utilization that is replayed on a tier that the cluster does not have.
@@ -49,14 +51,16 @@ impl TierReach {
             Limit::find_all(&|growth| control_plane::usage(load.model, tier, size_at(growth)), load.horizon);
         Limit::sort(&mut limits);
         let estimate = limits.iter().filter(|it| it.today.kind.holds_back_requests()).find_map(|it| it.breaks_at);
-        let around = estimate.into_iter().flat_map(|estimate| AROUND_ESTIMATE.map(|multiple| multiple * estimate));
+        let multiples: &[f64] =
+            if load.equal_runs.is_some() { &AROUND_ESTIMATE_IN_BENCHMARK } else { &AROUND_ESTIMATE };
+        let around = multiples.iter().filter_map(|multiple| Some(multiple * estimate?));
         let mut end = estimate.map_or(load.horizon, |estimate| load.horizon.min(estimate * 1.25));
         let mut charted = Vec::from(CHARTED_POWERS.map(|power| libm::pow(load.horizon, power)));
         if let Some(runs) = load.equal_runs {
             // A replay knows no other limits, such as the scheduler's rate, and would go on beyond them.
             let other = limits.iter().filter(|it| !it.today.kind.holds_back_requests()).find_map(|it| it.breaks_at);
             end = end.min(runs.growth_max).min(other.unwrap_or(end));
-            let last = estimate.map_or(end, |estimate| estimate * AROUND_ESTIMATE[0]);
+            let last = estimate.map_or(end, |estimate| estimate * multiples[0]);
             charted = std::iter::successors(Some(1.0), |it| Some(2.0 * it))
                 .take_while(|it| *it < last)
                 .chain([end])

@@ -19,7 +19,7 @@ pub(super) fn figures(result: &StudyResult, figures: &Figures) -> Picture {
         lines.push(Line { detail: row.figure.clone(), ..Line::new(&row.when, row.samples.iter().map(mark)) });
     }
     let subtitle = "Means with their 95 % intervals. Less is better. ! marks a figure that another architecture beats in paired \
-        runs, and > one that some runs cut short. A time down that is under 5 s for all is left out.";
+        runs, and > one that some runs cut short. No mark does not mean equal. A time down that is under 5 s for all is left out.";
     Picture {
         title: "Scorecard".to_owned(),
         subtitle: subtitle.to_owned(),
@@ -43,7 +43,7 @@ pub(super) fn scorecard(result: &StudyResult) -> Picture {
     let (title, subtitle) = match has_loads {
         true => (
             "How much load does each control plane tier bear, and at what cost?",
-            "A figure with * may be off by a factor of two. One with † is arithmetic, and was not simulated.",
+            "A figure with * rests on an assumed size or rate. One with † is arithmetic, and was not simulated.",
         ),
         false => (
             "Which architecture meets the most scenarios, and at what cost?",
