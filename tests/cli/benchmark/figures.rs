@@ -95,11 +95,10 @@ fn loss_of_two_zones_visits_each_pair_once() {
     assert_eq!(model("suite-1/two-zones-lost", "two-zones", &[]).with_faults_in_each_zone().zones_judged(), 1);
 }
 
-/// Rebalancing moves the autoscaler. Its new pod must reach the API server, and without a priority it may stay Pending.
 #[test]
 fn rebalancing_leaves_no_recovery_unfinished() {
     for on in ["three-zones", "karpenter"] {
-        let model = model("suite-1/two-zones-lost", on, &["autoscaler.priority=0".to_owned()]);
+        let model = model("suite-1/two-zones-lost", on, &[]);
         let report =
             study_model(model, &RunOptions { runs: StoppingRule::Exactly(18), ..RunOptions::default() }).unwrap();
         assert!(!reports::Cell::measured(&report.findings, "workload.recovery").is_unfinished, "{on}");
