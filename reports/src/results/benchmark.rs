@@ -174,10 +174,15 @@ impl Figures {
         result.named.insert(JSON_KEY.to_owned(), serde_json::json!(self));
     }
 
+    /// Returns the rows of each scenario.
+    pub fn by_scenario(&self) -> impl Iterator<Item = &[FigureRow]> {
+        self.rows.chunk_by(|a, b| a.scenario == b.scenario)
+    }
+
     /// Returns each scenario's last row, and the others in which some figure is large enough to matter.
     pub(crate) fn shown_rows(&self) -> Vec<&FigureRow> {
         let mut shown = Vec::new();
-        for (last, others) in self.rows.chunk_by(|a, b| a.scenario == b.scenario).filter_map(<[_]>::split_last) {
+        for (last, others) in self.by_scenario().filter_map(<[_]>::split_last) {
             shown.extend(others.iter().filter(|row| row.samples.iter().any(|it| it.value() >= it.least_difference())));
             shown.push(last);
         }

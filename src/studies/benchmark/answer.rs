@@ -137,7 +137,7 @@ impl Wording<'_> {
         let down = |it: usize| &ranking.down.samples[it];
         let other = cheaper.min_by(|a, b| down(*a).value().total_cmp(&down(*b).value()))?;
         let excess = |row: &FigureRow| row.samples[other].value() - row.samples[choice].value();
-        let times_down = ranking.figures.rows.chunk_by(|a, b| a.scenario == b.scenario).map(|rows| &rows[0]);
+        let times_down = ranking.figures.by_scenario().map(|rows| &rows[0]);
         let worst = times_down.max_by(|a, b| excess(a).total_cmp(&excess(b))).filter(|row| excess(row) > 0.0);
         let worst = worst.map_or_else(String::new, |row| format!(", and it falls behind most when {}", row.when));
         Some(format!(
@@ -170,7 +170,7 @@ impl Wording<'_> {
     /// Adds the scenarios in which the choice misses the suite's target, each with its figures and its fix.
     fn add_weaknesses(&self, result: &StudyResult, answer: &mut Answer) {
         let choice = self.ranking.choice();
-        for (rows, verdicts) in self.ranking.figures.rows.chunk_by(|a, b| a.scenario == b.scenario).zip(&result.rows) {
+        for (rows, verdicts) in self.ranking.figures.by_scenario().zip(&result.rows) {
             let Some(fix) = &verdicts.cells[choice].fix else { continue };
             let harmed = rows.iter().filter(|row| row.samples[choice].value() > 0.0);
             let mut figures =

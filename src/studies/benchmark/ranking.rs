@@ -128,7 +128,7 @@ impl Ranking {
     /// Returns the rows in which `one` is better than `other`, the largest gain of time first.
     pub fn advantages(&self, one: usize, other: usize) -> Vec<&FigureRow> {
         let mut found = Vec::new();
-        for rows in self.figures.rows.chunk_by(|a, b| a.scenario == b.scenario) {
+        for rows in self.figures.by_scenario() {
             found.extend(rows_won(rows, one, other).into_iter().map(|at| &rows[at]));
         }
         let gain = |row: &FigureRow| row.samples[other].value() - row.samples[one].value();

@@ -5,7 +5,7 @@ use crate::results::benchmark::{FigureRow, Figures, Order, Sample};
 use crate::results::short_answer::{Table, TableRow, Weight};
 use crate::results::study_result::scorecard::CHANGED_FIGURES_KEY;
 use crate::results::summary::count_with_noun;
-use crate::results::{Cell, Detail, Difference, Row, StudyResult, VerdictStatus};
+use crate::results::{Cell, Column, Detail, Difference, Row, StudyResult, VerdictStatus};
 
 const METHOD: &str = "A figure has changed if its paired runs differ beyond chance (95 % over each row), and by at least 10 % and \
     5 s or 0.1 % of the requests. It is undecided if its mean moved that far, but more replications are needed to tell.";
@@ -67,14 +67,7 @@ pub(super) fn with_changes(
         answer.screen.next_note = Some("To tell more, repeat both benchmarks with more --replications.".to_owned());
     }
     if let Some(costs) = comparison.rows.last() {
-        for (cell, column) in costs.cells.iter().zip(&comparison.columns) {
-            let Some(difference) = &cell.difference else { continue };
-            let change = Difference::usd(difference.value).text;
-            answer.add(
-                Entry::also(format!("the monthly cost of {} is {} ({change})", column.heading, cell.brief()))
-                    .weighing(Weight::Essential),
-            );
-        }
+        answer.extend(costs.cells.iter().zip(&comparison.columns).filter_map(changed_cost));
         rows.push(Row { name: "monthly cost".to_owned(), ..costs.clone() });
     }
     comparison.named.insert(CHANGED_FIGURES_KEY.to_owned(), (better + worse).into());
@@ -106,6 +99,12 @@ pub(super) fn reversed_verdicts(before: &StudyResult, after: &StudyResult, colum
         }
     }
     entries
+}
+
+fn changed_cost((cell, column): (&Cell, &Column)) -> Option<Entry> {
+    let change = Difference::usd(cell.difference.as_ref()?.value).text;
+    let text = format!("the monthly cost of {} is {} ({change})", column.heading, cell.brief());
+    Some(Entry::also(text).weighing(Weight::Essential))
 }
 
 fn changed_cell(old: &Sample, new: &Sample, order: Order, change: &str) -> Cell {
