@@ -18,6 +18,8 @@ import cases
 KINDS = ["hpa", "zonal groups", "karpenter", "small subnets", "fixed group"]
 ZONES = "abc"
 RUN = "--replications 6 --sensitivity off --seed 77"
+# `headroom` stops where one of 24 runs fails, which fewer runs often do not show.
+THOROUGH_RUN = "--replications 24 --sensitivity off --seed 77"
 # For each kind of limit, the causes that a run may give for the harm beyond it.
 CAUSES = {
     "hpa": ["hpa-maximum"],
@@ -121,7 +123,10 @@ def check(program: Path, seed: int) -> list[str]:
         if cluster.kind == "hpa" and first["kind"] != "hpa":
             problems.append(f"the HPA is not the first limit: {first}")
         if first["breaks_at"]:
-            beyond = call(program, directory, f"run incidents/growth --set growth={first['breaks_at'] * 1.25} {RUN}")
+            command = f"run incidents/growth --set growth={first['breaks_at'] * 1.25}"
+            beyond = call(program, directory, f"{command} {RUN}")
+            if beyond["verdict"] == "met":
+                beyond = call(program, directory, f"{command} {THOROUGH_RUN}")
             causes = causes_in(beyond.get("diagnosis"))
             is_named = not causes.isdisjoint(CAUSES.get(first["kind"], []))
             if beyond["verdict"] == "met" or not is_named:

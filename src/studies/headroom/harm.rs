@@ -50,6 +50,10 @@ impl Harm {
             let objective = trial.model.objectives.iter().find(|objective| objective.measure == metric)?;
             let runs = Some(replications_that_miss(objective, &trial.findings).len()).filter(|runs| *runs > 0)?;
             let parts = Diagnosis::find(&trial.diagnoses, metric).map_or(&[][..], |diagnosis| &diagnosis.parts);
+            // A pod that drops requests when a scale-down evicts it does so at any size.
+            if metric == REQUESTS && !parts.is_empty() && parts.iter().all(|part| part.cause == Cause::PreStop) {
+                return None;
+            }
             let lasting = parts.iter().filter(|part| !part.is_ordinary && part.cause != Cause::VolumeAttachment);
             let main = lasting.max_by(|a, b| a.amount.total_cmp(&b.amount));
             // A pod that waits for a node which is launching, or for its volume to follow it, has met no limit.
