@@ -1,6 +1,6 @@
 //! Re-exports that keep the released paths of moved items working. Code in this crate does not use them.
 
-/// Items that were released in [`crate::scenario`].
+/// Items that were released in [`crate::resolve::scenario`].
 pub(crate) mod scenario {
     pub use crate::load::{
         Extras, Request, check_at_rest, check_scenario, load, load_at_rest, load_creation, load_creation_model,

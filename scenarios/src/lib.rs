@@ -30,109 +30,89 @@
 //! # Ok::<(), scenarios::InputErrors>(())
 //! ```
 
-mod account;
-mod add_ons;
-pub mod assumptions;
-mod audience;
-mod aws_hosts;
-pub mod catalogue;
+mod checks;
+mod compare;
 mod compat;
-mod diagnostics;
-#[doc(hidden)]
-pub mod drill;
-pub mod eksctl;
-pub mod environment;
-mod explain;
-mod fis;
-mod growth;
-mod heap;
-mod import;
-mod imported;
-mod known_software;
-mod library;
-mod lint;
+mod known;
 mod load;
-mod manifests;
-pub mod measured;
-mod object_references;
-pub mod patch;
-mod platform_limits;
-pub mod pod_trace;
-pub mod price_file;
-pub mod problem;
-mod quantity;
-mod quiet_hour;
-mod redact;
-mod reference;
-mod replica_safety;
-mod resource_ids;
-pub mod scenario;
-mod schema;
-mod show;
-pub mod source;
-mod source_values;
-mod telemetry;
-mod yaml;
+mod read;
+mod resolve;
+mod tables;
+mod text;
+mod write;
 
-pub use explain::explain;
-pub use import::{
-    AddressFinder, Change, Comparison, Filenames, Transition, TransitionVariant, UnsimulatedChange, import,
-    import_into, import_with_manifests, trim_istio_config, trim_object,
-};
-pub use imported::Imported;
+pub use crate::checks::{Finding, findings};
+pub use crate::compare::{Change, Comparison, Transition, TransitionVariant, UnsimulatedChange};
+pub use crate::known::catalogue;
 #[doc(hidden)]
-pub use known_software::is_data_store_image;
-pub use library::{
+pub use crate::known::known_software::is_data_store_image;
+pub use crate::known::library::{
     ARCHITECTURES, Architecture, BuiltIn, SUITE, Suite, applications, change_of, fitted, is_application, library, suite,
 };
-pub use lint::{Finding, findings};
+pub use crate::load::assumptions;
+pub use crate::load::import::{Filenames, import, import_into, import_with_manifests};
+#[doc(hidden)]
+pub use crate::read::drill;
+pub use crate::read::eksctl;
+pub use crate::read::fields::trim_object;
+pub use crate::read::price_file;
+pub use crate::read::workloads::{AddressFinder, trim_istio_config};
+pub use crate::resolve::measured;
+pub use crate::resolve::pod_trace;
+pub use crate::resolve::scenario;
+pub use crate::resolve::scenario::{TraceRequest, share_default_warm_up};
+pub use crate::tables::imported::Imported;
+pub use crate::text::environment;
+pub use crate::text::problem;
+#[doc(hidden)]
+pub use crate::text::problem::INVENTORY_FIELD;
+pub use crate::text::problem::{InputError, InputErrors};
+pub use crate::text::source;
+pub use crate::write::explain::explain;
+pub use crate::write::patch;
+pub use crate::write::reference::{Page, reference};
+pub use crate::write::schema::schema;
+pub use crate::write::show::{show, show_model};
+pub use crate::write::source_values::{SourceValue, place_of_pool_key, size_of_group};
 pub use load::{
     Extras, Request, check_at_rest, check_scenario, load, load_at_rest, load_creation, load_creation_model,
     load_creation_of, load_creation_with, load_model, load_model_at_rest, load_with, load_with_pods, load_with_trace,
     support_warning,
 };
-#[doc(hidden)]
-pub use problem::INVENTORY_FIELD;
-pub use problem::{InputError, InputErrors};
-pub use reference::{Page, reference};
-pub use scenario::{TraceRequest, share_default_warm_up};
-pub use schema::schema;
-pub use show::{show, show_model};
-pub use source_values::{SourceValue, place_of_pool_key, size_of_group};
 
 /// The items that only the other crates of `ekssim` use. They can change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::account::{AccountEntry, Fate};
-    pub use crate::add_ons::{Watched, coredns, is_add_on, watched_by};
-    pub use crate::audience::{has_application, is_user_facing};
-    pub use crate::fis::{ExperimentClock, experiment_clock, is_experiment_file};
-    pub use crate::growth::{
+    pub use crate::checks::new_single_replica_warnings;
+    pub use crate::compare::{BrokenReference, EditEffect, EditedObject, image_repository};
+    pub use crate::known::add_ons::{Watched, coredns, is_add_on, watched_by};
+    pub use crate::known::audience::{has_application, is_user_facing};
+    pub use crate::known::library::find_built_in;
+    pub use crate::known::platform_limits::{LARGEST_SUBNET_PREFIX, PlatformLimit, quota_command};
+    pub use crate::known::replica_safety::{ReplicaSafety, keeps_data};
+    pub use crate::load::import::experiment::import_experiment;
+    pub use crate::load::import::input_files::InputFiles;
+    pub use crate::read::fis::{ExperimentClock, experiment_clock, is_experiment_file};
+    pub use crate::read::telemetry::api::{scraped_server, trim_scrape};
+    pub use crate::resolve::growth::{
         ASSUMED_RESPONSE_TIME_S, GrowingWorkloads, RequestLoad, WorkloadGrowth, parse_factor, serves_daemon_set,
     };
-    pub use crate::import::{
-        BrokenReference, EditEffect, EditedObject, InputFiles, image_repository, import_experiment,
-    };
-    pub use crate::library::find_built_in;
-    pub use crate::lint::new_single_replica_warnings;
-    pub use crate::patch::manifest_diff::{Diffs, MANIFESTS_DIFF, NoDiff};
-    pub use crate::platform_limits::{LARGEST_SUBNET_PREFIX, PlatformLimit, quota_command};
-    pub use crate::quantity::show_memory;
-    pub use crate::quiet_hour::{QUIET_HOUR, replica_floors};
-    pub use crate::redact::{Redactor, redact_config_map};
-    pub use crate::replica_safety::{ReplicaSafety, keeps_data};
-    pub use crate::scenario::accepted_file::with_accepted_weaknesses;
-    pub use crate::scenario::api_load::sample_requests;
-    pub use crate::scenario::import_notes::SKIPPED_FILE_PLACE;
-    pub use crate::scenario::node_pools::declared_name;
-    pub use crate::scenario::own_cluster::clients::is_stand_in_client;
-    pub use crate::source_values::{place_of_nat_gateways, place_of_workload, place_with_directory};
-    pub use crate::telemetry::api::{scraped_server, trim_scrape};
+    pub use crate::resolve::quiet_hour::{QUIET_HOUR, replica_floors};
+    pub use crate::resolve::scenario::accepted_file::with_accepted_weaknesses;
+    pub use crate::resolve::scenario::api_load::sample_requests;
+    pub use crate::resolve::scenario::node_pools::declared_name;
+    pub use crate::resolve::scenario::own_cluster::clients::is_stand_in_client;
+    pub use crate::tables::account::{AccountEntry, Fate};
+    pub use crate::tables::import_notes::SKIPPED_FILE_PLACE;
+    pub use crate::text::quantity::show_memory;
+    pub use crate::write::patch::manifest_diff::{Diffs, MANIFESTS_DIFF, NoDiff};
+    pub use crate::write::redact::{Redactor, redact_config_map};
+    pub use crate::write::source_values::{place_of_nat_gateways, place_of_workload, place_with_directory};
 }
 
 // Aliases that keep the names from earlier releases working.
 #[doc(hidden)]
 pub use {
-    import::TransitionVariant as Course, import::UnsimulatedChange as Unsimulated,
-    source_values::SourceValue as Written,
+    compare::TransitionVariant as Course, compare::UnsimulatedChange as Unsimulated,
+    write::source_values::SourceValue as Written,
 };

@@ -1,25 +1,27 @@
 //! The public functions that load a scenario, together with a command's other inputs such as manifests and overrides.
 //!
-//! This module reads the scenario's text and passes the text to [`crate::scenario`]. It also supplies the imported
+//! This module reads the scenario's text and passes the text to [`crate::resolve::scenario`]. It also supplies the imported
 //! tables, the eksctl reader and the lint pass.
 
+pub mod assumptions;
 mod check;
 pub(crate) mod experiment;
+pub(crate) mod import;
 
-use crate::eksctl::{self, ClusterFile};
-use crate::environment::Variables;
-use crate::fis;
-use crate::imported::Imported;
-use crate::library::{find_built_in, library};
-use crate::lint::{self, LintDepth};
-use crate::problem::{InputError, InputErrors, did_you_mean};
-use crate::scenario::explicit_input::ExplicitInput;
-use crate::scenario::import_notes::SKIPPED_SCENARIO_TEXT;
-use crate::scenario::set_overrides::{self, KeyOverride};
-use crate::scenario::{
+use crate::checks::{self, LintDepth};
+use crate::known::library::{find_built_in, library};
+use crate::read::eksctl::{self, ClusterFile};
+use crate::read::fis;
+use crate::resolve::scenario::explicit_input::ExplicitInput;
+use crate::resolve::scenario::{
     self, ClusterInput, Hooks, ImportedTables, Overrides, ScenarioSource, TraceRequest, version_support_warning,
 };
-use crate::source;
+use crate::tables::import_notes::SKIPPED_SCENARIO_TEXT;
+use crate::tables::imported::Imported;
+use crate::tables::set_overrides::{self, KeyOverride};
+use crate::text::environment::Variables;
+use crate::text::problem::{InputError, InputErrors, did_you_mean};
+use crate::text::source;
 pub(crate) use check::validate_at_rest;
 pub use check::{check_at_rest, check_scenario};
 use sim_eks::plan::Note;
@@ -202,7 +204,7 @@ fn load_source(
 ) -> Result<Model, InputErrors> {
     let hooks = Hooks {
         read_eksctl: &|path, sets| read_eksctl(path, sets, extras),
-        lint: &|model, positions| lint::run(model, positions, depth),
+        lint: &|model, positions| checks::run(model, positions, depth),
     };
     scenario::build(source, collect_overrides(request, extras, source.converted.is_some()), &hooks)
 }

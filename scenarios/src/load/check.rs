@@ -1,10 +1,10 @@
 //! Loads a model for `ekssim check`, including the lint rules that are too expensive to run on every load.
 
 use super::{Extras, Request, load_named_scenario, load_source};
-use crate::imported::Imported;
-use crate::lint::LintDepth;
-use crate::problem::InputErrors;
-use crate::scenario::ScenarioSource;
+use crate::checks::LintDepth;
+use crate::resolve::scenario::ScenarioSource;
+use crate::tables::imported::Imported;
+use crate::text::problem::InputErrors;
 use sim_eks::Model;
 
 /// A one-hour scenario without faults or changes.

@@ -1,13 +1,13 @@
 //! Turns an AWS FIS experiment into the source of a scenario.
 
 use super::{Extras, Request, collect_overrides, read_eksctl};
-use crate::fis::{Experiment, UserInput};
-use crate::imported::Imported;
-use crate::problem::InputErrors;
-use crate::resource_ids::ResourceIds;
-use crate::scenario::set_overrides::split_key_path;
-use crate::scenario::tree::Item;
-use crate::scenario::{self, Hooks, ScenarioSource};
+use crate::read::fis::{Experiment, UserInput};
+use crate::resolve::scenario::{self, Hooks, ScenarioSource};
+use crate::tables::imported::Imported;
+use crate::tables::resource_ids::ResourceIds;
+use crate::tables::set_overrides::split_key_path;
+use crate::tables::tree::Item;
+use crate::text::problem::InputErrors;
 use sim_eks::plan::Note;
 use std::path::Path;
 

@@ -1,0 +1,266 @@
+//! Network lints: nodes that cannot join, autoscalers that cannot reach AWS, and subnets that run out of IP addresses.
+//!
+//! The eksctl reader also calls these rules, because only that reader knows the line numbers in the eksctl file.
+
+use super::scheduling::NodeGroupFit;
+use super::{truncate_warnings, warning};
+use crate::resolve::scenario::SourcePositions;
+use crate::resolve::scenario::network::routing::{can_reach_aws_service, default_route};
+use sim_eks::Model;
+use sim_eks::internal::{
+    AddressLimit, AddressPool, PoolSettings, pods_without_address_at_start, workloads_needing_internet,
+};
+use sim_eks::parameters::VpcCniParameters;
+use sim_eks::plan::{
+    AutoscalerKind, AwsService, Family, FargateProfile, Network, NodeGroup, Note, Offering, RouteTarget, Subnet,
+};
+use sim_eks::quantity::counted;
+use sim_eks::spec::Spec;
+use sim_kernel::internal::SortedSet;
+
+/// The cluster settings that the network rules read.
+pub(crate) struct NetworkSetup<'a> {
+    pub vpc: &'a Network,
+    pub node_groups: &'a [NodeGroup],
+    pub fargate_profiles: &'a [FargateProfile],
+    pub cni: &'a VpcCniParameters,
+    pub has_cluster_autoscaler: bool,
+}
+
+/// A network misconfiguration. The caller adds the source position and the suggested fix, because both differ between
+/// scenario files and eksctl files.
+pub(crate) enum NetworkProblem {
+    /// The CIDR blocks in `publicAccessCidrs` exclude the nodes, so the nodes cannot reach the API server.
+    NodesNotInPublicAccessCidrs,
+    /// The endpoint is only public, and a subnet with nodes has no route to the internet.
+    NoRouteToApi,
+    /// The Cluster Autoscaler has no route to the Auto Scaling API.
+    AutoscalingApiUnreachable,
+    /// Prefix delegation is enabled, but the node group with this index does not use a Nitro instance type.
+    PrefixDelegationUnsupported(usize),
+    /// The subnets of the node group with this index have too few IP addresses for the group's maximum size. The string
+    /// is the warning text.
+    TooFewAddresses(usize, String),
+}
+
+impl NetworkProblem {
+    /// Returns a description of the problem. The description does not suggest a fix.
+    pub fn description(&self) -> &str {
+        match self {
+            NetworkProblem::NodesNotInPublicAccessCidrs => {
+                "nodes cannot join the cluster: private endpoint access is disabled, and these CIDR blocks do not include the nodes' addresses"
+            }
+            NetworkProblem::NoRouteToApi => {
+                "nodes cannot reach the API server: its endpoint is only public, and their subnet has no route to the internet"
+            }
+            NetworkProblem::AutoscalingApiUnreachable => "the Cluster Autoscaler cannot reach the Auto Scaling API",
+            NetworkProblem::PrefixDelegationUnsupported(_) => {
+                "prefix delegation has no effect because the group has no Nitro instance type, so its nodes use secondary IP addresses"
+            }
+            NetworkProblem::TooFewAddresses(_, text) => text,
+        }
+    }
+}
+
+impl NetworkSetup<'_> {
+    /// Runs all network rules and returns the problems that they find.
+    pub fn problems(&self) -> Vec<NetworkProblem> {
+        let group_subnets =
+            || self.node_groups.iter().filter(|group| group.max > 0).flat_map(|group| &group.subnets).copied();
+        let profile_subnets = self.fargate_profiles.iter().flat_map(|profile| &profile.subnets).copied();
+        let mut problems = Vec::new();
+        if is_any_subnet_blocked_from_api(self.vpc, group_subnets().chain(profile_subnets)) {
+            problems.push(NetworkProblem::NodesNotInPublicAccessCidrs);
+        }
+        let mut subnets = group_subnets().chain(self.fargate_profiles.iter().flat_map(|it| &it.subnets).copied());
+        if !self.vpc.access.private && subnets.any(|subnet| default_route(&self.vpc.subnets[subnet]).is_none()) {
+            problems.push(NetworkProblem::NoRouteToApi);
+        }
+        if self.has_cluster_autoscaler && !can_reach_aws_service(self.vpc, group_subnets(), AwsService::Autoscaling) {
+            problems.push(NetworkProblem::AutoscalingApiUnreachable);
+        }
+        for (index, group) in self.node_groups.iter().enumerate() {
+            if self.cni.prefix_delegation && !group.preferred().is_nitro() {
+                problems.push(NetworkProblem::PrefixDelegationUnsupported(index));
+            }
+        }
+        let shortages = address_shortages(self.node_groups, self.vpc, self.cni).into_iter();
+        problems.extend(shortages.map(|(index, text)| NetworkProblem::TooFewAddresses(index, text)));
+        problems
+    }
+}
+
+/// Returns the network warnings of a model. Problems in an eksctl file are omitted, because the eksctl reader has
+/// already reported them.
+pub(super) fn warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Note> {
+    let cluster = &model.cluster;
+    // Skip the node groups that represent Karpenter NodePools. Such groups come last in the list and have no maximum
+    // size.
+    let fixed = cluster.node_groups.iter().take_while(|group| group.pool.is_none()).count();
+    let mut autoscalers = model.autoscaler.iter().chain(&model.objects.node_autoscaling.second);
+    let setup = NetworkSetup {
+        vpc: &cluster.network,
+        node_groups: &cluster.node_groups[..fixed],
+        fargate_profiles: &cluster.fargate_profiles,
+        cni: &model.parameters.vpc_cni,
+        has_cluster_autoscaler: autoscalers.any(|each| matches!(each.kind, AutoscalerKind::ClusterAutoscaler { .. })),
+    };
+    let to_warning = |problem: NetworkProblem| {
+        let ((place, field), remedy) = match problem {
+            NetworkProblem::NodesNotInPublicAccessCidrs => (
+                positions.locate_network_key("public_access_cidrs")?,
+                "; set access to \"public-and-private\", or add \"nat-gateways\" if all nodes are in private subnets",
+            ),
+            NetworkProblem::NoRouteToApi => (
+                positions.locate_network_key("access")?,
+                "; set access to \"public-and-private\", or add a NAT gateway",
+            ),
+            NetworkProblem::AutoscalingApiUnreachable => (
+                positions.locate_top_level_key("autoscaler"),
+                ": the VPC has no NAT gateway and no autoscaling endpoint; add \"autoscaling\" to vpc_endpoints",
+            ),
+            NetworkProblem::PrefixDelegationUnsupported(group) => {
+                (positions.locate_node_group_key(group, &["instance_types", "instance_type"])?, "")
+            }
+            // A scenario that sets `free_address_count` models an address shortage on purpose.
+            NetworkProblem::TooFewAddresses(..) if positions.locate_network_key("free_addresses").is_some() => {
+                return None;
+            }
+            NetworkProblem::TooFewAddresses(group, _) => {
+                (positions.locate_node_group_key(group, &["max", "desired"])?, "")
+            }
+        };
+        Some(warning(place, field, format!("{}{remedy}", problem.description())))
+    };
+    setup.problems().into_iter().filter_map(to_warning).chain(initial_address_shortage_warning(model)).collect()
+}
+
+/// Warns if the subnets have fewer IP addresses than the initial nodes and pods need.
+fn initial_address_shortage_warning(model: &Model) -> Option<Note> {
+    let cluster = &model.cluster;
+    let subnets: SortedSet<usize> =
+        cluster.node_groups.iter().flat_map(|group| group.subnets.iter().copied()).collect();
+    let usable: u64 = subnets.iter().map(|subnet| u64::from(cluster.network.subnets[*subnet].usable())).sum();
+    let on_nodes = model.deployments.iter().filter(|deployment| cluster.fargate_profiles_of(deployment).is_empty());
+    let pods: u64 = on_nodes.map(|deployment| u64::from(deployment.replicas)).sum();
+    let nodes = u64::from(cluster.nodes());
+    (model.pods_use_vpc_ipv4() && !subnets.is_empty() && nodes + pods > usable).then(|| {
+        let text = format!("{nodes} nodes and {pods} pods need more than the {usable} IP addresses of their subnets");
+        warning(String::new(), "cluster", text)
+    })
+}
+
+/// Warns about pods that have a node at the start of the run, but no IP address.
+pub(super) fn pods_without_ip_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Note> {
+    let warn = |(limit, pods): (AddressLimit, u32)| {
+        let (place, field, reason) = match limit {
+            AddressLimit::Node { group, max_pods, addresses } => {
+                let (place, _) = positions.locate_node_group_key(group, &["allocatable", "name"]).unwrap_or_default();
+                let reason = format!(
+                    "the nodes accept {max_pods} pods (maxPods) but have IP addresses for only {addresses}; lower maxPods, or enable prefix delegation (vpc_cni.prefix_delegation)"
+                );
+                (place, model.cluster.class_name(group), reason)
+            }
+            AddressLimit::Subnet(subnet) => {
+                let reason = "the subnet has run out of IP addresses; use a larger subnet, or set WARM_IP_TARGET";
+                (String::new(), model.cluster.network.subnets[subnet].name.as_str(), reason.to_owned())
+            }
+        };
+        warning(place, field, format!("{} in ContainerCreating at the start: {reason}", counted(pods as usize, "pod")))
+    };
+    pods_without_address_at_start(model).into_iter().map(warn).collect()
+}
+
+/// Warns about workloads that need an image from the internet, but run only in subnets without a default route.
+pub(super) fn unreachable_image_warnings(
+    model: &Model,
+    fit: &NodeGroupFit,
+    positions: &SourcePositions<'_>,
+) -> Vec<Note> {
+    let (cluster, needs_internet) = (&model.cluster, workloads_needing_internet(model));
+    let is_isolated = |workload: &usize| {
+        let subnets: Vec<usize> = match cluster.fargate_profile_of(&model.deployments[*workload]) {
+            Some(profile) => cluster.fargate_profiles[profile].subnets.clone(),
+            None => fit
+                .groups_that_fit(*workload)
+                .iter()
+                .flat_map(|group| &cluster.node_groups[*group].subnets)
+                .copied()
+                .collect(),
+        };
+        !subnets.is_empty() && subnets.iter().all(|subnet| default_route(&cluster.network.subnets[*subnet]).is_none())
+    };
+    let text = "its pods stay in ImagePullBackOff, because they need a public image and their nodes have no internet access; pull the image from Amazon ECR (registry = \"ecr\"), which is also the setting for a registry inside your network";
+    let warn = |workload| {
+        warning(positions.workload_key_position(model, workload, "registry"), model.workload_full_name(workload), text)
+    };
+    let with_public_image = (0..model.deployments.len()).filter(|workload| needs_internet[*workload]);
+    truncate_warnings(with_public_image.filter(is_isolated).map(warn).collect())
+}
+
+/// Warns if the CoreDNS Deployment gets no queries, because every node runs its own CoreDNS (as in EKS Auto Mode).
+pub(super) fn unused_coredns_warning(model: &Model, positions: &SourcePositions<'_>) -> Option<Note> {
+    let is_coredns = |index: &usize| model.workload_full_name(*index) == "kube-system/coredns";
+    let index = Spec::of(model).has_node_local_dns().then(|| (0..model.deployments.len()).find(is_coredns))??;
+    let text = "no pod sends queries to these pods, because each EKS Auto Mode node runs CoreDNS as a system service";
+    Some(warning(positions.workload_key_position(model, index, "name"), "kube-system/coredns", text))
+}
+
+/// Whether the hosts in any of `subnets` cannot reach the API server because of `publicAccessCidrs`. This can happen
+/// only if the private endpoint is disabled.
+///
+/// EC2 assigns arbitrary public IP addresses. A host that connects from its own public IP address is therefore allowed
+/// only by `0.0.0.0/0`.
+fn is_any_subnet_blocked_from_api(vpc: &Network, subnets: impl IntoIterator<Item = usize>) -> bool {
+    let access = &vpc.access;
+    if !access.public || access.private || access.admits_all() {
+        return false;
+    }
+    let is_admitted = |subnet: &Subnet| match default_route(subnet) {
+        Some(RouteTarget::Nat(nat)) => {
+            access.public_cidrs.iter().any(|cidr| cidr.contains(&vpc.nat_gateways[nat].address))
+        }
+        Some(_) => false,
+        None => true, // without an egress route, the CIDR blocks are not the cause
+    };
+    !subnets.into_iter().all(|subnet| is_admitted(&vpc.subnets[subnet]))
+}
+
+/// Finds the node groups whose subnets have too few IP addresses for the group's maximum size. Returns the index of
+/// each such group with a warning text.
+///
+/// If several groups share subnets, their required addresses are added up. The shortage is then reported only for the
+/// first of these groups.
+fn address_shortages(groups: &[NodeGroup], vpc: &Network, cni: &VpcCniParameters) -> Vec<(usize, String)> {
+    if vpc.family == Family::IPv6 {
+        return Vec::new(); // IPv6 pods do not use the subnets' IPv4 addresses
+    }
+    let subnet_sets: Vec<SortedSet<usize>> =
+        groups.iter().map(|group| group.subnets.iter().copied().collect()).collect();
+    let mut shortages = Vec::new();
+    for (index, subnets) in
+        subnet_sets.iter().enumerate().filter(|(index, subnets)| !subnet_sets[..*index].contains(subnets))
+    {
+        let inside =
+            || groups.iter().zip(&subnet_sets).filter(|(_, set)| set.is_subset(subnets)).map(|(group, _)| group);
+        let nodes: u64 = inside().map(|group| u64::from(group.max)).sum();
+        let needed: u64 =
+            inside().map(|group| u64::from(group.max) * addresses_per_node_with_one_pod(group.preferred(), cni)).sum();
+        let available: u64 = subnets.iter().map(|subnet| u64::from(vpc.subnets[*subnet].usable())).sum();
+        if needed > available {
+            let fit = nodes * available / needed;
+            let text = format!(
+                "{nodes} nodes need {needed} IP addresses including the VPC CNI warm pool, but their subnets have {available}, enough for {fit} nodes. Pods may get no address"
+            );
+            shortages.push((index, text));
+        }
+    }
+    shortages
+}
+
+/// Returns the number of subnet IP addresses that a node with a single pod uses, including the VPC CNI's warm pool.
+fn addresses_per_node_with_one_pod(node: &Offering, cni: &VpcCniParameters) -> u64 {
+    let settings = PoolSettings::of(node, cni);
+    let (pool, _) = AddressPool::settled(1, &settings, |_| true);
+    u64::from(pool.addresses_of_subnet(&settings))
+}

@@ -1,0 +1,48 @@
+//! Lint rules for pods that would need one ReadWriteOnce volume on two nodes at once.
+
+use super::warning;
+use super::workloads::runs_on_ec2_nodes;
+use crate::resolve::scenario::SourcePositions;
+use sim_eks::Model;
+use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::plan::Note;
+use sim_eks::spec::{Spec, WorkloadSpec};
+
+/// Warns about replicas that share a ReadWriteOnce claim, and about rolling updates that such a claim blocks.
+pub(super) fn shared_claim_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Note> {
+    let (mut replicated, mut blocked) = (Vec::new(), Vec::new());
+    for (index, planned) in model.deployments.iter().enumerate() {
+        let workload = Spec::of(model).workload(index);
+        if planned.control.job.is_some() || !runs_on_ec2_nodes(model, planned) || !may_use_claim_elsewhere(&workload) {
+            continue;
+        }
+        if planned.replicas.max(workload.hpa_max_replicas().unwrap_or(0)) > 1 {
+            replicated.push(index);
+        }
+        if workload.keeps_claim_during_rollout() {
+            blocked.push(index);
+        }
+    }
+    let warn = |workloads: &[usize], key: &str, describe: fn(&str) -> String| {
+        let place = positions.workload_key_position(model, *workloads.first()?, key);
+        let names: Vec<String> = workloads.iter().map(|index| model.workload_full_name(*index)).collect();
+        Some(warning(place, key, describe(&short_list(&names, 3, ListStyle::And))))
+    };
+    let replicated = warn(&replicated, "volume_claims", |names| {
+        format!(
+            "the replicas of {names} share a ReadWriteOnce claim, so a pod on a second node can never start; use a \
+             StatefulSet with volumeClaimTemplates, or a ReadWriteMany volume"
+        )
+    });
+    let blocked = warn(&blocked, Spec::BLOCKED_ROLLOUT_FIELD, |names| {
+        format!(
+            "a rolling update of {names} can never finish if a new pod lands on another node, because an old pod \
+             keeps the ReadWriteOnce claim; use the Recreate strategy"
+        )
+    });
+    replicated.into_iter().chain(blocked).collect()
+}
+
+fn may_use_claim_elsewhere(workload: &WorkloadSpec<'_>) -> bool {
+    !workload.shared_volume_claims().is_empty() && !workload.has_required_node_colocation()
+}

@@ -1,0 +1,118 @@
+//! Buffers the contents of the input files of a comparison. Each file is read only once, so even input from a pipe can
+//! be used for both the old and the new cluster.
+
+use crate::load::import::input_files::InputFiles;
+use crate::read::files::{InputItem, STDIN_NAME};
+use crate::read::terraform::PlanOrState;
+use crate::tables::diagnostics::Diagnostics;
+use crate::text::problem::{InputError, InputErrors};
+use crate::text::yaml::Node;
+use std::path::{Path, PathBuf};
+
+/// Kubernetes objects and AWS CLI responses, each with its file number.
+pub(super) type ObjectsWithFileNumbers = Vec<(u32, Node)>;
+
+/// The parsed contents of a set of files.
+///
+/// The files that the old and the new cluster share are numbered first. The old files are numbered after them. So are
+/// the new files, which means that an old and a new file can have the same number.
+#[derive(Clone, Default)]
+pub(super) struct ParsedFiles {
+    pub files: Vec<PathBuf>,
+    pub objects: ObjectsWithFileNumbers,
+    pub terraform_documents: Vec<(u32, PlanOrState)>,
+    /// eksctl files, scenarios and all other input.
+    pub other_items: Vec<(u32, InputItem)>,
+    pub diagnostics: Diagnostics,
+}
+
+/// Reads the `shared` files, which apply both before and after the change, and each set of files in `sides`.
+pub(super) fn read<const N: usize>(
+    shared: &InputFiles<'_>,
+    sides: [&[PathBuf]; N],
+) -> Result<(ParsedFiles, [ParsedFiles; N]), InputErrors> {
+    let is_stdin = |path: &PathBuf| path.to_str().is_some_and(|path| path == "-" || path.starts_with("-#"));
+    if sides.iter().chain([&shared.names.paths]).filter(|paths| paths.iter().any(is_stdin)).count() > 1 {
+        let problem = "the standard input can be read only once; pass the other input as a file";
+        return Err(InputError::new(Path::new(STDIN_NAME), 0, "", problem).into());
+    }
+    let mut errors = Vec::new();
+    let mut read = |paths: &[PathBuf], offset: usize| {
+        ParsedFiles::read(paths, shared, offset as u32).map_err(|found| errors.extend(found.0)).unwrap_or_default()
+    };
+    let mut common = read(shared.names.paths, 0);
+    let sides = sides.map(|paths| read(paths, common.files.len()));
+    if !errors.is_empty() {
+        return Err(InputErrors::new(errors));
+    }
+    common.exclude_files(sides.iter().flat_map(|side| &side.files));
+    Ok((common, sides))
+}
+
+impl ParsedFiles {
+    fn read(paths: &[PathBuf], options: &InputFiles<'_>, offset: u32) -> Result<ParsedFiles, InputErrors> {
+        let mut input = ParsedFiles::default();
+        let ParsedFiles { objects, terraform_documents: documents, other_items: others, diagnostics, .. } = &mut input;
+        let mut take = |file: u32, item| match item {
+            InputItem::Object(object) => objects.push((file + offset, object)),
+            InputItem::Terraform(document) => documents.push((file + offset, *document)),
+            other => others.push((file + offset, other)),
+        };
+        input.files = options.read(paths, diagnostics, &mut take)?;
+        let Diagnostics {
+            applied_defaults, warnings, errors, unmodelled_features: not_modelled, first_empty_file, ..
+        } = &mut input.diagnostics;
+        let remark_lines = applied_defaults.iter_mut().chain(warnings).chain(errors).map(|remark| &mut remark.line);
+        let lines = remark_lines.chain(not_modelled.values_mut().map(|(_, line)| line));
+        lines.map(|line| &mut line.file).chain(first_empty_file).for_each(|file| *file += offset);
+        Ok(input)
+    }
+
+    /// Drops the contents of the files that are also in `paths`. For example, the directory of shared files may contain
+    /// the Terraform plan that is being compared.
+    fn exclude_files<'p>(&mut self, paths: impl Iterator<Item = &'p PathBuf>) {
+        let side_paths: Vec<PathBuf> = paths.filter_map(|path| path.canonicalize().ok()).collect();
+        let is_side_file: Vec<bool> =
+            self.files.iter().map(|it| it.canonicalize().is_ok_and(|it| side_paths.contains(&it))).collect();
+        self.objects.retain(|(file, _)| !is_side_file[*file as usize - 1]);
+        self.terraform_documents.retain(|(file, _)| !is_side_file[*file as usize - 1]);
+        self.other_items.retain(|(file, _)| !is_side_file[*file as usize - 1]);
+        let is_read = |path: PathBuf| side_paths.iter().any(|side| side.starts_with(&path));
+        self.diagnostics.skipped_files.retain(|file| !file.path.canonicalize().is_ok_and(is_read));
+    }
+
+    /// Returns the prior state of the Terraform plans in these files. Fails if the files contain anything but plans.
+    pub fn prior_state(&self) -> Result<ParsedFiles, InputErrors> {
+        let before =
+            self.terraform_documents.iter().map(|(file, document)| Some((*file, document.prior_state_document()?)));
+        let has_other_items = self.other_items.iter().any(|(_, item)| !matches!(item, InputItem::OptionalSettings(_)));
+        let found = match before.collect::<Option<Vec<_>>>() {
+            None => "a state",
+            Some(documents) if documents.is_empty() || !self.objects.is_empty() || has_other_items => "other input",
+            Some(documents) => {
+                return Ok(ParsedFiles {
+                    files: self.files.clone(),
+                    terraform_documents: documents,
+                    other_items: self.other_items.clone(),
+                    diagnostics: self.diagnostics.clone(),
+                    ..ParsedFiles::default()
+                });
+            }
+        };
+        let problem = format!(
+            "expected a Terraform plan, found {found}; pass the files of both sides, or run: terraform plan -out=tfplan \
+             && terraform show -json tfplan > plan.json"
+        );
+        Err(InputError::new(self.files.first().map_or(Path::new(STDIN_NAME), PathBuf::as_path), 0, "", problem).into())
+    }
+
+    pub fn has_scenario(&self) -> bool {
+        self.other_items.iter().any(|(_, item)| matches!(item, InputItem::Scenario(_)))
+    }
+
+    pub fn eksctl_text(&self) -> Option<&str> {
+        self.other_items
+            .iter()
+            .find_map(|(_, item)| if let InputItem::Eksctl(text) = item { Some(text.as_str()) } else { None })
+    }
+}

@@ -1,0 +1,122 @@
+//! Reads the user's files with options that the released [`Filenames`] cannot have.
+
+use super::{Filenames, Importer};
+use crate::known::library::Architecture;
+use crate::read::files::{self, InputItem};
+use crate::read::references::is_cluster_scoped;
+use crate::tables::diagnostics::Diagnostics;
+use crate::tables::imported::Imported;
+use crate::tables::manifests::Manifests;
+use crate::text::problem::InputErrors;
+use crate::text::yaml::{Entry, Node, Value};
+use std::path::PathBuf;
+
+/// The input files of `-f`, with all options for reading them.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct InputFiles<'a> {
+    /// The files and the released options.
+    pub names: Filenames<'a>,
+    /// The namespace of the objects that have none.
+    pub namespace: Option<&'a str>,
+}
+
+impl<'a> From<&Filenames<'a>> for InputFiles<'a> {
+    fn from(names: &Filenames<'a>) -> InputFiles<'a> {
+        InputFiles { names: *names, namespace: None }
+    }
+}
+
+impl InputFiles<'_> {
+    /// See [`super::import`].
+    ///
+    /// # Errors
+    /// Returns every unreadable file and invalid value.
+    pub fn import(&self) -> Result<Imported, InputErrors> {
+        self.import_with(Diagnostics::default()).map(|(imported, _)| imported)
+    }
+
+    /// See [`super::import_with_manifests`].
+    ///
+    /// # Errors
+    /// Returns every unreadable file and invalid value.
+    pub fn import_with_manifests(&self) -> Result<(Imported, Manifests), InputErrors> {
+        self.import_with(Diagnostics { manifests: Some(Vec::new()), ..Diagnostics::default() })
+    }
+
+    /// See [`super::import_into`].
+    ///
+    /// # Errors
+    /// Returns every unreadable file and invalid value.
+    pub fn import_into(&self, architecture: &Architecture) -> Result<Imported, InputErrors> {
+        let (mut importer, mut diagnostics) = (Importer::default(), Diagnostics::default());
+        let mut files =
+            self.read(self.names.paths, &mut diagnostics, &mut |file, item| importer.import_item(file, item))?;
+        files.push(PathBuf::from(format!("{}.toml", architecture.name)));
+        importer.import_item(files.len() as u32, InputItem::Scenario(architecture.text.to_owned()));
+        importer.diagnostics.merge(diagnostics);
+        importer.finish(files, self.names.variables)
+    }
+
+    fn import_with(&self, mut diagnostics: Diagnostics) -> Result<(Imported, Manifests), InputErrors> {
+        let mut importer = Importer::default();
+        let files =
+            self.read(self.names.paths, &mut diagnostics, &mut |file, item| importer.import_item(file, item))?;
+        let manifests = Manifests::new(diagnostics.manifests.take().unwrap_or_default());
+        importer.diagnostics.merge(diagnostics);
+        let mut imported = importer.finish(files, self.names.variables)?;
+        if let Some(error) = &mut imported.missing_workloads_error
+            && let Some(inventory) = files::inventory_of_first_repository(self.names.paths)
+        {
+            *error = inventory;
+        }
+        Ok((imported, manifests))
+    }
+
+    /// Like [`files::read`], with these options.
+    pub(crate) fn read(
+        &self,
+        paths: &[PathBuf],
+        diagnostics: &mut Diagnostics,
+        on_item: &mut dyn FnMut(u32, InputItem),
+    ) -> Result<Vec<PathBuf>, InputErrors> {
+        let mut definitions = crate::read::environments::Definitions::default();
+        let files = files::read(paths, self.names.recursive, diagnostics, &mut |file, mut item| {
+            if let InputItem::Object(object) = &mut item {
+                definitions.record(file, object);
+                self.namespace.into_iter().for_each(|namespace| set_default_namespace(object, namespace));
+            }
+            on_item(file, item);
+        })?;
+        definitions.report(paths, &files, self.namespace.unwrap_or("default"), diagnostics);
+        for object in diagnostics.manifests.iter_mut().flatten().map(|manifest| &mut manifest.object) {
+            let lacks_one =
+                object.at_path(&["metadata", "namespace"]).text().is_empty() && is_namespaced(object.kind());
+            self.namespace.filter(|_| lacks_one).into_iter().for_each(|it| object.set(&["metadata", "namespace"], it));
+        }
+        Ok(files)
+    }
+}
+
+fn is_namespaced(kind: &str) -> bool {
+    let has_cluster_prefix = kind.strip_prefix("Cluster").is_some_and(|rest| !rest.is_empty());
+    !is_cluster_scoped(kind)
+        && !has_cluster_prefix
+        && !["Node", "NodeClaim", "PersistentVolume", "Snapshot"].contains(&kind)
+}
+
+fn set_default_namespace(object: &mut Node, namespace: &str) {
+    let stated = object.peek("metadata").and_then(|it| it.peek("namespace")).filter(|it| !it.is_null());
+    if stated.is_some_and(|it| it.text() != Some(""))
+        || !object.peek("kind").and_then(Node::text).is_some_and(is_namespaced)
+    {
+        return;
+    }
+    if let Value::Map(entries) = &mut object.value
+        && let Some(Entry { line, node, .. }) = entries.iter_mut().rfind(|entry| entry.key == "metadata")
+        && let Value::Map(fields) = &mut node.value
+    {
+        fields.retain(|field| field.key != "namespace");
+        let node = Node::new(*line, Value::Scalar { text: namespace.to_owned(), plain: false });
+        fields.push(Entry { key: "namespace".to_owned(), line: *line, node });
+    }
+}

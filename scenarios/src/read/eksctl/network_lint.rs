@@ -1,0 +1,87 @@
+//! Applies the network lint rules to an eksctl file, and locates the field that causes each problem.
+
+use super::creation_options::vpc_cni_parameters;
+use super::findings::Findings;
+use super::network::Network;
+use super::raw_node_group::raw_node_groups;
+use super::vpc::{has_existing_subnets, nested_field};
+use crate::checks::network::{NetworkProblem, NetworkSetup};
+use crate::text::yaml::{Entry, Node};
+use sim_eks::Parameters;
+use sim_eks::plan::{FargateProfile, NodeGroup};
+
+/// Adds a warning for each network problem of the file's VPC, node groups and Fargate profiles.
+pub(super) fn check(
+    root: &Node,
+    network: &Network,
+    groups: &[NodeGroup],
+    profiles: &[FargateProfile],
+    findings: &mut Findings<'_>,
+) {
+    let mut parameters = Parameters::default();
+    for (path, value) in vpc_cni_parameters(root) {
+        parameters.set(&path, &value).expect("the values were already validated");
+    }
+    let has_cluster_autoscaler = find_cluster_autoscaler_policy(root).is_some();
+    let setup = NetworkSetup {
+        vpc: &network.vpc,
+        node_groups: groups,
+        fargate_profiles: profiles,
+        cni: &parameters.vpc_cni,
+        has_cluster_autoscaler,
+    };
+    for problem in setup.problems() {
+        if let Some((line, field)) = locate_problem(root, &problem) {
+            findings.add_warning(line, field, format!("{}{}", problem.description(), fix_hint(root, &problem)));
+        }
+    }
+}
+
+/// Returns the line and field that cause a problem.
+fn locate_problem(root: &Node, problem: &NetworkProblem) -> Option<(usize, String)> {
+    let (index, fields): (usize, &[&str]) = match problem {
+        NetworkProblem::NodesNotInPublicAccessCidrs => {
+            return nested_field(root, "vpc", "publicAccessCIDRs")
+                .map(|entry| (entry.line, "vpc.publicAccessCIDRs".to_owned()));
+        }
+        NetworkProblem::NoRouteToApi => return root.get("vpc").map(|entry| (entry.line, "vpc.nat".to_owned())),
+        NetworkProblem::AutoscalingApiUnreachable => {
+            return find_cluster_autoscaler_policy(root).map(|(entry, field)| (entry.line, field));
+        }
+        NetworkProblem::PrefixDelegationUnsupported(index) => (*index, &["instanceType", "instanceTypes"]),
+        NetworkProblem::TooFewAddresses(index, _) => (*index, &["maxSize", "desiredCapacity", "minSize"]),
+    };
+    let groups = raw_node_groups(root);
+    let group = groups.get(index)?;
+    let configured = fields.iter().find_map(|field| group.get(field));
+    let (line, field) = configured.map_or((group.node.line, fields[0]), |entry| (entry.line, entry.key.as_str()));
+    Some((line, group.path(field)))
+}
+
+fn fix_hint(root: &Node, problem: &NetworkProblem) -> &'static str {
+    match problem {
+        NetworkProblem::NodesNotInPublicAccessCidrs if has_existing_subnets(root) => {
+            "; set clusterEndpoints.privateAccess to true, unless these are the addresses of the VPC's NAT gateways"
+        }
+        NetworkProblem::NodesNotInPublicAccessCidrs => "; set clusterEndpoints.privateAccess to true",
+        NetworkProblem::NoRouteToApi => "; set clusterEndpoints.privateAccess to true, or add a NAT gateway",
+        NetworkProblem::AutoscalingApiUnreachable => "; add autoscaling to privateCluster.additionalEndpointServices",
+        NetworkProblem::PrefixDelegationUnsupported(_) | NetworkProblem::TooFewAddresses(..) => "",
+    }
+}
+
+/// Finds the field that grants IAM permissions to a Cluster Autoscaler.
+fn find_cluster_autoscaler_policy(root: &Node) -> Option<(&Entry, String)> {
+    let is_on = |entry: &&Entry| entry.node.boolean() == Some(true);
+    let in_group = raw_node_groups(root).into_iter().find_map(|group| {
+        let policies = group.get("iam")?.node.get("withAddonPolicies")?;
+        let entry = policies.node.get("autoScaler").filter(is_on)?;
+        Some((entry, group.path("iam.withAddonPolicies.autoScaler")))
+    });
+    let accounts = nested_field(root, "iam", "serviceAccounts").into_iter().flat_map(|list| list.node.items());
+    let in_account = accounts.into_iter().find_map(|(index, account)| {
+        let entry = account.get("wellKnownPolicies")?.node.get("autoScaler").filter(is_on)?;
+        Some((entry, format!("iam.serviceAccounts[{index}].wellKnownPolicies.autoScaler")))
+    });
+    in_group.or(in_account)
+}

@@ -1,0 +1,266 @@
+//! Reads application traffic, and the load balancers, workloads and calls that the traffic passes through.
+//!
+//! A *source* is one `[[traffic]]` entry, and a *server* is a simulated destination of requests. The importer can guess
+//! calls from addresses in manifests, and `calls/guessed_calls.rs` decides which of those to simulate.
+//! `proxies/paths.rs` finds the path of each source's requests through load balancers and proxies.
+
+mod calls;
+mod classes;
+mod demand;
+pub(super) mod faults;
+mod load_balancer_zones;
+mod load_balancers;
+pub(super) mod measured_traffic;
+mod operations;
+mod proxies;
+mod rates_file;
+mod servers;
+mod service_limits;
+mod service_map;
+mod synthetic;
+mod tail_latency;
+mod target_directory;
+pub(super) mod target_workload;
+pub(super) mod values;
+
+use super::deployment_index::tables_by_deployment;
+use crate::tables::fields::{Errors, Fields, FlattenedEntry};
+use crate::text::problem::{did_you_mean, quoted, truncated_input};
+use calls::DeclaredCall;
+use operations::Operations;
+use proxies::{PathResolver, Proxies};
+use sim_eks::plan::traffic::{Demand, Source};
+use sim_eks::plan::{Change, ChaosFault, Note, NoteKind};
+use sim_eks::record::{is_about_requests, request_measures, traffic_measures};
+use sim_eks::spec::{Spec, StepSpec};
+use sim_eks::{Model, Plan};
+use sim_kernel::internal::SortedMap;
+use std::path::Path;
+use target_directory::TargetDirectory;
+
+/// Maximum number of traffic sources. The number is limited because each source has its own metrics.
+const SOURCES_MAX: usize = 100;
+/// The maximum total number of requests and calls in a run, estimated from the peak rates. Simulating this many takes
+/// hours of CPU time.
+const REQUESTS_MAX: f64 = 5e10;
+/// The maximum number of simulated requests that may be waiting for their timeout at the same time. Each request takes
+/// about 200 bytes of the simulator's memory. A zone outage stalls about a third of all requests.
+const MAX_STALLED_REQUESTS: f64 = 3e7;
+/// The maximum total request rate in a run with a fault, per second. At a higher rate, the stalled requests would need
+/// gigabytes of the simulator's memory, even with timeouts of one or two seconds.
+const MAX_RATE_WITH_FAULT: f64 = 2e6;
+/// The default objective of a scenario with traffic.
+const DEFAULT_OBJECTIVE: (&str, &str) = ("traffic.availability", ">= 99.9%");
+
+/// Adds the `[[traffic]]` entries of a scenario to the model. Public services that none of them reaches get synthetic
+/// requests.
+pub(super) fn resolve(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
+    let directory = service_map::resolve(file, plan, errors);
+    let source_tables = tables(file, "traffic");
+    if source_tables.len() > SOURCES_MAX {
+        let problem = format!("expected at most {SOURCES_MAX} traffic entries, found {}", source_tables.len());
+        return errors.add(file.line_of("traffic"), "traffic", problem);
+    }
+    if !source_tables.is_empty() {
+        read(file, folder, plan, errors);
+    }
+    if errors.is_empty() {
+        synthetic::resolve(file, &directory, plan, errors);
+    }
+    if source_tables.is_empty() && !file.is_invalid("traffic") || errors.is_empty() {
+        // After another error, it is unknown which workloads would get synthetic requests.
+        if errors.is_empty() || !synthetic::has_entry_points(file) {
+            servers::check_deployments_without_traffic(file, plan, errors);
+        }
+        check_traffic_objectives(file, plan, errors);
+    }
+    if plan.has_traffic() && errors.is_empty() {
+        add_default_objective(plan, errors);
+        check_simulator_limits(file, plan, errors);
+        tail_latency::warn_about_constant_or_default_service_times(plan);
+    }
+}
+
+fn tables<'f>(file: &'f Fields, key: &str) -> &'f [Fields] {
+    file.tables(key).map_or(&[], Vec::as_slice)
+}
+
+fn note_assumption(notes: &mut Vec<Note>, field: impl Into<String>, text: String) {
+    notes.push(Note { kind: NoteKind::Filled, place: String::new(), field: field.into(), text });
+}
+
+/// Reads the traffic sources, load balancers and calls into the model.
+///
+/// At first, each destination is identified by its index in the [`TargetDirectory`]. Each destination that receives
+/// traffic then gets an entry in `traffic.servers`, and the indices are converted to indices into that list.
+fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
+    let directory = TargetDirectory::build(file, plan, errors);
+    let (names, balancers) = load_balancers::read(file, &directory, errors);
+    let mut calls = calls::read(file, &directory, errors);
+    let proxies = Proxies::read(file, &directory, plan, errors);
+    let deployment_tables = tables_by_deployment(file, &plan.deployments);
+    let mut paths = PathResolver::new(file, &deployment_tables, &proxies, &directory, (&names, &balancers), errors);
+    for fields in tables(file, "traffic") {
+        let demand = demand::read(fields, folder, plan.duration, &mut plan.notes, errors);
+        let client = values::read_client_policy(fields, errors);
+        let balancers_before = plan.traffic.load_balancers.len();
+        let entry = paths.resolve_source_path(fields, plan, errors);
+        let (Some(name), Some((demand, surge)), Some((server, load_balancer))) = (fields.text("name"), demand, entry)
+        else {
+            // This traffic source is invalid. Remove the load balancers that were added for it, because their backends
+            // may get no entry in `traffic.servers`.
+            plan.traffic.load_balancers.truncate(balancers_before);
+            continue;
+        };
+        if plan.traffic.sources.iter().any(|other| other.name == *name) {
+            values::reject(fields, "name", format!("duplicate traffic name {}", quoted(name)), errors);
+        }
+        plan.traffic.sources.push(Source { name: name.clone(), server, load_balancer, demand, surge, client });
+    }
+    load_balancers::apply_zonal_shift_opt_out(file, &balancers, plan);
+    paths.add_route_calls(&mut calls);
+    calls::guessed_calls::resolve(&mut calls, &directory, plan, errors);
+    paths.route_calls_through_sidecars(&mut calls);
+    add_servers(file, &directory, &paths, &calls, plan, errors);
+}
+
+/// Adds an entry to `traffic.servers` for each destination that the model's sources reach, and converts the indices of
+/// the [`TargetDirectory`] to indices into that list. Returns `None` if the calls form a cycle or are nested too deeply.
+fn add_servers(
+    file: &Fields,
+    directory: &TargetDirectory,
+    paths: &PathResolver<'_, '_>,
+    calls: &[DeclaredCall<'_>],
+    plan: &mut Model,
+    errors: &mut Errors,
+) -> Option<()> {
+    let deployment_tables = tables_by_deployment(file, &plan.deployments);
+    let entries = plan.traffic.sources.iter().map(|source| source.server);
+    let by_caller = calls::group_by_caller(calls);
+    let mut reached = calls::reachable_targets(entries, &by_caller, directory, errors)?;
+    reached.retain(|target| directory.dependency_index(*target).is_none());
+    let server_by_target: SortedMap<usize, usize> = reached.iter().copied().zip(0..).collect();
+    let server_index = |target: usize| match directory.dependency_index(target) {
+        Some(dependency) => reached.len() + dependency,
+        None => *server_by_target.get(&target).expect("`reached` has the target of every source and call"),
+    };
+    plan.traffic.sources.iter_mut().for_each(|source| source.server = server_index(source.server));
+    plan.traffic.load_balancers.iter_mut().for_each(|balancer| balancer.server = server_index(balancer.server));
+    for &target in &reached {
+        let mut server = match directory.shared_services.get(&target) {
+            Some(service) => servers::shared_service_server(target, service, directory, plan),
+            None => servers::read(deployment_tables[target], target, directory, plan, errors),
+        };
+        server.calls = by_caller.get(&target).into_iter().flatten().map(|call| call.call.clone()).collect();
+        server.calls.iter_mut().for_each(|call| call.to = server_index(call.to));
+        plan.traffic.servers.push(server);
+    }
+    let operations = Operations::read(file, &reached, directory, plan, errors);
+    plan.separate_dependency_calls();
+    calls::store_settings(calls.iter().filter(|call| server_by_target.contains_key(&call.caller)), plan);
+    paths.configure_servers(plan);
+    let initial_rates = server_request_rates(plan, |[first, _]| first);
+    servers::derive_cpu_and_note_defaults(plan, &initial_rates);
+    servers::copy_settings_to_shared_services(plan);
+    classes::read(file, plan, errors);
+    operations.store(plan);
+    paths.store_proxies(plan, errors);
+    Some(())
+}
+
+/// Returns the requests per second for each entry of `traffic.servers`. [`Demand::rates`] gives the initial and the
+/// peak rate of a traffic source, and `select` picks one of the two.
+fn server_request_rates(plan: &Model, select: fn([f64; 2]) -> f64) -> Vec<f64> {
+    let servers = &plan.traffic.servers;
+    let mut rates = vec![0.0; servers.len()];
+    for source in &plan.traffic.sources {
+        let service_time = servers[source.server].service_time.as_ref().unwrap_or(&plan.parameters.server.service_time);
+        let rate = select(Demand::rates(&source.demand, service_time.mean()));
+        let visits = plan.visits_per_request(source, source.server);
+        rates.iter_mut().zip(visits).for_each(|(sum, visits)| *sum += rate * visits);
+    }
+    rates
+}
+
+pub(super) fn check_simulator_limits(file: &Fields, plan: &Model, errors: &mut Errors) {
+    let peaks = server_request_rates(plan, |[_, peak]| peak);
+    let per_second: f64 = plan.traffic.workload_servers().into_iter().map(|server| peaks[server]).sum();
+    let requests = per_second * plan.duration.as_secs_f64();
+    if let Err(error) = plan.check_traffic() {
+        errors.add(file.line_of("traffic"), "traffic", error.to_string());
+    } else if requests > REQUESTS_MAX {
+        let problem = format!(
+            "the run would have up to {requests:.1e} requests and calls, but the limit is {REQUESTS_MAX:e}; lower the rate or the duration"
+        );
+        errors.add(file.line_of("traffic"), "traffic", problem);
+    } else if let Some(problem) = memory_limit_error(plan) {
+        errors.add(file.line_of("traffic"), "traffic", problem);
+    }
+}
+
+/// Returns whether a fault or change can leave requests without a response for a long time. Killing a pod or container
+/// cannot: its connections are reset, and the pod is removed from the endpoints within seconds.
+fn can_stall_requests(step: StepSpec<'_>) -> bool {
+    let is_kill = matches!(
+        step.as_change(),
+        Some(Change::Disturbance { what: ChaosFault::PodKill(_) | ChaosFault::ContainerKill(_), .. })
+    );
+    step.is_fault() && !is_kill
+}
+
+/// Returns an error message if the simulator could run out of memory. The estimate assumes that a fault stalls every
+/// request until it times out.
+fn memory_limit_error(plan: &Model) -> Option<String> {
+    Spec::of(plan).steps().find(|step| can_stall_requests(*step))?;
+    let defaults = &plan.parameters.app_client;
+    let (mut rate, mut waiting) = (0.0, 0.0);
+    for source in &plan.traffic.sources {
+        let timeout_s = source.client.timeout.unwrap_or(defaults.timeout).as_secs_f64();
+        let attempts = 1.0 + source.client.retries.map_or(defaults.retries as f64, f64::from);
+        let wait_s = (timeout_s * attempts).min(plan.duration.as_secs_f64());
+        let [_, peak] = source.demand.rates(wait_s);
+        rate += peak;
+        waiting += peak * wait_s;
+    }
+    let limit_text = "would not fit in memory. With a fault, at most";
+    match () {
+        () if rate > MAX_RATE_WITH_FAULT => Some(format!(
+            "the queued requests of {rate:.0}/s {limit_text} {MAX_RATE_WITH_FAULT}/s are allowed. Lower the rate"
+        )),
+        () if waiting > MAX_STALLED_REQUESTS => Some(format!(
+            "{waiting:.0} queued requests {limit_text} {MAX_STALLED_REQUESTS} are allowed. Lower the rate or the timeout"
+        )),
+        () => None,
+    }
+}
+
+fn check_traffic_objectives(file: &Fields, plan: &Model, errors: &mut Errors) {
+    let metrics = traffic_measures(&plan.full_traffic());
+    for leaf in file.leaves("objectives").into_iter().flatten().filter(|leaf| is_about_requests(&leaf.path)) {
+        let problem = match did_you_mean(&leaf.path, metrics.iter().map(String::as_str)) {
+            _ if !plan.has_traffic() => {
+                "this metric requires traffic; add [[traffic]] or use --traffic NAME=200/s".to_owned()
+            }
+            _ if metrics.contains(&leaf.path) => continue,
+            hint if !hint.is_empty() => format!("unknown metric{hint}"),
+            _ => {
+                let suffixes = request_measures().collect::<Vec<_>>().join(", ");
+                format!(
+                    "unknown metric; the metrics of traffic, traffic.NAME, service.NAME and call.NAME are {suffixes}"
+                )
+            }
+        };
+        errors.add(leaf.line, format!("objectives.{}", truncated_input(&leaf.path)), problem);
+    }
+}
+
+/// Adds the default availability objective, unless the plan already has an objective on a request metric.
+fn add_default_objective(plan: &mut Plan, errors: &mut Errors) {
+    if plan.objectives.iter().any(|objective| is_about_requests(&objective.measure)) {
+        return;
+    }
+    let (path, text) = DEFAULT_OBJECTIVE;
+    let leaf = FlattenedEntry { line: 0.into(), path: path.to_owned(), text: text.to_owned() };
+    plan.objectives.splice(..0, super::objectives::resolve(&[leaf], (&[], &[]), errors));
+    note_assumption(&mut plan.notes, "objectives", format!("{path} {text}, because no objective covers requests"));
+}

@@ -1,0 +1,124 @@
+//! Reads the load that a traffic source sends: a request rate with a shape such as a spike, a CSV file of rates, or
+//! closed-loop users.
+
+use super::rates_file;
+use super::values::{
+    MILLISECOND, MONTH, SECOND, ZERO, is_valid_rate, optional_str, parse_rate, read_duration_in_range,
+    read_request_rate, read_time_distribution, read_u32, read_with_parser, reject, reject_keys_if_set,
+};
+use crate::tables::fields::{Errors, Fields};
+use sim_eks::plan::Note;
+use sim_eks::plan::traffic::Demand;
+use sim_kernel::{SimDuration, SimTime};
+use std::path::Path;
+
+/// The start time of a spike or ramp and, for a spike, its end time.
+type SurgeInterval = Option<(SimTime, Option<SimTime>)>;
+
+/// Request rates over time.
+#[derive(Default)]
+struct RateCurve {
+    rates: Vec<(SimDuration, f64)>,
+    period: Option<SimDuration>,
+    surge: SurgeInterval,
+}
+
+const RATE_CURVE_KEYS: [&str; 6] = ["shape", "peak", "at", "over", "duration", "period"];
+
+pub(super) fn read(
+    fields: &Fields,
+    folder: &Path,
+    duration: SimDuration,
+    notes: &mut Vec<Note>,
+    errors: &mut Errors,
+) -> Option<(Demand, SurgeInterval)> {
+    if fields.has("users") {
+        return Some((read_closed_loop(fields, errors)?, None));
+    }
+    reject_keys_if_set(fields, &["think_time"], "requires users", errors);
+    let RateCurve { rates, period, surge } = if fields.has("file") {
+        reject_keys_if_set(
+            fields,
+            &[&RATE_CURVE_KEYS[..], &["rate"]].concat(),
+            "cannot be set together with file, which defines the rates",
+            errors,
+        );
+        let rates = rates_file::read(&folder.join(fields.text("file")?), duration, notes, errors)?;
+        RateCurve { rates, ..RateCurve::default() }
+    } else {
+        read_rate_curve(fields, duration, errors)?
+    };
+    let poisson = optional_str(fields, "arrivals")? == "poisson";
+    Some((Demand::Open { rates, period, poisson, clients: read_u32(fields, "clients") }, surge))
+}
+
+fn read_closed_loop(fields: &Fields, errors: &mut Errors) -> Option<Demand> {
+    let others = [&RATE_CURVE_KEYS[..], &["file", "arrivals", "clients"]].concat();
+    reject_keys_if_set(
+        fields,
+        &others,
+        "cannot be set together with users, who send each request after the previous response",
+        errors,
+    );
+    let users = read_u32(fields, "users")?;
+    let pace_s =
+        read_request_rate(fields, "rate", 0.001, errors).map(|rate| (f64::from(users) / rate).min(MONTH.as_secs_f64()));
+    Some(Demand::Closed {
+        users,
+        think: read_time_distribution(fields, "think_time", errors)?,
+        pace: pace_s.map_or(MILLISECOND, SimDuration::from_secs_f64),
+    })
+}
+
+/// Checks the keys of a `[[traffic]]` entry against its `shape`, such as `spike`. Reports required keys that are
+/// missing, and keys that do not apply to the shape.
+fn check_rate_curve_keys(fields: &Fields, shape: &str, errors: &mut Errors) {
+    let (needed, unused): (&[&str], &[&str]) = match shape {
+        "ramp" => (&["peak", "at"], &["duration", "period"]),
+        "spike" => (&["peak", "at", "duration"], &["period"]),
+        "daily" => (&["peak"], &["over", "duration"]),
+        _ => (&[], &RATE_CURVE_KEYS[1..]),
+    };
+    if !fields.has("rate") {
+        reject(fields, "rate", "missing required key; set rate (such as \"200/s\"), file or users", errors);
+    }
+    for key in needed.iter().filter(|key| !fields.has(key)) {
+        reject(fields, key, format!("missing required key; the shape {shape} requires {}", needed.join(", ")), errors);
+    }
+    reject_keys_if_set(fields, unused, &format!("does not apply to the shape {shape}"), errors);
+}
+
+fn read_rate_curve(fields: &Fields, duration: SimDuration, errors: &mut Errors) -> Option<RateCurve> {
+    let shape = optional_str(fields, "shape")?;
+    check_rate_curve_keys(fields, shape, errors);
+    let base = read_request_rate(fields, "rate", 0.0, errors)?;
+    if shape == "constant" {
+        return Some(RateCurve { rates: vec![(ZERO, base)], ..RateCurve::default() });
+    }
+    let peak = read_peak_rate(fields, base, errors)?;
+    if shape == "daily" {
+        let period = read_duration_in_range(fields, "period", SECOND..=MONTH, errors)?;
+        let at = read_duration_in_range(fields, "at", ZERO..=period, errors).unwrap_or(period / 2);
+        return Some(RateCurve { rates: Demand::wave([base, peak], period, at), period: Some(period), surge: None });
+    }
+    let at = read_duration_in_range(fields, "at", ZERO..=duration.min(MONTH), errors)?;
+    let over = read_duration_in_range(fields, "over", ZERO..=MONTH, errors).unwrap_or(ZERO);
+    let peak_end =
+        read_duration_in_range(fields, "duration", MILLISECOND..=MONTH, errors).map(|length| at + over + length);
+    let mut rates = vec![(at, base), (at + over, peak)];
+    rates.extend(peak_end.into_iter().flat_map(|peak_end| [(peak_end, peak), (peak_end + over, base)]));
+    Some(RateCurve {
+        rates,
+        period: None,
+        surge: Some((SimTime::ZERO + at, peak_end.map(|peak_end| SimTime::ZERO + peak_end + over))),
+    })
+}
+
+fn read_peak_rate(fields: &Fields, base: f64, errors: &mut Errors) -> Option<f64> {
+    let parse = |text: &str| match text.strip_suffix('x') {
+        Some(factor) => Some(factor.trim().parse::<f64>().ok()? * base).filter(is_valid_rate),
+        None => parse_rate(text),
+    };
+    let expected = format!("a rate such as 600/s or a multiple such as 3x, up to {}/s", Demand::RATE_MAX);
+    read_with_parser(fields, "peak", &expected, parse, errors)
+}

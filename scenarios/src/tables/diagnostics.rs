@@ -1,0 +1,156 @@
+//! The errors, warnings and assumptions that are collected while importing files and calibrating a scenario against
+//! telemetry.
+
+use crate::tables::account::Account;
+use crate::tables::manifests::Manifest;
+use crate::tables::tree::Line;
+use sim_eks::objects::Defect;
+use sim_kernel::internal::SortedMap;
+use std::path::{Path, PathBuf};
+
+/// The errors, warnings and assumptions of an import.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Diagnostics {
+    /// Defaults that were applied because no file gives a value.
+    pub applied_defaults: Vec<Diagnostic>,
+    /// Likely misconfigurations, such as a HorizontalPodAutoscaler whose target is missing.
+    pub warnings: Vec<Diagnostic>,
+    /// Harm that a dump shows, and contradictions.
+    pub defects: Vec<FoundDefect>,
+    pub account: Account,
+    /// The count and first occurrence of each feature that is not modeled, such as `NetworkPolicy`.
+    pub unmodelled_features: SortedMap<String, (u64, Line)>,
+    /// The manifest fields and object kinds that every importer ignored, by path.
+    pub ignored_fields: SortedMap<String, IgnoredField>,
+    /// The impact of features in `unmodelled_features`, by feature name. Only features that can change a verdict have
+    /// an entry.
+    pub unmodelled_impacts: SortedMap<String, Impact>,
+    /// The warnings about databases and caches that the input does not describe, by warning text. Such a warning no
+    /// longer applies once the scenario lists enough `dependencies`. Each value is a pair: the `[[notes]]` key that
+    /// stores the required number of dependencies, and that number.
+    pub unknown_dependency_warnings: SortedMap<String, (&'static str, u64)>,
+    /// The index of the first file that contains no object, such as an empty kubectl list.
+    pub first_empty_file: Option<u32>,
+    /// The files and subdirectories that were skipped when a directory was read, although they may contain input.
+    pub skipped_files: Vec<SkippedFile>,
+    /// Invalid values, each with its field path. Any entry makes the import fail.
+    pub errors: Vec<Diagnostic>,
+    /// Complete copies of the Kubernetes objects. They are collected only if the caller will generate patches for the
+    /// manifests.
+    pub manifests: Option<Vec<Manifest>>,
+}
+
+/// A diagnostic message with its source line.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Diagnostic {
+    pub line: Line,
+    /// The object or field that the message is about, named as the user knows it, such as `Deployment shop/web`.
+    pub subject: String,
+    /// The message, without a final period.
+    pub text: String,
+}
+
+/// A defect whose source is still a line number.
+#[derive(Clone, Debug)]
+pub(crate) struct FoundDefect {
+    pub line: Line,
+    pub defect: Defect,
+    /// The first minor version of Kubernetes in which it is a defect.
+    pub since_version: u32,
+}
+
+/// A file or subdirectory that may be input, but was not read.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct SkippedFile {
+    pub path: PathBuf,
+    /// The warning, without a final period.
+    pub text: String,
+}
+
+impl SkippedFile {
+    /// Returns the last two components of the path, such as `manifests/old.toml` or `manifests/team/`.
+    /// Run records do not store full paths.
+    pub fn short_name(&self) -> String {
+        let name = |path: &Path| path.file_name().map_or(".".into(), |name| name.to_string_lossy().into_owned());
+        let end = if self.path.is_dir() { "/" } else { "" };
+        format!("{}/{}{end}", name(self.path.parent().unwrap_or(Path::new(""))), name(&self.path))
+    }
+}
+
+impl Diagnostics {
+    /// Adds a defect that holds in every version of Kubernetes.
+    pub fn add_defect(&mut self, line: Line, defect: Defect) {
+        self.defects.push(FoundDefect { line, defect, since_version: 0 });
+    }
+
+    /// Counts an occurrence of a feature that is not modeled.
+    pub fn add_unmodelled(&mut self, name: impl Into<String>, line: Line) {
+        self.unmodelled_features.entry(name.into()).or_insert((0, line)).0 += 1;
+    }
+
+    /// Like [`Self::add_unmodelled`], for a feature that can change a verdict.
+    pub fn add_unmodelled_with_impact(&mut self, impact: Impact, name: impl Into<String>, line: Line) {
+        let name = name.into();
+        self.unmodelled_impacts.insert(name.clone(), impact);
+        self.add_unmodelled(name, line);
+    }
+
+    /// Records a manifest field or an object kind that every importer ignored. Occurrences with the same `path` are
+    /// counted together.
+    pub fn add_ignored_field(&mut self, path: String, ignored: IgnoredField) {
+        self.ignored_fields.entry(path).and_modify(|known| known.count += ignored.count).or_insert(ignored);
+    }
+
+    /// Merges other diagnostics into these.
+    pub fn merge(&mut self, others: Diagnostics) {
+        self.applied_defaults.extend(others.applied_defaults);
+        self.warnings.extend(others.warnings);
+        self.defects.extend(others.defects);
+        self.account.merge(others.account);
+        self.errors.extend(others.errors);
+        self.skipped_files.extend(others.skipped_files);
+        self.first_empty_file = self.first_empty_file.or(others.first_empty_file);
+        self.unmodelled_impacts.extend(others.unmodelled_impacts);
+        for (path, ignored) in others.ignored_fields {
+            self.add_ignored_field(path, ignored);
+        }
+        for (name, (count, line)) in others.unmodelled_features {
+            self.unmodelled_features.entry(name).or_insert((0, line)).0 += count;
+        }
+    }
+}
+
+/// The impact on the result of ignoring a manifest field or an object kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Impact {
+    /// The field or kind has no effect on the simulation.
+    Ignore,
+    /// Ignoring the field or kind is unlikely to change a verdict.
+    Note,
+    /// Ignoring the field or kind can change a verdict.
+    Warn,
+}
+
+/// A manifest field or an object kind that every importer ignored, with the number of its occurrences.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct IgnoredField {
+    pub impact: Impact,
+    /// The message, without a final period.
+    pub text: String,
+    pub count: u64,
+    /// The file and line of the first occurrence.
+    pub line: Line,
+}
+
+impl IgnoredField {
+    /// Creates the entry for a valid field or object kind that is not modeled. If the field can change a verdict, the
+    /// message includes `name`. Without the name, warnings about different fields would have the same text, and reports
+    /// would merge them.
+    pub(crate) fn not_modelled(name: &str, impact: Impact, line: Line) -> IgnoredField {
+        let text = match impact {
+            Impact::Ignore | Impact::Note => "not modeled".to_owned(),
+            Impact::Warn => format!("not modeled, and {name} can change the result"),
+        };
+        IgnoredField { impact, text, count: 1, line }
+    }
+}

@@ -1,0 +1,78 @@
+//! Writes and reads the `[[notes]]` tables of a scenario. The importer stores its warnings and assumptions in these
+//! tables, so every later report on the scenario can show them.
+
+use super::fields::Fields;
+use super::table_builder::Table;
+use super::tree::Line;
+use sim_eks::internal::NoteTopic;
+use sim_eks::plan::{Note, NoteKind};
+
+/// The name of each kind of note in a scenario file.
+const NOTE_KINDS: [(&str, NoteKind); 3] =
+    [("assumed", NoteKind::Filled), ("not-modelled", NoteKind::NotModelled), ("warning", NoteKind::Warning)];
+
+/// The `kind` that earlier releases gave to a note that is a warning only if the scenario has application traffic.
+const TRAFFIC_WARNING_KIND: &str = "warning-with-traffic";
+
+/// The `Note::place` value of the warnings about skipped files in an input directory.
+pub const SKIPPED_FILE_PLACE: &str = "-f";
+/// The warning for a file in an input directory that is skipped because it is a scenario.
+pub(crate) const SKIPPED_SCENARIO_TEXT: &str = "not read, because a scenario is for ekssim run";
+
+/// The keys of a note that asks the user to add databases or caches to the scenario. Each key gives the expected
+/// number. For example, a note with `until_databases = 2` is dropped once `[[dependencies]]` has two databases.
+pub(crate) const DEPENDENCY_COUNT_KEYS: [&str; 2] = ["until_databases", "until_caches"];
+/// The dependency types that do not count as databases (first list) or as caches (second list). The order matches
+/// [`DEPENDENCY_COUNT_KEYS`]. A `zonal` dependency counts as both a database and a cache.
+const EXCLUDED_DEPENDENCY_TYPES: [&[&str]; 2] =
+    [&["elasticache", "regional"], &["rds", "rds-multi-az", "rds-multi-az-cluster", "aurora"]];
+
+/// Converts a note to a scenario table.
+pub(crate) fn note_to_table(note: &Note) -> Table {
+    let (kind, _) = NOTE_KINDS.iter().find(|(_, kind)| *kind == note.kind).expect("`NOTE_KINDS` lists every kind");
+    let line = Line::default();
+    let mut table = Table::new(line);
+    table.set_text("kind", line, *kind);
+    if !note.place.is_empty() {
+        table.set_text("place", line, &note.place);
+    }
+    table.set_text("about", line, &note.field).set_text("text", line, &note.text);
+    table
+}
+
+/// Reads the notes of a scenario file.
+pub(crate) fn read_notes(file: &Fields) -> Vec<Note> {
+    let text = |fields: &Fields, key| fields.text(key).cloned().unwrap_or_default();
+    let has_traffic = file.tables("traffic").is_some_and(|sources| !sources.is_empty());
+    let kind = |fields: &Fields| match text(fields, "kind").as_str() {
+        TRAFFIC_WARNING_KIND => Some(if has_traffic { NoteKind::Warning } else { NoteKind::NotModelled }),
+        name => NOTE_KINDS.iter().find(|(word, _)| *word == name).map(|(_, kind)| *kind),
+    };
+    let note = |fields: &Fields| {
+        Some(Note {
+            kind: kind(fields)?,
+            place: text(fields, "place"),
+            field: text(fields, "about"),
+            text: text(fields, "text"),
+        })
+    };
+    let notes = file.tables("notes").into_iter().flatten().filter(|fields| !is_obsolete(fields, file));
+    notes.filter_map(note).filter(|note| !is_declared_rendered(note, file)).collect()
+}
+
+/// Whether a note is about a release that the key `rendered` lists, by its name or as `namespace/name`.
+fn is_declared_rendered(note: &Note, file: &Fields) -> bool {
+    let NoteTopic::Unrendered(_, full_name) = NoteTopic::of(note) else { return false };
+    let names = [full_name, full_name.rsplit('/').next().unwrap_or(full_name)];
+    file.texts("rendered").into_iter().flatten().any(|listed| names.contains(&listed.text.as_str()))
+}
+
+/// Whether a note about missing databases or caches is obsolete. The note is obsolete once `[[dependencies]]` lists as
+/// many databases or caches as the note asks for.
+fn is_obsolete(note: &Fields, file: &Fields) -> bool {
+    let types = || file.tables("dependencies").into_iter().flatten().filter_map(|table| table.text("type"));
+    DEPENDENCY_COUNT_KEYS.into_iter().zip(EXCLUDED_DEPENDENCY_TYPES).any(|(key, excluded_types)| {
+        let listed = types().filter(|kind| !excluded_types.contains(&kind.as_str())).count();
+        note.count(key).is_some_and(|needed| listed as u64 >= *needed)
+    })
+}

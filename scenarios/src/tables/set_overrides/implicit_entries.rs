@@ -1,0 +1,38 @@
+//! List entries that a scenario file may omit, such as the CoreDNS Deployment. `--set` creates such an entry when a
+//! path refers to it.
+
+use super::{child_mut, has_entry_name, insert_value, parse_toml, set_source_line_recursively};
+use crate::tables::tree::{Item, Line, Node};
+
+/// The default CoreDNS Deployment as a TOML table. A test checks that this table matches the CoreDNS Deployment that a
+/// scenario gets by default.
+const COREDNS_TOML: &str = concat!(
+    r#"{ name = "coredns", namespace = "kube-system", replicas = 2, cpu = "100m", memory = "70Mi", "#,
+    r#"priority = "system-cluster-critical", max_unavailable = "1", pdb_max_unavailable = "1", "#,
+    r#"tolerations = ["CriticalAddonsOnly", "node-role.kubernetes.io/control-plane:NoSchedule"], "#,
+    r#"preferred_pod_anti_affinity = ["100: kube-system/coredns host"] }"#
+);
+
+/// Creates the missing list entry that the path segment `selector` refers to. There are two cases:
+///
+/// - In `deployments`, the name `coredns` creates the default CoreDNS Deployment.
+/// - In `topology_spread`, an index one past the end creates an empty constraint.
+pub(super) fn add_implicit_entry(table: &mut Item, list: &str, selector: &str, line: Line) {
+    let listed = table.list(list);
+    let node = match list {
+        "topology_spread" if selector.parse() == Ok(listed.map_or(0, <[Item]>::len)) => Some(Node::Table(Vec::new())),
+        "deployments" if ["coredns", "kube-system/coredns"].contains(&selector) => {
+            let is_missing = listed.is_some_and(|items| !items.iter().any(|item| has_entry_name(item, selector)));
+            parse_toml(COREDNS_TOML).ok().filter(|_| is_missing)
+        }
+        _ => None,
+    };
+    let Some(node) = node else { return };
+    let mut item = Item { line, node };
+    set_source_line_recursively(&mut item, line);
+    match child_mut(table, list).map(|list| &mut list.node) {
+        Some(Node::List(items)) => items.push(item),
+        Some(_) => {}
+        None => insert_value(table, list, Item { line, node: Node::List(vec![item]) }),
+    }
+}

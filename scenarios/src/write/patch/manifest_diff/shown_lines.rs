@@ -1,0 +1,64 @@
+//! Decides which lines of a manifest a diff may show: those whose values a snapshot would keep.
+
+use crate::tables::manifests::value::{Value, map};
+use crate::write::patch::allow_list::allowed_part;
+use crate::write::patch::unified_diff::lines_outside;
+use crate::write::patch::yaml_rewrite::{SyntaxKind, SyntaxNode, parse_syntax};
+use crate::write::redact::{Redactor, is_boolean_or_numeric};
+use std::ops::Range;
+
+/// Returns for each line of a document whether a diff may show it. `root` is the document's value.
+pub(super) fn classify_lines(text: &str, root: &Value) -> Vec<bool> {
+    let mut hidden = Vec::new();
+    match parse_syntax(text, None).filter(|_| root.exists()) {
+        Some(syntax) => add_hidden_ranges(&syntax, "", &allowed_document(root), &mut hidden),
+        None => hidden.push(0..text.len()),
+    }
+    lines_outside(text, &hidden)
+}
+
+fn allowed_document(root: &Value) -> Value {
+    match root {
+        Value::List(items) => items.iter().map(allowed_document).collect(),
+        _ if root.get("items").exists() => map([
+            ("apiVersion", root.get("apiVersion").clone()),
+            ("kind", root.get("kind").clone()),
+            ("items", allowed_document(root.get("items"))),
+        ]),
+        _ if ["", "Secret", "ClusterConfig"].contains(&root.kind()) => Value::Null,
+        _ => {
+            let (mut allowed, path) =
+                (allowed_part(root, &mut Redactor::default()), ["spec", "selector", "matchLabels"]);
+            // A snapshot omits a workload's selector, which only repeats labels that it keeps.
+            let selector = root.at_path(&path);
+            if !selector.entries().is_empty() && allowed.pod_labels().has_labels(selector) {
+                allowed.set(&path, selector.clone());
+            }
+            allowed
+        }
+    }
+}
+
+/// Adds the parts of `node`, the value of `field`, that its redacted copy lacks.
+fn add_hidden_ranges(node: &SyntaxNode, field: &str, allowed: &Value, found: &mut Vec<Range<usize>>) {
+    match (&node.kind, allowed) {
+        _ if field == "env" && node.text().is_empty() => found.push(node.range.clone()),
+        // An alias has no text, and stays hidden so that no edit expands it.
+        (SyntaxKind::Scalar(text), _) if node.range.is_empty() || !text.is_empty() && text == allowed.text() => {}
+        // This count is not simulated, but often is the only possible context of `replicas`.
+        (SyntaxKind::Scalar(text), _) if field == "revisionHistoryLimit" && is_boolean_or_numeric(text) => {}
+        (SyntaxKind::List(items), _) if items.len() == allowed.items().len() => {
+            items.iter().zip(allowed.items()).for_each(|(item, allowed)| add_hidden_ranges(item, "", allowed, found));
+        }
+        (SyntaxKind::Map(entries), _) if entries.is_empty() || matches!(allowed, Value::Map(_)) => {
+            for (key, value) in entries {
+                // Users choose the names of annotations. Other keys are the names of fields.
+                if field == "annotations" && !allowed.get(key.text()).exists() {
+                    found.push(key.range.start..value.range.end);
+                }
+                add_hidden_ranges(value, key.text(), allowed.get(key.text()), found);
+            }
+        }
+        _ => found.push(node.range.clone()),
+    }
+}

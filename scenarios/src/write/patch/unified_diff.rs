@@ -1,0 +1,119 @@
+//! Writes unified diffs that show no line that may hold a secret.
+
+use super::yaml_rewrite::strip_bom;
+use crate::text::source::needs_escape;
+use similar::{ChangeTag, TextDiff};
+use std::ops::Range;
+use std::path::Path;
+
+/// The usual number of context lines in a unified diff.
+const CONTEXT_LINES_MAX: usize = 3;
+
+/// A line of the old text, the new text or both, with its line ending.
+pub(super) struct DiffLine<'t> {
+    tag: ChangeTag,
+    text: &'t str,
+    is_shown: bool,
+}
+
+/// Returns for each line whether a diff may show it: it has no comment, and no part of the `hidden` byte ranges. Those
+/// count from after the byte order mark.
+pub(super) fn lines_outside(text: &str, hidden: &[Range<usize>]) -> Vec<bool> {
+    let (mut shown, mut start) = (Vec::new(), 0);
+    for line in strip_bom(text).split_inclusive('\n') {
+        let end = start + line.len();
+        let is_hidden = line.contains('#') || hidden.iter().any(|range| range.start < end && start < range.end);
+        shown.push(["", "---"].contains(&line.trim_end()) || !is_hidden);
+        start = end;
+    }
+    shown
+}
+
+/// Returns the lines of `text` that are not `shown`.
+pub(super) fn hidden_lines<'t>(text: &'t str, shown: &[bool]) -> Vec<&'t str> {
+    strip_bom(text).lines().zip(shown).filter(|(_, is_shown)| !**is_shown).map(|(line, _)| line).collect()
+}
+
+/// Compares two texts. `shown` has an entry for each line of each. Without one, a line may be shown.
+pub(super) fn compare<'t>(texts: [&'t str; 2], shown: [&[bool]; 2]) -> Vec<DiffLine<'t>> {
+    let sides = texts.map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
+    let (mut lines, mut next) = (Vec::new(), [0, 0]);
+    for change in TextDiff::from_slices(&sides[0], &sides[1]).iter_all_changes() {
+        let tag = change.tag();
+        let side = usize::from(tag == ChangeTag::Insert);
+        lines.push(DiffLine {
+            tag,
+            text: sides[side][next[side]],
+            is_shown: shown[side].get(next[side]) != Some(&false),
+        });
+        next[0] += usize::from(tag != ChangeTag::Insert);
+        next[1] += usize::from(tag != ChangeTag::Delete);
+    }
+    lines
+}
+
+impl DiffLine<'_> {
+    fn is_changed(&self) -> bool {
+        self.tag != ChangeTag::Equal
+    }
+}
+
+/// Whether every changed line may be shown.
+pub(super) fn can_show_changes(lines: &[DiffLine<'_>]) -> bool {
+    lines.iter().all(|line| line.is_shown || !line.is_changed())
+}
+
+/// Whether the line after each change may be shown. Without `--unidiff-zero`, git applies a hunk that ends in a change
+/// only at the end of the file.
+pub(super) fn has_trailing_context(lines: &[DiffLine<'_>]) -> bool {
+    lines.windows(2).all(|pair| !pair[0].is_changed() || pair[1].is_shown)
+}
+
+/// Returns the path by which `git apply` finds a file, which must be below the working directory. Git follows no links.
+pub(super) fn name_for_git(path: &Path) -> Option<String> {
+    let (file, directory) = (path.canonicalize().ok()?, Path::new(".").canonicalize().ok()?);
+    let parts: Option<Vec<&str>> = file.strip_prefix(directory).ok()?.iter().map(|part| part.to_str()).collect();
+    Some(parts?.join("/")).filter(|name| !name.contains(needs_escape))
+}
+
+/// Formats the diff of the file `name`.
+pub(super) fn format(name: &str, lines: &[DiffLine<'_>]) -> String {
+    // In a header, a file name that contains spaces must end with a tab.
+    let end = if name.contains(' ') { "\t" } else { "" };
+    let mut text = format!("--- a/{name}{end}\n+++ b/{name}{end}\n");
+    for hunk in hunks(lines) {
+        let [old, new] = [ChangeTag::Insert, ChangeTag::Delete].map(|other_side| {
+            let [before, length] =
+                [0..hunk.start, hunk.clone()].map(|part| lines[part].iter().filter(|it| it.tag != other_side).count());
+            format!("{},{length}", before + length.min(1))
+        });
+        text.push_str(&format!("@@ -{old} +{new} @@\n"));
+        for line in &lines[hunk] {
+            let end = if line.text.ends_with('\n') { "" } else { "\n\\ No newline at end of file\n" };
+            text.push_str(&format!("{}{}{end}", line.tag, line.text));
+        }
+    }
+    text
+}
+
+fn hunks(lines: &[DiffLine<'_>]) -> Vec<Range<usize>> {
+    let mut hunks: Vec<Range<usize>> = Vec::new();
+    for at in (0..lines.len()).filter(|at| lines[*at].is_changed()) {
+        match hunks.last_mut() {
+            Some(last)
+                if at - last.end <= 2 * CONTEXT_LINES_MAX && lines[last.end..at].iter().all(|it| it.is_shown) =>
+            {
+                last.end = at + 1;
+            }
+            _ => hunks.push(at..at + 1),
+        }
+    }
+    for hunk in &mut hunks {
+        let after = lines[hunk.end..].iter().take(CONTEXT_LINES_MAX).take_while(|line| line.is_shown).count();
+        hunk.end += after;
+        // GNU patch expects a hunk with more context before than after at the end of the file.
+        let before_max = if hunk.end == lines.len() { CONTEXT_LINES_MAX } else { after };
+        hunk.start -= lines[..hunk.start].iter().rev().take(before_max).take_while(|line| line.is_shown).count();
+    }
+    hunks
+}
