@@ -41,7 +41,10 @@ pub use shared::{AssumptionCheck, Baseline, Combination, Depth, FitCheck, Growth
 pub use size::{Candidate, Size, Sizing, SizingError, SizingOptions};
 pub use sweep::Sweep;
 #[doc(hidden)]
-pub use {benchmark::ControlPlaneBenchmark, shared::limits::quota_warnings};
+pub use {
+    benchmark::ControlPlaneBenchmark,
+    shared::limits::{quota_warnings, thin_margins},
+};
 
 use crate::{PlannedRuns, RunOptions};
 use sim_study::StudyError;

@@ -14,11 +14,10 @@ mod volumes;
 mod workloads;
 
 pub use findings::{Finding, findings};
-pub use workloads::new_single_replica_warnings;
 
 use crate::resolve::scenario::SourcePositions;
 use sim_eks::Model;
-use sim_eks::plan::{Note, NoteKind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
 
@@ -39,8 +38,8 @@ pub(crate) enum LintDepth {
 /// Runs the lint rules and adds the warnings to the model's notes, with the most serious warning first. Warnings with
 /// the same text may be merged.
 pub(crate) fn run(model: &mut Model, positions: &SourcePositions<'_>, depth: LintDepth) {
-    let (no_workload, loader_notes): (Vec<Note>, Vec<Note>) =
-        std::mem::take(&mut model.plan.notes).into_iter().partition(|note| note.field == "workloads");
+    let (no_workload, loader_notes): (Vec<Diagnostic>, Vec<Diagnostic>) =
+        std::mem::take(&mut model.diagnostics).into_iter().partition(|note| note.kind == DiagnosticKind::NoWorkloads);
     let mut notes = no_workload;
     notes.extend(workloads::unmatched_override_warnings(model, positions));
     notes.extend(network::warnings(model, positions));
@@ -68,27 +67,25 @@ pub(crate) fn run(model: &mut Model, positions: &SourcePositions<'_>, depth: Lin
         notes.extend(workloads::single_replica_warnings(model));
         notes.extend(network::unused_coredns_warning(model, positions));
     } else {
-        notes.push(warning(
+        notes.push(Diagnostic::new(
+            DiagnosticKind::PendingPods,
             String::new(),
             "cluster",
             "the cluster has no nodes at the start of the run, so all pods are Pending",
         ));
         notes.extend(loader_notes);
     }
-    model.plan.notes = findings::merge_repeated_warnings(notes);
-}
-
-fn warning(place: String, field: impl Into<String>, text: impl Into<String>) -> Note {
-    Note { kind: NoteKind::Warning, place, field: field.into(), text: text.into() }
+    model.diagnostics = findings::merge_repeated_warnings(notes);
 }
 
 /// Keeps the first few warnings of a rule, and replaces the rest with one warning that counts them.
-fn truncate_warnings(mut warnings: Vec<Note>) -> Vec<Note> {
+fn truncate_warnings(mut warnings: Vec<Diagnostic>) -> Vec<Diagnostic> {
     if warnings.len() > LISTED_WORKLOADS_MAX + 1 {
         let more = counted(warnings.len() - LISTED_WORKLOADS_MAX, "more workload");
-        let Note { place, field, text, .. } = warnings.swap_remove(LISTED_WORKLOADS_MAX);
-        warnings.truncate(LISTED_WORKLOADS_MAX);
-        warnings.push(warning(place, "deployments", format!("{more} like {field}: {text}")));
+        let members = warnings.split_off(LISTED_WORKLOADS_MAX);
+        let Diagnostic { kind, place, field, text, .. } = &members[0];
+        let summary = Diagnostic::new(*kind, place, "deployments", format!("{more} like {field}: {text}"));
+        warnings.push(Diagnostic { members: members.into(), ..summary });
     }
     warnings
 }

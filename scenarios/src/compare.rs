@@ -280,7 +280,7 @@ impl Comparison {
     #[doc(hidden)]
     pub fn breaks_reference_to(&self, object: &str) -> bool {
         let mut subjects = self.broken_references.iter().map(|it| &it.subject).chain(&self.accepted);
-        subjects.any(|subject| subject.split(' ').nth(1) == Some(object))
+        subjects.any(|subject| subject.split(' ').nth(1) == Some(object) || subject.replace(' ', "/") == object)
     }
 
     /// Describes the broken references and removals that the user accepts.

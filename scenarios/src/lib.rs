@@ -50,11 +50,11 @@ pub use crate::known::library::{
     ARCHITECTURES, Architecture, BuiltIn, SUITE, Suite, applications, change_of, fitted, is_application, library, suite,
 };
 pub use crate::load::assumptions;
+pub use crate::load::import::trim_object;
 pub use crate::load::import::{Filenames, import, import_into, import_with_manifests};
 #[doc(hidden)]
 pub use crate::read::drill;
 pub use crate::read::eksctl;
-pub use crate::read::fields::trim_object;
 pub use crate::read::price_file;
 pub use crate::read::workloads::{AddressFinder, trim_istio_config};
 pub use crate::resolve::measured;
@@ -83,10 +83,9 @@ pub use load::{
 /// The items that only the other crates of `ekssim` use. They can change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::checks::new_single_replica_warnings;
     pub use crate::compare::{BrokenReference, EditEffect, EditedObject, image_repository};
     pub use crate::known::add_ons::{Watched, coredns, is_add_on, watched_by};
-    pub use crate::known::audience::{has_application, is_user_facing};
+    pub use crate::known::audience::{has_application, is_application, is_user_facing};
     pub use crate::known::library::find_built_in;
     pub use crate::known::platform_limits::{LARGEST_SUBNET_PREFIX, PlatformLimit, quota_command};
     pub use crate::known::replica_safety::{ReplicaSafety, keeps_data};

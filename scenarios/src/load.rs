@@ -12,11 +12,11 @@ use crate::checks::{self, LintDepth};
 use crate::known::library::{find_built_in, library};
 use crate::read::eksctl::{self, ClusterFile};
 use crate::read::fis;
+use crate::resolve::scenario::eksctl_tables::Translation;
 use crate::resolve::scenario::explicit_input::ExplicitInput;
 use crate::resolve::scenario::{
-    self, ClusterInput, Hooks, ImportedTables, Overrides, ScenarioSource, TraceRequest, version_support_warning,
+    self, Hooks, ImportedTables, Overrides, ScenarioSource, TraceRequest, version_support_warning,
 };
-use crate::tables::import_notes::SKIPPED_SCENARIO_TEXT;
 use crate::tables::imported::Imported;
 use crate::tables::set_overrides::{self, KeyOverride};
 use crate::text::environment::Variables;
@@ -24,6 +24,7 @@ use crate::text::problem::{InputError, InputErrors, did_you_mean};
 use crate::text::source;
 pub(crate) use check::validate_at_rest;
 pub use check::{check_at_rest, check_scenario};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::Note;
 use sim_eks::{Model, Parameters, Plan};
 use std::path::{Path, PathBuf};
@@ -108,7 +109,11 @@ fn load_named_scenario(request: &Request<'_>, extras: Extras<'_>, depth: LintDep
     let mut loaded = load_source(&source, request, extras, depth);
     if let (Ok(model), Some(name)) = (&mut loaded, source.file.file_name()) {
         // A directory passed with `-f` may contain the scenario being loaded. Do not report that file as skipped.
-        model.notes.retain(|note| note.text != SKIPPED_SCENARIO_TEXT || !Path::new(&note.field).ends_with(name));
+        let is_own =
+            |it: &mut Diagnostic| it.kind == DiagnosticKind::SkippedScenario && Path::new(&it.object).ends_with(name);
+        for own in model.diagnostics.extract_if(.., is_own) {
+            model.plan.notes.retain(|note| *note != own.to_note());
+        }
     }
     let imported =
         extras.imported.filter(|imported| imported.has_cluster()).and_then(|imported| imported.files().first());
@@ -227,6 +232,7 @@ fn collect_overrides<'a>(request: &Request<'a>, extras: Extras<'a>, is_experimen
     let cluster = request.cluster.or(imported_cluster.map(|file| file.path.as_path()));
     Overrides {
         eksctl_path: cluster,
+        is_what_if: request.cluster.is_some(),
         replaces_cluster: cluster.is_some() || extras.imported.is_some_and(Imported::has_cluster),
         scenario_keys: keys,
         eksctl_keys: Vec::new(),
@@ -244,12 +250,12 @@ fn collect_overrides<'a>(request: &Request<'a>, extras: Extras<'a>, is_experimen
 
 /// Parses an eksctl file and applies the `--set` overrides. If the file was already imported with `-f`, the stored text
 /// is used, because standard input cannot be read twice.
-fn read_eksctl(path: &Path, sets: &[KeyOverride], extras: Extras<'_>) -> Result<ClusterInput, InputErrors> {
+fn read_eksctl(path: &Path, sets: Option<&[KeyOverride]>, extras: Extras<'_>) -> Result<Translation, InputErrors> {
     let text = match extras.imported.and_then(Imported::eksctl_source).filter(|file| file.path == path) {
-        Some(file) => file.text.clone(),
+        Some(file) => file.deployed_text.as_ref().filter(|_| sets.is_none()).unwrap_or(&file.text).clone(),
         None => eksctl::read_with_substitution(path, extras.variables)?,
     };
-    eksctl::parse_with_overrides(path, &text, sets)
+    Ok(eksctl::translate(path, &text, sets.unwrap_or_default())?.1)
 }
 
 /// Returns the built-in scenario with this name, or reads the file with this path.
@@ -314,5 +320,5 @@ pub fn support_warning(file: &ClusterFile) -> Option<Note> {
     for (path, value) in &file.wishes.parameters {
         parameters.set(path, value).expect("the eksctl reader has validated the parameters");
     }
-    version_support_warning(&file.cluster, &parameters)
+    version_support_warning(&file.cluster, &parameters).map(|warning| warning.to_note())
 }

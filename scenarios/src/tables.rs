@@ -14,5 +14,6 @@ pub(crate) mod set_overrides;
 pub(crate) mod table_builder;
 pub(crate) mod terraform_addresses;
 pub(crate) mod tree;
+pub(crate) mod trust;
 pub(crate) mod user_input;
 pub(crate) mod variant_lists;

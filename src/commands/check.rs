@@ -16,9 +16,9 @@ use scenarios::internal::{AccountEntry, Fate, SKIPPED_FILE_PLACE};
 use scenarios::{Filenames, Finding, Imported, Request, findings};
 use serde_json::json;
 use sim_eks::Model;
-use sim_eks::internal::NoteTopic;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
 use sim_eks::objects::Availability;
+use sim_eks::objects::{Defect, Severity};
 use sim_eks::plan::{Cluster, Note, NoteKind};
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
@@ -53,6 +53,9 @@ struct CheckResult {
     /// The lines that summarize the input.
     summary: Vec<String>,
     notes: Vec<Note>,
+    diagnostics: Vec<Diagnostic>,
+    /// What is wrong before any incident, and is not accepted.
+    defects: Vec<Defect>,
     /// The comparison of the model with the user's measurements, if `--fit` is given.
     fit: Option<Fit>,
     account: Vec<AccountEntry>,
@@ -107,13 +110,15 @@ fn check_eksctl_file(input: &str, inputs: &Inputs) -> Result<CheckResult, Failur
         let imported = scenarios::import(&Filenames { paths: &[PathBuf::from(input)], recursive: false, variables })?;
         return check_scenario_or_files(None, Some(imported), inputs, false);
     }
-    let eksctl = scenarios::eksctl::read_with(Path::new(input), variables)?;
+    let (eksctl, diagnostics) = scenarios::eksctl::check_file(Path::new(input), variables)?;
     let support = scenarios::support_warning(&eksctl);
     let summary = cluster_summary(&eksctl.cluster, 0);
     Ok(CheckResult {
         input_name: input.to_owned(),
         summary,
         notes: eksctl.notes.into_iter().chain(support).collect(),
+        defects: diagnostics.iter().filter_map(Diagnostic::to_defect).collect(),
+        diagnostics,
         fit: None,
         account: Vec::new(),
     })
@@ -155,10 +160,16 @@ fn check_scenario_or_files(
     let poor_fit = fit.as_ref().and_then(Fit::brief_warning);
     let warning =
         |poor: RunWarning| Note { kind: NoteKind::Warning, place: String::new(), field: poor.kind, text: poor.text };
-    let defects = std::mem::take(&mut model.objects.defects).into_iter().filter(|defect| defect.accepted.is_none());
-    let defects = defects.map(|it| Note { kind: NoteKind::Warning, field: it.name(), place: it.source, text: it.text });
+    let mut defects = std::mem::take(&mut model.objects.defects);
+    defects.retain(|defect| defect.accepted.is_none());
     let quotas = ekssim::studies::quota_warnings(&model);
-    model.notes.splice(..0, defects.chain(quotas).chain(poor_fit.map(warning)));
+    if quotas.is_empty() && imported.is_some_and(|files| files.has_cluster() && files.has_workloads()) {
+        defects.extend(ekssim::studies::thin_margins(&model));
+    }
+    let unlisted = defects.iter().filter(|it| !it.is_of_diagnostic()).cloned();
+    let unlisted =
+        unlisted.map(|it| Note { kind: NoteKind::Warning, field: it.name(), place: it.source, text: it.text });
+    model.notes.splice(..0, unlisted.chain(quotas).chain(poor_fit.map(warning)));
     let is_pool = |name: &str| model.cluster.node_groups.iter().any(|group| group.name == name && group.pool.is_some());
     let pool_nodes = model.objects.nodes.iter().filter(|node| is_pool(&node.group)).count();
     let mut summary = cluster_summary(&model.cluster, pool_nodes);
@@ -170,7 +181,15 @@ fn check_scenario_or_files(
     summary.extend(software_summary(&model));
     let name = scenario.map_or_else(|| imported.map(format_file_names).unwrap_or_default(), str::to_owned);
     let account = imported.map_or_else(Vec::new, |imported| imported.account().to_vec());
-    Ok(CheckResult { input_name: name, summary, notes: model.plan.notes, fit, account })
+    Ok(CheckResult {
+        input_name: name,
+        summary,
+        notes: model.plan.notes,
+        diagnostics: model.diagnostics,
+        defects,
+        fit,
+        account,
+    })
 }
 
 /// Simulates the healthy cluster at the measured load, and compares the simulated metrics with the user's measurements.
@@ -183,7 +202,7 @@ fn compare_with_measurements(model: &Model, check: &FitCheck) -> Result<Option<F
     }
     // The input may have measurements that match none of the model's workloads. In that case, report the loader's
     // warning about them, which is more helpful than [`NO_MEASUREMENTS_ERROR`].
-    let unused = model.notes.iter().find(|note| NoteTopic::of(note) == NoteTopic::UnusedMeasurement);
+    let unused = model.diagnostics.iter().find(|it| it.kind == DiagnosticKind::UnusedMeasurement);
     if let Some(note) = unused.filter(|_| model.objects.measured.workloads.is_empty()) {
         return Err(Failure::Usage(format!("--fit: {}: {}", note.place, note.text)));
     }
@@ -255,6 +274,15 @@ fn format_text(checked: &CheckResult, is_verbose: bool) -> String {
         0 => format!("{}: fine\n", harmless(&checked.input_name)),
         count => format!("{}: valid, with {}\n", harmless(&checked.input_name), counted(count, "warning")),
     };
+    for (severity, label) in
+        [(Severity::Missed, "broken, so an audit is MISSED"), (Severity::Open, "unjudged, so no study is MET")]
+    {
+        let names = BTreeSet::from_iter(checked.defects.iter().filter(|it| it.is(severity)).map(Defect::name));
+        if !names.is_empty() {
+            let limit = if is_verbose { names.len() } else { LISTED_UNRESOLVED_MAX };
+            text += &format!("  {label}: {}\n", harmless(&short_list(names, limit, ListStyle::Commas)));
+        }
+    }
     for line in &checked.summary {
         text += &format!("  {}\n", harmless(line));
     }
@@ -314,7 +342,9 @@ fn format_account(account: &[AccountEntry], is_verbose: bool) -> String {
 }
 
 /// Formats the JSON output, with every note.
-fn to_json(CheckResult { input_name: name, summary, notes, fit, account }: &CheckResult) -> String {
+fn to_json(
+    CheckResult { input_name: name, summary, notes, diagnostics, defects, fit, account }: &CheckResult,
+) -> String {
     let mut all = json!({ "schema": 1, "input": name, "summary": summary });
     for (key, kind) in
         [("warnings", NoteKind::Warning), ("defaults", NoteKind::Filled), ("not_modeled", NoteKind::NotModelled)]
@@ -323,6 +353,12 @@ fn to_json(CheckResult { input_name: name, summary, notes, fit, account }: &Chec
         all[key] = of_kind.map(|note| json!({ "place": note.place, "field": note.field, "text": note.text })).collect();
     }
     let describe = |it: &AccountEntry| json!({ "subject": it.subject, "fate": Fate::NAMES[it.fate as usize].1, "reason": it.reason, "place": it.place });
+    let mut typed = Vec::new();
+    for Diagnostic { kind, object, place, text, .. } in diagnostics.iter().flat_map(Diagnostic::each) {
+        let (kind, effect) = (kind.name(), kind.effect().name());
+        typed.push(json!({ "kind": kind, "effect": effect, "object": object, "place": place, "text": text }));
+    }
+    (all["diagnostics"], all["defects"]) = (json!(typed), json!(defects));
     all["account"] = account.iter().map(describe).collect();
     if let Some(fit) = fit {
         all["fit"] = json!(fit);

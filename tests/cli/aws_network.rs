@@ -407,13 +407,14 @@ fn node_group_that_is_too_old_blocks_a_control_plane_upgrade() {
 }
 
 #[test]
-fn settings_overridden_by_an_eksctl_file_are_reported() {
+fn differences_from_an_eksctl_file_are_reported() {
     let eksctl = "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {name: shop, region: eu-west-1}\n\
         availabilityZones: [eu-west-1a, eu-west-1b]\nmanagedNodeGroups: [{name: general, desiredCapacity: 2}]\n";
     let files = [to_json_texts(&aws_cli_outputs(["nat-a"; 3], &["a"])), vec![eksctl.to_owned()]].concat();
     let all = warnings(&load(&import_files(&files), &[])).join("\n");
     assert!(
-        all.contains("the subnets in private-eu-west-1c are ignored") && all.contains("cluster: ignored, because"),
+        all.contains("cluster.zones: eu-west-1a, eu-west-1b in the eksctl file")
+            && all.contains("general.max: 2 in the eksctl file, but 3"),
         "{all}"
     );
 }

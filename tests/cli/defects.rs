@@ -3,6 +3,7 @@
 mod api;
 mod contradictions;
 mod degenerate;
+mod diagnostics;
 mod harms;
 mod margins_and_causes;
 mod platform;

@@ -137,7 +137,7 @@ fn report_draws_the_vpc_and_lists_each_client_with_its_location() {
         "id=\"network\"",
         "svg class=\"vpc-drawing\"",
         "Clients by location",
-        "on the internet, 198.51.100.1",
+        "on the internet",
         "At 0:00:00, at the start of the run: endpoint access public",
         "when the most network paths were blocked",
         "nodes of general in eu-west-1a: API server unreachable from 0:03:",

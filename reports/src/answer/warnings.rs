@@ -14,8 +14,7 @@ use crate::results::summary::count_with_noun;
 use crate::results::{Sentence, StudyResult, VerdictStatus};
 use serde_json::{Value, json};
 use sim_eks::Plan;
-use sim_eks::internal::NoteTopic;
-use sim_eks::internal::TrafficGuess;
+use sim_eks::internal::{NoteTopic, TrafficGuess};
 use sim_eks::plan::{Note, NoteKind};
 use sim_kernel::internal::CompactSort;
 use std::cmp::Reverse;
@@ -32,8 +31,9 @@ const SHOWN_TRAFFIC_WARNINGS_MAX: usize = 6;
 const LISTED_CONFIGURATIONS_LIMIT: usize = 3;
 
 /// Returns the caveat to add to a MET verdict if routes or calls of the input lead to no pod.
-pub(crate) fn broken_reference_caveat(plan: &Plan, outcome: Option<VerdictStatus>) -> Option<String> {
-    let count = plan.notes.iter().filter(|note| NoteTopic::of(note) == NoteTopic::BrokenReference).count();
+pub(crate) fn broken_reference_caveat(report: &Report, outcome: Option<VerdictStatus>) -> Option<String> {
+    let broken = report.plan.notes.iter().filter(|note| NoteTopic::of(note) == NoteTopic::BrokenReference);
+    let count = broken.filter(|note| !report.objects().defects.iter().any(|it| it.restates(note))).count();
     (count > 0 && outcome == Some(VerdictStatus::Met))
         .then(|| format!("apart from {}", count_with_noun(count as u64, "broken reference")))
 }
@@ -229,7 +229,8 @@ impl Report {
     pub(crate) fn warning_entries(&self) -> Vec<Entry> {
         let verdict = crate::diagnosis::verdict::verdict(self).outcome();
         let on_runs = without_stated_gap(self.run_warnings(), verdict == Some(VerdictStatus::Met));
-        let warnings = input_warning_texts(&distinct_warnings(&[&self.plan], false), 1);
+        let mut warnings = input_warning_texts(&distinct_warnings(&[&self.plan], false), 1);
+        warnings.retain(|(note, _)| !self.objects().defects.iter().any(|defect| defect.restates(note)));
         let topics: Vec<NoteTopic<'_>> = warnings.iter().map(|(note, _)| NoteTopic::of(note)).collect();
         let is_missed = verdict == Some(VerdictStatus::Missed);
         let on_input = input_warning_entries(warnings, is_missed, |note| relevance::is_relevant(note, self));
@@ -249,9 +250,12 @@ impl StudyResult {
     /// warnings are listed in `result.json`, and so is the scope. A MET becomes OPEN if part of the input is missing.
     #[must_use]
     pub fn with_warnings(mut self, plans: &[&Plan]) -> StudyResult {
-        self.extend_scope(|scope| scope.add_plans(plans));
         let warnings = distinct_warnings(plans, true);
-        let texts = input_warning_texts(&warnings, plans.len());
+        let mut texts = input_warning_texts(&warnings, plans.len());
+        self.extend_scope(|scope| {
+            scope.add_plans(plans);
+            texts.retain(|(note, _)| !scope.defects.iter().any(|defect| defect.restates(note)));
+        });
         // A diff reports the warnings that are new on its own, so these were there before the change.
         let is_of_change = self.study == "diff";
         self.edit_answer(|answer| {

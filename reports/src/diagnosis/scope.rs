@@ -66,6 +66,7 @@ impl Scope {
             scope.defects.iter_mut().for_each(only_name_if_gap);
         }
         scope.defects.extend(assumed_maximum(report.spec()).filter(|_| misses_only_for_lack_of_nodes(report)));
+        scope.defects.extend(assumed_rate(report));
         scope.add_runs(&RunWarning::of_gaps(&report.plan, &report.findings, report.records.iter()));
         let misses_in_variant = || {
             verdict(report)
@@ -141,6 +142,23 @@ pub fn assumed_maximum(spec: Spec<'_>) -> Option<Defect> {
         format_names(groups)
     );
     Some(Defect::new(DefectKind::ModelGap, groups.first()?, Severity::Open, text))
+}
+
+/// Returns the gap of a run whose misses come with an overload at a rate that the user did not state.
+fn assumed_rate(report: &Report) -> Option<Defect> {
+    let source = report.plan.traffic.sources.first().filter(|_| report.objects().has_assumed_rate)?;
+    let needs_load = |part: &Part| {
+        let is_cpu = matches!(part.cause, Cause::CpuLimit | Cause::NodeCpu | Cause::CpuCredits);
+        !part.is_ordinary && (is_cpu || part.cause.info().area == Area::Load)
+    };
+    let is_overload =
+        |metric| Diagnosis::find(&report.diagnoses, metric).is_some_and(|it| it.parts.iter().any(needs_load));
+    let verdict = verdict(report);
+    let mut missed = verdict.objectives.iter().filter(|it| it.outcome == VerdictStatus::Missed);
+    let name = &source.name;
+    let text = format!("{name} is overloaded, but its request rate is assumed. State it with --traffic {name}=RATE");
+    (verdict.missed && missed.all(|it| is_overload(&it.objective.measure)))
+        .then(|| Defect::new(DefectKind::ModelGap, name, Severity::Open, text))
 }
 
 /// Keeps a gap of the model from overruling a miss that it does not explain.

@@ -1,10 +1,10 @@
 //! Lint rules for workloads that a Fargate profile selects.
 
-use super::{truncate_warnings, warning};
+use super::truncate_warnings;
 use crate::resolve::scenario::SourcePositions;
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, fargate_unsupported_reason, short_list};
-use sim_eks::plan::{FargateProfile, Note};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, fargate_unsupported_reason, short_list};
+use sim_eks::plan::FargateProfile;
 use sim_eks::spec::Spec;
 
 fn profile_of(model: &Model, workload: usize) -> Option<&FargateProfile> {
@@ -14,12 +14,13 @@ fn profile_of(model: &Model, workload: usize) -> Option<&FargateProfile> {
 
 /// Warns about pods that a Fargate profile selects but that Fargate cannot run. Such pods stay Pending, because they
 /// are never scheduled on EC2 nodes instead.
-pub(super) fn rejected_pod_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Note> {
+pub(super) fn rejected_pod_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Diagnostic> {
     let warn = |workload: usize| {
         let (profile, reason) =
             (&profile_of(model, workload)?.name, fargate_unsupported_reason(Spec::of(model), workload)?);
         let text = format!("Fargate profile {profile} selects the pods, and each stays Pending because {reason}");
-        Some(warning(
+        Some(Diagnostic::new(
+            DiagnosticKind::PendingPods,
             positions.workload_key_position(model, workload, "name"),
             model.workload_full_name(workload),
             text,
@@ -31,7 +32,7 @@ pub(super) fn rejected_pod_warnings(model: &Model, positions: &SourcePositions<'
 /// Warns about workloads with several replicas whose Fargate profile spans several zones. The EKS user guide
 /// (`fargate-profile.adoc`) says that Fargate may spread such pods unevenly, and recommends one profile for each
 /// subnet.
-pub(super) fn uneven_spread_warning(model: &Model) -> Option<Note> {
+pub(super) fn uneven_spread_warning(model: &Model) -> Option<Diagnostic> {
     let may_spread_unevenly = |workload: &usize| {
         model.deployments[*workload].replicas > 1
             && profile_of(model, *workload).is_some_and(|profile| profile.zones.len() > 1)
@@ -45,5 +46,7 @@ pub(super) fn uneven_spread_warning(model: &Model) -> Option<Note> {
         "Fargate does not guarantee a spread over zones, so the zones of {} are drawn at random. For an even spread, use one profile and one Deployment for each subnet",
         short_list(&names, 3, ListStyle::Commas)
     );
-    (!names.is_empty()).then(|| warning(String::new(), "fargate_profiles", text))
+    (!names.is_empty()).then(|| {
+        Diagnostic::new(DiagnosticKind::NoZoneSpread, String::new(), "fargate_profiles", text).about_each(&names)
+    })
 }

@@ -1,7 +1,6 @@
 //! Groups notes that have the same text, and orders the groups by severity.
 
-use sim_eks::internal::NoteTopic;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{Diagnostic, Effect, ListStyle, short_list};
 use sim_eks::plan::{Note, NoteKind};
 use sim_kernel::internal::SortedMap;
 
@@ -34,37 +33,36 @@ impl Finding<'_> {
 pub fn findings(notes: &[Note]) -> Vec<Finding<'_>> {
     let of_kind = |kind| notes.iter().filter(move |note| note.kind == kind);
     let warnings = of_kind(NoteKind::Warning).map(|note| Finding { notes: vec![note] });
-    warnings
-        .chain(group_by_text(of_kind(NoteKind::Filled)))
-        .chain(group_by_text(of_kind(NoteKind::NotModelled)))
-        .collect()
+    let groups = [NoteKind::Filled, NoteKind::NotModelled].map(|kind| group_by(of_kind(kind), |it| &it.text));
+    warnings.chain(groups.into_iter().flatten().map(|notes| Finding { notes })).collect()
 }
 
 /// Groups notes by their text, in the order of each group's first note.
-fn group_by_text<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Finding<'a>> {
+fn group_by<'a, T>(notes: impl Iterator<Item = &'a T>, text: fn(&T) -> &str) -> Vec<Vec<&'a T>> {
     let mut positions: SortedMap<&str, usize> = SortedMap::new();
-    let mut groups: Vec<Finding<'a>> = Vec::new();
+    let mut groups: Vec<Vec<&T>> = Vec::new();
     for note in notes {
-        let position = *positions.entry(&note.text).or_insert(groups.len());
+        let position = *positions.entry(text(note)).or_insert(groups.len());
         match groups.get_mut(position) {
-            Some(group) => group.notes.push(note),
-            None => groups.push(Finding { notes: vec![note] }),
+            Some(group) => group.push(note),
+            None => groups.push(vec![note]),
         }
     }
     groups
 }
 
 /// Moves the warnings to the front, and merges each large group of identical warnings into one.
-pub(super) fn merge_repeated_warnings(notes: Vec<Note>) -> Vec<Note> {
-    let (warnings, others): (Vec<Note>, Vec<Note>) = notes.into_iter().partition(|note| note.kind == NoteKind::Warning);
+pub(super) fn merge_repeated_warnings(notes: Vec<Diagnostic>) -> Vec<Diagnostic> {
+    let (warnings, others): (Vec<_>, Vec<_>) = notes.into_iter().partition(|note| note.kind.is_warning());
     let mut merged = Vec::new();
-    for finding in group_by_text(warnings.iter()) {
-        // The scope of a verdict lists each release.
-        let is_release = matches!(NoteTopic::of(finding.notes[0]), NoteTopic::Unrendered(..));
-        if finding.notes.len() > UNMERGED_WARNINGS_MAX && !is_release {
-            merged.push(finding.summary(UNMERGED_WARNINGS_MAX));
+    for group in group_by(warnings.iter(), |it| &it.text) {
+        // The scope of a verdict lists each object that decides it.
+        if group.len() > UNMERGED_WARNINGS_MAX && group.iter().all(|it| it.kind.effect() > Effect::Unjudged) {
+            let field = short_list(group.iter().map(|it| &it.field), UNMERGED_WARNINGS_MAX, ListStyle::Commas);
+            let members = group.iter().flat_map(|it| it.each()).cloned().collect();
+            merged.push(Diagnostic { field, members, ..group[0].clone() });
         } else {
-            merged.extend(finding.notes.into_iter().cloned());
+            merged.extend(group.into_iter().cloned());
         }
     }
     merged.extend(others);

@@ -1,12 +1,11 @@
 //! Lint rules for workloads that run on Karpenter's nodes and are vulnerable to a zone failure.
 
-use super::warning;
 use super::workloads::runs_on_ec2_nodes;
 use crate::resolve::scenario::SourcePositions;
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
 use sim_eks::objects::{ZONE_LABEL, canonical_label};
-use sim_eks::plan::{Note, WorkloadKind, ZoneId};
+use sim_eks::plan::{WorkloadKind, ZoneId};
 use sim_eks::spec::Spec;
 use sim_kernel::internal::SortedSet;
 
@@ -18,7 +17,7 @@ pub(super) fn zone_spread_warnings(
     model: &Model,
     fitting_groups: &[Vec<usize>],
     positions: &SourcePositions<'_>,
-) -> Vec<Note> {
+) -> Vec<Diagnostic> {
     let spec = Spec::of(model);
     let (mut unspread, mut strict) = (Vec::new(), Vec::new());
     for (index, deployment) in model.deployments.iter().enumerate() {
@@ -39,16 +38,19 @@ pub(super) fn zone_spread_warnings(
             strict.push(index);
         }
     }
-    let warn = |workloads: &[usize], text: String| {
-        let names: Vec<String> = workloads.iter().map(|index| model.workload_full_name(*index)).collect();
-        let place = positions.workload_key_position(model, *workloads.first()?, "name");
-        // Put all but the first two workload names at the end, because the report's short summary shows only the first
-        // lines of a warning.
-        let others = match names.get(2..) {
-            None | Some([]) => String::new(),
-            Some(others) => format!(". This also applies to {}", short_list(others, 10, ListStyle::And)),
-        };
-        Some(warning(place, short_list(&names, 2, ListStyle::Commas), text + &others))
+    let name_of = |index: &usize| model.workload_full_name(*index);
+    let warn = |kind, all: &[usize], text: String| {
+        Diagnostic::of_each(all, name_of, |workloads| {
+            let names: Vec<String> = workloads.iter().map(name_of).collect();
+            let place = positions.workload_key_position(model, workloads[0], "name");
+            // Put all but the first two workload names at the end, because the report's short summary shows only the first
+            // lines of a warning.
+            let others = match names.get(2..) {
+                None | Some([]) => String::new(),
+                Some(others) => format!(". This also applies to {}", short_list(others, 10, ListStyle::And)),
+            };
+            Diagnostic::new(kind, place, short_list(&names, 2, ListStyle::Commas), format!("{text}{others}"))
+        })
     };
     let name = model.autoscaler.as_ref().map_or("Karpenter", |autoscaler| autoscaler.name());
     let policy = if spec.karpenter_respects_preferences() { "" } else { ", and set PREFERENCE_POLICY to Respect" };
@@ -61,7 +63,10 @@ pub(super) fn zone_spread_warnings(
         "{name} still counts a failed zone for a DoNotSchedule zone spread, even with nodeTaintsPolicy: Honor, so pods \
          that need a new node stay Pending until the zone recovers; set {soft}"
     );
-    warn(&unspread, unspread_text).into_iter().chain(warn(&strict, strict_text)).collect()
+    warn(DiagnosticKind::NoZoneSpread, &unspread, unspread_text)
+        .into_iter()
+        .chain(warn(DiagnosticKind::StrictSpread, &strict, strict_text))
+        .collect()
 }
 
 /// Returns the number of zones in which Karpenter can launch nodes for a workload. Returns 0 if the workload's pods

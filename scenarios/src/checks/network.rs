@@ -3,16 +3,17 @@
 //! The eksctl reader also calls these rules, because only that reader knows the line numbers in the eksctl file.
 
 use super::scheduling::NodeGroupFit;
-use super::{truncate_warnings, warning};
+use super::truncate_warnings;
 use crate::resolve::scenario::SourcePositions;
 use crate::resolve::scenario::network::routing::{can_reach_aws_service, default_route};
 use sim_eks::Model;
 use sim_eks::internal::{
     AddressLimit, AddressPool, PoolSettings, pods_without_address_at_start, workloads_needing_internet,
 };
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::parameters::VpcCniParameters;
 use sim_eks::plan::{
-    AutoscalerKind, AwsService, Family, FargateProfile, Network, NodeGroup, Note, Offering, RouteTarget, Subnet,
+    AutoscalerKind, AwsService, Family, FargateProfile, Network, NodeGroup, Offering, RouteTarget, Subnet,
 };
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
@@ -44,6 +45,16 @@ pub(crate) enum NetworkProblem {
 }
 
 impl NetworkProblem {
+    pub fn kind(&self) -> DiagnosticKind {
+        match self {
+            Self::NodesNotInPublicAccessCidrs | Self::NoRouteToApi | Self::AutoscalingApiUnreachable => {
+                DiagnosticKind::ClosedPath
+            }
+            Self::PrefixDelegationUnsupported(_) => DiagnosticKind::IgnoredInput,
+            Self::TooFewAddresses(..) => DiagnosticKind::AddressShortage,
+        }
+    }
+
     /// Returns a description of the problem. The description does not suggest a fix.
     pub fn description(&self) -> &str {
         match self {
@@ -92,7 +103,7 @@ impl NetworkSetup<'_> {
 
 /// Returns the network warnings of a model. Problems in an eksctl file are omitted, because the eksctl reader has
 /// already reported them.
-pub(super) fn warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Note> {
+pub(super) fn warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Diagnostic> {
     let cluster = &model.cluster;
     // Skip the node groups that represent Karpenter NodePools. Such groups come last in the list and have no maximum
     // size.
@@ -130,13 +141,13 @@ pub(super) fn warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<No
                 (positions.locate_node_group_key(group, &["max", "desired"])?, "")
             }
         };
-        Some(warning(place, field, format!("{}{remedy}", problem.description())))
+        Some(Diagnostic::new(problem.kind(), place, field, format!("{}{remedy}", problem.description())))
     };
     setup.problems().into_iter().filter_map(to_warning).chain(initial_address_shortage_warning(model)).collect()
 }
 
 /// Warns if the subnets have fewer IP addresses than the initial nodes and pods need.
-fn initial_address_shortage_warning(model: &Model) -> Option<Note> {
+fn initial_address_shortage_warning(model: &Model) -> Option<Diagnostic> {
     let cluster = &model.cluster;
     let subnets: SortedSet<usize> =
         cluster.node_groups.iter().flat_map(|group| group.subnets.iter().copied()).collect();
@@ -146,12 +157,12 @@ fn initial_address_shortage_warning(model: &Model) -> Option<Note> {
     let nodes = u64::from(cluster.nodes());
     (model.pods_use_vpc_ipv4() && !subnets.is_empty() && nodes + pods > usable).then(|| {
         let text = format!("{nodes} nodes and {pods} pods need more than the {usable} IP addresses of their subnets");
-        warning(String::new(), "cluster", text)
+        Diagnostic::new(DiagnosticKind::AddressShortage, String::new(), "cluster", text)
     })
 }
 
 /// Warns about pods that have a node at the start of the run, but no IP address.
-pub(super) fn pods_without_ip_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Note> {
+pub(super) fn pods_without_ip_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Diagnostic> {
     let warn = |(limit, pods): (AddressLimit, u32)| {
         let (place, field, reason) = match limit {
             AddressLimit::Node { group, max_pods, addresses } => {
@@ -166,7 +177,12 @@ pub(super) fn pods_without_ip_warnings(model: &Model, positions: &SourcePosition
                 (String::new(), model.cluster.network.subnets[subnet].name.as_str(), reason.to_owned())
             }
         };
-        warning(place, field, format!("{} in ContainerCreating at the start: {reason}", counted(pods as usize, "pod")))
+        Diagnostic::new(
+            DiagnosticKind::AddressShortage,
+            place,
+            field,
+            format!("{} in ContainerCreating at the start: {reason}", counted(pods as usize, "pod")),
+        )
     };
     pods_without_address_at_start(model).into_iter().map(warn).collect()
 }
@@ -176,7 +192,7 @@ pub(super) fn unreachable_image_warnings(
     model: &Model,
     fit: &NodeGroupFit,
     positions: &SourcePositions<'_>,
-) -> Vec<Note> {
+) -> Vec<Diagnostic> {
     let (cluster, needs_internet) = (&model.cluster, workloads_needing_internet(model));
     let is_isolated = |workload: &usize| {
         let subnets: Vec<usize> = match cluster.fargate_profile_of(&model.deployments[*workload]) {
@@ -192,18 +208,28 @@ pub(super) fn unreachable_image_warnings(
     };
     let text = "its pods stay in ImagePullBackOff, because they need a public image and their nodes have no internet access; pull the image from Amazon ECR (registry = \"ecr\"), which is also the setting for a registry inside your network";
     let warn = |workload| {
-        warning(positions.workload_key_position(model, workload, "registry"), model.workload_full_name(workload), text)
+        Diagnostic::new(
+            DiagnosticKind::ClosedPath,
+            positions.workload_key_position(model, workload, "registry"),
+            model.workload_full_name(workload),
+            text,
+        )
     };
     let with_public_image = (0..model.deployments.len()).filter(|workload| needs_internet[*workload]);
     truncate_warnings(with_public_image.filter(is_isolated).map(warn).collect())
 }
 
 /// Warns if the CoreDNS Deployment gets no queries, because every node runs its own CoreDNS (as in EKS Auto Mode).
-pub(super) fn unused_coredns_warning(model: &Model, positions: &SourcePositions<'_>) -> Option<Note> {
+pub(super) fn unused_coredns_warning(model: &Model, positions: &SourcePositions<'_>) -> Option<Diagnostic> {
     let is_coredns = |index: &usize| model.workload_full_name(*index) == "kube-system/coredns";
     let index = Spec::of(model).has_node_local_dns().then(|| (0..model.deployments.len()).find(is_coredns))??;
     let text = "no pod sends queries to these pods, because each EKS Auto Mode node runs CoreDNS as a system service";
-    Some(warning(positions.workload_key_position(model, index, "name"), "kube-system/coredns", text))
+    Some(Diagnostic::new(
+        DiagnosticKind::IgnoredInput,
+        positions.workload_key_position(model, index, "name"),
+        "kube-system/coredns",
+        text,
+    ))
 }
 
 /// Whether the hosts in any of `subnets` cannot reach the API server because of `publicAccessCidrs`. This can happen

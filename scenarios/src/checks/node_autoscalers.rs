@@ -1,17 +1,17 @@
 //! Lint rules for misconfigurations of Karpenter and the Cluster Autoscaler.
 
 use super::scheduling::NodeGroupFit;
+use super::truncate_warnings;
 use super::workloads::runs_on_ec2_nodes;
-use super::{truncate_warnings, warning};
 use crate::resolve::scenario::SourcePositions;
 use sim_eks::Model;
-use sim_eks::internal::rejected_by_tag_templates;
+use sim_eks::internal::{Diagnostic, DiagnosticKind, rejected_by_tag_templates};
 use sim_eks::objects::NodeTemplate;
-use sim_eks::plan::{AutoscalerKind, Family, NodeGroup, Note, Offering, TaintEffect};
+use sim_eks::plan::{AutoscalerKind, Family, NodeGroup, Offering, TaintEffect};
 use sim_eks::spec::Spec;
 
 /// Returns the warnings of all rules, the most serious first.
-pub(super) fn warnings(model: &Model, fit: &NodeGroupFit, positions: &SourcePositions<'_>) -> Vec<Note> {
+pub(super) fn warnings(model: &Model, fit: &NodeGroupFit, positions: &SourcePositions<'_>) -> Vec<Diagnostic> {
     let mut warnings = pools_without_subnets_warnings(model, positions);
     warnings.extend(dns_deadlock_warning(model, fit, positions));
     warnings.extend(missing_label_tag_warnings(model, positions));
@@ -22,12 +22,17 @@ pub(super) fn warnings(model: &Model, fit: &NodeGroupFit, positions: &SourcePosi
     warnings
 }
 
-fn pools_without_subnets_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Note> {
+fn pools_without_subnets_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Diagnostic> {
     let pools = model.objects.node_autoscaling.pools.iter().filter(|(_, pool)| pool.lacks_subnets);
     let text = "its node class selects no subnet (SubnetsNotFound), so it is not Ready and launches no nodes; tag the subnets, or correct subnetSelectorTerms";
     pools
         .map(|(name, _)| {
-            warning(positions.node_pool_key_position(name, "has_subnets"), format!("NodePool {name}"), text)
+            Diagnostic::new(
+                DiagnosticKind::NoNewNodes,
+                positions.node_pool_key_position(name, "has_subnets"),
+                format!("NodePool {name}"),
+                text,
+            )
         })
         .collect()
 }
@@ -38,7 +43,7 @@ fn has_self_managed_karpenter(model: &Model) -> bool {
 
 /// Warns about a circular dependency: Karpenter needs CoreDNS to resolve names, and CoreDNS can run only on nodes that
 /// Karpenter launches.
-fn dns_deadlock_warning(model: &Model, fit: &NodeGroupFit, positions: &SourcePositions<'_>) -> Option<Note> {
+fn dns_deadlock_warning(model: &Model, fit: &NodeGroupFit, positions: &SourcePositions<'_>) -> Option<Diagnostic> {
     let coredns = model.deployments.iter().position(|it| it.namespace == "kube-system" && it.name == "coredns")?;
     let groups = fit.groups_that_fit(coredns);
     let needs_pools = runs_on_ec2_nodes(model, &model.deployments[coredns])
@@ -47,13 +52,15 @@ fn dns_deadlock_warning(model: &Model, fit: &NodeGroupFit, positions: &SourcePos
     let needs_coredns =
         has_self_managed_karpenter(model) && !model.objects.node_autoscaling.karpenter_pods.uses_node_dns;
     let text = "it needs cluster DNS (dnsPolicy: ClusterFirst), but CoreDNS can run only on Karpenter's nodes. Once all CoreDNS pods are gone, Karpenter launches no node, so neither recovers; set dnsPolicy: Default, or let CoreDNS run on a node group";
-    (needs_pools && needs_coredns).then(|| warning(positions.locate_top_level_key("autoscaler").0, "Karpenter", text))
+    (needs_pools && needs_coredns).then(|| {
+        Diagnostic::new(DiagnosticKind::NoNewNodes, positions.locate_top_level_key("autoscaler").0, "Karpenter", text)
+    })
 }
 
 /// Warns about workloads that cannot trigger the scale-up of an empty node group. For an empty group, the Cluster
 /// Autoscaler infers the nodes' labels, taints and resources from the `node-template` tags. If the tags are incomplete,
 /// it wrongly concludes that the pods do not fit.
-fn missing_label_tag_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Note> {
+fn missing_label_tag_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Diagnostic> {
     let note = |(workload, group): (usize, usize)| {
         let group = Some(&model.cluster.node_groups[group]).filter(|group| group.min == 0)?;
         let template = model.objects.node_autoscaling.groups.get(&group.name)?.template.as_ref()?;
@@ -68,7 +75,8 @@ fn missing_label_tag_warnings(model: &Model, positions: &SourcePositions<'_>) ->
             "the pods stay Pending while node group {} is empty, because the Cluster Autoscaler cannot tell that they fit its nodes; {remedy}",
             group.name
         );
-        Some(warning(
+        Some(Diagnostic::new(
+            DiagnosticKind::PendingPods,
             positions.workload_key_position(model, workload, "node_selector"),
             model.workload_full_name(workload),
             text,
@@ -80,7 +88,11 @@ fn missing_label_tag_warnings(model: &Model, positions: &SourcePositions<'_>) ->
 /// Warns about workloads that request a resource such as `ephemeral-storage`, and fit only empty managed node groups
 /// whose tags are unknown. The simulation assumes that such a group has the `node-template` tag for the resource, but
 /// EKS does not add that tag.
-fn assumed_resource_tag_warnings(model: &Model, fit: &NodeGroupFit, positions: &SourcePositions<'_>) -> Vec<Note> {
+fn assumed_resource_tag_warnings(
+    model: &Model,
+    fit: &NodeGroupFit,
+    positions: &SourcePositions<'_>,
+) -> Vec<Diagnostic> {
     let stored = &model.objects.node_autoscaling;
     if model.autoscaler.iter().chain(&stored.second).all(|autoscaler| autoscaler.kind == AutoscalerKind::Karpenter) {
         return Vec::new();
@@ -101,13 +113,13 @@ fn assumed_resource_tag_warnings(model: &Model, fit: &NodeGroupFit, positions: &
             first.name
         );
         let place = positions.workload_key_position(model, workload, "other_requests");
-        Some(warning(place, model.workload_full_name(workload), text))
+        Some(Diagnostic::new(DiagnosticKind::PendingPods, place, model.workload_full_name(workload), text))
     };
     truncate_warnings((0..model.deployments.len()).filter_map(note).collect())
 }
 
 /// Warns if an empty node group has a taint that its `node-template` tags do not name.
-fn missing_taint_tag_warning(model: &Model, group: &NodeGroup) -> Option<Note> {
+fn missing_taint_tag_warning(model: &Model, group: &NodeGroup) -> Option<Diagnostic> {
     let template = model.objects.node_autoscaling.groups.get(&group.name)?.template.as_ref()?;
     let mut hard = group.taints.iter().filter(|taint| taint.effect != TaintEffect::PreferNoSchedule);
     let taint = hard.find(|taint| group.min == 0 && !template.is_managed && !template.taints.contains(taint))?;
@@ -115,12 +127,12 @@ fn missing_taint_tag_warning(model: &Model, group: &NodeGroup) -> Option<Note> {
         "no tag tells the Cluster Autoscaler about the taint {taint}, so it may scale the empty group up for pods that cannot run there; add the tag k8s.io/cluster-autoscaler/node-template/taint/{} with the value VALUE:EFFECT",
         taint.key
     );
-    Some(warning(String::new(), format!("node group {}", group.name), text))
+    Some(Diagnostic::new(DiagnosticKind::NoNewNodes, String::new(), format!("node group {}", group.name), text))
 }
 
 /// Warns if the `maxPods` that Karpenter computes does not suit the VPC CNI settings. Karpenter does not read the VPC
 /// CNI settings.
-fn max_pods_warning(model: &Model) -> Option<Note> {
+fn max_pods_warning(model: &Model) -> Option<Diagnostic> {
     let cni = &model.parameters.vpc_cni;
     let mut pools = model.cluster.node_groups.iter().filter(|group| group.pool.is_some() && !group.max_pods_given);
     let pool = pools.next().filter(|_| has_self_managed_karpenter(model))?;
@@ -135,12 +147,12 @@ fn max_pods_warning(model: &Model) -> Option<Note> {
     } else {
         return None;
     };
-    Some(warning(String::new(), format!("NodePool {}", pool.name), text))
+    Some(Diagnostic::new(DiagnosticKind::AddressShortage, String::new(), format!("NodePool {}", pool.name), text))
 }
 
 /// Warns about node autoscalers that can lose their leader election Lease when the API server is overloaded. This
 /// applies if the Lease requests share an API Priority and Fairness level with the scenario's API clients.
-fn lease_starvation_warnings(model: &Model) -> Vec<Note> {
+fn lease_starvation_warnings(model: &Model) -> Vec<Diagnostic> {
     let stored = &model.objects.node_autoscaling;
     let mut warnings = Vec::new();
     for autoscaler in model.autoscaler.iter().chain(&stored.second) {
@@ -151,7 +163,7 @@ fn lease_starvation_warnings(model: &Model) -> Vec<Note> {
             deployment.namespace == "kube-system" || pods.has_lease_flow_schema || pods.lacks_leader_election;
         if !is_protected && model.workloads.iter().any(|client| !client.system) {
             let text = "its Lease requests compete with other workloads, so an overloaded API server can make it restart; run it in kube-system, or add a FlowSchema for the priority level leader-election";
-            warnings.push(warning(String::new(), autoscaler.name(), text));
+            warnings.push(Diagnostic::new(DiagnosticKind::NoNewNodes, String::new(), autoscaler.name(), text));
         }
     }
     warnings

@@ -1,11 +1,12 @@
 //! Lint rules for pods that the scheduler cannot place, or can place in one zone only.
 
+use super::truncate_warnings;
 use super::workloads::runs_on_ec2_nodes;
-use super::{truncate_warnings, warning};
 use crate::known::catalogue::{self, InstanceType, OnDemand};
 use crate::resolve::scenario::SourcePositions;
 use crate::text::quantity::{show_cpu, show_memory};
-use sim_eks::plan::{Note, PlannedWorkload, ZoneId};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::plan::{PlannedWorkload, ZoneId};
 use sim_eks::quantity::{Resources, counted};
 use sim_eks::spec::Spec;
 use sim_eks::{Model, Obstacle, Unschedulable};
@@ -39,7 +40,7 @@ impl NodeGroupFit {
     }
 
     /// Warns about pods that do not fit even on an empty node. Checks both the workloads and the pods of a pod trace.
-    pub fn unschedulable_warnings(&self, model: &Model, positions: &SourcePositions<'_>) -> Vec<Note> {
+    pub fn unschedulable_warnings(&self, model: &Model, positions: &SourcePositions<'_>) -> Vec<Diagnostic> {
         let first_shape = model.pod_trace.as_ref().map_or(usize::MAX, |trace| trace.first_shape as usize);
         let (shapes, workloads): (Vec<&Unschedulable>, Vec<&Unschedulable>) =
             self.unschedulable_workloads.iter().partition(|found| found.workload >= first_shape);
@@ -63,28 +64,33 @@ impl NodeGroupFit {
                 model.deployments[first.workload].name,
                 first.message.trim_end_matches('.'),
             );
-            warnings.push(warning(String::new(), "pods", text));
+            warnings.push(Diagnostic::new(DiagnosticKind::PendingPods, String::new(), "pods", text));
         }
         warnings
     }
 
     /// Warns about pods that are Pending at the start of the run and trigger no scale-up. Pods that fit no node group
     /// have their own warning and are skipped here.
-    pub fn pending_at_start_warnings(&self, model: &Model, positions: &SourcePositions<'_>) -> Vec<Note> {
+    pub fn pending_at_start_warnings(&self, model: &Model, positions: &SourcePositions<'_>) -> Vec<Diagnostic> {
         let pending = sim_eks::unschedulable_at_start(model).into_iter();
         let others =
             pending.filter(|found| self.unschedulable_workloads.iter().all(|known| known.workload != found.workload));
         let note = |found: Unschedulable| {
             let (pods, message) = (counted(found.pods as usize, "pod"), found.message.trim_end_matches('.'));
             let place = positions.workload_key_position(model, found.workload, "replicas");
-            warning(place, model.workload_full_name(found.workload), format!("{pods} Pending at the start: {message}"))
+            Diagnostic::new(
+                DiagnosticKind::PendingPods,
+                place,
+                model.workload_full_name(found.workload),
+                format!("{pods} Pending at the start: {message}"),
+            )
         };
         truncate_warnings(others.map(note).collect())
     }
 
     /// Warns about workloads with several replicas that can run in only one zone, although the cluster has nodes in
     /// several zones.
-    pub fn single_zone_warnings(&self, model: &Model, positions: &SourcePositions<'_>) -> Vec<Note> {
+    pub fn single_zone_warnings(&self, model: &Model, positions: &SourcePositions<'_>) -> Vec<Diagnostic> {
         if zones_of(model, 0..model.cluster.node_groups.len()).len() < 2 {
             return Vec::new();
         }
@@ -104,7 +110,12 @@ impl NodeGroupFit {
                     model.cluster.zones[zone.index()].name
                 );
                 let place = positions.workload_key_position(model, index, node_constraint_key(deployment));
-                warnings.push(warning(place, model.workload_full_name(index), text));
+                warnings.push(Diagnostic::new(
+                    DiagnosticKind::SingleZone,
+                    place,
+                    model.workload_full_name(index),
+                    text,
+                ));
             }
         }
         truncate_warnings(warnings)
@@ -112,7 +123,7 @@ impl NodeGroupFit {
 }
 
 /// Warns if every node group and NodePool is limited to the same zone.
-pub(super) fn all_nodes_in_one_zone_warning(model: &Model, positions: &SourcePositions<'_>) -> Option<Note> {
+pub(super) fn all_nodes_in_one_zone_warning(model: &Model, positions: &SourcePositions<'_>) -> Option<Diagnostic> {
     let zones = zones_of(model, 0..model.cluster.node_groups.len());
     let zone = zones.first().filter(|_| zones.len() == 1)?;
     let text = format!(
@@ -121,7 +132,7 @@ pub(super) fn all_nodes_in_one_zone_warning(model: &Model, positions: &SourcePos
     );
     let place = positions.locate_node_group_key(0, &["zones"]).map(|(place, _)| place).unwrap_or_default();
     let is_used = model.deployments.iter().any(|deployment| runs_on_ec2_nodes(model, deployment));
-    is_used.then(|| warning(place, "node_groups", text))
+    is_used.then(|| Diagnostic::new(DiagnosticKind::SingleZone, place, "node_groups", text))
 }
 
 /// Returns the zones in which the given node groups can have nodes.
@@ -135,7 +146,7 @@ fn node_constraint_key(deployment: &PlannedWorkload) -> &'static str {
     if deployment.node_selector.is_empty() { "node_affinity" } else { "node_selector" }
 }
 
-fn unschedulable_warning(found: &Unschedulable, model: &Model, positions: &SourcePositions<'_>) -> Note {
+fn unschedulable_warning(found: &Unschedulable, model: &Model, positions: &SourcePositions<'_>) -> Diagnostic {
     let deployment = &model.deployments[found.workload];
     let (key, detail) = match found.obstacle {
         Obstacle::Labels => (node_constraint_key(deployment), node_selector_hint(deployment)),
@@ -148,7 +159,12 @@ fn unschedulable_warning(found: &Unschedulable, model: &Model, positions: &Sourc
     let profiles = if model.cluster.fargate_profiles.is_empty() { "" } else { " or Fargate profile" };
     let message = found.message.trim_end_matches('.');
     let text = format!("the pods do not fit any node group{profiles} and stay Pending: {message}{detail}");
-    warning(positions.workload_key_position(model, found.workload, key), model.workload_full_name(found.workload), text)
+    Diagnostic::new(
+        DiagnosticKind::PendingPods,
+        positions.workload_key_position(model, found.workload, key),
+        model.workload_full_name(found.workload),
+        text,
+    )
 }
 
 fn node_selector_hint(deployment: &PlannedWorkload) -> String {

@@ -1,15 +1,13 @@
 //! Lint rules for pods that would need one ReadWriteOnce volume on two nodes at once.
 
-use super::warning;
 use super::workloads::runs_on_ec2_nodes;
 use crate::resolve::scenario::SourcePositions;
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
-use sim_eks::plan::Note;
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
 use sim_eks::spec::{Spec, WorkloadSpec};
 
 /// Warns about replicas that share a ReadWriteOnce claim, and about rolling updates that such a claim blocks.
-pub(super) fn shared_claim_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Note> {
+pub(super) fn shared_claim_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Diagnostic> {
     let (mut replicated, mut blocked) = (Vec::new(), Vec::new());
     for (index, planned) in model.deployments.iter().enumerate() {
         let workload = Spec::of(model).workload(index);
@@ -23,18 +21,21 @@ pub(super) fn shared_claim_warnings(model: &Model, positions: &SourcePositions<'
             blocked.push(index);
         }
     }
-    let warn = |workloads: &[usize], key: &str, describe: fn(&str) -> String| {
-        let place = positions.workload_key_position(model, *workloads.first()?, key);
-        let names: Vec<String> = workloads.iter().map(|index| model.workload_full_name(*index)).collect();
-        Some(warning(place, key, describe(&short_list(&names, 3, ListStyle::And))))
+    let name_of = |index: &usize| model.workload_full_name(*index);
+    let warn = |kind, all: &[usize], key: &str, describe: fn(&str) -> String| {
+        Diagnostic::of_each(all, name_of, |workloads| {
+            let place = positions.workload_key_position(model, workloads[0], key);
+            let names: Vec<String> = workloads.iter().map(name_of).collect();
+            Diagnostic::new(kind, place, key, describe(&short_list(&names, 3, ListStyle::And)))
+        })
     };
-    let replicated = warn(&replicated, "volume_claims", |names| {
+    let replicated = warn(DiagnosticKind::SharedClaim, &replicated, "volume_claims", |names| {
         format!(
             "the replicas of {names} share a ReadWriteOnce claim, so a pod on a second node can never start; use a \
              StatefulSet with volumeClaimTemplates, or a ReadWriteMany volume"
         )
     });
-    let blocked = warn(&blocked, Spec::BLOCKED_ROLLOUT_FIELD, |names| {
+    let blocked = warn(DiagnosticKind::BlockedRollout, &blocked, Spec::BLOCKED_ROLLOUT_FIELD, |names| {
         format!(
             "a rolling update of {names} can never finish if a new pod lands on another node, because an old pod \
              keeps the ReadWriteOnce claim; use the Recreate strategy"

@@ -1,14 +1,12 @@
 //! Lint rules for workloads that block node drains or do not survive the loss of a node.
 
-use super::{truncate_warnings, warning};
+use super::truncate_warnings;
 use crate::known::replica_safety::ReplicaSafety;
 use crate::resolve::scenario::SourcePositions;
 use sim_eks::Model;
-use sim_eks::internal::disruptions_allowed;
-use sim_eks::internal::{ListStyle, short_list};
-use sim_eks::plan::{DisruptionBudget, Note, PlannedWorkload};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, disruptions_allowed, short_list};
+use sim_eks::plan::{DisruptionBudget, PlannedWorkload};
 use sim_eks::spec::{ServiceGraph, Spec};
-use sim_kernel::internal::SortedSet;
 
 /// Returns whether a workload has pods on EC2 nodes when the run starts. The lint rules about nodes skip Fargate pods,
 /// because AWS manages Fargate nodes.
@@ -18,12 +16,17 @@ pub(super) fn runs_on_ec2_nodes(model: &Model, deployment: &PlannedWorkload) -> 
 
 /// Warns about `deployments` entries whose name has the form `NAMESPACE/NAME` but matches no existing workload. Such an
 /// entry was meant to override a workload, but adds a new workload instead.
-pub(super) fn unmatched_override_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Note> {
+pub(super) fn unmatched_override_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Diagnostic> {
     let unmatched = model.deployments.iter().enumerate().filter(|(_, deployment)| deployment.name.contains('/'));
     let warn = |(index, deployment): (usize, &PlannedWorkload)| {
         let text = "no existing workload has this namespace and name, so a new one is added. Correct the name, \
                     or set name and namespace separately";
-        warning(positions.workload_key_position(model, index, "name"), &deployment.name, text)
+        Diagnostic::new(
+            DiagnosticKind::IgnoredInput,
+            positions.workload_key_position(model, index, "name"),
+            &deployment.name,
+            text,
+        )
     };
     truncate_warnings(unmatched.map(warn).collect())
 }
@@ -31,7 +34,7 @@ pub(super) fn unmatched_override_warnings(model: &Model, positions: &SourcePosit
 /// Warns about workloads whose `pdb_min_available` or `pdb_max_unavailable` allows no eviction, even when all pods are
 /// Ready. PodDisruptionBudgets that the scenario lists as separate objects are checked elsewhere, when their selectors
 /// are resolved.
-pub(super) fn blocking_pdb_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Note> {
+pub(super) fn blocking_pdb_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Diagnostic> {
     let mut warnings = Vec::new();
     for (index, deployment) in model.deployments.iter().enumerate() {
         let Some(budget) = Spec::of(model).workload(index).shorthand_pdb().and_then(|budget| budget.limit()) else {
@@ -51,7 +54,8 @@ pub(super) fn blocking_pdb_warnings(model: &Model, positions: &SourcePositions<'
                 _ => "set maxUnavailable: 1",
             };
             let text = format!("its PodDisruptionBudget allows 0 disruptions and blocks node drains; {remedy}");
-            warnings.push(warning(
+            warnings.push(Diagnostic::new(
+                DiagnosticKind::BlockedDrain,
                 positions.workload_key_position(model, index, key),
                 model.workload_full_name(index),
                 text,
@@ -59,28 +63,6 @@ pub(super) fn blocking_pdb_warnings(model: &Model, positions: &SourcePositions<'
         }
     }
     truncate_warnings(warnings)
-}
-
-/// Warns about workloads with a single replica. One warning lists the stateless workloads. A second warning lists the
-/// workloads with a zonal volume, whose pods cannot move to another zone.
-///
-/// Three kinds of workload are exempt:
-/// - Jobs, because a failed Job pod is retried.
-/// - Workloads that scale with a HorizontalPodAutoscaler or with the nodes.
-/// - Bare pods, which have no replica count.
-/// - Node autoscalers, because leader election keeps only one replica active anyway.
-pub(super) fn single_replica_warnings(model: &Model) -> Vec<Note> {
-    warn_of_single_replicas(model, single_replicas(model))
-}
-
-/// Warns about the workloads that have a single replica, or one with a zonal volume, only after a change.
-pub fn new_single_replica_warnings([before, after]: [&Model; 2]) -> Vec<Note> {
-    let identity =
-        |model: &Model, index| (model.workload_full_name(index), Spec::of(model).workload(index).has_zonal_volume());
-    let earlier: SortedSet<_> = single_replicas(before).into_iter().map(|index| identity(before, index)).collect();
-    let mut later = single_replicas(after);
-    later.retain(|index| !earlier.contains(&identity(after, *index)));
-    warn_of_single_replicas(after, later)
 }
 
 fn single_replicas(model: &Model) -> Vec<usize> {
@@ -95,31 +77,36 @@ fn single_replicas(model: &Model) -> Vec<usize> {
     (0..model.deployments.len()).filter(is_single).collect()
 }
 
-fn warn_of_single_replicas(model: &Model, workloads: Vec<usize>) -> Vec<Note> {
+/// Warns about workloads with a single replica, separately for those with and without a zonal volume.
+pub(super) fn single_replica_warnings(model: &Model) -> Vec<Diagnostic> {
     let (with_volume, stateless): (Vec<usize>, Vec<usize>) =
-        workloads.into_iter().partition(|index| Spec::of(model).workload(*index).has_zonal_volume());
-    let warn = |indices: &[usize], rest: &str| {
-        let names: Vec<String> = indices.iter().map(|index| model.workload_full_name(*index)).collect();
-        let verb = if names.len() == 1 { "has" } else { "each have" };
+        single_replicas(model).into_iter().partition(|index| Spec::of(model).workload(*index).has_zonal_volume());
+    let name = |index: &usize| model.workload_full_name(*index);
+    let warn = |kind, indices: &[usize], rest: &str| {
+        let verb = if indices.len() == 1 { "has" } else { "each have" };
         let assumed = match indices.iter().filter(|it| Spec::of(model).workload(**it).has_assumed_replicas()).count() {
             0 => "",
             count if count == indices.len() => " (assumed, without spec.replicas)",
             _ => " (assumed for those without spec.replicas)",
         };
-        let text = format!("{} {verb} a single replica{assumed}{rest}", short_list(&names, 4, ListStyle::Commas));
-        (!names.is_empty()).then(|| warning(String::new(), "deployments", text))
+        let names = short_list(indices.iter().map(name), 4, ListStyle::Commas);
+        Diagnostic::new(kind, "", "deployments", format!("{names} {verb} a single replica{assumed}{rest}"))
     };
     let graph = if stateless.is_empty() { ServiceGraph::default() } else { ServiceGraph::of(model) };
-    let safety: Vec<ReplicaSafety> = stateless.iter().map(|index| ReplicaSafety::of(model, &graph, *index)).collect();
-    let unsafe_count = safety.iter().filter(|it| matches!(it, ReplicaSafety::Unsafe(_))).count();
-    let remedy = match unsafe_count {
-        _ if safety.iter().all(|it| *it == ReplicaSafety::Safe) => "run at least 2 replicas",
-        0 => "run at least 2 replicas if the software allows it",
-        count if count == safety.len() => "a second replica is probably not safe",
-        _ => "not all of them can run twice, so see `ekssim advise`",
-    };
-    let until_replaced = format!(", so a node or zone failure causes downtime until a replacement is Ready; {remedy}");
+    let stateless = Diagnostic::of_each(&stateless, name, |indices| {
+        let safety = Vec::from_iter(indices.iter().map(|index| ReplicaSafety::of(model, &graph, *index)));
+        let remedy = match safety.iter().filter(|it| matches!(it, ReplicaSafety::Unsafe(_))).count() {
+            _ if safety.iter().all(|it| *it == ReplicaSafety::Safe) => "run at least 2 replicas",
+            0 => "run at least 2 replicas if the software allows it",
+            count if count == safety.len() => "a second replica is probably not safe",
+            _ => "not all of them can run twice, so see `ekssim advise`",
+        };
+        let rest = format!(", so a node or zone failure causes downtime until a replacement is Ready; {remedy}");
+        warn(DiagnosticKind::SingleReplica, indices, &rest)
+    });
     let until_restored = " with a zonal volume, so a zone failure causes downtime until the zone recovers; \
                           replicate the data to another zone, or use a Multi-AZ service";
-    warn(&stateless, &until_replaced).into_iter().chain(warn(&with_volume, until_restored)).collect()
+    let with_volume =
+        Diagnostic::of_each(&with_volume, name, |it| warn(DiagnosticKind::SingleVolume, it, until_restored));
+    stateless.into_iter().chain(with_volume).collect()
 }

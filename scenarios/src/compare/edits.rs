@@ -222,16 +222,3 @@ pub(super) fn set_at_path(tree: &mut Item, path: &[PathSegment], values: &[Item]
         _ => {}
     }
 }
-
-/// Replaces every source line in `item` with the result of `map_line`.
-pub(super) fn map_source_lines(item: &mut Item, map_line: &dyn Fn(Line) -> Line) {
-    item.line = map_line(item.line);
-    match &mut item.node {
-        Node::List(items) => items.iter_mut().for_each(|item| map_source_lines(item, map_line)),
-        Node::Table(entries) => entries.iter_mut().for_each(|Entry { line, item, .. }| {
-            *line = map_line(*line);
-            map_source_lines(item, map_line);
-        }),
-        _ => {}
-    }
-}

@@ -4,15 +4,13 @@
 use super::edits::{self, Edit};
 use super::inputs::ObjectsWithFileNumbers;
 use super::scenario_trees::EKSCTL_KEY;
-use super::sides::{drop_aws_responses, drop_nodes_of_group};
+use super::sides::drop_aws_responses;
+use crate::load::import::toml_writer::to_toml;
 use crate::read::terraform::text_in;
-use crate::resolve::scenario::node_group_discovery::GroupTags;
 use crate::tables::tree::{Entry, Item, Line, Node};
 use crate::text::environment::{Variables, filled_in};
 use crate::text::yaml::{self, parse_fragment};
-use sim_eks::objects::ScoringStrategy;
-use sim_eks::plan::{Cluster, CreationOptions, NodeGroup};
-use sim_kernel::internal::SortedMap;
+use sim_eks::plan::{Cluster, CreationOptions};
 use std::path::Path;
 
 /// Parses the eksctl `ClusterConfig` in `text` into a tree. Returns an empty tree for invalid text, because the eksctl
@@ -57,12 +55,13 @@ pub(super) fn tree_to_yaml(item: &Item) -> String {
     }
 }
 
-/// The parts of an eksctl file that affect the simulation.
-type SimulatedSettings = (Cluster, CreationOptions, Option<GroupTags>, ScoringStrategy);
+/// Everything that an eksctl file gives the simulation: its cluster, its options and its tables as TOML.
+type SimulatedSettings = (Cluster, CreationOptions, [String; 2]);
 
 fn parse_simulated_settings(text: &str) -> Option<SimulatedSettings> {
-    let file = crate::read::eksctl::parse_with_overrides(Path::new(""), text, &[]).ok()?;
-    Some((file.cluster, file.options, file.tags, file.scoring))
+    let (cluster, file) = crate::read::eksctl::translate(Path::new(""), text, &[]).ok()?;
+    let tables = ["cluster", "scoring_strategy"].map(|key| file.tables.get(key).map(to_toml).unwrap_or_default());
+    Some((cluster, file.options, tables))
 }
 
 /// Detects edits of an eksctl file that do not affect the simulation.
@@ -93,7 +92,7 @@ impl<'t> NoOpEditDetector<'t> {
     }
 }
 
-/// Drops the Node objects and AWS CLI responses that would hide a difference between the old and the new eksctl file.
+/// Drops the AWS CLI responses that would hide a difference between the old and the new eksctl file.
 /// These objects describe the running cluster, so they would override the settings of both files.
 pub(super) fn drop_overriding_objects(
     observed: &mut ObjectsWithFileNumbers,
@@ -101,7 +100,7 @@ pub(super) fn drop_overriding_objects(
     variables: Option<Variables>,
 ) {
     let filled = |text: &str| variables.map_or_else(|| text.to_owned(), |variables| filled_in(text, variables));
-    let [Some((before, .., old_scoring)), Some((after, .., new_scoring))] =
+    let [Some((before, _, [_, old_scoring])), Some((after, _, [_, new_scoring]))] =
         texts.map(|text| parse_simulated_settings(&filled(text)))
     else {
         return;
@@ -115,17 +114,5 @@ pub(super) fn drop_overriding_objects(
     }
     if old.access != new.access || old_scoring != new_scoring {
         drop_aws_responses(observed, &["cluster"]);
-    }
-    for group in &before.node_groups {
-        let is_compatible = |new: &NodeGroup| {
-            (&new.offerings, &new.zones, &new.labels, &new.taints)
-                == (&group.offerings, &group.zones, &group.labels, &group.taints)
-                && new.desired == group.desired
-                && new.min <= group.min
-                && new.max >= group.max
-        };
-        if after.node_groups.iter().any(|new| new.name == group.name && !is_compatible(new)) {
-            drop_nodes_of_group(observed, &group.name, &SortedMap::new());
-        }
     }
 }

@@ -62,8 +62,10 @@ impl ParsedFiles {
         let Diagnostics {
             applied_defaults, warnings, errors, unmodelled_features: not_modelled, first_empty_file, ..
         } = &mut input.diagnostics;
-        let remark_lines = applied_defaults.iter_mut().chain(warnings).chain(errors).map(|remark| &mut remark.line);
-        let lines = remark_lines.chain(not_modelled.values_mut().map(|(_, line)| line));
+        let remark_lines = applied_defaults.iter_mut().chain(errors).map(|remark| &mut remark.line);
+        let lines = remark_lines
+            .chain(warnings.iter_mut().map(|(line, _)| line))
+            .chain(not_modelled.values_mut().map(|(_, line)| line));
         lines.map(|line| &mut line.file).chain(first_empty_file).for_each(|file| *file += offset);
         Ok(input)
     }

@@ -36,12 +36,19 @@ impl ScenarioTrees {
         let mut trees = [before.tables.clone(), after.tables.clone()];
         // Shift the file numbers of the new tree past the old files. File number 0 stands for the scenario that is
         // being run, so it stays 0.
-        edits::map_source_lines(&mut trees[1], &|line| Line {
+        crate::tables::tree::map_source_lines(&mut trees[1], &|line| Line {
             file: if line.file == 0 { 0 } else { line.file + offset },
             ..line
         });
+        let dumps = before.tables.get("observed_cluster").zip(after.tables.get("observed_cluster"));
+        let has_two_dumps = dumps.is_some_and(|(old, new)| !edits::is_equivalent("", old, new));
         for (tree, side) in trees.iter_mut().zip([before, after]) {
             REMARK_KEYS.into_iter().for_each(|key| edits::set_at_path(tree, &[key_segment(key)], &[]));
+            // Two dumps are compared as they are without an eksctl file.
+            if let Some(observed) = side.tables.get("observed_cluster").filter(|_| has_two_dumps) {
+                tree.remove("observed_cluster");
+                tree.set("cluster", observed.clone());
+            }
             if let Some(cluster) = &side.eksctl_file {
                 // A scenario may refer to an eksctl file that is not among the input files.
                 base.files.push(cluster.path.clone());
@@ -107,6 +114,9 @@ impl ScenarioTrees {
             }
         });
         edits::set_at_path(&mut tree, &[key_segment(EKSCTL_KEY)], &[]);
+        if cluster.is_some() {
+            crate::tables::user_input::set_cluster_aside(&mut tree, true);
+        }
         for key in REMARK_KEYS {
             edits::set_at_path(
                 &mut tree,

@@ -18,9 +18,7 @@ use crate::read::terraform::{
     self, Action, DeclaredObject, ObjectIdentity, ResourceChange, TerraformImporter, is_workload_kind,
     object_identities,
 };
-use crate::read::workloads::DEFINED_TWICE_WARNING;
 use crate::tables::imported::Imported;
-use crate::tables::tree::Node as Toml;
 use crate::text::environment::Variables;
 use crate::text::problem::InputErrors;
 use crate::text::yaml::Node;
@@ -140,7 +138,11 @@ impl<'a> ComparisonInputs<'a> {
                 );
             }
         }
-        let sides = [before, after];
+        let mut sides = [before, after];
+        let deployed = sides[BEFORE].as_ref().and_then(|side| Some(side.eksctl_source()?.text.clone()));
+        for file in sides.iter_mut().flatten().flat_map(|side| &mut side.eksctl_file) {
+            file.deployed_text.clone_from(&deployed);
+        }
         let is_empty =
             |side: &Imported| !side.has_cluster() && side.tables.entries().iter().all(|it| it.key == "notes");
         if sides.iter().flatten().all(is_empty) {
@@ -196,8 +198,8 @@ impl<'a> ComparisonInputs<'a> {
         }
         import_input(&mut importer, &self.inputs[side], &self.inputs[side].objects);
         let files = [&self.shared.files[..], &self.inputs[side].files].concat();
-        let imported = importer.finish(files, self.variables)?;
-        Ok(if has_workloads { remove_note(imported, DEFINED_TWICE_WARNING) } else { imported })
+        importer.expects_redefinitions = has_workloads;
+        importer.finish(files, self.variables)
     }
 
     /// Imports only the old or only the new files, as selected by `side`, without the files that both share.
@@ -293,16 +295,4 @@ fn import_input(importer: &mut Importer, input: &ParsedFiles, objects: &[(u32, N
         .iter()
         .for_each(|(file, document)| importer.import_item(*file, InputItem::Terraform(Box::new(document.clone()))));
     importer.diagnostics.merge(input.diagnostics.clone());
-}
-
-fn remove_note(mut imported: Imported, text: &str) -> Imported {
-    imported.notes.retain(|note| note.text != text);
-    if let Toml::Table(entries) = &mut imported.tables.node {
-        for entry in entries.iter_mut().filter(|entry| entry.key == "notes") {
-            if let Toml::List(notes) = &mut entry.item.node {
-                notes.retain(|note| note.text("text") != Some(text));
-            }
-        }
-    }
-    imported
 }

@@ -1,5 +1,6 @@
 //! Tells the workloads that users depend on from background work, and from the cluster's own components.
 
+use super::add_ons::is_add_on;
 use crate::known::known_software::is_data_store_image;
 use crate::known::library::ADD_ON_NAMESPACES;
 use sim_eks::Model;
@@ -21,23 +22,32 @@ const CONTROLLER_NAMESPACES: [&str; 12] = [
     "kyverno",
 ];
 
-/// Returns whether a service is public, or a public service needs it or probably calls it, at any depth. A known database
-/// or broker counts too, because the addresses in its callers are often in Secrets.
+/// Returns whether a service is public, or a public service or an application needs it or probably calls it, at any depth.
+/// A known database or broker counts too, because the addresses in its callers are often in Secrets.
 pub fn is_user_facing(model: &Model, graph: &ServiceGraph, index: usize) -> bool {
     let (services, service) = (graph.services(), &graph.services()[index]);
     let is_store = |member: &usize| {
         let image = model.deployments.get(*member).and_then(|it| it.control.start.image.name.as_deref());
         image.is_some_and(is_data_store_image) || Spec::of(model).workload(*member).store().is_some()
     };
+    // The caller's own callers may be unknown, as when its proxy settings are in an image.
+    let is_own = |caller: usize| {
+        services[caller].is_public || services[caller].members.iter().any(|it| is_application(model, *it))
+    };
     service.is_public
         || service.is_dependency
         || service.members.iter().any(is_store)
-        || graph.probably_affected(index).into_iter().chain(graph.dependents(index)).any(|it| services[it].is_public)
+        || graph.probably_affected(index).into_iter().chain(graph.dependents(index)).any(is_own)
 }
 
-/// Returns whether the cluster runs anything but system components. A public service counts in any namespace.
+/// Returns whether a workload is part of the user's own application, and neither an add-on nor a Job.
+pub fn is_application(model: &Model, workload: usize) -> bool {
+    model.deployments.get(workload).is_some_and(|it| it.control.job.is_none()) && !is_add_on(model, workload)
+}
+
+/// Returns whether the cluster runs anything but add-ons.
 pub fn has_application(model: &Model) -> bool {
-    model.deployments.iter().any(|workload| !is_system_namespace(&workload.namespace))
+    (0..model.deployments.len()).any(|workload| !is_add_on(model, workload))
         || !model.objects.service_map.entry_points.is_empty()
 }
 

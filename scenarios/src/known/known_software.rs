@@ -32,6 +32,8 @@ pub(crate) struct Row {
     pub is_proxy: bool,
     /// A risk that the simulation leaves out.
     pub warning: &'static str,
+    /// Whether `warning` says that the simulation is kinder than the software.
+    pub is_unjudged: bool,
     /// The condition under which `warning` does not apply.
     pub unless: &'static str,
     /// Whether a source follows the row's last fact.
@@ -114,6 +116,7 @@ impl Row {
             "tolerates" => self.tolerates = Some(number(value)),
             "proxy" => self.is_proxy = value == "true",
             "warning" => self.warning = value,
+            "unjudged" => (self.warning, self.is_unjudged) = (value, true),
             "unless" => self.unless = value,
             "source" => {}
             _ => unreachable!("known.txt has no key {key}"),

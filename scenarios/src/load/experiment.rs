@@ -8,7 +8,7 @@ use crate::tables::resource_ids::ResourceIds;
 use crate::tables::set_overrides::split_key_path;
 use crate::tables::tree::Item;
 use crate::text::problem::InputErrors;
-use sim_eks::plan::Note;
+use sim_eks::internal::Diagnostic;
 use std::path::Path;
 
 /// The scenario keys whose `--set` overrides are deferred until the experiment's faults and duration have been added.
@@ -23,7 +23,7 @@ pub(crate) fn read(request: &Request<'_>, extras: Extras<'_>) -> Result<Scenario
     if let Some(error) = extras.imported.and_then(Imported::missing_workloads_error) {
         return Err(error.clone().into());
     }
-    let source = |tables: Item, notes: Vec<Note>| ScenarioSource {
+    let source = |tables: Item, notes: Vec<Diagnostic>| ScenarioSource {
         name: path.file_stem().unwrap_or_default().to_string_lossy().into_owned(),
         file: path.to_owned(),
         folder: path.parent().unwrap_or(Path::new("")).to_owned(),

@@ -30,7 +30,7 @@ use crate::read::telemetry::Telemetry;
 use crate::read::terraform;
 use crate::read::workloads;
 use crate::resolve::scenario::defects;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics, IgnoredField, Impact};
+use crate::tables::diagnostics::{Diagnostics, IgnoredField, Impact, Message};
 use crate::tables::imported::{EksctlSource, Imported};
 use crate::tables::manifests::Manifests;
 use crate::tables::resource_ids::ResourceIds;
@@ -42,7 +42,8 @@ use crate::text::environment::{Variables, filled_in};
 use crate::text::problem::{InputError, InputErrors};
 use crate::text::yaml::{Node, Redaction};
 pub use input_files::InputFiles;
-use sim_eks::plan::{Note, NoteKind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::plan::Note;
 use sim_kernel::internal::CompactSort;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -86,6 +87,16 @@ pub fn import_into(architecture: &Architecture, filenames: &Filenames<'_>) -> Re
     InputFiles::from(filenames).import_into(architecture)
 }
 
+/// Removes the fields of an object that the importer neither reads nor reports. Importing the trimmed object gives the
+/// same model as importing the original.
+///
+/// `object` is one Kubernetes object with its `kind`, or one AWS CLI response. An unsupported object keeps only its
+/// kind, name and namespace. Strings that the importer does not read are redacted. Strings that it reads are kept,
+/// including environment variables and arguments.
+pub fn trim_object(object: &mut serde_json::Value) {
+    fields::trim_unread(object, |node| Importer::default().import_object(1, node));
+}
+
 /// Sorts the imported objects. Their order gives pods their numbers, and with them their random draws.
 fn sort_objects_by_name(tables: &mut Item) {
     let crate::tables::tree::Node::Table(entries) = &mut tables.node else { return };
@@ -117,6 +128,8 @@ pub(crate) struct Importer {
     /// Whether the input is one side of a comparison. If so, broken routes are reported by the comparison, not by the
     /// importer.
     is_compared: bool,
+    /// Whether manifests are meant to replace the workloads of a dump, which then needs no warning.
+    pub expects_redefinitions: bool,
 }
 
 /// The text of an eksctl file or a scenario file, which is parsed after all files are read.
@@ -238,12 +251,19 @@ impl Importer {
         }
         tables = user_input::merge_files(&tables, &links.into());
         sort_objects_by_name(&mut tables);
-        // An eksctl file or a comparison may change the nodes, after which pods may really not fit.
-        let is_only_a_dump = cluster.is_none() && !self.is_compared;
-        if let Some(nodes) =
-            tables.get("observed_nodes").filter(|_| is_only_a_dump && self.object_counts.contains_key("Pod"))
+        let is_from_aws = tables.get("cluster").is_some_and(|it| addresses.get(it.line).is_none());
+        let as_import = |mut tables, eksctl_file: Option<EksctlSource>| {
+            if eksctl_file.is_some() {
+                user_input::set_cluster_aside(&mut tables, is_from_aws);
+            }
+            Imported::of_tables(files.clone(), eksctl_file, tables)
+        };
+        // A comparison may change the nodes, after which pods may really not fit.
+        if let Some(nodes) = tables.get("observed_nodes")
+            && !self.is_compared
+            && self.object_counts.contains_key("Pod")
         {
-            for gap in model_gaps::find(&Imported::of_tables(files.clone(), None, tables.clone())) {
+            for gap in model_gaps::find(&as_import(tables.clone(), cluster.clone())) {
                 self.diagnostics.add_defect(nodes.line, gap);
             }
         }
@@ -251,23 +271,20 @@ impl Importer {
             merge_scenario_files(&tables, cluster.as_ref(), scenario_files, &files, variables, diagnostics)
         };
         let invalid = optional_settings::remove_invalid(&mut self.scenario_files, &files, &|scenario_files| {
-            let (mut tables, eksctl_file) = merge(scenario_files, &mut Diagnostics::default())?;
-            if eksctl_file.is_some() {
-                user_input::remove_cluster(&mut tables);
-            }
-            Ok(Imported::of_tables(files.clone(), eksctl_file, tables))
+            let (tables, eksctl_file) = merge(scenario_files, &mut Diagnostics::default())?;
+            Ok(as_import(tables, eksctl_file))
         });
         let unused_files = invalid.iter().map(|file| file.path.clone()).collect();
         self.diagnostics.skipped_files.splice(..0, invalid);
         let (mut tables, cluster) = merge(&self.scenario_files, &mut self.diagnostics)?;
         let scenario_files = self.scenario_files.iter().map(|scenario_file| scenario_file.file_number).collect();
         tables = self.telemetry.add_derived_settings(tables, scenario_files, &mut self.diagnostics);
-        if let Some(line) = cluster.as_ref().and_then(|_| user_input::remove_cluster(&mut tables)) {
+        if let Some(line) = cluster.as_ref().and_then(|_| user_input::set_cluster_aside(&mut tables, is_from_aws)) {
             let text =
                 "ignored, because the eksctl file sets the version, zones and node groups, including their sizes and \
-                 update settings. Omit the eksctl file to use the values of the running cluster"
+                 update settings. Omit the eksctl file to use these values"
                     .to_owned();
-            self.diagnostics.warnings.push(Diagnostic { line, subject: "cluster".to_owned(), text });
+            self.diagnostics.warn(DiagnosticKind::IgnoredInput, line, "cluster", text);
         }
         let has_autoscaler_manifest = tables.get("autoscaler").is_some_and(|table| table.get("image").is_some());
         if let Some(hint) = self.missing_workload_hint.as_ref().filter(|_| has_autoscaler_manifest)
@@ -283,13 +300,17 @@ impl Importer {
             .or(self.diagnostics.first_empty_file.map(WorkloadHint::of_empty_file))
             .filter(|_| !crate::tables::imported::has_workloads(&tables));
         if let Some(hint) = &hint {
-            self.diagnostics
-                .warnings
-                .insert(0, Diagnostic { line: hint.line, subject: "workloads".to_owned(), text: hint.error_message() });
+            self.diagnostics.warnings.insert(
+                0,
+                (hint.line, Diagnostic::new(DiagnosticKind::NoWorkloads, "", "workloads", hint.error_message())),
+            );
         }
         let no_workload = hint
             .filter(WorkloadHint::user_expects_workloads)
             .map(|hint| error_at(&files, hint.line, "", hint.error_message()));
+        self.diagnostics
+            .warnings
+            .retain(|(_, it)| it.kind != DiagnosticKind::DefinedTwice || !self.expects_redefinitions);
         let defects = std::mem::take(&mut self.diagnostics.defects).into_iter().map(|mut found| {
             found.defect.source = format_place(found.line, &files, &addresses);
             defects::to_table(&found.defect, found.since_version)
@@ -331,22 +352,24 @@ fn merge_scenario_files(
         let read = tree::parse_file(text, *file)
             .map_err(|error| InputError::new(path, error.line, "", format!("invalid TOML: {}", error.message)))?;
         let (mut scenario, ignored) = user_input::extract_user_keys(read);
-        diagnostics.warnings.extend(ignored.into_iter().map(|(subject, line, text)| Diagnostic {
-            line,
-            subject,
-            text,
-        }));
+        for (subject, line, text) in ignored {
+            diagnostics.warn(DiagnosticKind::IgnoredInput, line, subject, text);
+        }
         if let Some(named) =
             user_input::resolve_paths_and_take_eksctl_path(&mut scenario, path.parent().unwrap_or(Path::new("")))
         {
-            cluster = Some(EksctlSource { text: eksctl::read_with_substitution(&named, variables)?, path: named });
+            cluster = Some(EksctlSource {
+                deployed_text: None,
+                text: eksctl::read_with_substitution(&named, variables)?,
+                path: named,
+            });
         }
         for (key, [old, new]) in user_input::replaced_service_limits(&tables, &scenario) {
             let name =
                 |item: &Item| files[item.line.file.max(1) as usize - 1].file_name().unwrap_or_default().display();
             let [old_place, new_place] = [old, new].map(|item| format!("{}:{}", name(item), item.line.number));
             let text = format!("{key} is set in {old_place} and in {new_place}, and the second applies");
-            diagnostics.warnings.push(Diagnostic { line: new.line, subject: "service_limits".to_owned(), text });
+            diagnostics.warn(DiagnosticKind::IgnoredInput, new.line, "service_limits", text);
         }
         tables = user_input::merge_files(&tables, &scenario);
     }
@@ -354,8 +377,8 @@ fn merge_scenario_files(
 }
 
 /// Converts invalid values into input errors, up to [`ERRORS_MAX`].
-fn invalid_value_errors(invalid: Vec<Diagnostic>, files: &[PathBuf], addresses: &TerraformAddresses) -> InputErrors {
-    let error = |Diagnostic { line, subject, text }| match addresses.get(line) {
+fn invalid_value_errors(invalid: Vec<Message>, files: &[PathBuf], addresses: &TerraformAddresses) -> InputErrors {
+    let error = |Message { line, subject, text }| match addresses.get(line) {
         Some(address) => error_at(files, Line { number: 0, ..line }, &format!("{address}: {subject}"), text),
         None => error_at(files, line, &subject, text),
     };
@@ -384,7 +407,11 @@ fn single_eksctl_file(
         return Err(InputError::new(&path(second), 0, "", problem).into());
     }
     let filled = |text: String| variables.map_or_else(|| text.clone(), |variables| filled_in(&text, variables));
-    Ok(found.into_iter().next().map(|file| EksctlSource { path: path(&file), text: filled(file.text) }))
+    Ok(found.into_iter().next().map(|file| EksctlSource {
+        deployed_text: None,
+        path: path(&file),
+        text: filled(file.text),
+    }))
 }
 
 /// Formats a position with the name of its file, such as `web.yaml:12`.
@@ -406,43 +433,32 @@ fn notes_from_diagnostics(
         }
     }
     let place = |line: Line| format_place(line, files, addresses);
-    let to_notes = |kind: NoteKind, remarks: Vec<Diagnostic>| {
-        remarks.into_iter().map(move |remark| Note {
-            kind,
-            place: place(remark.line),
-            field: remark.subject,
-            text: remark.text,
-        })
-    };
-    let unmodelled_notes = diagnostics.unmodelled_features.into_iter().map(|(name, (count, line))| {
+    let mut all = Vec::new();
+    for file in diagnostics.skipped_files {
+        all.push(Diagnostic::new(file.kind, import_notes::SKIPPED_FILE_PLACE, file.short_name(), file.text));
+    }
+    for (line, warning) in diagnostics.warnings {
+        all.push(Diagnostic { place: place(line), ..warning });
+    }
+    for Message { line, subject, text } in diagnostics.applied_defaults {
+        all.push(Diagnostic::new(DiagnosticKind::AppliedDefault, place(line), subject, text));
+    }
+    for (name, (count, line)) in diagnostics.unmodelled_features {
         let text = if count == 1 { "once".to_owned() } else { format!("{count} times") };
-        Note { kind: NoteKind::NotModelled, place: place(line), field: name, text }
-    });
-    let skipped_files = diagnostics.skipped_files.into_iter().map(|file| Note {
-        kind: NoteKind::Warning,
-        place: import_notes::SKIPPED_FILE_PLACE.to_owned(),
-        field: file.short_name(),
-        text: file.text,
-    });
-    let mut notes: Vec<Note> = skipped_files
-        .chain(to_notes(NoteKind::Warning, diagnostics.warnings))
-        .chain(to_notes(NoteKind::Filled, diagnostics.applied_defaults))
-        .chain(unmodelled_notes)
-        .collect();
-    let mut tables: Vec<Table> = notes.iter().map(import_notes::note_to_table).collect();
-    for (note, table) in notes.iter().zip(&mut tables) {
-        if let Some(&(key, count)) = diagnostics.unknown_dependency_warnings.get(&note.text) {
-            table.set_integer(key, Line::default(), count);
-        }
+        all.push(Diagnostic::new(DiagnosticKind::NotModeled, place(line), name, text));
     }
     for (field, IgnoredField { impact, text, count, line }) in diagnostics.ignored_fields {
-        let kind = if impact == Impact::Warn { NoteKind::Warning } else { NoteKind::NotModelled };
+        let kind = if impact == Impact::Warn { DiagnosticKind::UnreadField } else { DiagnosticKind::NotModeled };
         let text = if count == 1 { text } else { format!("{text} ({count} times)") };
-        let note = Note { kind, place: place(line), field, text };
-        tables.push(import_notes::note_to_table(&note));
-        notes.push(note);
+        all.push(Diagnostic::new(kind, place(line), field, text));
     }
-    (notes, tables)
+    let mut tables: Vec<Table> = all.iter().map(import_notes::note_to_table).collect();
+    for (note, table) in all.iter().zip(&mut tables) {
+        if let Some(&count) = diagnostics.unknown_dependency_warnings.get(&note.object) {
+            table.set_integer(&note.object, Line::default(), count);
+        }
+    }
+    (all.iter().map(Diagnostic::to_note).collect(), tables)
 }
 
 impl Imported {

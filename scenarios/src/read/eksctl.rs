@@ -1,4 +1,4 @@
-//! Reads an eksctl `ClusterConfig` (`eksctl.io/v1alpha5`) into a [`Cluster`], or reports all its errors.
+//! Translates an eksctl `ClusterConfig` (`eksctl.io/v1alpha5`) to scenario tables, or reports all its errors.
 //!
 //! Each field is used, reported in a note as not modeled, or rejected as unknown with a suggestion. Notes and errors
 //! give the field's line. eksctl's defaults are applied, and a note reports each one.
@@ -33,13 +33,16 @@ mod vpc;
 pub(crate) use creation_options::VPC_CNI_VARIABLES;
 
 use crate::known::catalogue::{self, VERSIONS, VERSIONS_OF_EKS};
-use crate::resolve::scenario::ClusterInput;
+use crate::resolve::scenario::eksctl_tables::{Translation, resolve_alone};
 use crate::tables::set_overrides::KeyOverride;
+use crate::tables::table_builder::Table;
+use crate::tables::tree::{Item, Line};
 use crate::text::environment::{Variables, filled_in};
 use crate::text::problem::{InputError, InputErrors, did_you_mean};
 use crate::text::source;
 use crate::text::yaml::{Node, parse_documents, truncate_for_message};
 use findings::Findings;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{Cluster, CreationOptions, KubernetesVersion, Note};
 use std::path::Path;
 
@@ -83,8 +86,22 @@ pub fn read_with(path: &Path, variables: Option<Variables>) -> Result<ClusterFil
 /// # Errors
 /// Returns all errors in the text.
 pub fn parse(file: &Path, text: &str) -> Result<ClusterFile, InputErrors> {
-    let ClusterInput { cluster, options, notes, .. } = parse_with_overrides(file, text, &[])?;
-    Ok(ClusterFile { cluster, wishes: options, notes })
+    Ok(parse_with_diagnostics(file, text)?.0)
+}
+
+/// Like [`read_with`], with the diagnostics from which the notes are written.
+///
+/// # Errors
+/// Same as [`read`].
+#[doc(hidden)]
+pub fn check_file(path: &Path, variables: Option<Variables>) -> Result<(ClusterFile, Vec<Diagnostic>), InputErrors> {
+    parse_with_diagnostics(path, &read_with_substitution(path, variables)?)
+}
+
+fn parse_with_diagnostics(file: &Path, text: &str) -> Result<(ClusterFile, Vec<Diagnostic>), InputErrors> {
+    let (cluster, Translation { tables, options, mut notes }) = translate(file, text, &[])?;
+    notes.extend(resolve_alone(file, &tables)?.1);
+    Ok((ClusterFile { cluster, wishes: options, notes: notes.iter().map(Diagnostic::to_note).collect() }, notes))
 }
 
 /// Reads a file's text and substitutes its placeholders.
@@ -101,12 +118,12 @@ pub(crate) fn read_with_substitution(path: &Path, variables: Option<Variables>) 
     Ok(variables.map_or_else(|| text.clone(), |variables| filled_in(&text, variables)))
 }
 
-/// Like [`parse`], but applies `--set` overrides first.
-pub(crate) fn parse_with_overrides(
+/// Applies `--set` overrides to the YAML, validates it and translates it. Also returns the cluster of the file alone.
+pub(crate) fn translate(
     file: &Path,
     text: &str,
     key_overrides: &[KeyOverride],
-) -> Result<ClusterInput, InputErrors> {
+) -> Result<(Cluster, Translation), InputErrors> {
     let mut findings = Findings::new(file);
     let documents = parse_documents(file, text.strip_prefix('\u{feff}').unwrap_or(text))?;
     findings.add_errors(documents.duplicate_keys);
@@ -121,46 +138,52 @@ pub(crate) fn parse_with_overrides(
     let version = read_version(root, &mut findings);
     let mut network = region.map(|region| network::read(root, region, &mut findings));
     let node_groups = node_groups::read(root, &name, network.as_mut(), &mut findings);
-    let fargate_profiles = fargate::read(root, network.as_ref(), &mut findings);
+    let fargate_profiles = fargate::read(root, network.as_mut(), &mut findings);
     if node_groups.iter().all(|group| group.desired == 0) && !is_feature_enabled(root, "autoModeConfig") {
         let text = match fargate_profiles.is_empty() {
             true => "the cluster starts without nodes, so pods are unschedulable",
             false => "the cluster starts without nodes, so pods that no Fargate profile selects are unschedulable",
         };
-        findings.note_applied_default(0, "nodeGroups", text);
+        findings.add_note(DiagnosticKind::CommonWeakness, 0, "nodeGroups", text);
     }
     cluster_validation::check(root, network.as_ref(), &mut findings);
     rejected_settings::check(root, version, &node_groups, &mut findings);
-    if let Some(network) = &network {
-        network_lint::check(root, network, &node_groups, &fargate_profiles, &mut findings);
-    }
     let control_plane = control_plane::read_parameters(root, &mut findings);
     let scoring = scheduler::scoring_strategy(root, &mut findings);
-    let notes = findings.into_notes()?;
+    findings.check()?;
     let network = network.expect("a region that is missing or unknown is an error");
-    let region = network.region.name.to_owned();
-    let cluster = Cluster {
-        name,
-        region,
-        version,
-        zones: network.zones,
-        node_groups,
-        fargate_profiles,
-        daemon_sets: catalogue::daemon_sets(),
-        zonal_shift: is_feature_enabled(root, "zonalShiftConfig"),
-        network: network.vpc,
-    };
+    let line_of = |key| Line::from(vpc::nested_field(root, "metadata", key).map_or(root.line, |entry| entry.line));
+    let (line, mut cluster) = (line_of("name"), Table::new(line_of("name")));
+    cluster.set_text("name", line, name).set_text("region", line_of("region"), network.region.name);
+    cluster.set_text("version", line_of("version"), format!("{}.{}", version.major, version.minor));
+    for (key, in_cluster) in [("zones", true), ("control_plane_zones", false)] {
+        let names = network.zones.iter().filter(|zone| zone.in_cluster == in_cluster).map(|zone| zone.name.clone());
+        cluster.set_text_list(key, root.get("availabilityZones").map_or(line, |it| it.line.into()), names);
+    }
+    if is_feature_enabled(root, "zonalShiftConfig") {
+        cluster.set_flag("zonal_shift", line, true);
+    }
+    cluster.set_table_list("node_groups", line, node_groups.into_iter().map(|group| group.table));
+    cluster.set_table_list("fargate_profiles", line, fargate_profiles);
+    if let Some([min, max]) = creation_options::coredns_autoscaling(root) {
+        let mut coredns = Table::new(line);
+        coredns.set_integer("min_replicas", line, min.into()).set_integer("max_replicas", line, max.into());
+        cluster.set_subtable("coredns", coredns);
+    }
+    let mut tables = Table::new(line);
+    tables
+        .set_subtable("cluster", cluster)
+        .set_subtable("network", network.into_table())
+        .set_subtable("scoring_strategy", scoring);
+    let tables = Item::from(tables);
+    let (mut cluster, _) = resolve_alone(file, &tables)?;
+    for (kind, text) in catalogue::price(&mut cluster.node_groups, &cluster.region).diagnostics(&cluster.region) {
+        findings.add_note(kind, 0, "metadata.region", text);
+    }
+    network_lint::check(root, &cluster, &mut findings);
     let mut options = creation_options::read_options(root);
     options.parameters.extend(control_plane);
-    let tags = Some(tags::read(root, &cluster));
-    Ok(ClusterInput {
-        cluster,
-        options,
-        scoring,
-        tags,
-        coredns_autoscaling: creation_options::coredns_autoscaling(root),
-        notes,
-    })
+    Ok((cluster, Translation { tables, options, notes: findings.into_notes() }))
 }
 
 /// Finds the ClusterConfig in a file. The file must have exactly one, but may also contain Kubernetes lists and other
@@ -304,13 +327,13 @@ fn read_version(root: &Node, findings: &mut Findings<'_>) -> KubernetesVersion {
             if version.minor < *VERSIONS_OF_EKS.start() {
                 let text =
                     format!("EKS no longer supports Kubernetes {text} and eksctl rejects it; it is simulated anyway");
-                findings.add_warning(line, field, text);
+                findings.add_note(DiagnosticKind::Version, line, field, text);
             } else if version.minor > *VERSIONS_OF_EKS.end() {
                 let text = format!(
                     "Kubernetes {text} is newer than the newest EKS version that ekssim knows (1.{})",
                     VERSIONS_OF_EKS.end()
                 );
-                findings.add_warning(line, field, text);
+                findings.add_note(DiagnosticKind::Version, line, field, text);
             }
             version
         }

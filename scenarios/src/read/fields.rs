@@ -6,7 +6,7 @@
 //!
 //! If an ignored field can change whether a scenario passes, the field is reported as a note of kind `Warning`, next to
 //! the verdict. `ekssim snapshot` also uses the marks on the values, to drop unneeded fields from objects (see
-//! [`trim_object`]).
+//! [`trim_unread`]).
 
 mod ignored_fields;
 mod invalid_values;
@@ -16,8 +16,7 @@ mod unsupported_kinds;
 
 pub(crate) use ignored_fields::report_ignored_fields;
 pub(crate) use invalid_values::report_invalid_values;
-pub(crate) use trim::json_to_node;
-pub use trim::trim_object;
+pub(crate) use trim::{json_to_node, trim_unread};
 pub(crate) use unsupported_kinds::{is_harmless_kind, is_passive_kind, report_unsupported_object};
 
 use crate::tables::diagnostics::Impact;

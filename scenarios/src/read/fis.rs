@@ -27,7 +27,7 @@ use schedule::{ActionTimes, FIRST_ACTION_TIME};
 use settings::Settings;
 pub(crate) use settings::is_setting;
 use sim_eks::Model;
-use sim_eks::plan::Note;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::quantity::show_duration;
 use sim_kernel::{SimDuration, SimTime};
 use std::path::Path;
@@ -97,7 +97,7 @@ impl Experiment {
         ids: &ResourceIds,
         input: UserInput,
         sets: &[String],
-    ) -> Result<(Item, Vec<Note>), InputErrors> {
+    ) -> Result<(Item, Vec<Diagnostic>), InputErrors> {
         let findings = Findings::new(&self.path);
         let context = Context { experiment: self, model, ids, input, settings: Settings::read(sets, self)?, findings };
         example::warn_about_examples(input, &context.findings);
@@ -110,7 +110,7 @@ impl Experiment {
         }
         if let Some(alarm) = self.alarm.as_ref().filter(|_| !self.has_ended) {
             let text = "CloudWatch alarms are not evaluated, so the simulated experiment never stops early";
-            context.findings.warn(alarm, text);
+            context.findings.warn(DiagnosticKind::Approximation, alarm, text);
         }
         if steps.is_empty() && !context.findings.has_errors() {
             context.findings.reject_experiment_without_faults();
@@ -165,7 +165,7 @@ fn add_steps<'a>(context: &Context<'_>, action: &'a Action, slot: ActionTimes, s
     let name = &action.name.value;
     if context.settings.skipped_actions.contains(name) {
         let text = format!("{name} ({}) is not simulated, because of fis.skip", action.id.value);
-        return context.findings.warn(&action.name, text);
+        return context.findings.warn(DiagnosticKind::RunSetup, &action.name, text);
     }
     for (index, mut step) in actions::convert(context, action).into_iter().enumerate() {
         step.duration = step.duration.map(|planned| slot.effect_duration(planned));

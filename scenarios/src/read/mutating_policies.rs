@@ -4,9 +4,10 @@
 
 use super::releases::is_live;
 use super::terraform::text_in;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use crate::text::yaml::Node;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::spec::Spec;
 
 /// The API group of each policy engine, its kinds that can mutate, and the keys under which they say how.
@@ -39,7 +40,7 @@ pub(crate) fn warn(file: u32, object: &Node, diagnostics: &mut Diagnostics) -> b
         fields.join(", ")
     );
     let subject = format!("{}{}", Spec::MUTATED_FIELD_PREFIX, fields.join(" "));
-    diagnostics.warnings.push(Diagnostic { line: Line { file, ..Line::from(object.line) }, subject, text });
+    diagnostics.warn(DiagnosticKind::Approximation, Line { file, ..Line::from(object.line) }, subject, text);
     true
 }
 

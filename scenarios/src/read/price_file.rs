@@ -6,7 +6,8 @@ use crate::known::catalogue::{instance_type, instance_type_names};
 use crate::text::problem::{InputError, InputErrors, did_you_mean, quoted, truncated_input};
 use crate::text::source;
 use crate::text::source::table::{ERRORS_MAX, FileNote, NumberFormat, Row, Table, skipped_totals_warning};
-use sim_eks::plan::{Note, NoteKind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::plan::Note;
 use sim_eks::quantity::counted;
 use sim_eks::{DECLARATIONS, Plan};
 use sim_kernel::internal::SortedMap;
@@ -143,7 +144,7 @@ impl<'a> PriceReader<'a> {
                 truncated_input(item),
                 truncated_input(row.get(price_column + 1))
             );
-            self.notes.push((NoteKind::Warning, text));
+            self.notes.push((DiagnosticKind::Assumption, text));
         }
         let (prices, name) = match (instance_type(item), price_parameter_path(item)) {
             (Some(_), _) => (&mut self.instance_prices, item),
@@ -178,11 +179,11 @@ impl<'a> PriceReader<'a> {
 
     fn into_prices(self) -> CustomPrices {
         let file = self.table.file_name();
-        let note = |kind, text| Note { kind, place: file.clone(), field: "prices".to_owned(), text };
+        let note = |kind, text| Diagnostic::new(kind, file.clone(), "prices", text).to_note();
         let (instances, services) = (self.instance_prices.len(), self.service_prices.len());
         let text =
             format!("custom prices for {} and {}", counted(instances, "instance type"), counted(services, "service"));
-        let mut notes = vec![note(NoteKind::Filled, text)];
+        let mut notes = vec![note(DiagnosticKind::AppliedDefault, text)];
         notes.extend(self.notes.into_iter().take(ERRORS_MAX).map(|(kind, text)| note(kind, text)));
         let mut sets: Vec<String> =
             self.service_prices.iter().map(|(path, (_, usd))| format!("{path}={usd}")).collect();

@@ -4,9 +4,10 @@
 //! Application. It counts as read if its rendered objects are in the input too, or if it comes from a running cluster
 //! together with that cluster's workloads. An Application of plain manifests counts as read with its whole directory.
 
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use crate::text::yaml::Node;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::spec::Spec;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use std::path::{Path, PathBuf};
@@ -173,7 +174,7 @@ impl Releases {
                 "its workloads are not in the input; render them with {command}, and pass the output to -f. If they \
                  are there, add --set rendered=NAME"
             );
-            diagnostics.warnings.push(Diagnostic { line: *line, subject, text });
+            diagnostics.warn(DiagnosticKind::Unrendered, *line, subject, text);
         }
     }
 }

@@ -41,7 +41,7 @@ mod unsupported_formats;
 mod user_data;
 
 use super::releases::Release;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::object_references::Reference;
 use crate::tables::terraform_addresses::TerraformAddresses;
 use crate::tables::tree::Line;
@@ -55,6 +55,7 @@ pub(crate) use observed_objects::{
 use output::TranslationOutput;
 pub(crate) use parser::{PlanOrState, read};
 pub(crate) use prior_state::Action;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::SortedMap;
 pub(crate) use unsupported_formats::{BINARY_PLAN_ERROR, SOURCE_CODE_ERROR, is_source_file, unsupported_format_error};
 
@@ -158,7 +159,7 @@ impl TerraformImporter {
                 helm_releases::translate(&inventory, &cluster, &mut output);
             }
             Err((file, text)) => {
-                output.diagnostics.errors.push(Diagnostic {
+                output.diagnostics.errors.push(Message {
                     line: Line { file, number: 0 },
                     subject: String::new(),
                     text,
@@ -168,12 +169,15 @@ impl TerraformImporter {
         if !is_compared && output.is_empty() && output.diagnostics.errors.is_empty() {
             let text = "expected an EKS cluster, a VPC or a database, found none of them; pass the plan or state of the \
                         root module that has aws_eks_cluster";
-            let remarks = if self.observed_objects.is_empty() {
-                &mut output.diagnostics.errors
+            if self.observed_objects.is_empty() {
+                output.diagnostics.errors.push(Message {
+                    line: whole_file,
+                    subject: "resources".to_owned(),
+                    text: text.to_owned(),
+                });
             } else {
-                &mut output.diagnostics.warnings
-            };
-            remarks.push(Diagnostic { line: whole_file, subject: "resources".to_owned(), text: text.to_owned() });
+                output.diagnostics.warn(DiagnosticKind::IgnoredInput, whole_file, "resources", text);
+            }
         }
         let (has_unknown_routes, releases) = (output.has_unknown_routes, std::mem::take(&mut output.releases));
         let (objects, addresses) = output.finish(is_compared);

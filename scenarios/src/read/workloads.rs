@@ -5,7 +5,6 @@
 
 mod addresses;
 mod affinity;
-mod aggregated_notes;
 mod autoscaling;
 mod bare_pods;
 mod buffered_diagnostics;
@@ -68,7 +67,6 @@ pub(crate) use pod_sets::{PodSet, WorkloadAddress, is_template_label};
 use pod_templates::PodTemplateContext;
 use priority_classes::PriorityClasses;
 use quotas::Quotas;
-pub(crate) use registry::DEFINED_TWICE_WARNING;
 use registry::{
     CreationSortKey, Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, WorkloadSource, controller_reference,
 };

@@ -19,7 +19,8 @@ use crate::text::source::table::{
     Decimal, ERRORS_MAX, FileNote, NumberFormat, Row, Table, TimeFormatDetector, TimeParser, is_null, is_totals_label,
     parse_elapsed_nanos, skipped_totals_warning,
 };
-use sim_eks::plan::{Note, NoteKind, PlannedWorkload, PodTrace, SchedulingConstraints, TracePod, WorkloadSettings};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::plan::{Note, PlannedWorkload, PodTrace, SchedulingConstraints, TracePod, WorkloadSettings};
 use sim_eks::quantity::{Resources, counted, show_duration};
 use sim_kernel::{Digest, SimDuration, SimTime};
 use std::collections::BTreeMap;
@@ -393,7 +394,7 @@ impl<'a> TraceReader<'a> {
     fn into_trace(mut self, text: &str, end: SimTime, first_shape: u32) -> ParsedTrace {
         self.pods.sort_by_key(|row| row.arrival); // stable, so ties keep the file's order
         let file = self.table.file_name();
-        let note = |(kind, text)| Note { kind, place: file.clone(), field: "pods".to_owned(), text };
+        let note = |(kind, text)| Diagnostic::new(kind, file.clone(), "pods", text).to_note();
         let notes = self.notes(end).into_iter().map(note).collect();
         let mut shapes: Vec<(PodRequests, u32)> = self.shape_indices.into_iter().collect();
         shapes.sort_by_key(|(_, shape)| *shape);
@@ -416,13 +417,13 @@ impl<'a> TraceReader<'a> {
         if self.pods_running_at_start > 0 {
             let running = counted(self.pods_running_at_start, "pod");
             notes.push((
-                NoteKind::Filled,
+                DiagnosticKind::AppliedDefault,
                 format!("running in the trace at {from}, and so created at the start of the run: {running}"),
             ));
         }
         if self.pods_before_window > 0 {
             notes.push((
-                NoteKind::Filled,
+                DiagnosticKind::AppliedDefault,
                 format!("{} of {all} pods end before {from} and are skipped", self.pods_before_window),
             ));
         }
@@ -430,14 +431,17 @@ impl<'a> TraceReader<'a> {
         let left = end.saturating_since(last).as_nanos() / 1_000_000_000;
         notes.push(match late {
             0 => (
-                NoteKind::Filled,
+                DiagnosticKind::AppliedDefault,
                 format!("{}; the last one arrives {left} s before the end of the run", counted(pods, "pod")),
             ),
             _ if self.window.from > SimDuration::ZERO => (
-                NoteKind::Filled,
+                DiagnosticKind::AppliedDefault,
                 format!("{late} of {all} pods arrive after the selected part of the trace and are skipped"),
             ),
-            _ => (NoteKind::Warning, format!("{late} of {all} pods arrive after the end of the run and are skipped")),
+            _ => (
+                DiagnosticKind::RunSetup,
+                format!("{late} of {all} pods arrive after the end of the run and are skipped"),
+            ),
         });
         notes
     }

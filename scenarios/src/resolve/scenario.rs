@@ -25,6 +25,7 @@ mod cron;
 pub(crate) mod defects;
 mod dependencies;
 mod deployment_index;
+pub(crate) mod eksctl_tables;
 pub(crate) mod explicit_input;
 mod fargate;
 mod growth;
@@ -74,14 +75,12 @@ use crate::tables::terraform_addresses::TerraformAddresses;
 use crate::tables::tree;
 use crate::tables::tree::{Item, Line};
 use crate::tables::user_input;
-use crate::text::problem::{InputError, InputErrors, quoted, truncated_input};
-use node_group_discovery::GroupTags;
+use crate::text::problem::{InputError, InputErrors, truncated_input};
+use eksctl_tables::Translation;
 use resolved_cluster::{ResolvedCluster, UnresolvedCluster};
-use sim_eks::internal::Memo;
-use sim_eks::internal::NoteTopic;
-use sim_eks::objects::ScoringStrategy;
+use sim_eks::internal::{Diagnostic, DiagnosticKind, Memo, NoteTopic};
 use sim_eks::plan::{
-    Change, Client, Cluster, Creation, CreationOptions, Modes, Note, NoteKind, PlannedWorkload, PodTrace, Step, Support,
+    Change, Client, Cluster, Creation, CreationOptions, Modes, PlannedWorkload, PodTrace, Step, Support,
 };
 use sim_eks::quantity::show_duration;
 use sim_eks::{Model, Parameters, Plan};
@@ -139,7 +138,7 @@ fn build_from_tree(
     {
         user_input::remove_service_limits(tables.to_mut());
         let text = "not applied, because the scenario has no service_limits; add service_limits = true".to_owned();
-        notes.push(Note { kind: NoteKind::Filled, place: String::new(), field: "service_limits".to_owned(), text });
+        notes.push(Diagnostic::new(DiagnosticKind::AppliedDefault, "", "service_limits", text));
     }
     let mut tree = user_tables
         .map_or_else(|| scenario_tree.clone(), |user_tables| user_input::merge_into(&scenario_tree, &user_tables));
@@ -152,17 +151,22 @@ fn build_from_tree(
     let set_paths: Vec<String> = overrides.scenario_keys.iter().map(|set| set.path.clone()).collect();
     overrides.split_eksctl_keys(&tree);
     apply_set_overrides(&mut tree, &overrides.scenario_keys, set_line, &mut notes, &mut errors);
-    let file = fields::validate_table(&tree, &format::SCENARIO, "", &mut errors);
+    let validate = |tree: &Item, errors: &mut Errors| {
+        let eksctl = eksctl_tables::expand(tree, source, &overrides, hooks, set_line, errors);
+        (fields::validate_table(eksctl.as_ref().map_or(tree, |it| &it.tables), &format::SCENARIO, "", errors), eksctl)
+    };
+    let (file, eksctl) = validate(&tree, &mut errors);
     own_cluster::requirements::check_names(&file, &mut errors);
     let mut variant_sources = variants::read(&file, &tree, overrides.replaces_cluster, &mut notes, &mut errors);
     // `--set` overrides also apply to each variant, and take precedence over the variant's own keys.
     variant_sources.iter_mut().for_each(|variant| variant.apply_overrides(&overrides.scenario_keys, set_line));
-    let resolve_and_lint = |file: &Fields, role: &PlanRole<'_>, errors: &mut Errors| {
-        let mut model = resolve(file, role, source, &overrides, hooks, errors)?;
+    let resolve_and_lint = |file: &Fields, eksctl, role: &PlanRole<'_>, errors: &mut Errors| {
+        let mut model = resolve(file, role, source, &overrides, eksctl, errors)?;
         if errors.is_empty() {
             settling::resolve(file, overrides.replaces_cluster, source.is_built_in(), &set_paths, &mut model);
-            (hooks.lint)(&mut model, &SourcePositions::new(file, errors, overrides.eksctl_path.is_some()));
+            (hooks.lint)(&mut model, &SourcePositions::new(file, errors));
         }
+        defects::write_from_diagnostics(file, &mut model);
         Some(model)
     };
     let mut variants = Vec::new();
@@ -171,8 +175,8 @@ fn build_from_tree(
     for variant in &variant_sources {
         let resolve_tree = |tree| {
             let mut errors = errors.empty_copy();
-            let file = fields::validate_table(tree, &format::SCENARIO, "", &mut errors);
-            let plan = resolve_and_lint(&file, &PlanRole::Variant(variant), &mut errors);
+            let (file, eksctl) = validate(tree, &mut errors);
+            let plan = resolve_and_lint(&file, eksctl, &PlanRole::Variant(variant), &mut errors);
             (plan, errors)
         };
         let (mut plan, mut errors) = resolve_tree(&variant.tree);
@@ -192,18 +196,17 @@ fn build_from_tree(
         }
         variant_errors.push((variant, errors));
     }
-    let plan = resolve_and_lint(&file, &PlanRole::Scenario(&variants), &mut errors);
+    let plan = resolve_and_lint(&file, eksctl, &PlanRole::Scenario(&variants), &mut errors);
     variant_errors.into_iter().for_each(|(variant, other_errors)| errors.merge_variant(&variant.name, other_errors));
     let plan = errors.into_result(plan)?;
     let mut plan = plan.expect("resolving fails only after reporting an error");
     notes.extend(overrides.example_input_note(&plan, has_stand_in).filter(|_| source.is_built_in()));
-    plan.notes.splice(..0, source.converted.iter().flat_map(|(_, warnings)| warnings).cloned());
+    defects::add_late(&mut plan, true, source.converted.iter().flat_map(|(_, warnings)| warnings).cloned());
     if file.flag("variants_in_details") == Some(&true) && !variants.is_empty() {
-        let (field, text) =
-            (sim_eks::spec::Spec::SECONDARY_VARIANTS_FIELD.into(), "only the details show the variants".into());
-        notes.push(Note { kind: NoteKind::Filled, place: String::new(), field, text });
+        let (field, text) = (sim_eks::spec::Spec::SECONDARY_VARIANTS_FIELD, "only the details show the variants");
+        notes.push(Diagnostic::new(DiagnosticKind::AppliedDefault, "", field, text));
     }
-    plan.notes.extend(notes);
+    defects::add_late(&mut plan, false, notes);
     plan.variant_objects = variant_objects;
     share_default_warm_up(variants.iter_mut().map(|variant| &mut variant.plan).chain([&mut plan.plan]));
     variants::attach_to_base_plan(&mut plan, file.text("base").map_or("", String::as_str), variants);
@@ -214,7 +217,13 @@ fn build_from_tree(
 ///
 /// If the command line adds faults or changes, the scenario's duration and title are extended to cover them. Finally,
 /// each objective that ends in "if measured" is dropped if the run does not have its metric.
-fn apply_set_overrides(tree: &mut Item, keys: &[KeyOverride], line: Line, notes: &mut Vec<Note>, errors: &mut Errors) {
+fn apply_set_overrides(
+    tree: &mut Item,
+    keys: &[KeyOverride],
+    line: Line,
+    notes: &mut Vec<Diagnostic>,
+    errors: &mut Errors,
+) {
     for (set, problem) in set_overrides::apply(tree, keys, line) {
         match set.addition_context.filter(|_| set.is_addition()) {
             Some(addition) => errors.add(addition.line, "", problem),
@@ -249,18 +258,6 @@ pub(crate) struct ImportedTables<'a> {
     pub memo: &'a Memo,
 }
 
-/// A cluster and its settings, read from an eksctl file or from a scenario's `[cluster]` table.
-pub(crate) struct ClusterInput {
-    pub cluster: Cluster,
-    pub options: CreationOptions,
-    pub scoring: ScoringStrategy,
-    /// The tags of the node groups. `None` unless the cluster was read from an eksctl file.
-    pub tags: Option<GroupTags>,
-    /// The fewest and the most replicas of CoreDNS, if an eksctl file enables its autoscaling.
-    pub coredns_autoscaling: Option<[u32; 2]>,
-    pub notes: Vec<Note>,
-}
-
 /// The functions that [`build`] calls to read an eksctl file and to lint a model. They are passed as callbacks to avoid
 /// a dependency cycle between modules.
 pub(crate) struct Hooks<'a> {
@@ -269,8 +266,8 @@ pub(crate) struct Hooks<'a> {
     pub lint: &'a dyn Fn(&mut Model, &SourcePositions<'_>),
 }
 
-/// A function that reads an eksctl file and applies `--set` overrides to its contents.
-type EksctlReaderFn<'a> = dyn Fn(&Path, &[KeyOverride]) -> Result<ClusterInput, InputErrors> + 'a;
+/// A function that translates an eksctl file, with `--set` overrides or, without any, as it was deployed.
+type EksctlReaderFn<'a> = dyn Fn(&Path, Option<&[KeyOverride]>) -> Result<Translation, InputErrors> + 'a;
 
 /// The command-line inputs that override a scenario.
 #[derive(Clone)]
@@ -279,6 +276,8 @@ pub(crate) struct Overrides<'a> {
     pub eksctl_path: Option<&'a Path>,
     /// Whether the user's input replaces the scenario's cluster.
     pub replaces_cluster: bool,
+    /// Whether the eksctl file is that of `--cluster`, which also replaces the cluster of a dump.
+    pub is_what_if: bool,
     /// The `--set` overrides of scenario keys.
     pub scenario_keys: Vec<KeyOverride>,
     /// The `--set` overrides that apply to the eksctl file. Empty if the cluster does not come from an eksctl file.
@@ -299,7 +298,7 @@ impl Overrides<'_> {
 
     /// Returns a note that the scenario's example cluster or example pods are used. This happens if the user provides
     /// workloads without a cluster, or a cluster without workloads.
-    fn example_input_note(&self, plan: &Plan, has_stand_in: bool) -> Option<Note> {
+    fn example_input_note(&self, plan: &Plan, has_stand_in: bool) -> Option<Diagnostic> {
         let has_pods = self.has_workloads() || plan.pod_trace.is_some();
         let is_warned = NoteTopic::NoWorkloads.is_among(&plan.notes);
         let text = match (self.replaces_cluster, has_pods) {
@@ -314,24 +313,7 @@ impl Overrides<'_> {
             }
             _ => return None,
         };
-        Some(Note {
-            kind: NoteKind::Filled,
-            place: String::new(),
-            field: NoteTopic::EXAMPLE_FIELD.to_owned(),
-            text: text.to_owned(),
-        })
-    }
-
-    /// Returns whether the sizes of the node groups come from an eksctl file or from the scenario. Sizes that `--set`
-    /// overrides count as coming from the scenario.
-    fn node_group_size_source(&self, file: &Fields) -> observed_nodes::NodeGroupSource {
-        let sizes = [set_overrides::NODES_KEY, "desired", "desiredCapacity", "min", "minSize", "max", "maxSize"];
-        let is_size = |set: &KeyOverride| set.segments.last().is_some_and(|key| sizes.contains(&key.as_str()));
-        let is_file = self.eksctl_path.is_some() || file.text("cluster").is_some();
-        match is_file && !self.eksctl_keys.iter().any(is_size) {
-            true => observed_nodes::NodeGroupSource::Eksctl,
-            false => observed_nodes::NodeGroupSource::Scenario,
-        }
+        Some(Diagnostic::new(DiagnosticKind::AppliedDefault, "", NoteTopic::EXAMPLE_FIELD, text))
     }
 
     /// Moves the `--set` overrides of cluster settings from `scenario_keys` to `eksctl_keys` if the cluster comes from
@@ -356,7 +338,7 @@ pub(crate) struct ScenarioSource {
     pub folder: PathBuf,
     pub text: String,
     /// The tables and warnings of a scenario that was converted from another format. They replace `text`.
-    pub converted: Option<(Item, Vec<Note>)>,
+    pub converted: Option<(Item, Vec<Diagnostic>)>,
 }
 
 impl ScenarioSource {
@@ -404,17 +386,21 @@ fn resolve(
     role: &PlanRole<'_>,
     source: &ScenarioSource,
     overrides: &Overrides<'_>,
-    hooks: &Hooks<'_>,
+    eksctl: Option<Translation>,
     errors: &mut Errors,
 ) -> Option<Model> {
     let mut notes = import_notes::read_notes(file);
     let (duration, warm_up) = read_duration_and_warm_up(file, &mut notes, errors);
     let mut clients = workload::read_external_clients(file, &mut notes, errors);
     let workloads = workload::read_in_cluster_clients(file, errors);
-    let cluster = read_cluster(file, source, overrides, hooks, &mut notes, errors);
+    let (options, of_eksctl) = eksctl.map(|it| (it.options, it.notes)).unwrap_or_default();
+    notes.extend(of_eksctl);
+    let cluster = read_cluster(file, &mut notes, errors);
     let objectives = objectives::resolve(flattened_entries(file, "objectives"), (&clients, &workloads), errors);
-    let mut settings = resolve_parameters(file, overrides, cluster.as_ref(), errors);
-    let ClusterInput { mut cluster, options, scoring, tags, coredns_autoscaling, .. } = cluster?;
+    let of_cluster = (cluster.as_ref().map(|it| it.version), &options.parameters[..]);
+    let mut settings =
+        parameter_values::resolve(flattened_entries(file, "parameters"), &overrides.parameters, of_cluster, errors);
+    let mut cluster = cluster?;
     workload::add_scenario_daemon_sets(file, &mut cluster, duration, errors);
     network::apply_network_table(file, &mut clients, &mut cluster, &mut notes, errors);
     let autoscaler_kind = autoscaler::effective_kind(file, &options, overrides.eksctl_path.is_some());
@@ -424,8 +410,6 @@ fn resolve(
         file: UnresolvedCluster::fields_of(file),
         scenario_file: source.file.clone(),
         autoscaler_kind: autoscaler_kind.map(str::to_owned),
-        is_from_eksctl: overrides.eksctl_path.is_some(),
-        size_source: overrides.node_group_size_source(file),
         vpc_cni: settings.parameters.vpc_cni.clone(),
     };
     let ResolvedCluster { mut cluster, observed_nodes: nodes, mut notes } =
@@ -491,7 +475,7 @@ fn resolve(
         settings: settings.non_default_settings(errors),
         parameters: settings.parameters.clone(),
         cluster,
-        notes,
+        notes: Vec::new(),
         base: String::new(),
         variants: Vec::new(),
         pod_trace,
@@ -501,6 +485,7 @@ fn resolve(
         modes: Modes::default(),
     };
     let mut model = Model::from(plan);
+    (model.diagnostics, model.objects.restated_defaults) = (notes, settings.restated_defaults());
     overrides.imported.into_iter().for_each(|imported| model.share_memo(imported.memo));
     (model.objects.nodes, model.objects.node_autoscaling.second) = (nodes, second);
     model.objects.assumed_clients = assumed_clients;
@@ -509,23 +494,21 @@ fn resolve(
     model.objects.node_shutdowns = marked_steps.node_shutdowns;
     model.objects.workload_node_stops = marked_steps.workload_node_stops;
     model.objects.instances = instances::resolve(file);
-    model.objects.scoring_strategy = scoring_strategy::resolve(file, scoring);
+    model.objects.scoring_strategy = scoring_strategy::resolve(file);
     model.objects.has_overlay_network = file.table("network").and_then(|it| it.flag("overlay")) == Some(&true);
     model.objects.cron_jobs_without_retries = jobs::cron_jobs_without_retries(file);
     model.objects.exact = file.flag("exact").is_some_and(|exact| *exact);
-    if overrides.eksctl_path.is_none() {
-        model.objects.kubelet_versions = cluster::kubelet_versions(file, &model.cluster, errors);
-        if autoscaler_kind == Some("cluster-autoscaler") || file.has("second_autoscaler") {
-            model.objects.node_autoscaling.groups_with_assumed_maximum = cluster::groups_with_assumed_maximum(file);
-        }
+    model.objects.kubelet_versions = cluster::kubelet_versions(file, &model.cluster, errors);
+    if autoscaler_kind == Some("cluster-autoscaler") || file.has("second_autoscaler") {
+        model.objects.node_autoscaling.groups_with_assumed_maximum = cluster::groups_with_assumed_maximum(file);
     }
     if has_only_auto_mode {
         let free = AUTO_MODE_DISK_FREE.to_string();
         settings.derive(&mut model, "eviction.disk_free", &free, "EKS Auto Mode");
     }
-    cluster_dns::resolve(file, coredns_autoscaling, &settings, &mut model, errors);
+    cluster_dns::resolve(file, &settings, &mut model, errors);
     objects::resolve(file, &mut model, errors);
-    node_group_discovery::resolve(file, tags, &mut model, errors);
+    node_group_discovery::resolve(file, &mut model, errors);
     dependencies::resolve(file, overrides.no_jitter, &mut model, errors);
     traffic::resolve(file, &source.folder, &mut model, errors);
     quotas::resolve(file, &settings, &mut model, errors);
@@ -546,35 +529,18 @@ fn resolve(
     Some(model)
 }
 
-/// Resolves the model parameters. `cluster` is `None` if the scenario's cluster is invalid.
-fn resolve_parameters(
-    file: &Fields,
-    overrides: &Overrides<'_>,
-    cluster: Option<&ClusterInput>,
-    errors: &mut Errors,
-) -> parameter_values::ResolvedParameters {
-    let version = cluster.map(|input| input.cluster.version);
-    let cluster_parameters = cluster.map_or(&[][..], |input| &input.options.parameters);
-    parameter_values::resolve(
-        flattened_entries(file, "parameters"),
-        &overrides.parameters,
-        (version, cluster_parameters),
-        errors,
-    )
-}
-
 /// Reads a time window of a pod trace. For each distinct combination of resource requests in the trace, appends a
 /// Deployment with zero replicas to `deployments`.
 fn read_trace(
     (path, window): &(PathBuf, Window),
     duration: SimDuration,
     deployments: &mut Vec<PlannedWorkload>,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Option<PodTrace> {
     let read = pod_trace::read_window(path, *window, SimTime::ZERO + duration, deployments.len() as u32);
     let read = read.map_err(|others| errors.merge(others)).ok()?;
-    notes.extend(read.notes);
+    notes.extend(read.notes.into_iter().map(Diagnostic::of_stored));
     deployments.extend(read.shapes);
     Some(read.trace)
 }
@@ -606,7 +572,7 @@ fn plan_cluster_creation(
     Some(Creation::of(cluster, options))
 }
 
-pub(crate) fn version_support_warning(cluster: &Cluster, parameters: &Parameters) -> Option<Note> {
+pub(crate) fn version_support_warning(cluster: &Cluster, parameters: &Parameters) -> Option<Diagnostic> {
     let (version, day) = (cluster.version, parameters.cost.date);
     let known = VERSIONS_OF_EKS.contains(&version.minor);
     let text = match parameters.control_plane.extended_support {
@@ -616,7 +582,7 @@ pub(crate) fn version_support_warning(cluster: &Cluster, parameters: &Parameters
     text.filter(|_| known).map(version_warning)
 }
 
-fn estimated_instance_types_warning(cluster: &Cluster) -> Option<Note> {
+fn estimated_instance_types_warning(cluster: &Cluster) -> Option<Diagnostic> {
     let groups = cluster.node_groups.iter().filter(|group| group.pool.is_none());
     let names: SortedSet<&str> =
         groups.flat_map(|group| &group.offerings).map(|it| it.instance_type.as_str()).collect();
@@ -628,16 +594,11 @@ fn estimated_instance_types_warning(cluster: &Cluster) -> Option<Note> {
         crate::known::catalogue::SNAPSHOT,
         estimates.join(", ")
     );
-    (!estimates.is_empty()).then(|| Note {
-        kind: NoteKind::Warning,
-        place: String::new(),
-        field: "instance_type".to_owned(),
-        text,
-    })
+    (!estimates.is_empty()).then(|| Diagnostic::new(DiagnosticKind::Assumption, "", "instance_type", text))
 }
 
 /// Warns about upgrades beyond the newest EKS version.
-fn warn_about_unknown_upgrade_version(cluster: &Cluster, steps: &[Step], notes: &mut Vec<Note>) {
+fn warn_about_unknown_upgrade_version(cluster: &Cluster, steps: &[Step], notes: &mut Vec<Diagnostic>) {
     let upgrades = steps.iter().filter(|step| step.change == Change::UpgradeControlPlane).count() as u32;
     let (last, newest) = (cluster.version.minor + upgrades, *VERSIONS_OF_EKS.end());
     if upgrades > 0 && last > newest {
@@ -648,8 +609,8 @@ fn warn_about_unknown_upgrade_version(cluster: &Cluster, steps: &[Step], notes: 
     }
 }
 
-fn version_warning(text: String) -> Note {
-    Note { kind: NoteKind::Warning, place: String::new(), field: "version".to_owned(), text }
+fn version_warning(text: String) -> Diagnostic {
+    Diagnostic::new(DiagnosticKind::Version, "", "version", text)
 }
 
 /// Returns the path of the pod trace and the window to replay. The command line takes precedence over the scenario.
@@ -675,7 +636,11 @@ fn pod_trace_path_and_window(
 
 /// Reads the run's duration and warm-up. If the duration is missing or cannot be parsed, the maximum duration is
 /// returned. This avoids follow-up errors about faults or changes that start after the end of the run.
-fn read_duration_and_warm_up(file: &Fields, notes: &mut Vec<Note>, errors: &mut Errors) -> (SimDuration, SimDuration) {
+fn read_duration_and_warm_up(
+    file: &Fields,
+    notes: &mut Vec<Diagnostic>,
+    errors: &mut Errors,
+) -> (SimDuration, SimDuration) {
     let Some(&duration) = file.duration("duration") else { return (DURATION_MAX, SimDuration::from_nanos(0)) };
     if !(DURATION_MIN..=DURATION_MAX).contains(&duration) {
         let problem = format!("expected 1s to 31d, found {}", show_duration(duration));
@@ -694,66 +659,12 @@ fn read_duration_and_warm_up(file: &Fields, notes: &mut Vec<Note>, errors: &mut 
     (duration, warm_up)
 }
 
-/// Reads the cluster from one of three sources, in order of precedence: `--cluster`, the eksctl file that the scenario
-/// names, or the scenario's `[cluster]` table.
-fn read_cluster(
-    file: &Fields,
-    source: &ScenarioSource,
-    overrides: &Overrides<'_>,
-    hooks: &Hooks<'_>,
-    notes: &mut Vec<Note>,
-    errors: &mut Errors,
-) -> Option<ClusterInput> {
-    let path = match (overrides.eksctl_path, file.text("cluster"), file.table("cluster")) {
-        (Some(path), _, _) => path.to_owned(),
-        (None, Some(path), _) => source.folder.join(path),
-        (None, None, Some(table)) => {
-            let cluster = cluster::read_inline_cluster(table, file.table("network"), notes, errors)?;
-            let (options, scoring) = Default::default();
-            return Some(ClusterInput {
-                cluster,
-                options,
-                scoring,
-                tags: None,
-                coredns_autoscaling: None,
-                notes: Vec::new(),
-            });
-        }
-        (None, None, None) => {
-            if !file.is_invalid("cluster") {
-                let problem =
-                    "missing required key; add a [cluster] table or the path of an eksctl file, or use --cluster FILE";
-                errors.add(0, "cluster", problem);
-            }
-            return None;
-        }
-    };
-    match (hooks.read_eksctl)(&path, &overrides.eksctl_keys) {
-        Ok(mut input) => {
-            notes.extend(input.notes.drain(..).map(|note| with_file_name_only(note, &path)));
-            network::warn_about_ignored_keys(file.table("network"), notes, errors);
-            network::declare_security_groups(file.table("network"), &mut input.cluster.network, errors);
-            Some(input)
-        }
-        Err(others) => {
-            if overrides.eksctl_path.is_none() && !path.exists() {
-                let problem = format!("the file {} does not exist", quoted(&path.to_string_lossy()));
-                errors.add(file.line_of("cluster"), "cluster", problem);
-            } else {
-                errors.merge(others);
-            }
-            None
-        }
+/// Reads the `[cluster]` table. A path in its place is that of an eksctl file whose errors are already reported.
+fn read_cluster(file: &Fields, notes: &mut Vec<Diagnostic>, errors: &mut Errors) -> Option<Cluster> {
+    if !file.has("cluster") && !file.is_invalid("cluster") {
+        let problem =
+            "missing required key; add a [cluster] table or the path of an eksctl file, or use --cluster FILE";
+        errors.add(0, "cluster", problem);
     }
-}
-
-/// Removes the directory from the file path in a note's source position. Notes are part of the plan, and the plan must
-/// be the same on every machine.
-fn with_file_name_only(note: Note, path: &Path) -> Note {
-    let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy();
-    let place = match note.place.strip_prefix(&*path.to_string_lossy()) {
-        Some(line) => format!("{name}{line}"),
-        None => note.place,
-    };
-    Note { place, ..note }
+    cluster::read_inline_cluster(file.table("cluster")?, file.table("network"), notes, errors)
 }

@@ -4,17 +4,20 @@
 use crate::tables::account::Account;
 use crate::tables::manifests::Manifest;
 use crate::tables::tree::Line;
+use sim_eks::internal::{Diagnostic, DiagnosticKind, Effect, ListStyle, short_list};
 use sim_eks::objects::Defect;
-use sim_kernel::internal::SortedMap;
+use sim_kernel::internal::{SortedMap, SortedSet};
 use std::path::{Path, PathBuf};
 
 /// The errors, warnings and assumptions of an import.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Diagnostics {
     /// Defaults that were applied because no file gives a value.
-    pub applied_defaults: Vec<Diagnostic>,
-    /// Likely misconfigurations, such as a HorizontalPodAutoscaler whose target is missing.
-    pub warnings: Vec<Diagnostic>,
+    pub applied_defaults: Vec<Message>,
+    /// The warnings, whose places are still line numbers.
+    pub warnings: Vec<(Line, Diagnostic)>,
+    /// The occurrences that [`Self::add_caveat`] has counted.
+    pub caveat_lines: SortedSet<(String, Line)>,
     /// Harm that a dump shows, and contradictions.
     pub defects: Vec<FoundDefect>,
     pub account: Account,
@@ -25,24 +28,23 @@ pub(crate) struct Diagnostics {
     /// The impact of features in `unmodelled_features`, by feature name. Only features that can change a verdict have
     /// an entry.
     pub unmodelled_impacts: SortedMap<String, Impact>,
-    /// The warnings about databases and caches that the input does not describe, by warning text. Such a warning no
-    /// longer applies once the scenario lists enough `dependencies`. Each value is a pair: the `[[notes]]` key that
-    /// stores the required number of dependencies, and that number.
-    pub unknown_dependency_warnings: SortedMap<String, (&'static str, u64)>,
+    /// The warnings about databases and caches that the input does not describe, by their object. That is the
+    /// `[[notes]]` key which stores the number of `dependencies` with which the warning no longer applies.
+    pub unknown_dependency_warnings: SortedMap<String, u64>,
     /// The index of the first file that contains no object, such as an empty kubectl list.
     pub first_empty_file: Option<u32>,
     /// The files and subdirectories that were skipped when a directory was read, although they may contain input.
     pub skipped_files: Vec<SkippedFile>,
     /// Invalid values, each with its field path. Any entry makes the import fail.
-    pub errors: Vec<Diagnostic>,
+    pub errors: Vec<Message>,
     /// Complete copies of the Kubernetes objects. They are collected only if the caller will generate patches for the
     /// manifests.
     pub manifests: Option<Vec<Manifest>>,
 }
 
-/// A diagnostic message with its source line.
+/// An error or an applied default, with its source line.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Diagnostic {
+pub(crate) struct Message {
     pub line: Line,
     /// The object or field that the message is about, named as the user knows it, such as `Deployment shop/web`.
     pub subject: String,
@@ -62,12 +64,17 @@ pub(crate) struct FoundDefect {
 /// A file or subdirectory that may be input, but was not read.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct SkippedFile {
+    pub kind: DiagnosticKind,
     pub path: PathBuf,
     /// The warning, without a final period.
     pub text: String,
 }
 
 impl SkippedFile {
+    pub fn new(path: PathBuf, text: String) -> SkippedFile {
+        SkippedFile { kind: DiagnosticKind::SkippedFile, path, text }
+    }
+
     /// Returns the last two components of the path, such as `manifests/old.toml` or `manifests/team/`.
     /// Run records do not store full paths.
     pub fn short_name(&self) -> String {
@@ -78,6 +85,62 @@ impl SkippedFile {
 }
 
 impl Diagnostics {
+    /// Adds a warning about an object or a field.
+    pub fn warn(&mut self, kind: DiagnosticKind, line: Line, subject: impl Into<String>, text: impl Into<String>) {
+        self.warnings.push((line, Diagnostic::new(kind, "", subject, text)));
+    }
+
+    #[cfg(test)]
+    pub fn warning_messages(&self) -> Vec<Message> {
+        self.warnings
+            .iter()
+            .map(|(line, it)| Message { line: *line, subject: it.field.clone(), text: it.text.clone() })
+            .collect()
+    }
+
+    /// Adds a default that was applied.
+    pub fn note_assumption(&mut self, line: Line, subject: impl Into<String>, text: impl Into<String>) {
+        self.applied_defaults.push(Message { line, subject: subject.into(), text: text.into() });
+    }
+
+    /// Reports a setting that is assumed or not simulated. Each line counts once, however many routes it applies to.
+    pub fn add_caveat(&mut self, subject: &str, line: Line, text: &str) {
+        if self.caveat_lines.insert((subject.to_owned(), line)) {
+            let field = IgnoredField { impact: Impact::Warn, text: text.to_owned(), count: 1, line };
+            self.add_ignored_field(subject.to_owned(), field);
+        }
+    }
+
+    /// Like [`Self::add_caveat`], for a setting that is not modeled.
+    pub fn add_unmodelled_setting(&mut self, name: &str, line: Line) {
+        self.add_caveat(name, line, &IgnoredField::not_modelled(name, Impact::Warn, line).text);
+    }
+
+    /// Moves everything to `all`. What is the same for several objects is summarized, unless it decides a verdict.
+    pub fn flush_grouped_to(mut self, all: &mut Diagnostics) {
+        let mut groups: SortedMap<(String, DiagnosticKind), SortedMap<String, (Line, String)>> = SortedMap::new();
+        for Message { line, subject, text } in std::mem::take(&mut self.applied_defaults) {
+            self.warn(DiagnosticKind::AppliedDefault, line, subject, text);
+        }
+        for (line, it) in self.warnings.drain(..) {
+            groups.entry((it.text, it.kind)).or_default().entry(it.object).or_insert((line, it.field));
+        }
+        for ((text, kind), objects) in groups {
+            let Some(&(line, _)) = objects.values().next() else { continue };
+            let names = short_list(objects.keys(), 1, ListStyle::Commas);
+            if !kind.is_warning() {
+                all.note_assumption(line, names, text);
+            } else if objects.len() > 1 && kind.effect() > Effect::Unjudged {
+                all.warnings.push((line, Diagnostic::new(kind, "", names, text).about_each(objects.keys())));
+            } else {
+                for (object, (line, field)) in objects {
+                    all.warnings.push((line, Diagnostic::new(kind, "", field, &text).about(object)));
+                }
+            }
+        }
+        all.merge(self);
+    }
+
     /// Adds a defect that holds in every version of Kubernetes.
     pub fn add_defect(&mut self, line: Line, defect: Defect) {
         self.defects.push(FoundDefect { line, defect, since_version: 0 });

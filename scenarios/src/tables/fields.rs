@@ -22,6 +22,8 @@ pub(crate) struct Errors {
     collected: Vec<InputError>,
     /// The number of errors beyond [`ERRORS_MAX`], which are dropped.
     dropped_count: usize,
+    /// The number of the eksctl file whose tables are part of the scenario.
+    eksctl_file: Option<u32>,
 }
 
 /// The maximum number of errors that [`Errors`] keeps. The limit prevents malformed input from exhausting memory.
@@ -38,7 +40,13 @@ impl Errors {
     /// If `files` is empty.
     pub fn new(files: &[PathBuf]) -> Errors {
         assert!(!files.is_empty(), "a scenario has at least one file");
-        Errors { files: files.to_vec(), addresses: Arc::default(), collected: Vec::new(), dropped_count: 0 }
+        Errors {
+            files: files.to_vec(),
+            addresses: Arc::default(),
+            collected: Vec::new(),
+            dropped_count: 0,
+            eksctl_file: None,
+        }
     }
 
     /// Sets the Terraform resource addresses. An error in a Terraform plan then shows the resource's address instead of
@@ -50,7 +58,18 @@ impl Errors {
     /// Returns a new, empty error collector for the same files. Use the new collector for a trial read whose errors may
     /// be discarded.
     pub fn empty_copy(&self) -> Errors {
-        Errors { addresses: Arc::clone(&self.addresses), ..Errors::new(&self.files) }
+        Errors { addresses: Arc::clone(&self.addresses), eksctl_file: self.eksctl_file, ..Errors::new(&self.files) }
+    }
+
+    /// Adds the eksctl file to the sources, and returns its number.
+    pub fn add_eksctl_file(&mut self, path: &Path) -> u32 {
+        self.files.push(path.to_owned());
+        *self.eksctl_file.insert(self.files.len() as u32 - 1)
+    }
+
+    /// Returns whether a value is from the eksctl file, whose reader has checked it under eksctl's own names.
+    pub fn is_from_eksctl(&self, line: Line) -> bool {
+        self.eksctl_file == Some(line.file)
     }
 
     pub fn first_problem(&self) -> Option<&str> {

@@ -227,6 +227,12 @@ const SCENARIO_KEYS: &[Key] = &[
         "The cluster, as a table or as the path of an eksctl file relative to this file.",
     ),
     key(
+        "observed_cluster",
+        ValueType::Table(&CLUSTER),
+        Derived("none"),
+        "The cluster as a dump shows it. What it observed outranks the eksctl file that cluster names.",
+    ),
+    key(
         "created",
         Flag,
         Default("false"),
@@ -433,6 +439,8 @@ static NOTE: TableSchema = TableSchema {
         key("place", Text, Derived("none"), "The file and line that the note refers to."),
         key("about", Text, Required, "The subject of the note: an object, a kind or a field."),
         key("text", Text, Required, "The text of the note."),
+        key("code", Text, Derived("no effect on the verdict"), "The kind of diagnostic, such as no-targets."),
+        key("objects", Texts, Derived("the subject"), "Each object that the note is about."),
         key(
             "until_databases",
             Count(1, COUNT_MAX),
@@ -466,6 +474,12 @@ static CLUSTER: TableSchema = TableSchema {
             Default("false"),
             "Whether zonal shift is enabled, so that AWS shifts the cluster away from an impaired zone.",
         ),
+        key(
+            "control_plane_zones",
+            Texts,
+            Derived("the Region's next zones"),
+            "The zones that complete the control plane's three if the cluster has fewer.",
+        ),
         key("node_groups", Tables(&NODE_GROUP), Derived("none"), "The node groups."),
         key(
             "fargate_profiles",
@@ -482,7 +496,7 @@ static CLUSTER: TableSchema = TableSchema {
     ],
 };
 
-static NODE_GROUP: TableSchema = TableSchema {
+pub(crate) static NODE_GROUP: TableSchema = TableSchema {
     description: "A node group, backed by an Auto Scaling group.",
     keys: keys![NODE_GROUP_KEYS, node_autoscaling::NODE_GROUP_KEYS],
 };
@@ -574,6 +588,16 @@ const NODE_GROUP_KEYS: &[Key] = &[
         Derived("the groups that eksctl creates"),
         "The security groups of the nodes. They replace the groups that eksctl creates.",
     ),
+    key(
+        "attached_security_groups",
+        Texts,
+        Derived("none"),
+        "Security groups in addition to those that eksctl creates.",
+    ),
+    key("shared_security_group", Flag, Default("true"), "Whether self-managed nodes are in the shared security group."),
+    key("local_security_group", Flag, Default("true"), "Whether self-managed nodes get a group of their own."),
+    key("ssh_from", Texts, Derived("none"), "The CIDR blocks and security groups that may use SSH."),
+    key("cheapest_spot_first", Flag, Default("false"), "Whether Spot types are tried by price instead of in order."),
 ];
 
 static COREDNS: TableSchema = TableSchema {

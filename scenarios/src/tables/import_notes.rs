@@ -4,7 +4,7 @@
 use super::fields::Fields;
 use super::table_builder::Table;
 use super::tree::Line;
-use sim_eks::internal::NoteTopic;
+use sim_eks::internal::{Diagnostic, DiagnosticKind, NoteTopic};
 use sim_eks::plan::{Note, NoteKind};
 
 /// The name of each kind of note in a scenario file.
@@ -16,8 +16,6 @@ const TRAFFIC_WARNING_KIND: &str = "warning-with-traffic";
 
 /// The `Note::place` value of the warnings about skipped files in an input directory.
 pub const SKIPPED_FILE_PLACE: &str = "-f";
-/// The warning for a file in an input directory that is skipped because it is a scenario.
-pub(crate) const SKIPPED_SCENARIO_TEXT: &str = "not read, because a scenario is for ekssim run";
 
 /// The keys of a note that asks the user to add databases or caches to the scenario. Each key gives the expected
 /// number. For example, a note with `until_databases = 2` is dropped once `[[dependencies]]` has two databases.
@@ -28,8 +26,9 @@ const EXCLUDED_DEPENDENCY_TYPES: [&[&str]; 2] =
     [&["elasticache", "regional"], &["rds", "rds-multi-az", "rds-multi-az-cluster", "aurora"]];
 
 /// Converts a note to a scenario table.
-pub(crate) fn note_to_table(note: &Note) -> Table {
-    let (kind, _) = NOTE_KINDS.iter().find(|(_, kind)| *kind == note.kind).expect("`NOTE_KINDS` lists every kind");
+pub(crate) fn note_to_table(note: &Diagnostic) -> Table {
+    let (kind, _) =
+        NOTE_KINDS.iter().find(|(_, kind)| *kind == note.kind.note_kind()).expect("`NOTE_KINDS` lists every kind");
     let line = Line::default();
     let mut table = Table::new(line);
     table.set_text("kind", line, *kind);
@@ -37,27 +36,47 @@ pub(crate) fn note_to_table(note: &Note) -> Table {
         table.set_text("place", line, &note.place);
     }
     table.set_text("about", line, &note.field).set_text("text", line, &note.text);
+    if !matches!(note.kind, DiagnosticKind::AppliedDefault | DiagnosticKind::NotModeled) {
+        table.set_text("code", line, note.kind.name());
+    }
+    if note.object != note.field || !note.members.is_empty() {
+        table.set_text_list("objects", line, note.each().iter().map(|it| it.object.clone()));
+    }
     table
 }
 
 /// Reads the notes of a scenario file.
-pub(crate) fn read_notes(file: &Fields) -> Vec<Note> {
+pub(crate) fn read_notes(file: &Fields) -> Vec<Diagnostic> {
     let text = |fields: &Fields, key| fields.text(key).cloned().unwrap_or_default();
     let has_traffic = file.tables("traffic").is_some_and(|sources| !sources.is_empty());
     let kind = |fields: &Fields| match text(fields, "kind").as_str() {
         TRAFFIC_WARNING_KIND => Some(if has_traffic { NoteKind::Warning } else { NoteKind::NotModelled }),
         name => NOTE_KINDS.iter().find(|(word, _)| *word == name).map(|(_, kind)| *kind),
     };
-    let note = |fields: &Fields| {
-        Some(Note {
-            kind: kind(fields)?,
-            place: text(fields, "place"),
-            field: text(fields, "about"),
-            text: text(fields, "text"),
-        })
-    };
-    let notes = file.tables("notes").into_iter().flatten().filter(|fields| !is_obsolete(fields, file));
-    notes.filter_map(note).filter(|note| !is_declared_rendered(note, file)).collect()
+    let mut all = Vec::new();
+    for fields in file.tables("notes").into_iter().flatten() {
+        let Some(kind) = kind(fields) else { continue };
+        let note =
+            Note { kind, place: text(fields, "place"), field: text(fields, "about"), text: text(fields, "text") };
+        if is_obsolete(fields, file) || is_declared_rendered(&note, file) {
+            continue;
+        }
+        // Earlier releases wrote no code.
+        let of_topic = match NoteTopic::of(&note) {
+            NoteTopic::NoWorkloads => Some(DiagnosticKind::NoWorkloads),
+            NoteTopic::AssumedNat => Some(DiagnosticKind::AssumedNat),
+            NoteTopic::Unrendered(..) => Some(DiagnosticKind::Unrendered),
+            _ => None,
+        };
+        let (mut read, code) = (Diagnostic::of_stored(note), text(fields, "code"));
+        read.kind = DiagnosticKind::ALL.iter().copied().find(|it| it.name() == code).or(of_topic).unwrap_or(read.kind);
+        all.push(match fields.texts("objects").map_or(&[][..], Vec::as_slice) {
+            [] => read,
+            [only] => read.about(&only.text),
+            several => read.about_each(several.iter().map(|it| &it.text)),
+        });
+    }
+    all
 }
 
 /// Whether a note is about a release that the key `rendered` lists, by its name or as `namespace/name`.

@@ -40,6 +40,8 @@ pub(crate) struct EksctlSource {
     pub path: PathBuf,
     /// The file's contents, with placeholders substituted.
     pub text: String,
+    /// In a comparison, the contents before the change. What differs from them outranks a dump.
+    pub deployed_text: Option<String>,
 }
 
 impl Imported {

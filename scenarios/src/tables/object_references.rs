@@ -4,7 +4,7 @@
 //! likely, however, if the same reference resolved before a change. `ekssim diff` looks for that case.
 
 use crate::tables::tree::Line;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{DiagnosticKind, ListStyle, short_list};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The maximum number of referring objects that are listed in a message about a broken reference.
@@ -117,6 +117,21 @@ impl Reference {
 }
 
 impl Problem {
+    /// Returns how every command reports the problem, unless the input proves it to be a contradiction.
+    pub fn diagnostic_kind(self, reference: ReferenceKind) -> Option<DiagnosticKind> {
+        use ReferenceKind::{Backend, BackendPort, Call, CallPort, Internal, Subnets};
+        Some(match (reference, self) {
+            (Subnets, Problem::NoPublicAddress) => DiagnosticKind::NodesCannotJoin,
+            (Backend | Call, Problem::NoPods)
+            | (BackendPort | CallPort, Problem::NoSuchPort | Problem::NoNamedPort) => DiagnosticKind::DoubtfulRoute,
+            (Backend, Problem::Missing | Problem::NoReplicas)
+            | (Call, Problem::NoService | Problem::NoReplicas)
+            | (BackendPort | CallPort, Problem::UndeclaredPort)
+            | (Internal, Problem::NoProbePort | Problem::SelectorMismatch) => DiagnosticKind::SuspectReference,
+            _ => return None,
+        })
+    }
+
     /// Whether the reference is broken even if the input is incomplete.
     pub fn is_certain(self) -> bool {
         matches!(

@@ -190,6 +190,19 @@ fn merge_entries(base: &[Entry], overrides: &[Entry]) -> Vec<Entry> {
     kept.chain(merged).collect()
 }
 
+/// Replaces every source line in `item` with the result of `map_line`.
+pub(crate) fn map_source_lines(item: &mut Item, map_line: &dyn Fn(Line) -> Line) {
+    item.line = map_line(item.line);
+    match &mut item.node {
+        Node::List(items) => items.iter_mut().for_each(|item| map_source_lines(item, map_line)),
+        Node::Table(entries) => entries.iter_mut().for_each(|Entry { line, item, .. }| {
+            *line = map_line(*line);
+            map_source_lines(item, map_line);
+        }),
+        _ => {}
+    }
+}
+
 impl Node {
     /// Describes the value for an error message, for example as `"a"`, `3` or `a list`.
     pub fn describe(&self) -> String {

@@ -9,8 +9,9 @@ use std::path::{Path, PathBuf};
 
 /// The top-level keys that the user's files may provide, in addition to [`KUBERNETES_OBJECT_KEYS`]. Only the scenario
 /// can set other keys.
-pub(crate) const USER_PROVIDED_KEYS: [&str; 33] = [
+pub(crate) const USER_PROVIDED_KEYS: [&str; 34] = [
     "cluster",
+    "observed_cluster",
     "network",
     "workload",
     "deployments",
@@ -277,9 +278,14 @@ fn resolve_relative_to(folder: &Path, table: &mut Item, key: &str) {
     }
 }
 
-/// Removes the `cluster` table and returns its line. This lets an eksctl file define the cluster instead.
-pub(crate) fn remove_cluster(tables: &mut Item) -> Option<Line> {
-    let Node::Table(entries) = &mut tables.node else { return None };
-    let at = entries.iter().position(|entry| entry.key == "cluster")?;
-    Some(entries.remove(at).line)
+/// Makes way for an eksctl file. A `cluster` that a dump shows becomes `observed_cluster`. One that is only stated is
+/// removed, and its line is returned.
+pub(crate) fn set_cluster_aside(tables: &mut Item, is_from_aws: bool) -> Option<Line> {
+    let cluster = tables.entry("cluster")?.clone();
+    tables.remove("cluster");
+    if !is_from_aws && tables.get("observed_nodes").is_none() {
+        return Some(cluster.line);
+    }
+    tables.set("observed_cluster", cluster.item);
+    None
 }

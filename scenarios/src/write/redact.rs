@@ -10,8 +10,8 @@ mod container;
 mod ingress;
 
 use crate::known::aws_hosts::ONE_ZONE_BUCKET_SUFFIX;
+use crate::load::import::trim_object;
 pub(crate) use crate::read::REDACTED;
-use crate::read::fields::trim_object;
 use crate::read::workloads::{AddressFinder, evicted_for, known_detail};
 pub(crate) use annotations::is_kept_attribute;
 pub(crate) use container::redact_probe_or_hook;

@@ -11,6 +11,7 @@ use crate::resolve::scenario::network::format_inbound_rule;
 use crate::resolve::scenario::parameter_values::group_of;
 use crate::text::quantity::{show_cpu, show_memory};
 use crate::write::explain::{confidence_name, parameter_origin};
+use sim_eks::internal::is_unknown_address;
 use sim_eks::objects::InstanceSettings;
 use sim_eks::plan::{
     Amount, Cluster, Connection, DisruptionBudget, NodeGroup, Note, NoteKind, PlannedWorkload, RouteTarget, Selection,
@@ -169,7 +170,8 @@ fn show_network(page: &mut TextOutput, cluster: &Cluster) {
     ];
     let label = if vpc.regional_nat { "regional NAT" } else { "NAT gateway" };
     for nat in &vpc.nat_gateways {
-        rows.push(row(label, format!("in {}, {}", zone_name(cluster, nat.zone), nat.address)));
+        let address = if is_unknown_address(nat.address) { String::new() } else { format!(", {}", nat.address) };
+        rows.push(row(label, format!("in {}{address}", zone_name(cluster, nat.zone))));
     }
     for network in &vpc.connected {
         rows.push(row(

@@ -31,6 +31,8 @@ pub use crate::list_format::{ListStyle, short_list};
 pub use crate::model::disk_usage::{DiskUsage, RootVolume};
 pub use crate::model::memo::Memo;
 pub use crate::model::request_paths::RequestPaths;
+pub use crate::objects::diagnostic::{Diagnostic, DiagnosticKind, Effect};
+pub use crate::plan::network::unknown_addresses::{is_unknown_address, show_address};
 pub use crate::plan::workload_names::workloads_with_full_name;
 pub use crate::record::down_reason_kind::DownReasonKind;
 pub use crate::record::event_kind::Consequence;

@@ -21,6 +21,7 @@ mod without_offerings;
 mod workload_queries;
 
 use crate::metric_collection::Collection;
+use crate::objects::diagnostic::{Diagnostic, DiagnosticKind};
 use crate::objects::{LabelIndex, Objects, Workload};
 use crate::plan::traffic::LoadBalancer;
 use crate::plan::{Note, NoteKind, Plan};
@@ -36,7 +37,7 @@ use std::ops::{Deref, DerefMut};
 /// Some fields of a plan are shorthand for Kubernetes objects. For example, a workload's `budget` stands for a
 /// PodDisruptionBudget that selects that workload. Such fields are expanded when they are read, so `Model::from(plan)`
 /// loses nothing.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Model {
     /// The cluster, its workloads, the faults and the objectives.
@@ -47,20 +48,51 @@ pub struct Model {
     pub variant_objects: Vec<Objects>,
     /// The results that each run collects. Only studies set this field, and scenario files cannot.
     pub collection: Collection,
+    /// What loading has found. It is not stored: `plan.notes` and `objects.defects` are written from it.
+    #[doc(hidden)]
+    pub diagnostics: Vec<Diagnostic>,
     /// What runs have compiled from this model, or from a model that it was derived from.
     pub(crate) memo: Memo,
+}
+
+/// The diagnostics do not count, so that a model equals the one that its record restores.
+impl PartialEq for Model {
+    fn eq(&self, other: &Model) -> bool {
+        let Model { plan, objects, variant_objects, collection, diagnostics: _, memo: _ } = self;
+        (plan, objects, variant_objects, collection)
+            == (&other.plan, &other.objects, &other.variant_objects, &other.collection)
+    }
 }
 
 impl Model {
     /// Creates a model from a plan and its Kubernetes objects. The plan's variants get no objects.
     pub fn new(plan: Plan, objects: Objects) -> Model {
-        Model { plan, objects, variant_objects: Vec::new(), collection: Collection::Everything, memo: Memo::default() }
+        Model {
+            plan,
+            objects,
+            variant_objects: Vec::new(),
+            collection: Collection::Everything,
+            diagnostics: Vec::new(),
+            memo: Memo::default(),
+        }
     }
 
     /// Lets the model reuse what was computed for other models with the same cache. Not part of the API.
     #[doc(hidden)]
     pub fn share_memo(&mut self, memo: &Memo) {
         self.memo = memo.clone();
+    }
+
+    /// Returns whether loading has found something of this kind.
+    #[doc(hidden)]
+    pub fn has_diagnostic(&self, kind: DiagnosticKind) -> bool {
+        self.diagnostics.iter().any(|it| it.kind == kind)
+    }
+
+    /// Returns whether the input sets or measures a parameter, even to its default.
+    #[doc(hidden)]
+    pub fn is_stated(&self, path: &str) -> bool {
+        self.settings.iter().any(|it| it.path == path) || self.objects.restated_defaults.iter().any(|it| it == path)
     }
 
     /// Returns whether each pod on a node needs an IPv4 address from the VPC CNI. It needs none with IPv6 or an overlay.
@@ -86,6 +118,7 @@ impl Model {
             objects: self.objects.clone(),
             variant_objects,
             collection: self.collection,
+            diagnostics: self.diagnostics.clone(),
             memo: self.memo.clone(),
         }
     }

@@ -11,6 +11,7 @@ mod container;
 mod cpu;
 mod defect;
 mod dependency;
+pub(crate) mod diagnostic;
 mod disruption_budget;
 pub(crate) mod fast_path_limits;
 mod fault;
@@ -191,6 +192,12 @@ pub struct Objects {
     /// What is wrong before any incident, the most severe first.
     #[serde(skip_serializing_if = "is_default")]
     pub defects: Vec<Defect>,
+    /// Whether the user's workloads get the request rate of a built-in scenario.
+    #[serde(skip_serializing_if = "is_default")]
+    pub has_assumed_rate: bool,
+    /// The parameters that the input sets to their defaults, which [`crate::Plan::settings`] does not list.
+    #[serde(skip_serializing_if = "is_default")]
+    pub restated_defaults: Vec<String>,
     /// The open-loop requests to the Kubernetes API.
     #[serde(skip_serializing_if = "is_default")]
     pub api_load: ApiLoad,
@@ -212,12 +219,14 @@ impl Objects {
     }
 
     /// Returns a copy without the fields that do not affect a run: source locations, measurements, defects,
-    /// `scalability`, `every_zone`, `assumed_clients` and `has_example_cluster`.
+    /// `scalability`, `every_zone`, and those that say what is stated or assumed.
     pub(crate) fn without_metadata(&self) -> Objects {
         let mut objects = Objects { every_zone: Vec::new(), measured: Measurements::default(), ..self.clone() };
         objects.assumed_clients.clear();
         objects.has_example_cluster = false;
         objects.defects.clear();
+        objects.has_assumed_rate = false;
+        objects.restated_defaults.clear();
         objects.scalability = Scalability::default();
         let sources = (objects.workloads.values_mut().map(|each| &mut each.source))
             .chain(objects.disruption_budgets.iter_mut().map(|each| &mut each.source))

@@ -10,7 +10,7 @@ mod etcd_storage;
 mod fargate;
 mod fault_targets;
 mod max_pods;
-mod network;
+pub(crate) mod network;
 mod node_pool;
 mod offering;
 mod pod_lifecycle;

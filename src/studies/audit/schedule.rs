@@ -12,7 +12,7 @@ use crate::studies::shared::cluster_incidents::{
     Event, Incident, InstancesInUse, Kind, Placement, Scope, groups_with_nodes, node_failure_in, node_failure_of,
     rollout_of, running_workloads,
 };
-use scenarios::is_application;
+use scenarios::internal::is_application;
 use sim_eks::internal::ServingPod;
 use sim_eks::plan::ZoneId;
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -250,7 +250,7 @@ fn possible_runs(
 /// with a higher priority than some application are included, because their replacement pods can preempt other pods.
 fn at_risk_by_node(cluster: &Cluster, placement: &Placement) -> SortedMap<u32, Vec<(usize, ServingPod)>> {
     let model = &*cluster.model;
-    let applications = running_workloads(model).filter(|index| is_application(&model.deployments[*index]));
+    let applications = running_workloads(model).filter(|index| is_application(model, *index));
     let lowest_priority = applications.map(|index| model.priority(index)).filter(|priority| *priority >= 0).min();
     let mut by_node: SortedMap<u32, Vec<(usize, ServingPod)>> = SortedMap::new();
     for (index, service) in cluster.judged_services() {

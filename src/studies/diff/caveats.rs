@@ -8,8 +8,7 @@ use super::statistics::MIN_RUNS_FOR_INTERVAL;
 use reports::internal::answer::{Entry, Label};
 use reports::show_value;
 use scenarios::UnsimulatedChange;
-use sim_eks::internal::NoteTopic;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{ListStyle, NoteTopic, short_list};
 use sim_eks::plan::Note;
 use sim_eks::quantity::counted;
 use sim_kernel::internal::SortedSet;
@@ -84,8 +83,11 @@ impl Diff<'_> {
         let assumed = self.incidents.iter().filter_map(|incident| self.transition_of(incident)?.assumption.clone());
         texts.extend(assumed.collect::<SortedSet<String>>());
         let qualifications = texts.into_iter().map(|text| Label::Caveat.entry(text));
-        let warnings =
-            self.new_warnings().into_iter().map(|note| format!("new with this change: {}", warning_text(&note)));
+        let warnings = self
+            .new_warnings()
+            .into_iter()
+            .filter(|note| !self.defects.iter().any(|it| it.restates(note)))
+            .map(|note| format!("new with this change: {}", warning_text(&note)));
         let warnings = truncate_and_note_remainder(warnings.collect(), "new warning", "new warnings").into_iter();
         qualifications.chain(warnings.map(|text| Label::Warning.entry(text))).collect()
     }

@@ -8,10 +8,7 @@ use sim_eks::objects::{Defect, DefectKind, Severity};
 /// Returns the defects after the change, each with the severity that it has for the change.
 pub(super) fn of_change(comparison: &Comparison, source: Source<'_>) -> Vec<Defect> {
     let load = |files: Option<&Imported>| {
-        let source = Source {
-            extras: Extras { imported: Some(files.filter(|it| it.has_defects())?), ..source.extras },
-            ..source
-        };
+        let source = Source { extras: Extras { imported: Some(files?), ..source.extras }, ..source };
         let model = source.model_variation(SCENARIO, &[]).ok()?;
         Some((model.cluster.version.minor, model.objects.defects))
     };
@@ -22,6 +19,7 @@ pub(super) fn of_change(comparison: &Comparison, source: Source<'_>) -> Vec<Defe
     // The comparison has its own entry for each reference that breaks.
     defects.retain(|it| it.kind != DefectKind::BrokenReference || is_old(it) || comparison.before().is_none());
     defects.retain(|it| it.kind != DefectKind::Unresolved || is_old(it) || !comparison.breaks_reference_to(&it.object));
+    defects.retain(|it| !it.is_of_diagnostic() || is_old(it) || !comparison.breaks_reference_to(&it.object));
     // An insight is about the upgrade that the change makes, and so only the earlier side has it.
     let insights =
         Vec::from_iter(earlier.iter().filter(|it| it.reason == Defect::INSIGHT && version > earlier_version).cloned());
@@ -47,6 +45,7 @@ fn is_same(old: &Defect, new: &Defect) -> bool {
     old.object == new.object
         && match is_contradiction {
             true => old.kind == new.kind && old.text == new.text,
+            false if new.is_of_diagnostic() => old.reason == new.reason,
             false => old.kind == new.kind || old.kind.is_status_of_pods() && new.kind.is_status_of_pods(),
         }
 }

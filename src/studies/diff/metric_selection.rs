@@ -10,7 +10,8 @@ use super::renames::former_names;
 use super::runs::{RunsByZone, ZoneRuns, is_suite_scenario};
 use crate::studies::shared::cluster_incidents::Event;
 use sim_eks::Model;
-use sim_eks::internal::HarmKind;
+use sim_eks::internal::{HarmKind, is_unknown_address};
+use sim_eks::plan::Client;
 use sim_eks::record::{service_downtime_metric, service_measures_of};
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -284,8 +285,13 @@ fn services_in_both_models([before, after]: [&Model; 2]) -> impl Iterator<Item =
 
 /// Returns the metrics for API server access by administrators, CI and nodes.
 fn api_access_metrics(models: [&Model; 2]) -> Vec<Metric> {
-    let clients =
-        names_in_both_models(models, |model| model.clients.iter().map(|client| client.name.clone()).collect());
+    let access = &models[1].cluster.network.access;
+    // Whether an allow list holds an unknown address is unknown too.
+    let is_judged =
+        |client: &&Client| !access.public || access.admits_all() || !is_unknown_address(client.place.address());
+    let clients = names_in_both_models(models, |model| {
+        model.clients.iter().filter(is_judged).map(|client| client.name.clone()).collect()
+    });
     let names = clients.iter().map(|name| format!("client.{name}.availability"));
     let names = names.chain(["api.availability.kubelet", "api.availability.workload"].map(str::to_owned));
     names.map(|name| Metric::new(name, FLOOR_AVAILABILITY)).collect()

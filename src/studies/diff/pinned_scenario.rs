@@ -7,10 +7,8 @@ use super::reach::keep_requests_to;
 use crate::studies::shared::Source;
 use scenarios::{Extras, Imported, InputErrors};
 use sim_eks::Model;
-use sim_eks::internal::NoteTopic;
-use sim_eks::internal::TrafficGuess;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::ServiceLimits;
-use sim_eks::plan::Note;
 use sim_eks::record::SERVICES_OVER_LIMIT;
 use sim_kernel::internal::SortedSet;
 use sim_kernel::{Digest, SimDuration};
@@ -38,7 +36,7 @@ pub(super) struct PinnedScenario {
     /// The warnings about choices that the scenario made automatically, such as which workload receives requests. Once
     /// `sets` makes those choices explicit, loading the model no longer produces these warnings, so they are saved
     /// here.
-    automatic_choice_warnings: Vec<Note>,
+    automatic_choice_warnings: Vec<Diagnostic>,
 }
 
 impl PinnedScenario {
@@ -88,12 +86,8 @@ impl PinnedScenario {
             // Keep sending traffic to the same workload as before the change. Setting any key of a traffic source makes
             // the scenario use that source, so set `file=null`, which has no other effect.
             self.sets.push(format!("traffic.{name:?}.file=null"));
-            self.automatic_choice_warnings = before
-                .notes
-                .iter()
-                .filter(|note| NoteTopic::of(note) == NoteTopic::AssumedTraffic(TrafficGuess::Load))
-                .cloned()
-                .collect();
+            self.automatic_choice_warnings =
+                before.diagnostics.iter().filter(|note| note.kind == DiagnosticKind::AssumedRate).cloned().collect();
         }
     }
 
@@ -108,9 +102,10 @@ impl PinnedScenario {
             let objectives = source.sets.iter().filter(|set| set.starts_with("objectives")).cloned().collect();
             model = load_without_variants(source, &self.scenario, &[self.sets.clone(), fitted, objectives].concat())?;
         }
-        let missing: Vec<Note> =
-            self.automatic_choice_warnings.iter().filter(|note| !model.notes.contains(note)).cloned().collect();
-        model.notes.extend(missing);
+        let missing: Vec<Diagnostic> =
+            self.automatic_choice_warnings.iter().filter(|note| !model.diagnostics.contains(note)).cloned().collect();
+        model.notes.extend(missing.iter().map(Diagnostic::to_note));
+        model.diagnostics.extend(missing);
         model.objects.placed_last.clone_from(&self.edited_workloads);
         if self.service_limits.is_some() {
             model.objects.service_limits.clone_from(&self.service_limits);

@@ -7,7 +7,6 @@ use super::cluster::GrowingCluster;
 use super::harm::{self, Harm};
 use crate::RunOptions;
 use crate::studies::shared::Runner;
-use crate::studies::shared::limits::data_plane::is_set;
 use crate::studies::shared::limits::limit::{Basis, JUST_ABOVE, Kind, Limit, Usage};
 use crate::trial::Task;
 use sim_eks::Collection;
@@ -37,7 +36,7 @@ pub(super) fn task(cluster: &GrowingCluster, growth: f64, options: &RunOptions<'
     model.objects.api_load.other_memory_bytes = 0;
     model.plan.churn = 0.0;
     // An assumed DNS load must not end the search for the other limits.
-    if !is_set(&model, "coredns.names_per_second") {
+    if !model.is_stated("coredns.names_per_second") {
         model.plan.parameters.coredns.names_per_second = 0.0;
     }
     model.plan.objectives.retain(|objective| harm::METRICS.contains(&objective.measure.as_str()));

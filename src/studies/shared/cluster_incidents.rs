@@ -11,8 +11,8 @@ mod placements;
 pub(crate) use exposure::{Exposure, FailureDomain};
 pub(crate) use placements::{InstancesInUse, Placement, draw_placements};
 
+use scenarios::internal::is_application;
 use scenarios::internal::{QUIET_HOUR, replica_floors};
-use scenarios::is_application;
 use sim_eks::Model;
 use sim_eks::objects::DependencyKind;
 use sim_eks::plan::NodeGroup;
@@ -351,7 +351,7 @@ fn component_failures(model: &Model, graph: &ServiceGraph) -> Vec<Incident> {
         Incident::new(Event::Failover, Scope::Cluster, &[&set]).with_target(name)
     });
     let is_component = |index: &usize| {
-        !is_application(&model.deployments[*index])
+        !is_application(model, *index)
             || graph.services().iter().any(|service| service.proxies.contains(index))
             || model.webhooks.iter().any(|webhook| webhook.deployment == Some(*index))
             || autoscaler_workloads(model).any(|autoscaler| autoscaler == *index)
@@ -379,7 +379,7 @@ fn release_without_webhook_node(model: &Model, backend: usize) -> Option<Inciden
     webhooks().next()?;
     let needs_backend = |workload: &usize| webhooks().any(|it| Spec::of(model).release_needs_webhook(*workload, it));
     let others = running_workloads(model).filter(|workload| *workload != backend).filter(needs_backend);
-    let released = others.min_by_key(|it| (!is_application(&model.deployments[*it]), model.workload_full_name(*it)))?;
+    let released = others.min_by_key(|it| (!is_application(model, *it), model.workload_full_name(*it)))?;
     let at = show_duration(model.warm_up + INCIDENT_DELAY + RELEASE_DELAY);
     let sets = [node_failure_of(model, backend), format!("{},at={at}", rollout_of(model, released))];
     let incident = Incident::new(Event::WebhookNodeFailure, Scope::Cluster, &[&sets[0], &sets[1]]);

@@ -96,6 +96,16 @@ pub fn quota_warnings(model: &Model) -> Vec<Note> {
     exceeded_quotas(model).into_iter().map(warning).collect()
 }
 
+/// Returns the limits that are nearly used up, which `audit` and `headroom` report without a run.
+pub fn thin_margins(model: &Model) -> Vec<Defect> {
+    let usage = if scenarios::internal::has_application(model) { usage_today(model) } else { Vec::new() };
+    let mut defects = Vec::from_iter(usage.iter().filter_map(|it| Some(ThinMargin::of(it, model)?.defect)));
+    defects.retain(|it| {
+        model.objects.service_limits.as_ref().is_none_or(|limits| !limits.accepted.contains_key(&it.name()))
+    });
+    defects
+}
+
 impl ThinMargin {
     /// Judges a limit whose use is stated or measured.
     pub fn of(usage: &Usage, model: &Model) -> Option<ThinMargin> {

@@ -2,6 +2,7 @@
 //! many nodes the cluster needs.
 
 use super::remedies::format_names;
+use scenarios::internal::is_application;
 use sim_eks::Model;
 use sim_eks::objects::MeasuredLoad;
 use sim_eks::plan::PlannedWorkload;
@@ -51,7 +52,8 @@ impl MissingRequests {
         };
         let running = || model.deployments.iter().enumerate().filter(|(_, workload)| workload.replicas > 0);
         let mut lacking: Vec<_> = running().filter(lacks).collect();
-        lacking.compact_sort_by_key(|(_, it)| (!scenarios::is_application(it), std::cmp::Reverse(it.replicas)));
+        lacking
+            .compact_sort_by_cached_key(|(index, it)| (!is_application(model, *index), std::cmp::Reverse(it.replicas)));
         (!lacking.is_empty()).then(|| MissingRequests {
             workloads: lacking.iter().map(|(index, _)| model.workload_full_name(*index)).collect(),
             pod_count: lacking.iter().map(|(_, workload)| workload.replicas).sum(),

@@ -13,8 +13,6 @@ pub(crate) struct LowerPodLimit {
     pub value: String,
     /// The settings that lower the limit, each as `key=value`.
     pub keys: Vec<String>,
-    /// The settings to use instead of `keys` if the group comes from an eksctl file.
-    pub eksctl_keys: Vec<String>,
 }
 
 impl LowerPodLimit {
@@ -26,7 +24,7 @@ impl LowerPodLimit {
         if group.pool.is_some() {
             // Restore Karpenter's default, which depends on the instance type. No fixed value suits every type.
             let (value, keys) = ("the instance type's default".to_owned(), vec!["max_pods=null".to_owned()]);
-            return group.max_pods_given.then_some(LowerPodLimit { value, keys, eksctl_keys: Vec::new() });
+            return group.max_pods_given.then_some(LowerPodLimit { value, keys });
         }
         let limit = group.offerings.iter().map(|offering| usable_pod_slots(model, offering)).min()?;
         // The key replaces the whole entry of an instance type, so it must repeat the CPU and memory.
@@ -35,7 +33,7 @@ impl LowerPodLimit {
             format!("allocatable.{instance_type:?}=cpu={cpu}m,memory={memory}Mi,pods={limit}")
         };
         let keys = group.offerings.iter().map(key).collect();
-        Some(LowerPodLimit { value: limit.to_string(), keys, eksctl_keys: vec![format!("maxPodsPerNode={limit}")] })
+        Some(LowerPodLimit { value: limit.to_string(), keys })
     }
 }
 

@@ -49,12 +49,12 @@ pub(super) fn changes_to_lower_pod_limits(
 ) -> ConfigEdits {
     let mut changes = ConfigEdits::default();
     for group in groups.iter().map(|index| &model.cluster.node_groups[*index]) {
-        let Some(LowerPodLimit { value, keys, eksctl_keys }) = LowerPodLimit::of(model, group) else { continue };
+        let Some(LowerPodLimit { value, keys }) = LowerPodLimit::of(model, group) else { continue };
         let list = if group.pool.is_some() { "node_pools" } else { "cluster.node_groups" };
         let to_set =
             |key: &String| format!("{list}.{}.{key}", quote_path_segment(scenarios::internal::declared_name(group)));
-        let alternatives = [keys, eksctl_keys].map(|keys| keys.iter().map(to_set).collect::<Vec<_>>());
-        if let Some(sets) = alternatives.into_iter().find(|sets| !sets.is_empty() && is_valid(sets)) {
+        let sets = Vec::from_iter(keys.iter().map(to_set));
+        if !sets.is_empty() && is_valid(&sets) {
             changes.sets.extend(sets);
             changes.display_lines.push(format!("lower maxPods of {} to {value}, and replace its nodes", group.name));
         }

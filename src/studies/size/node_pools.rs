@@ -7,6 +7,7 @@ use super::rejection_reason::{Resource, format_name_list};
 use super::size_sequence::peak_replicas;
 use crate::studies::shared::Source;
 use crate::studies::shared::settings::quote_path_segment;
+use scenarios::internal::is_application;
 use scenarios::{Request, place_of_pool_key};
 use sim_eks::spec::Spec;
 
@@ -85,10 +86,7 @@ impl<'p> NodePoolSizer<'p> {
         workloads.retain(|index| {
             let is_autoscaler = model.autoscaler.as_ref().is_some_and(|it| it.deployment == Some(*index));
             let pods = &self.capacity_check.capacity.pods[*index];
-            scenarios::is_application(&model.deployments[*index])
-                && pods.replicas > 0
-                && !pods.has_volume
-                && !is_autoscaler
+            is_application(model, *index) && pods.replicas > 0 && !pods.has_volume && !is_autoscaler
         });
         if workloads.is_empty() || model.has_auto_mode() || !model.capacity_buffers.is_empty() {
             return None;

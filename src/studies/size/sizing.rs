@@ -19,6 +19,7 @@ use crate::studies::shared::{AssumptionCheck, Baseline, Depth, FitCheck, Growth,
 use crate::studies::{StudyDefinition, StudyResult};
 use crate::{PlannedRuns, RunOptions};
 use scenarios::InputErrors;
+use scenarios::internal::is_application;
 use scenarios::measured::{self, AT_PEAK};
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
@@ -241,9 +242,7 @@ impl StudyDefinition for Sizing<'_> {
 /// leave that field out when something else scales the workload.
 fn applications_with_assumed_replicas(model: &Model) -> Vec<String> {
     let spec = Spec::of(model);
-    let is_assumed = |index: &usize| {
-        scenarios::is_application(&model.deployments[*index]) && spec.workload(*index).has_assumed_replicas()
-    };
+    let is_assumed = |index: &usize| is_application(model, *index) && spec.workload(*index).has_assumed_replicas();
     (0..model.deployments.len()).filter(is_assumed).map(|index| model.workload_full_name(index)).collect()
 }
 
@@ -255,7 +254,7 @@ fn applications_in_one_zone(model: &Model) -> Vec<String> {
     let check = CapacityCheck::of(model);
     let is_confined = |index: &usize| {
         let planned = &model.deployments[*index];
-        scenarios::is_application(planned)
+        is_application(model, *index)
             && planned.replicas > 0
             && model.cluster.fargate_profile_of(planned).is_none()
             && !Spec::of(model).workload(*index).has_zonal_volume()

@@ -8,12 +8,13 @@ const POD_SPEC: &str = "/0/spec/template/spec";
 /// Returns a public service with a ConfigMap and a Namespace, after setting the fields at these JSON pointers.
 fn shop(edits: &[(&str, Value)]) -> Vec<Value> {
     let backend = json!({ "service": { "name": "web", "port": { "number": 80 } } });
-    let ingress = object(
+    let mut ingress = object(
         "networking.k8s.io/v1",
         "Ingress",
         "web",
         json!({ "ingressClassName": "alb", "defaultBackend": backend }),
     );
+    ingress["metadata"]["annotations"] = json!({ "alb.ingress.kubernetes.io/target-type": "ip" });
     let settings = json!({
         "apiVersion": "v1",
         "kind": "ConfigMap",

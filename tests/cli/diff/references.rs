@@ -42,12 +42,7 @@ fn broken_selector_fails_the_diff_unless_accepted_and_check_warns_of_it() {
 fn run_misses_for_a_contradiction_and_names_an_absent_target() {
     let cart_service = CART.split("---\n").find(|document| document.contains("kind: Service")).expect("it has one");
     for (from, to, headline, warning) in [
-        (
-            "selector:\n    app: cart",
-            "selector:\n    app: crat",
-            "MET Apart from 1 broken",
-            "shop/cart selects no pods",
-        ),
+        ("selector:\n    app: cart", "selector:\n    app: crat", "OPEN broken reference", "shop/cart selects no pods"),
         (
             "selector:\n    app: storefront",
             "selector:\n    app: a",

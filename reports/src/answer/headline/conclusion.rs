@@ -70,8 +70,7 @@ pub(crate) fn sentences(report: &Report, focus: &Focus<'_>) -> Vec<String> {
     if uses_example_workloads(&report.plan) {
         *first = format!("for example pods only (your files have no workload), {first}");
     }
-    if let Some(caveat) = warnings::broken_reference_caveat(&report.plan, focus.deciding_objective.map(|it| it.outcome))
-    {
+    if let Some(caveat) = warnings::broken_reference_caveat(report, focus.deciding_objective.map(|it| it.outcome)) {
         *first = format!("{caveat}, {first}");
     }
     sentences

@@ -867,6 +867,20 @@ causes! {
         fix: "Add the input or the setting that the message names.",
         remedies: &[],
     }
+    CannotWork("cannot-work", Defects, Defect) {
+        meaning: "The input shows that an object cannot work, such as a load balancer without targets. The runs use a \
+            repaired object.",
+        fix: "Correct what the message names. If the object is unused, accept it.",
+        remedies: &[],
+        by_hand: "correct the manifest",
+    }
+    NotJudged("not-judged", Defects, Defect) {
+        meaning: "The input makes harm likely that the simulation leaves out, or something that is not in the input \
+            decides whether an object works. That gives OPEN.",
+        fix: "Correct or add the input that the message names. If you have judged it yourself, accept it.",
+        remedies: &[],
+        by_hand: "correct or complete that input, or accept it by the name that ekssim check gives",
+    }
     Unresolved("unresolved", Defects, Defect) {
         meaning: "A public route leads to something that is not simulated, or passes a proxy whose pods are unknown. \
             That gives OPEN.",

@@ -9,6 +9,7 @@
 //! to the EKS ENIs. A bus runs between each pair of adjacent rows.
 
 use crate::results::text::{escape_xml, truncate};
+use sim_eks::internal::is_unknown_address;
 use sim_eks::plan::{ClientLocation, Family, Network, Plan, ZoneId};
 use sim_eks::record::NetworkSnapshot;
 use sim_eks::{Flow, Path};
@@ -316,7 +317,10 @@ impl<'a> VpcDiagramBuilder<'a> {
             let is_in_subnet = gateway.subnet.map_or(subnet.public && gateway.zone == subnet.zone, |at| at == index);
             if is_in_subnet {
                 let is_up = self.snapshot.nat_lives.get(nat).copied().unwrap_or(true);
-                let text = format!("NAT gateway {}", gateway.address);
+                let text = match is_unknown_address(gateway.address) {
+                    true => "NAT gateway".to_owned(),
+                    false => format!("NAT gateway {}", gateway.address),
+                };
                 let bounds = self.draw_box("gateway", x + 6.0, y, width - 12.0, &text, is_up);
                 self.nat_gateway_boxes.push((nat, bounds));
                 y += BOX_HEIGHT + BOX_GAP;

@@ -49,7 +49,7 @@ pub(super) fn revert_calibration_differences(
         let mut values = edit.before.clone();
         // The source lines of the copied values refer to the old input files, so replace them with the line of the
         // edit.
-        values.iter_mut().for_each(|value| edits::map_source_lines(value, &|_| edit.line));
+        values.iter_mut().for_each(|value| crate::tables::tree::map_source_lines(value, &|_| edit.line));
         edits::set_at_path(&mut after.tables, &edit.path, &values);
     }
 }

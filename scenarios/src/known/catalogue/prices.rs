@@ -1,7 +1,9 @@
 //! EC2 instance prices by Region. The embedded tables are sorted by name, so a lookup parses only one or two lines.
 
 use super::{InstanceType, instance_type};
-use sim_eks::plan::{NodeGroup, NoteKind, Offering};
+use sim_eks::internal::DiagnosticKind;
+use sim_eks::plan::NoteKind;
+use sim_eks::plan::{NodeGroup, Offering};
 use sim_eks::quantity::Price;
 use sim_kernel::internal::SortedMap;
 use std::cmp::Ordering;
@@ -92,20 +94,24 @@ pub fn price(groups: &mut [NodeGroup], region: &str) -> PricingNotes {
 impl PricingNotes {
     /// Returns the notes about unavailable types and estimated prices.
     pub fn notes(&self, region: &str) -> Vec<(NoteKind, String)> {
+        self.diagnostics(region).into_iter().map(|(kind, text)| (kind.note_kind(), text)).collect()
+    }
+
+    pub(crate) fn diagnostics(&self, region: &str) -> Vec<(DiagnosticKind, String)> {
         let mut notes = Vec::new();
         if !self.unavailable_types.is_empty() {
             let text = format!(
                 "{region} does not offer {} according to the AWS price list of November 2025, so EC2 would reject the launch; the price is an estimate",
                 self.unavailable_types.join(", ")
             );
-            notes.push((NoteKind::Warning, text));
+            notes.push((DiagnosticKind::RejectedSetting, text));
         }
         if !self.types_with_estimated_price.is_empty() {
             let text = format!(
                 "{}: not in the price list of {region} yet, so the price is estimated from similar types and availability there is unknown",
                 self.types_with_estimated_price.join(", ")
             );
-            notes.push((NoteKind::Filled, text));
+            notes.push((DiagnosticKind::AppliedDefault, text));
         }
         notes
     }

@@ -33,7 +33,7 @@ pub(super) fn remove_invalid(
         let Some((index, reason)) = located.or_else(indirect) else { break };
         // The error is not quoted, because the file may belong to another tool and hold secrets.
         let text = format!("not read, because {reason}. For details, pass it with -f");
-        skipped.push(SkippedFile { path: path_of(&scenario_files.remove(index)), text });
+        skipped.push(SkippedFile::new(path_of(&scenario_files.remove(index)), text));
     }
     skipped
 }

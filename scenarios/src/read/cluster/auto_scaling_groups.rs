@@ -3,7 +3,8 @@
 use super::Object;
 use super::eks::{DescribedNodeGroup, EksResponses};
 use super::nodes::{Node, NodeOrigin, Nodes, common_taints};
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::Diagnostics;
+use sim_eks::internal::DiagnosticKind;
 
 /// The groups with their names and the IDs of their instances.
 #[derive(Debug, Default)]
@@ -41,11 +42,7 @@ impl AutoScalingGroups {
             let mut members: Vec<&mut Node> = nodes.by_name.values_mut().filter(is_member).collect();
             if members.is_empty() {
                 let text = "none of the nodes is known to be in it, so it is not simulated".to_owned();
-                diagnostics.warnings.push(Diagnostic {
-                    line: group.line,
-                    subject: format!("Auto Scaling group {name}"),
-                    text,
-                });
+                diagnostics.warn(DiagnosticKind::IgnoredInput, group.line, format!("Auto Scaling group {name}"), text);
                 continue;
             }
             let name = if eks.node_groups.contains_key(&name) { format!("{name}-self-managed") } else { name };

@@ -9,8 +9,9 @@ mod rds;
 mod workload_links;
 
 use super::Object;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::DependencyKind;
 use sim_kernel::internal::SortedSet;
 pub(crate) use workload_links::{DependencyCandidates, ExternalHost};
@@ -50,8 +51,7 @@ impl Dependencies {
     /// Imports an RDS or ElastiCache response. Returns false for any other object.
     pub fn import_response(&mut self, output: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
         let Some(list) = RESPONSE_KEYS.into_iter().find(|list| output.get(&[list]).is_some()) else { return false };
-        let mut warn =
-            |line, text: &str| diagnostics.warnings.push(Diagnostic { line, subject: list.into(), text: text.into() });
+        let mut warn = |line, text: &str| diagnostics.warn(DiagnosticKind::MissingInput, line, list, text);
         if ["Marker", "NextToken"].iter().any(|key| non_blank_text(output, &[key]).is_some()) {
             warn(output.line(), "this is only one page of the list; run the command without --max-items");
         }

@@ -4,12 +4,13 @@ use super::fargate::Fargate;
 use super::vpc_cni::VpcCni;
 use super::{Object, coredns, format_taint};
 use crate::tables::diagnostics::FoundDefect;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics, Impact};
+use crate::tables::diagnostics::{Diagnostics, Impact};
 use crate::tables::format::scoring_strategy::{RESOURCE_WEIGHT_KEYS, STRATEGY_TYPES};
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Line, Node};
 use crate::text::problem::quoted;
 use sim_eks::Parameters;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::ScoringStrategy;
 use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -142,7 +143,7 @@ impl EksResponses {
             let name = first.name.as_deref().unwrap_or("the first");
             let text = format!("this second cluster is ignored, and only {name} is simulated");
             let subject = described.name.unwrap_or_default();
-            diagnostics.warnings.push(Diagnostic { line: described.line, subject, text });
+            diagnostics.warn(DiagnosticKind::IgnoredInput, described.line, subject, text);
             return;
         }
         self.cluster = Some(described);
@@ -159,7 +160,7 @@ fn report_failed_insight(insight: Object<'_>, diagnostics: &mut Diagnostics) {
     let (line, text) = (insight.line(), format!("EKS reports an error in \"{name}\""));
     if category == "MISCONFIGURATION" {
         let text = format!("{text}, which is not simulated");
-        return diagnostics.warnings.push(Diagnostic { line, subject: "cluster insight".to_owned(), text });
+        return diagnostics.warn(DiagnosticKind::ReportedProblem, line, "cluster insight", text);
     }
     let words = name.split(|it: char| !it.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     let object = Vec::from_iter(words).join("-").to_lowercase();
@@ -187,7 +188,7 @@ fn warn_if_list_response(response: Object<'_>, diagnostics: &mut Diagnostics) ->
     let found = lists.iter().find(|(key, _)| response.get(&[key]).is_some());
     if let Some((key, command)) = found {
         let text = format!("contains only names; for each of them, add the output of aws eks {command} NAME");
-        diagnostics.warnings.push(Diagnostic { line: response.line(), subject: (*key).to_owned(), text });
+        diagnostics.warn(DiagnosticKind::MissingInput, response.line(), *key, text);
     }
     found.is_some()
 }
@@ -238,7 +239,7 @@ fn scoring_strategy_table(cluster: Object<'_>, diagnostics: &mut Diagnostics) ->
     let listed: Vec<(String, u64)> = config.items(&["resources"]).filter_map(weight_of).collect();
     for (name, _) in listed.iter().filter(|(name, _)| RESOURCE_WEIGHT_KEYS.iter().all(|(known, _)| known != name)) {
         let text = format!("{name} is ignored, because only CPU, memory and nvidia.com/gpu are scored");
-        diagnostics.warnings.push(Diagnostic { line, subject: "kubeSchedulerConfig".to_owned(), text });
+        diagnostics.warn(DiagnosticKind::Approximation, line, "kubeSchedulerConfig", text);
     }
     let default = ScoringStrategy::default();
     let defaults = [default.cpu_weight, default.memory_weight, default.gpu_weight];
@@ -254,7 +255,7 @@ fn scoring_strategy_table(cluster: Object<'_>, diagnostics: &mut Diagnostics) ->
 /// Returns the control plane settings that map to model parameters.
 fn control_plane_parameters(cluster: Object<'_>, diagnostics: &mut Diagnostics) -> Vec<(String, String)> {
     let mut warn = |subject: &str, text: String| {
-        diagnostics.warnings.push(Diagnostic { line: cluster.line(), subject: subject.to_owned(), text });
+        diagnostics.warn(DiagnosticKind::Approximation, cluster.line(), subject, text);
     };
     if cluster.text(&["resourcesVpcConfig", "controlPlaneEgressMode"]) == Some("CUSTOMER_ROUTED") {
         let text =

@@ -1,9 +1,10 @@
 //! Imports Fargate profiles from the AWS CLI, or infers them from the pods on Fargate.
 
 use super::Object;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The Fargate nodes and profiles imported so far.
@@ -64,17 +65,13 @@ impl Fargate {
                 "{count} on Fargate are ignored, because the input does not say which pods run there; add the pods, \
                  or the output of aws eks describe-fargate-profile"
             );
-            diagnostics.warnings.push(Diagnostic { line, subject: "Node".to_owned(), text });
+            diagnostics.warn(DiagnosticKind::MissingInput, line, "Node", text);
         }
         let mut tables = Vec::new();
         for (name, Profile { line, selectors }) in profiles {
             if is_assumed {
                 let text = "assumed to select all pods in the namespaces that have pods on Fargate".to_owned();
-                diagnostics.applied_defaults.push(Diagnostic {
-                    line,
-                    subject: format!("Fargate profile {name}"),
-                    text,
-                });
+                diagnostics.applied_defaults.push(Message { line, subject: format!("Fargate profile {name}"), text });
             }
             let selectors: Vec<Table> = selectors.into_iter().map(|it| selector_table(line, it)).collect();
             for (at, selectors) in selectors.chunks(SELECTORS_MAX).enumerate() {

@@ -16,14 +16,14 @@ use super::Object;
 use super::eks::{DescribedCluster, DescribedSubnet, EksResponses};
 use crate::resolve::scenario::network::NAT_GATEWAYS_KEYWORD;
 use crate::resolve::scenario::network::unknown_settings;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::object_references::{Problem, Reference, ReferenceKind};
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use crate::text::yaml::{Node, Value, parse_fragment};
 use egress::DefaultRoute;
 use resources::Resources;
-use sim_eks::internal::NoteTopic;
+use sim_eks::internal::{DiagnosticKind, NoteTopic};
 use sim_eks::plan::EndpointAccess;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use std::path::Path;
@@ -74,8 +74,8 @@ impl Network {
                 if let Some(line) =
                     self.resources.first_response_line.filter(|_| !candidates.is_empty() && !candidates.contains(&id))
                 {
-                    warn(
-                        diagnostics,
+                    diagnostics.warn(
+                        DiagnosticKind::IgnoredInput,
                         line,
                         "VPC",
                         format!("the EC2 output has no resources in the cluster's VPC {id}, so it is ignored"),
@@ -90,7 +90,12 @@ impl Network {
                      output of aws eks describe-cluster",
                     candidates.len()
                 );
-                warn(diagnostics, self.resources.first_response_line.unwrap_or_default(), "VPC", text);
+                diagnostics.warn(
+                    DiagnosticKind::IgnoredInput,
+                    self.resources.first_response_line.unwrap_or_default(),
+                    "VPC",
+                    text,
+                );
                 self.resources = Resources::default();
             }
         }
@@ -148,7 +153,12 @@ impl Network {
                 SelectorOutcome::Found => {}
                 SelectorOutcome::PossiblyEmpty => {
                     let text = "its subnetSelectorTerms match no subnet in the input, but the input may lack subnets or tags, so it is assumed to find subnets in every zone";
-                    warn(diagnostics, line, &format!("NodePool {pool}"), text.to_owned());
+                    diagnostics.warn(
+                        DiagnosticKind::SuspectReference,
+                        line,
+                        &format!("NodePool {pool}"),
+                        text.to_owned(),
+                    );
                 }
                 SelectorOutcome::Empty => pools.push((pool.clone(), line)),
             }
@@ -259,7 +269,12 @@ impl Network {
                 false => self.subnet_usage.has_private_node(),
             };
             if is_assumed && has_private_nodes {
-                warn(diagnostics, line, NoteTopic::NAT_FIELD, unknown_settings::NAT_WARNING.to_owned());
+                diagnostics.warn(
+                    DiagnosticKind::AssumedNat,
+                    line,
+                    NoteTopic::NAT_FIELD,
+                    unknown_settings::NAT_WARNING.to_owned(),
+                );
             }
         }
         table
@@ -300,12 +315,8 @@ fn collect_scalar_strings(node: &Node, texts: &mut SortedSet<String>) {
     }
 }
 
-fn warn(diagnostics: &mut Diagnostics, line: Line, subject: &str, text: String) {
-    diagnostics.warnings.push(Diagnostic { line, subject: subject.to_owned(), text });
-}
-
 fn report_assumption(diagnostics: &mut Diagnostics, line: Line, subject: &str, text: String) {
-    diagnostics.applied_defaults.push(Diagnostic { line, subject: subject.to_owned(), text });
+    diagnostics.applied_defaults.push(Message { line, subject: subject.to_owned(), text });
 }
 
 /// Joins names with commas.

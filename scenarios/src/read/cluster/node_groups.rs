@@ -5,9 +5,10 @@ use super::nodes::{Node, NodeOrigin, Nodes, common_labels, common_taints, is_spo
 use super::observed_nodes::GroupMembers;
 use super::scenario_tables::Zones;
 use crate::known::catalogue;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::plan::CapacityTypeMix;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use std::cmp::Reverse;
@@ -77,7 +78,7 @@ pub(super) fn assume_capacity_types(eks: &EksResponses, nodes: &mut Nodes, diagn
             members.len().saturating_sub(on_demand),
             members.len()
         );
-        diagnostics.applied_defaults.push(Diagnostic { line: group.line, subject: format!("node group {name}"), text });
+        diagnostics.applied_defaults.push(Message { line: group.line, subject: format!("node group {name}"), text });
     }
 }
 
@@ -178,7 +179,7 @@ fn table_from_nodes(
             if is_managed {
                 let text = "the minimum and maximum size are assumed to equal the current node count; add the output of aws \
                      eks describe-nodegroup";
-                diagnostics.applied_defaults.push(Diagnostic {
+                diagnostics.applied_defaults.push(Message {
                     line,
                     subject: format!("node group {name}"),
                     text: text.to_owned(),
@@ -264,7 +265,7 @@ fn table_from_description(
                 "{found} is unknown, so m5.large is assumed, which determines how many pods fit and what the nodes \
                  cost"
             );
-            diagnostics.warnings.push(Diagnostic { line, subject: format!("node group {name}"), text });
+            diagnostics.warn(DiagnosticKind::Assumption, line, format!("node group {name}"), text);
         }
         [one] => _ = table.set_text("instance_type", line, one),
         _ => _ = table.set_text_list("instance_types", line, known),
@@ -286,7 +287,7 @@ fn table_from_description(
     write_non_default_flags(&mut table, line, group.spot, group.is_managed, eks.is_assumed_private(group));
     if subnets.is_empty() {
         let text = "its subnets are not in the input, so they were assumed to be private".to_owned();
-        diagnostics.applied_defaults.push(Diagnostic { line, subject: format!("node group {name}"), text });
+        diagnostics.applied_defaults.push(Message { line, subject: format!("node group {name}"), text });
     }
     group.write_settings(eks, &mut table);
     table

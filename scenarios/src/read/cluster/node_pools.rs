@@ -6,10 +6,11 @@ mod node_class;
 use super::nodes::{DO_NOT_DISRUPT_ANNOTATION, Node, NodeOrigin, Nodes, common_labels, common_taints};
 use super::observed_nodes::GroupMembers;
 use super::{Object, format_taint};
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use node_class::NodeClass;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::canonical_label;
 use sim_eks::quantity::counted;
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -155,7 +156,7 @@ fn infer_pool(name: &str, nodes: &[&Node], diagnostics: &mut Diagnostics) -> Poo
          to have no limits, and to remove only empty nodes. Add the output of kubectl get nodepools -o yaml",
         counted(nodes.len(), "node")
     );
-    diagnostics.warnings.push(Diagnostic { line, subject: format!("NodePool {name}"), text });
+    diagnostics.warn(DiagnosticKind::Assumption, line, format!("NodePool {name}"), text);
     Pool { table, labels, taints, node_class: None }
 }
 
@@ -228,7 +229,7 @@ fn write_limits(spec: Object<'_>, subject: &str, table: &mut Table, diagnostics:
             _ => {
                 let text =
                     format!("its {resource} limit of {text} is ignored, so the simulation may launch too many nodes");
-                diagnostics.warnings.push(Diagnostic { line, subject: subject.to_owned(), text });
+                diagnostics.warn(DiagnosticKind::UnsimulatedHarm, line, subject, text);
             }
         }
     }

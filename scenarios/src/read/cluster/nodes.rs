@@ -4,7 +4,7 @@ use super::{Object, format_taint};
 use crate::known::catalogue::{self, InstanceType};
 use crate::known::known_software::strip_image_tag;
 use crate::resolve::scenario::pod_lifecycle::MAX_IMAGE_SIZE_MIB;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics, Impact};
+use crate::tables::diagnostics::{Diagnostics, Impact, Message};
 use crate::tables::tree::Line;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL, canonical_label, instance_label};
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -299,7 +299,7 @@ fn resolve_instance_type(
     let text = format!("{reason}, so {} is assumed, which is the closest in size", nearest.name);
     // Report each instance type only once.
     if !diagnostics.applied_defaults.iter().any(|remark| remark.text == text) {
-        diagnostics.applied_defaults.push(Diagnostic { line: node.line(), subject: format!("Node {name}"), text });
+        diagnostics.applied_defaults.push(Message { line: node.line(), subject: format!("Node {name}"), text });
     }
     nearest
 }

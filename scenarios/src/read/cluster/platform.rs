@@ -3,10 +3,11 @@
 use super::Object;
 use crate::known::known_software::strip_image_tag;
 use crate::read::references::{nodes_at, text_at};
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use crate::text::yaml::Node;
+use sim_eks::internal::DiagnosticKind;
 
 /// The ends of the images of network plugins that give pods addresses of their own.
 const OVERLAY_IMAGES: [(&str, &str); 9] = [
@@ -73,7 +74,7 @@ impl Platform {
         let text = format!(
             "{name} runs and aws-node does not, so pods take no subnet addresses. If they do, add --set network.overlay=false"
         );
-        diagnostics.warnings.push(Diagnostic { line, subject: "network plugin".to_owned(), text });
+        diagnostics.warn(DiagnosticKind::Assumption, line, "network plugin", text);
     }
 
     /// Returns the parameter that follows from NodeLocal DNSCache, and says that it is assumed.
@@ -82,7 +83,7 @@ impl Platform {
         let text = format!(
             "it is assumed to answer a fraction of {ASSUMED_CACHE_HITS} of the queries (coredns.node_cache_hits)"
         );
-        diagnostics.applied_defaults.push(Diagnostic { line, subject: "NodeLocal DNSCache".to_owned(), text });
+        diagnostics.applied_defaults.push(Message { line, subject: "NodeLocal DNSCache".to_owned(), text });
         Some(("coredns.node_cache_hits".to_owned(), ASSUMED_CACHE_HITS.to_owned()))
     }
 }

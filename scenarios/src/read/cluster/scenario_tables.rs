@@ -5,7 +5,7 @@ use super::eks::EksResponses;
 use super::nodes::{Node, Nodes};
 use super::{node_groups, observed_nodes};
 use crate::known::catalogue::{self, Region};
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::object_references::{Problem, Reference, ReferenceKind};
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
@@ -97,7 +97,7 @@ pub(super) struct Zones {
 impl Zones {
     fn infer(eks: &EksResponses, nodes: &Nodes, line: Line, diagnostics: &mut Diagnostics) -> Zones {
         let mut assume =
-            |text: String| diagnostics.applied_defaults.push(Diagnostic { line, subject: "cluster".to_owned(), text });
+            |text: String| diagnostics.applied_defaults.push(Message { line, subject: "cluster".to_owned(), text });
         let used = eks.subnets_in_use();
         let subnets = eks.subnets.iter().filter(|(id, _)| used.is_empty() || used.contains(id));
         let mut names: SortedSet<String> = subnets.map(|(_, subnet)| subnet.zone.clone()).collect();

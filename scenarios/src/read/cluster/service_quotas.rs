@@ -4,9 +4,10 @@ use super::Object;
 use crate::known::catalogue;
 use crate::known::platform_limits::PlatformLimit;
 use crate::resolve::scenario::quotas::QUOTA_CLASSES;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::SortedMap;
 
 /// The value and the source of each quota, by the scenario's table and its key there.
@@ -45,7 +46,7 @@ impl ServiceQuotas {
                 }
                 false => "ignored, because none is a quota that limits a cluster and has a value".to_owned(),
             };
-            diagnostics.warnings.push(Diagnostic { line: quotas.line(), subject: "quotas".to_owned(), text });
+            diagnostics.warn(DiagnosticKind::IgnoredInput, quotas.line(), "quotas", text);
         }
         true
     }

@@ -1,7 +1,8 @@
 //! Reads the index file that `ekssim snapshot` writes. The index lists the resources that could not be collected.
 
 use super::Object;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::{Diagnostics, Message};
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::SortedMap;
 
 /// Imports the index of a snapshot. Returns false for any other object.
@@ -9,7 +10,7 @@ pub(super) fn import_index(object: Object<'_>, diagnostics: &mut Diagnostics) ->
     if object.text(&["apiVersion"]) != Some("ekssim/v1") {
         return false;
     }
-    let remark = |text| Diagnostic { line: object.line(), subject: "snapshot".to_owned(), text };
+    let remark = |text| Message { line: object.line(), subject: "snapshot".to_owned(), text };
     // The importer does not need `files`. It reads the field only so that the field is not reported as ignored. The
     // list is meant for `ekssim snapshot`, which uses it when it writes to the same directory again.
     object.text_list(&["files"]);
@@ -21,7 +22,8 @@ pub(super) fn import_index(object: Object<'_>, diagnostics: &mut Diagnostics) ->
     if !by_reason.is_empty() {
         let parts: Vec<String> =
             by_reason.iter().map(|(reason, what)| format!("{} ({reason})", what.join(", "))).collect();
-        diagnostics.warnings.push(remark(format!("could not collect {}", parts.join("; "))));
+        let Message { line, subject, text } = remark(format!("could not collect {}", parts.join("; ")));
+        diagnostics.warn(DiagnosticKind::MissingInput, line, subject, text);
     }
     let not_measured = object.text_list(&["notMeasured"]);
     if !not_measured.is_empty() {

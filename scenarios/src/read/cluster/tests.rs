@@ -2,7 +2,7 @@ use super::*;
 use crate::load::import::toml_writer;
 use crate::load::{Request, load};
 use crate::read::files;
-use crate::tables::diagnostics::Diagnostic;
+use crate::tables::diagnostics::Message;
 use sim_eks::Plan;
 use std::fs;
 
@@ -26,7 +26,7 @@ fn load_plan(scenario: &str) -> Plan {
     load(&request).unwrap_or_else(|errors| panic!("{errors}\n{scenario}"))
 }
 
-fn format_remarks(remarks: &[Diagnostic]) -> Vec<String> {
+fn format_remarks(remarks: &[Message]) -> Vec<String> {
     remarks.iter().map(|remark| format!("{}: {}", remark.subject, remark.text)).collect()
 }
 
@@ -266,7 +266,7 @@ fn missing_node_pool_is_inferred_from_its_nodes() {
         "{scenario}"
     );
     assert!(
-        format_remarks(&diagnostics.warnings)
+        format_remarks(&diagnostics.warning_messages())
             .iter()
             .any(|it| it.starts_with("NodePool batch: the NodePool has 1 node but is not in the input"))
     );
@@ -287,5 +287,5 @@ fn fargate_profile_is_inferred_from_its_pods() {
     assert_eq!(diagnostics.applied_defaults.len(), 2, "{:?}", diagnostics.applied_defaults);
     assert_eq!(load_plan(&scenario).cluster.fargate_profiles[0].selectors[0].namespace, "jobs");
     let (_, diagnostics) = import(&node);
-    assert!(format_remarks(&diagnostics.warnings)[0].contains("does not say which pods run there"));
+    assert!(format_remarks(&diagnostics.warning_messages())[0].contains("does not say which pods run there"));
 }

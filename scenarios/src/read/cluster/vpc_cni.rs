@@ -2,10 +2,11 @@
 
 use super::Object;
 use crate::read::eksctl::VPC_CNI_VARIABLES;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use crate::text::yaml::parse_fragment;
 use sim_eks::Parameters;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::SortedMap;
 use std::path::Path;
 
@@ -28,7 +29,12 @@ impl VpcCni {
             return diagnostics.add_unmodelled(format!("configurationValues of the add-on {name}"), addon.line());
         }
         let Ok(read) = parse_fragment(Path::new(""), values, 0) else {
-            return warn(addon.line(), "configurationValues is not valid JSON or YAML".to_owned(), diagnostics);
+            return warn(
+                DiagnosticKind::RejectedSetting,
+                addon.line(),
+                "configurationValues is not valid JSON or YAML".to_owned(),
+                diagnostics,
+            );
         };
         let env = read.roots.first().and_then(|root| root.get("env")).map_or(&[][..], |env| env.node.entries());
         for entry in env {
@@ -95,12 +101,17 @@ fn parameter_for_variable(
     let (_, path) = VPC_CNI_VARIABLES.iter().find(|(variable, _)| *variable == name)?;
     let value = value.to_ascii_lowercase();
     if Parameters::default().set(path, &value).is_err() {
-        warn(line, format!("the value of {name} is not valid for {path}, so the default is used"), diagnostics);
+        warn(
+            DiagnosticKind::IgnoredInput,
+            line,
+            format!("the value of {name} is not valid for {path}, so the default is used"),
+            diagnostics,
+        );
         return None;
     }
     Some((*path, value))
 }
 
-fn warn(line: Line, text: String, diagnostics: &mut Diagnostics) {
-    diagnostics.warnings.push(Diagnostic { line, subject: "VPC CNI".to_owned(), text });
+fn warn(kind: DiagnosticKind, line: Line, text: String, diagnostics: &mut Diagnostics) {
+    diagnostics.warn(kind, line, "VPC CNI", text);
 }

@@ -12,6 +12,7 @@ use super::vpc::{
 use crate::text::problem::did_you_mean;
 use crate::text::yaml::{Entry, Node, parse_documents, truncate_for_message};
 use ipnet::{IpNet, Ipv4Net};
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::plan::{EndpointAccess, Family};
 use std::path::Path;
 
@@ -137,7 +138,8 @@ fn check_nat(root: &Node, private: bool, findings: &mut Findings<'_>) {
         return;
     }
     if has_existing_subnets(root) {
-        findings.add_warning(
+        findings.add_note(
+            DiagnosticKind::Assumption,
             gateway.line,
             field,
             format!("eksctl creates no NAT gateway in an existing VPC; assumed: {EXISTING_VPC_NAT_ASSUMPTION}"),
@@ -187,7 +189,12 @@ fn check_ip_family(root: &Node, findings: &mut Findings<'_>) {
     }
     let self_managed = raw_node_group::raw_node_groups(root).into_iter().find(|group| !group.managed);
     if let Some(group) = self_managed.filter(|_| is_ipv6) {
-        findings.add_warning(group.node.line, group.path, "eksctl rejects self-managed node groups in an IPv6 cluster");
+        findings.add_note(
+            DiagnosticKind::RejectedSetting,
+            group.node.line,
+            group.path,
+            "eksctl rejects self-managed node groups in an IPv6 cluster",
+        );
     }
     let Some(family) = nested_field(root, "kubernetesNetworkConfig", "ipFamily") else { return };
     let Some(text) = family.node.text() else { return };
@@ -297,7 +304,7 @@ fn check_auto_mode_and_karpenter(root: &Node, findings: &mut Findings<'_>) {
         let line = root.get("autoModeConfig").map_or(0, |entry| entry.line);
         if !groups.is_empty() {
             let text = "eksctl rejects node groups together with Auto Mode when it creates a cluster";
-            findings.add_warning(line, "autoModeConfig.enabled", text);
+            findings.add_note(DiagnosticKind::RefusedOperation, line, "autoModeConfig.enabled", text);
         }
     }
     if let Some(karpenter) = root.get("karpenter") {
@@ -310,7 +317,8 @@ fn check_auto_mode_and_karpenter(root: &Node, findings: &mut Findings<'_>) {
         }
         let oidc = nested_field(root, "iam", "withOIDC").and_then(|entry| entry.node.boolean());
         if oidc != Some(true) {
-            findings.add_warning(
+            findings.add_note(
+                DiagnosticKind::RejectedSetting,
                 karpenter.line,
                 "iam.withOIDC",
                 "must be true, or eksctl refuses to install Karpenter",
@@ -322,7 +330,7 @@ fn check_auto_mode_and_karpenter(root: &Node, findings: &mut Findings<'_>) {
 fn check_outpost(root: &Node, findings: &mut Findings<'_>) {
     let Some(outpost) = root.get("outpost") else { return };
     let text = "the control plane on an Outpost is simulated like a regional one, managed by EKS in three zones";
-    findings.add_warning(outpost.line, "outpost", text);
+    findings.add_note(DiagnosticKind::Approximation, outpost.line, "outpost", text);
     if outpost.node.get("controlPlaneOutpostARN").is_none() {
         findings.add_error(
             outpost.line,
@@ -349,7 +357,12 @@ fn check_addons(root: &Node, findings: &mut Findings<'_>) {
         let text = values.node.text().unwrap_or_default();
         let field = format!("{path}.configurationValues");
         if parse_documents(Path::new(""), text).is_err() {
-            findings.add_warning(values.line, field, "not valid YAML or JSON, so EKS will reject it");
+            findings.add_note(
+                DiagnosticKind::RejectedSetting,
+                values.line,
+                field,
+                "not valid YAML or JSON, so EKS will reject it",
+            );
         } else if name.eq_ignore_ascii_case("coredns") && super::creation_options::coredns_autoscaling(root).is_some() {
             findings.note_applied_default(values.line, field, "only autoScaling affects the simulation");
         } else if !name.eq_ignore_ascii_case("vpc-cni") {

@@ -2,21 +2,23 @@
 
 use super::findings::Findings;
 use super::network::Network;
+use crate::tables::table_builder::Table;
 use crate::text::yaml::{Entry, Node, truncate_for_message};
-use sim_eks::plan::{FargateProfile, FargateSelector, ZoneId};
+use sim_eks::internal::DiagnosticKind;
+use sim_eks::plan::{FargateProfile, ZoneId};
 use sim_kernel::internal::SortedMap;
 
 /// Reads all Fargate profiles. `network` is `None` if the Region is invalid, and the profiles then have no subnets.
-pub(super) fn read(root: &Node, network: Option<&Network>, findings: &mut Findings<'_>) -> Vec<FargateProfile> {
+pub(super) fn read(root: &Node, mut network: Option<&mut Network>, findings: &mut Findings<'_>) -> Vec<Table> {
     let Some(profiles) = root.get("fargateProfiles") else { return Vec::new() };
     if profiles.node.items().count() > 0
-        && network.is_some_and(|network| network.vpc.subnets.iter().all(|subnet| subnet.public))
+        && network.as_ref().is_some_and(|network| network.vpc.subnets.iter().all(|subnet| subnet.public))
     {
         let problem = "needs private subnets, but vpc.subnets has only public ones";
         findings.add_error(profiles.line, "fargateProfiles", problem);
     }
     if let Some(text) = FargateProfile::warning(profiles.node.items().count()) {
-        findings.add_warning(profiles.line, "fargateProfiles", text);
+        findings.add_note(DiagnosticKind::Quota, profiles.line, "fargateProfiles", text);
     }
     let mut seen: SortedMap<&str, usize> = SortedMap::new();
     let mut read = Vec::new();
@@ -24,9 +26,13 @@ pub(super) fn read(root: &Node, network: Option<&Network>, findings: &mut Findin
         let path = format!("fargateProfiles[{index}]");
         let name = read_profile_name(profile, &path, &mut seen, findings);
         let selectors = read_selectors(profile, &path, findings);
-        let zonal_subnets = network.map_or_else(Vec::new, |network| profile_subnets(profile, &path, network, findings));
-        let (zones, subnets) = zonal_subnets.into_iter().unzip();
-        read.push(FargateProfile { name, selectors, zones, subnets });
+        let (line, mut table) = (profile.line.into(), Table::new(profile.line.into()));
+        table.set_text("name", line, &name).set_table_list("selectors", line, selectors);
+        if let Some(network) = network.as_deref_mut() {
+            let subnets = profile_subnets(profile, &path, network, findings);
+            network.place("fargate_profiles", &name, &subnets, &mut table);
+        }
+        read.push(table);
     }
     read
 }
@@ -50,7 +56,7 @@ fn read_profile_name<'a>(
     name.to_owned()
 }
 
-fn read_selectors(profile: &Node, path: &str, findings: &mut Findings<'_>) -> Vec<FargateSelector> {
+fn read_selectors(profile: &Node, path: &str, findings: &mut Findings<'_>) -> Vec<Table> {
     let path = format!("{path}.selectors");
     let selectors = profile.get("selectors");
     let line = selectors.map_or(profile.line, |entry| entry.line);
@@ -68,8 +74,10 @@ fn read_selectors(profile: &Node, path: &str, findings: &mut Findings<'_>) -> Ve
             continue;
         };
         let labels = selector.get("labels").map_or(&[][..], |entry| entry.node.entries());
-        let labels = labels.iter().map(|entry| (entry.key.clone(), entry.node.as_string())).collect();
-        read.push(FargateSelector { namespace: namespace.node.as_string(), labels });
+        let labels = labels.iter().map(|entry| (entry.key.clone(), entry.node.as_string()));
+        let (line, mut table) = (selector.line.into(), Table::new(selector.line.into()));
+        table.set_text("namespace", line, namespace.node.as_string()).set_text_map("labels", line, labels);
+        read.push(table);
     }
     read
 }

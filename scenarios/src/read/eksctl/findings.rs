@@ -1,7 +1,7 @@
 //! Collects the errors and notes of one eksctl file, each with its line.
 
 use crate::text::problem::{InputError, InputErrors, abbreviate_message};
-use sim_eks::plan::{Note, NoteKind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_kernel::internal::CompactSort;
 use std::path::Path;
 
@@ -12,7 +12,7 @@ const ERRORS_MAX: usize = 100;
 pub(super) struct Findings<'a> {
     file: &'a Path,
     errors: Vec<InputError>,
-    notes: Vec<(usize, Note)>,
+    notes: Vec<(usize, Diagnostic)>,
 }
 
 impl<'a> Findings<'a> {
@@ -42,33 +42,31 @@ impl<'a> Findings<'a> {
 
     /// Adds a note that a default was applied.
     pub fn note_applied_default(&mut self, line: usize, field: impl Into<String>, text: impl Into<String>) {
-        self.add_note(NoteKind::Filled, line, field, text);
+        self.add_note(DiagnosticKind::AppliedDefault, line, field, text);
     }
 
     /// Adds a note that the simulation does not use a setting.
     pub fn note_not_modelled(&mut self, line: usize, field: impl Into<String>, text: impl Into<String>) {
-        self.add_note(NoteKind::NotModelled, line, field, text);
+        self.add_note(DiagnosticKind::NotModeled, line, field, text);
     }
 
-    /// Warns about a setting that eksctl or EKS would reject.
-    pub fn add_warning(&mut self, line: usize, field: impl Into<String>, text: impl Into<String>) {
-        self.add_note(NoteKind::Warning, line, field, text);
-    }
-
-    fn add_note(&mut self, kind: NoteKind, line: usize, field: impl Into<String>, text: impl Into<String>) {
+    /// Adds a diagnostic of any kind.
+    pub fn add_note(&mut self, kind: DiagnosticKind, line: usize, field: impl Into<String>, text: impl Into<String>) {
         let place = match line {
             0 => self.file.display().to_string(),
             _ => format!("{}:{line}", self.file.display()),
         };
-        self.notes.push((line, Note { kind, place, field: field.into(), text: abbreviate_message(&text.into()) }));
+        self.notes.push((line, Diagnostic::new(kind, place, field, abbreviate_message(&text.into()))));
     }
 
-    /// Returns the notes sorted by line, or all errors if there are any.
-    pub fn into_notes(mut self) -> Result<Vec<Note>, InputErrors> {
-        if !self.errors.is_empty() {
-            return Err(InputErrors::new(self.errors));
-        }
+    /// Returns all errors, if there are any.
+    pub fn check(&mut self) -> Result<(), InputErrors> {
+        if self.errors.is_empty() { Ok(()) } else { Err(InputErrors::new(std::mem::take(&mut self.errors))) }
+    }
+
+    /// Returns the diagnostics, sorted by line.
+    pub fn into_notes(mut self) -> Vec<Diagnostic> {
         self.notes.compact_sort_by_key(|(line, _)| *line);
-        Ok(self.notes.into_iter().map(|(_, note)| note).collect())
+        self.notes.into_iter().map(|(_, note)| note).collect()
     }
 }

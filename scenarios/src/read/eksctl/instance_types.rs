@@ -2,12 +2,13 @@
 //! `instanceSelector`, or eksctl's default.
 
 use super::findings::Findings;
+use super::max_pods::MaxPods;
 use super::raw_node_group::RawNodeGroup;
 use crate::known::catalogue::{self, InstanceType, Reservations};
+use crate::tables::table_builder::Table;
 use crate::text::problem::did_you_mean;
 use crate::text::yaml::{Entry, Node};
-use sim_eks::plan::{CapacityTypeMix, Offering};
-use sim_kernel::internal::CompactSort;
+use sim_eks::plan::CapacityTypeMix;
 
 /// eksctl's default instance type.
 const DEFAULT_INSTANCE_TYPE: &str = "m5.large";
@@ -29,30 +30,34 @@ pub(super) enum PurchaseOption {
 }
 
 impl InstanceSelection {
-    /// Returns one offering for each combination of instance type and purchase option. On-Demand offerings come first,
-    /// in file order. Spot offerings follow, sorted by ascending price. `max_pods` overrides each type's default pod
-    /// limit.
-    pub fn offerings(&self, max_pods: Option<u32>, reserved: Reservations) -> Vec<Offering> {
-        let offerings_for = |spot: bool| {
-            let mut types = self.types.clone();
-            if spot {
-                types.compact_sort_by(|a, b| hourly_price(a).total_cmp(&hourly_price(b)));
-            }
-            types.into_iter().map(move |each| Offering {
-                allocatable: each.allocatable_with(reserved),
-                ..each.offering(max_pods.unwrap_or(each.max_pods), spot)
-            })
-        };
+    /// Writes the instance types, how they are bought, and what differs from their usual allocatable resources.
+    pub fn write(&self, max_pods: &MaxPods, reserved: Reservations, table: &mut Table) {
+        let line = table.line();
+        table.set_text_list("instance_types", line, self.types.iter().map(|it| it.name.to_owned()));
+        table.set_flag("cheapest_spot_first", line, true);
         match self.purchase_option {
-            PurchaseOption::OnDemand => offerings_for(false).collect(),
-            PurchaseOption::Spot => offerings_for(true).collect(),
-            PurchaseOption::Mixed(_) => offerings_for(false).chain(offerings_for(true)).collect(),
+            PurchaseOption::OnDemand => {}
+            PurchaseOption::Spot => _ = table.set_flag("spot", line, true),
+            PurchaseOption::Mixed(CapacityTypeMix { base, percent }) => {
+                table.set_integer("on_demand_base", line, base.into()).set_integer(
+                    "on_demand_percent",
+                    line,
+                    percent.into(),
+                );
+            }
         }
-    }
-
-    /// Returns the On-Demand and Spot mix, if the group uses both.
-    pub fn capacity_type_mix(&self) -> Option<CapacityTypeMix> {
-        if let PurchaseOption::Mixed(mix) = self.purchase_option { Some(mix) } else { None }
+        for each in &self.types {
+            let (left, mut parts) = (each.allocatable_with(reserved), Vec::new());
+            if left != each.allocatable(each.max_pods) {
+                parts.push(format!("cpu={}m,memory={}Mi", left.milli_cpu, left.memory_mib));
+            }
+            if max_pods.is_independent_of_cni {
+                parts.push(format!("pods={}", max_pods.configured.unwrap_or(each.max_pods)));
+            }
+            if !parts.is_empty() {
+                table.set_in_subtable("allocatable", each.name, line, &parts.join(","));
+            }
+        }
     }
 }
 

@@ -5,7 +5,7 @@ use super::findings::Findings;
 use super::instance_types::InstanceSelection;
 use super::raw_node_group::RawNodeGroup;
 use crate::text::yaml::Node;
-use sim_eks::internal::pods_recommended;
+use sim_eks::internal::{DiagnosticKind, pods_recommended};
 
 /// The largest accepted `maxPods`.
 const MAX_PODS_LIMIT: i64 = 1000;
@@ -37,12 +37,12 @@ pub(super) fn read(
         let text = format!(
             "EKS limits the nodes of a managed node group without a custom AMI to {eks_limit} pods, found {pods}"
         );
-        findings.add_warning(*line, field.as_str(), text);
+        findings.add_note(DiagnosticKind::IgnoredInput, *line, field.as_str(), text);
         *pods = eks_limit;
     }
     if configured.is_none() && !group.managed && has_prefix_delegation(root) {
         let text = "prefix delegation does not raise the pod limit of self-managed nodes; set the limit here";
-        findings.add_warning(group.node.line, group.path("maxPodsPerNode"), text);
+        findings.add_note(DiagnosticKind::IgnoredInput, group.node.line, group.path("maxPodsPerNode"), text);
     }
     MaxPods {
         is_independent_of_cni: configured.is_some() || !is_set_by_eks,
@@ -80,7 +80,7 @@ fn warn_about_bootstrap_scripts(group: &RawNodeGroup<'_>, findings: &mut Finding
         };
         if let Some(script) = { scripts }.find(sets_max_pods) {
             let text = "the script sets max pods, but scripts are not read; set maxPodsPerNode to the same number";
-            findings.add_warning(script.line, group.path(field), text);
+            findings.add_note(DiagnosticKind::Approximation, script.line, group.path(field), text);
         }
     }
 }

@@ -4,9 +4,11 @@ use super::findings::Findings;
 use super::schema_validation::join_path;
 use super::vpc;
 use crate::known::catalogue::{self, Region};
+use crate::tables::table_builder::Table;
 use crate::text::problem::did_you_mean;
 use crate::text::yaml::{Entry, Node, truncate_for_message};
 use ipnet::Ipv4Net;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::plan::{Network as Vpc, Zone, ZoneId};
 use sim_kernel::internal::CompactSort;
 
@@ -31,8 +33,12 @@ pub(super) struct Network {
     pub zones: Vec<Zone>,
     /// The existing subnets that the file lists. Empty if eksctl creates the VPC.
     pub existing_subnets: Vec<ExistingSubnet>,
-    /// The resolved VPC. Its subnet list starts with the entries of `existing_subnets`, in the same order.
+    /// The subnets and the endpoint access, against which the rest of the file is validated.
     pub vpc: Vpc,
+    /// The `network` table, without its subnets.
+    table: Table,
+    /// The entries of `network.subnets`, in the order of `vpc`. The default subnets need none.
+    subnet_tables: Vec<Table>,
 }
 
 /// A subnet of an existing VPC.
@@ -87,7 +93,20 @@ pub(super) fn read(root: &Node, region: &'static Region, findings: &mut Findings
     let subnets: Vec<ExistingSubnet> =
         unresolved_subnets.into_iter().filter_map(|subnet| subnet.resolve(&zones)).collect();
     let vpc = vpc::build(root, &zones, &subnets, |zone| region.has_local_zone_form(zone), findings);
-    Network { region, zones, existing_subnets: subnets, vpc }
+    let (table, mut subnet_tables) = (vpc::to_table(root, &subnets, findings), Vec::new());
+    if !subnets.is_empty() || !vpc::nested_strings(root, "vpc", "controlPlaneSubnetIDs").is_empty() {
+        for (index, subnet) in vpc.subnets.iter().enumerate() {
+            let line = subnets.get(index).map_or(table.line(), |it| it.line.into());
+            let mut entry = Table::new(line);
+            entry.set_text("name", line, &subnet.name).set_text("zone", line, &zones[subnet.zone.index()].name);
+            entry.set_text("cidr", line, subnet.cidr.to_string()).set_flag("public", line, subnet.public);
+            if vpc.control_plane_subnets.len() < vpc.subnets.len() {
+                entry.set_flag("control_plane", line, vpc.control_plane_subnets.contains(&index));
+            }
+            subnet_tables.push(entry);
+        }
+    }
+    Network { region, zones, existing_subnets: subnets, vpc, table, subnet_tables }
 }
 
 impl UnresolvedSubnet {
@@ -100,6 +119,24 @@ impl UnresolvedSubnet {
 }
 
 impl Network {
+    /// Puts a node group or a Fargate profile into `subnets`. `list` is the key under which subnets name it.
+    pub fn place(&mut self, list: &str, name: &str, subnets: &[(ZoneId, usize)], table: &mut Table) {
+        let names = subnets.iter().map(|(zone, _)| &self.zones[zone.index()].name);
+        if !names.clone().eq(self.zones.iter().filter(|zone| zone.in_cluster).map(|zone| &zone.name)) {
+            table.set_text_list("zones", table.line(), names.cloned());
+        }
+        for (_, index) in subnets {
+            if let Some(subnet) = self.subnet_tables.get_mut(*index) {
+                subnet.append_to_text_list(list, table.line(), name);
+            }
+        }
+    }
+
+    pub fn into_table(mut self) -> Table {
+        self.table.set_table_list("subnets", self.table.line(), self.subnet_tables);
+        self.table
+    }
+
     /// Returns the zones in which the cluster has subnets, except Local Zones.
     pub fn cluster_zones(&self) -> Vec<ZoneId> {
         let is_regular = |zone: &Zone| zone.in_cluster && !self.region.has_local_zone_form(&zone.name);
@@ -240,7 +277,8 @@ fn configured_zones(entry: &Entry, region: &Region, on_outpost: bool, findings: 
         let problem = format!("expected at least {ZONES_MIN} zones (the EKS minimum), found {count}");
         findings.add_error(entry.line, field, problem);
     } else if zones.len() == 1 {
-        findings.add_warning(
+        findings.add_note(
+            DiagnosticKind::RejectedSetting,
             entry.line,
             field,
             "the same zone is listed twice, which eksctl accepts, but EKS needs two different zones",

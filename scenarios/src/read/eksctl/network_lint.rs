@@ -2,37 +2,30 @@
 
 use super::creation_options::vpc_cni_parameters;
 use super::findings::Findings;
-use super::network::Network;
 use super::raw_node_group::raw_node_groups;
-use super::vpc::{has_existing_subnets, nested_field};
+use super::vpc::nested_field;
 use crate::checks::network::{NetworkProblem, NetworkSetup};
 use crate::text::yaml::{Entry, Node};
 use sim_eks::Parameters;
-use sim_eks::plan::{FargateProfile, NodeGroup};
+use sim_eks::plan::Cluster;
 
 /// Adds a warning for each network problem of the file's VPC, node groups and Fargate profiles.
-pub(super) fn check(
-    root: &Node,
-    network: &Network,
-    groups: &[NodeGroup],
-    profiles: &[FargateProfile],
-    findings: &mut Findings<'_>,
-) {
+pub(super) fn check(root: &Node, cluster: &Cluster, findings: &mut Findings<'_>) {
     let mut parameters = Parameters::default();
     for (path, value) in vpc_cni_parameters(root) {
         parameters.set(&path, &value).expect("the values were already validated");
     }
     let has_cluster_autoscaler = find_cluster_autoscaler_policy(root).is_some();
     let setup = NetworkSetup {
-        vpc: &network.vpc,
-        node_groups: groups,
-        fargate_profiles: profiles,
+        vpc: &cluster.network,
+        node_groups: &cluster.node_groups,
+        fargate_profiles: &cluster.fargate_profiles,
         cni: &parameters.vpc_cni,
         has_cluster_autoscaler,
     };
     for problem in setup.problems() {
         if let Some((line, field)) = locate_problem(root, &problem) {
-            findings.add_warning(line, field, format!("{}{}", problem.description(), fix_hint(root, &problem)));
+            findings.add_note(problem.kind(), line, field, format!("{}{}", problem.description(), fix_hint(&problem)));
         }
     }
 }
@@ -58,11 +51,8 @@ fn locate_problem(root: &Node, problem: &NetworkProblem) -> Option<(usize, Strin
     Some((line, group.path(field)))
 }
 
-fn fix_hint(root: &Node, problem: &NetworkProblem) -> &'static str {
+fn fix_hint(problem: &NetworkProblem) -> &'static str {
     match problem {
-        NetworkProblem::NodesNotInPublicAccessCidrs if has_existing_subnets(root) => {
-            "; set clusterEndpoints.privateAccess to true, unless these are the addresses of the VPC's NAT gateways"
-        }
         NetworkProblem::NodesNotInPublicAccessCidrs => "; set clusterEndpoints.privateAccess to true",
         NetworkProblem::NoRouteToApi => "; set clusterEndpoints.privateAccess to true, or add a NAT gateway",
         NetworkProblem::AutoscalingApiUnreachable => "; add autoscaling to privateCluster.additionalEndpointServices",

@@ -8,10 +8,12 @@ use super::network::{Network, read_zone_list};
 use super::raw_node_group::{RawNodeGroup, raw_node_groups};
 use super::schema_validation::join_path;
 use super::security_groups;
-use crate::known::catalogue;
+use crate::tables::table_builder::Table;
+use crate::tables::tree::{self, Line};
 use crate::text::problem::did_you_mean;
 use crate::text::yaml::{Entry, Node, Value, truncate_for_message};
-use sim_eks::plan::{AmiFamily, NodeGroup, NoteKind, Taint, TaintEffect, ZoneId};
+use sim_eks::internal::DiagnosticKind;
+use sim_eks::plan::{AmiFamily, Taint, TaintEffect, ZoneId};
 use sim_kernel::internal::SortedMap;
 use std::collections::BTreeMap;
 
@@ -22,13 +24,20 @@ const NODE_GROUPS_MAX: usize = 1000;
 /// eksctl's default node group size.
 const DEFAULT_GROUP_SIZE: u32 = 2;
 
+/// An entry of `cluster.node_groups`, with the sizes that validation needs.
+pub(super) struct TranslatedGroup {
+    pub table: Table,
+    pub desired: u32,
+    pub max: u32,
+}
+
 /// Reads all node groups. `network` is `None` if the Region is invalid, and the groups then have no zones.
 pub(super) fn read(
     root: &Node,
     cluster: &str,
     mut network: Option<&mut Network>,
     findings: &mut Findings<'_>,
-) -> Vec<NodeGroup> {
+) -> Vec<TranslatedGroup> {
     let mut groups = raw_node_groups(root);
     if groups.len() > NODE_GROUPS_MAX {
         findings.add_error(
@@ -43,7 +52,6 @@ pub(super) fn read(
     for group in &groups {
         read.push(read_node_group(group, root, cluster, network.as_deref_mut(), findings));
     }
-    set_prices(&mut read, network.as_deref(), findings);
     let nodes: i64 = read.iter().map(|group| i64::from(group.desired)).sum();
     if nodes > NODES_MAX {
         findings.add_error(
@@ -61,38 +69,60 @@ fn read_node_group(
     cluster: &str,
     network: Option<&mut Network>,
     findings: &mut Findings<'_>,
-) -> NodeGroup {
+) -> TranslatedGroup {
+    let line_of = |field| Line::from(group.get(field).map_or(group.node.line, |entry| entry.line));
+    let text = |field| group.get(field).and_then(|entry| entry.node.text()).unwrap_or_default();
+    let (line, mut table) = (line_of("name"), Table::new(line_of("name")));
+    table.set_text("name", line, text("name"));
     let (min, desired, max) = read_sizes(group, findings);
-    let zonal_subnets =
-        network.as_deref().map_or_else(Vec::new, |network| node_group_subnets(group, network, root, findings));
-    let (zones, subnets) = zonal_subnets.into_iter().unzip();
-    let security_groups =
-        network.map(|network| security_groups::add_node_security_groups(group, &mut network.vpc, findings));
+    for (key, field, size) in
+        [("min", "minSize", min), ("desired", "desiredCapacity", desired), ("max", "maxSize", max)]
+    {
+        // A size that eksctl derives from another has no line.
+        table.set_integer(key, group.get(field).map_or(0, |entry| entry.line).into(), size.into());
+    }
+    let mut is_private = false;
+    if let Some(network) = network {
+        let subnets = node_group_subnets(group, network, root, findings);
+        is_private = subnets.iter().any(|(_, at)| !network.vpc.subnets[*at].public);
+        network.place("node_groups", text("name"), &subnets, &mut table);
+        security_groups::write(group, &network.vpc, &mut table, findings);
+    }
     let selection = instance_types::read(group, findings);
     let max_pods = max_pods::read(group, root, &selection, findings);
     note_windows_not_modelled(group, findings);
-    warn_about_standard_cpu_credits(group, findings);
-    NodeGroup {
-        name: group.get("name").and_then(|name| name.node.text()).unwrap_or_default().to_owned(),
-        managed: group.managed,
-        offerings: selection.offerings(max_pods.configured, super::reservations::read(group, findings)),
-        mix: selection.capacity_type_mix(),
-        max_unavailable: max_unavailable(group, desired),
-        min,
-        desired,
-        max,
-        zones,
-        subnets,
-        security_groups: security_groups.unwrap_or_default(),
-        labels: read_labels(group, cluster),
-        taints: read_taints(group, findings),
-        auto_repair: is_feature_enabled(group.node, "nodeRepairConfig"),
-        stays_uneven: is_az_rebalance_suspended(group, findings),
-        ami: AmiFamily::named(group.get("amiFamily").and_then(|family| family.node.text()).unwrap_or_default()),
-        volume_gib: volume_gib(group),
-        max_pods_given: max_pods.is_independent_of_cni,
-        pool: None,
+    selection.write(&max_pods, super::reservations::read(group, findings), &mut table);
+    let (labels, taints) = (read_labels(group, cluster), read_taints(group, findings));
+    table.set_text_map("tags", line, super::tags::node_group_tags(root, group, &labels, &taints, cluster));
+    // Without the key, the group would be assumed to have the tags that it needs.
+    table.set("tags", line, tree::Node::Table(Vec::new()));
+    table.set_text_map("labels", line_of("labels"), labels);
+    table.set_text_list("taints", line_of("taints"), taints.iter().map(Taint::to_string));
+    for (key, flag, default) in [
+        ("managed", group.managed, true),
+        ("private", is_private, false),
+        ("auto_repair", is_feature_enabled(group.node, "nodeRepairConfig"), false),
+        ("rebalance", !is_az_rebalance_suspended(group, findings), true),
+    ] {
+        if flag != default {
+            table.set_flag(key, line, flag);
+        }
     }
+    let family = AmiFamily::named(text("amiFamily"));
+    if family != AmiFamily::default() {
+        table.set_text("ami_family", line_of("amiFamily"), format!("{family:?}"));
+    }
+    // EKS updates at most 100 nodes at once, and an EBS volume has at most 64 TiB.
+    if let nodes @ 2.. = max_unavailable(group, desired) {
+        table.set_integer("max_unavailable", line_of("updateConfig"), nodes.min(100).into());
+    }
+    if let Some(gib @ 1..) = volume_gib(group) {
+        table.set_integer("volume_gib", line_of("volumeSize"), gib.min(65_536));
+    }
+    if text("cpuCredits") == "standard" {
+        table.set_text("cpu_credits", line_of("cpuCredits"), "standard");
+    }
+    TranslatedGroup { table, desired, max }
 }
 
 /// Adds a note if the node group runs Windows. The simulation models only the boot, registration and cost of Windows
@@ -102,14 +132,6 @@ fn note_windows_not_modelled(group: &RawNodeGroup<'_>, findings: &mut Findings<'
         let text = "Windows is not modeled: the nodes boot and are billed, and only pods that select \
              kubernetes.io/os=windows run on them";
         findings.note_not_modelled(entry.line, group.path("amiFamily"), text);
-    }
-}
-
-fn warn_about_standard_cpu_credits(group: &RawNodeGroup<'_>, findings: &mut Findings<'_>) {
-    if let Some(entry) = group.get("cpuCredits").filter(|entry| entry.node.text() == Some("standard")) {
-        let text = "ignored, so T3, T3a and T4g nodes keep their full CPU when their credits run out; to simulate \
-             throttling, set cpu_credits = \"standard\" on a node group in a scenario file";
-        findings.add_warning(entry.line, group.path("cpuCredits"), text);
     }
 }
 
@@ -148,18 +170,6 @@ fn volume_gib(group: &RawNodeGroup<'_>) -> Option<u64> {
     group.get("volumeSize")?.node.integer().and_then(|size| u64::try_from(size).ok())
 }
 
-/// Sets the Regional prices of the node groups. Adds one note for the whole file about instance types that are
-/// unavailable, and one about estimated prices.
-fn set_prices(groups: &mut [NodeGroup], network: Option<&Network>, findings: &mut Findings<'_>) {
-    let Some(region) = network.map(|network| network.region.name) else { return };
-    for (kind, text) in catalogue::price(groups, region).notes(region) {
-        match kind {
-            NoteKind::Warning => findings.add_warning(0, "metadata.region", text),
-            _ => findings.note_applied_default(0, "metadata.region", text),
-        }
-    }
-}
-
 fn check_names(groups: &[RawNodeGroup<'_>], findings: &mut Findings<'_>) {
     let mut seen: SortedMap<&str, usize> = SortedMap::new();
     for group in groups {
@@ -196,7 +206,12 @@ pub(super) fn check_name(name: &str, line: usize, path: &str, findings: &mut Fin
             format!("expected a name of letters, digits and hyphens, found {}", truncate_for_message(name)),
         );
     } else if name.contains(['_', '.']) {
-        findings.add_warning(line, path, format!("eksctl accepts only letters, digits and hyphens, found {name}"));
+        findings.add_note(
+            DiagnosticKind::RejectedSetting,
+            line,
+            path,
+            format!("eksctl accepts only letters, digits and hyphens, found {name}"),
+        );
     }
 }
 
@@ -459,7 +474,12 @@ fn resolve_subnet(
             let problem = format!("{name} is a private subnet{}", private_networking_hint(private));
             findings.add_error(line, path, problem);
         } else if subnet.public == private {
-            findings.add_warning(line, path, format!("{name} is a public subnet, although privateNetworking is set"));
+            findings.add_note(
+                DiagnosticKind::IgnoredInput,
+                line,
+                path,
+                format!("{name} is a public subnet, although privateNetworking is set"),
+            );
         }
         return Some((subnet.zone, index));
     }

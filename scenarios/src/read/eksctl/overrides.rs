@@ -1,6 +1,7 @@
 //! Applies `--set` to an eksctl file. A path uses either scenario keys (`cluster.node_groups.general.desired=9`) or
 //! eksctl fields (`cluster.managedNodeGroups.general.volumeSize=100`).
 
+use crate::resolve::scenario::eksctl_tables::EKSCTL_FIELDS_BY_NODE_GROUP_KEY;
 use crate::tables::set_overrides::{KeyOverride, NODES_KEY, ambiguous_node_group_error};
 use crate::tables::tree;
 use crate::text::problem::did_you_mean;
@@ -15,19 +16,6 @@ const EKSCTL_FIELDS_BY_CLUSTER_KEY: [(&str, &[&str]); 7] = [
     ("zonal_shift", &["zonalShiftConfig", "enabled"]),
     ("fargate_profiles", &["fargateProfiles"]),
     ("node_groups", &[]),
-];
-
-/// Maps a scenario's node group keys to eksctl fields.
-const EKSCTL_FIELDS_BY_NODE_GROUP_KEY: [(&str, &str); 9] = [
-    ("min", "minSize"),
-    ("desired", "desiredCapacity"),
-    ("max", "maxSize"),
-    ("instance_type", "instanceType"),
-    ("instance_types", "instanceTypes"),
-    ("zones", "availabilityZones"),
-    ("private", "privateNetworking"),
-    ("spot", "spot"),
-    ("labels", "labels"),
 ];
 
 /// The eksctl fields that hold lists of node groups.

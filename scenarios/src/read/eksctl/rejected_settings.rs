@@ -4,16 +4,23 @@
 
 use super::findings::Findings;
 use super::is_feature_enabled;
+use super::node_groups::TranslatedGroup;
 use super::raw_node_group::{RawNodeGroup, raw_node_groups};
 use super::vpc::{ip_family, nested_field};
 use crate::text::yaml::Node;
-use sim_eks::plan::{AmiFamily, Family, KubernetesVersion, NodeGroup};
+use sim_eks::internal::DiagnosticKind;
+use sim_eks::plan::{AmiFamily, Family, KubernetesVersion};
 
 /// The oldest version of Karpenter that eksctl installs.
 const KARPENTER_VERSION_MIN: [u32; 3] = [0, 20, 0];
 
 /// Runs all checks. `node_groups` holds the resolved node groups in file order.
-pub(super) fn check(root: &Node, version: KubernetesVersion, node_groups: &[NodeGroup], findings: &mut Findings<'_>) {
+pub(super) fn check(
+    root: &Node,
+    version: KubernetesVersion,
+    node_groups: &[TranslatedGroup],
+    findings: &mut Findings<'_>,
+) {
     for (group, resolved) in raw_node_groups(root).iter().zip(node_groups) {
         check_ami_family(group, version, findings);
         check_update_config(group, resolved.max, findings);
@@ -33,7 +40,7 @@ fn check_ami_family(group: &RawNodeGroup<'_>, version: KubernetesVersion, findin
             "eksctl rejects AmazonLinux2 with Kubernetes {}.{}, because its AMIs end at 1.32; use AmazonLinux2023",
             version.major, version.minor
         );
-        findings.add_warning(entry.line, group.path("amiFamily"), text);
+        findings.add_note(DiagnosticKind::RejectedSetting, entry.line, group.path("amiFamily"), text);
     }
 }
 
@@ -49,7 +56,7 @@ fn check_update_config(group: &RawNodeGroup<'_>, max: u32, findings: &mut Findin
             format!("eksctl rejects maxUnavailable {count}, which is above maxSize {max}")
         }
     };
-    findings.add_warning(config.line, group.path("updateConfig"), text);
+    findings.add_note(DiagnosticKind::RejectedSetting, config.line, group.path("updateConfig"), text);
 }
 
 fn check_efa(group: &RawNodeGroup<'_>, findings: &mut Findings<'_>) {
@@ -57,7 +64,7 @@ fn check_efa(group: &RawNodeGroup<'_>, findings: &mut Findings<'_>) {
     let Some(entry) = group.get("efaEnabled").filter(|entry| entry.node.boolean() == Some(true)) else { return };
     if has_several("availabilityZones") || has_several("subnets") {
         let text = "eksctl rejects EFA in more than one zone or subnet; the simulation puts all nodes in the first";
-        findings.add_warning(entry.line, group.path("efaEnabled"), text);
+        findings.add_note(DiagnosticKind::RejectedSetting, entry.line, group.path("efaEnabled"), text);
     }
 }
 
@@ -69,7 +76,7 @@ fn check_ipv6_addons(root: &Node, findings: &mut Findings<'_>) {
     if ip_family(root) == Family::IPv6 && !has_coredns && !is_feature_enabled(root, "autoModeConfig") {
         let line = nested_field(root, "kubernetesNetworkConfig", "ipFamily").map_or(0, |entry| entry.line);
         let text = "eksctl rejects an IPv6 cluster without coredns in addons, unless it uses EKS Auto Mode";
-        findings.add_warning(line, "kubernetesNetworkConfig.ipFamily", text);
+        findings.add_note(DiagnosticKind::RejectedSetting, line, "kubernetesNetworkConfig.ipFamily", text);
     }
 }
 
@@ -78,7 +85,7 @@ fn check_karpenter(root: &Node, findings: &mut Findings<'_>) {
     let text = entry.node.text().unwrap_or_default();
     if parse_version(text).is_some_and(|version| version < KARPENTER_VERSION_MIN) {
         let text = format!("eksctl rejects Karpenter {text}; the oldest version that it installs is 0.20.0");
-        findings.add_warning(entry.line, "karpenter.version", text);
+        findings.add_note(DiagnosticKind::RejectedSetting, entry.line, "karpenter.version", text);
     }
 }
 

@@ -9,6 +9,7 @@ use crate::known::catalogue::{Reservations, mentions_reservations};
 use crate::text::problem::{expected_found_message, quoted};
 use crate::text::quantity::{parse_cpu, parse_memory};
 use crate::text::yaml::Node;
+use sim_eks::internal::DiagnosticKind;
 
 const CONFIG_FIELD: &str = "kubeletExtraConfig";
 /// The fields that can configure the kubelet, and that are not read.
@@ -18,14 +19,15 @@ pub(super) fn read(group: &RawNodeGroup<'_>, findings: &mut Findings<'_>) -> Res
     for field in UNREAD_FIELDS {
         if let Some(entry) = group.get(field).filter(|entry| has_reservations(&entry.node)) {
             let text = "it reserves resources, which is ignored, so real nodes may fit fewer pods than simulated";
-            findings.add_warning(entry.line, group.path(field), text);
+            findings.add_note(DiagnosticKind::PendingPods, entry.line, group.path(field), text);
         }
     }
     let mut quantity = |section: &str, key: &str, parse: fn(&str) -> Result<u64, String>| {
         let entry = group.get(CONFIG_FIELD)?.node.get(section)?.node.get(key)?;
         let (field, text) = (format!("{}.{section}.{key}", group.path(CONFIG_FIELD)), entry.node.as_string());
         if section == "evictionHard" && text.ends_with('%') {
-            findings.add_warning(
+            findings.add_note(
+                DiagnosticKind::PendingPods,
                 entry.line,
                 field,
                 "a percentage is ignored, so real nodes may fit fewer pods than simulated",

@@ -5,6 +5,7 @@ use super::findings::Findings;
 use crate::text::environment::is_variable_name;
 use crate::text::problem::{did_you_mean, nearest};
 use crate::text::yaml::{Node, Value, truncate_for_message};
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{CompactSort, SortedMap};
 use std::sync::LazyLock;
 
@@ -165,9 +166,10 @@ fn check_object(node: &Node, object: &str, path: &str, should_note_unused_fields
             findings.add_error(entry.line, path, unknown_field_message(&entry.key, object, fields));
             continue;
         };
-        if let Some(risk) = risk_of_ignoring(&entry.key).filter(|_| should_note_unused_fields && !entry.node.is_null())
+        if let Some((kind, risk)) =
+            risk_of_ignoring(&entry.key, node).filter(|_| should_note_unused_fields && !entry.node.is_null())
         {
-            findings.add_warning(entry.line, path.as_str(), format!("is not simulated, although {risk}"));
+            findings.add_note(kind, entry.line, path.as_str(), format!("is not simulated, although {risk}"));
         } else if should_note_unused_fields && field.usage == FieldUsage::ValidatedOnly {
             findings.note_not_modelled(
                 entry.line,
@@ -193,11 +195,17 @@ fn check_object(node: &Node, object: &str, path: &str, should_note_unused_fields
 }
 
 /// Explains how a field that is not simulated can take a service down.
-fn risk_of_ignoring(field: &str) -> Option<&'static str> {
+fn risk_of_ignoring(field: &str, parent: &Node) -> Option<(DiagnosticKind, &'static str)> {
+    let is_zonal = ["availabilityZones", "subnets"]
+        .iter()
+        .any(|key| parent.peek(key).is_some_and(|it| it.peek_items().len() == 1));
+    let of_placement = if is_zonal { DiagnosticKind::SingleZone } else { DiagnosticKind::UnsimulatedHarm };
     Some(match field {
-        "maxInstanceLifetime" => "Auto Scaling then terminates old nodes without a drain",
-        "placement" => "a cluster placement group keeps all nodes in one zone",
-        "controlPlaneEgressMode" => "the control plane may then reach webhooks only through your routes",
+        "maxInstanceLifetime" => (DiagnosticKind::Evictions, "Auto Scaling then terminates old nodes without a drain"),
+        "placement" => (of_placement, "a cluster placement group keeps all nodes in one zone"),
+        "controlPlaneEgressMode" => {
+            (DiagnosticKind::Approximation, "the control plane may then reach webhooks only through your routes")
+        }
         _ => return None,
     })
 }
@@ -299,7 +307,8 @@ fn check_enum(text: &str, allowed: &[&'static str], line: usize, path: &str, fin
         return;
     }
     let hint = did_you_mean(text, allowed.iter().copied());
-    findings.add_warning(
+    findings.add_note(
+        DiagnosticKind::RejectedSetting,
         line,
         path,
         format!("expected one of {}, found {}{hint}", allowed.join(", "), truncate_for_message(text)),

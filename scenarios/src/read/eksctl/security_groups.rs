@@ -4,22 +4,18 @@
 
 use super::findings::Findings;
 use super::raw_node_group::RawNodeGroup;
+use crate::tables::table_builder::Table;
 use crate::text::yaml::Entry;
-use ipnet::IpNet;
-use sim_eks::plan::{Network, NodeSecurity, Peer};
+use sim_eks::plan::Network;
+use sim_kernel::internal::SortedSet;
 
 /// The fields that set an SSH key. Setting a key enables SSH, unless `ssh.allow` is false.
 const SSH_KEY_FIELDS: [&str; 3] = ["publicKey", "publicKeyName", "publicKeyPath"];
 
-/// Adds a node group's security groups to the VPC, and returns their indices in `vpc.security_groups`.
-pub(super) fn add_node_security_groups(
-    group: &RawNodeGroup<'_>,
-    vpc: &mut Network,
-    findings: &mut Findings<'_>,
-) -> Vec<usize> {
+/// Writes the keys from which a node group's security groups follow.
+pub(super) fn write(group: &RawNodeGroup<'_>, vpc: &Network, table: &mut Table, findings: &mut Findings<'_>) {
     let inner = |outer: &str, field: &str| group.get(outer).and_then(|entry| entry.node.get(field));
     let flag = |field: &str| inner("securityGroups", field).and_then(|entry| entry.node.boolean());
-    let name = group.get("name").and_then(|name| name.node.text()).unwrap_or_default();
     for field in ["withLocal", "withShared"] {
         if group.managed && flag(field) == Some(true) {
             let line = inner("securityGroups", field).map_or(group.node.line, |entry| entry.line);
@@ -32,43 +28,34 @@ pub(super) fn add_node_security_groups(
         let text = "their rules are not in the file, so they are assumed to allow no inbound and all outbound traffic";
         findings.note_applied_default(list.line, format!("{}.attachIDs", group.path("securityGroups")), text);
     }
-    let security = NodeSecurity {
-        managed: group.managed,
-        attached: resolve_security_group_ids(attached, vpc),
-        with_shared: flag("withShared") != Some(false),
-        with_local: flag("withLocal") != Some(false),
-        ssh: ssh_sources(group, vpc),
-    };
-    vpc.secure_nodes(name, &security)
+    let line = table.line();
+    table.set_text_list("attached_security_groups", line, distinct_ids(attached));
+    table.set_flag("shared_security_group", line, flag("withShared") != Some(false));
+    table.set_flag("local_security_group", line, flag("withLocal") != Some(false));
+    table.set_text_list("ssh_from", line, ssh_sources(group, vpc));
 }
 
-/// Returns the index in `vpc.security_groups` of each security group ID in `list`. Unknown IDs are added to the VPC.
-fn resolve_security_group_ids(list: Option<&Entry>, vpc: &mut Network) -> Vec<usize> {
-    let ids = list.into_iter().flat_map(|list| list.node.items());
-    let mut groups: Vec<usize> = Vec::new();
-    for id in ids.filter_map(|(_, id)| id.text()) {
-        let group = vpc.group_named(id);
-        if !groups.contains(&group) {
-            groups.push(group);
-        }
-    }
-    groups
+/// Returns the IDs in a list, each once.
+fn distinct_ids(list: Option<&Entry>) -> Vec<String> {
+    let mut seen = SortedSet::new();
+    let ids = list.into_iter().flat_map(|list| list.node.items()).filter_map(|(_, id)| id.text());
+    ids.filter(|id| seen.insert(*id)).map(str::to_owned).collect()
 }
 
 /// Returns the security groups or CIDR blocks from which a node group's nodes accept SSH connections.
-fn ssh_sources(group: &RawNodeGroup<'_>, vpc: &mut Network) -> Vec<Peer> {
+fn ssh_sources(group: &RawNodeGroup<'_>, vpc: &Network) -> Vec<String> {
     let Some(ssh) = group.get("ssh") else { return Vec::new() };
     let allow = ssh.node.get("allow").and_then(|entry| entry.node.boolean());
     let has_key = SSH_KEY_FIELDS.iter().any(|key| ssh.node.get(key).is_some());
     if !allow.unwrap_or(has_key) {
         return Vec::new();
     }
-    let sources = resolve_security_group_ids(ssh.node.get("sourceSecurityGroupIds"), vpc);
+    let sources = distinct_ids(ssh.node.get("sourceSecurityGroupIds"));
     if !sources.is_empty() {
-        return sources.into_iter().map(Peer::Group).collect();
+        return sources;
     }
     match group.boolean("privateNetworking") {
-        Some(true) => vec![Peer::Cidr(IpNet::V4(vpc.cidr))],
-        _ => vec![Peer::everywhere()],
+        Some(true) => vec![vpc.cidr.to_string()],
+        _ => vec!["0.0.0.0/0".to_owned()],
     }
 }

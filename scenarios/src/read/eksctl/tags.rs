@@ -3,23 +3,20 @@
 //!
 //! Source: eksctl-io/eksctl pkg/cfn/builder/nodegroup.go.
 
-use super::raw_node_group::{RawNodeGroup, raw_node_groups};
+use super::raw_node_group::RawNodeGroup;
 use crate::resolve::scenario::node_group_discovery::{
-    GroupTags, NODE_TEMPLATE_TAG_PREFIX, Tags, is_kubernetes_tag, standard_discovery_tags,
+    NODE_TEMPLATE_TAG_PREFIX, Tags, is_kubernetes_tag, standard_discovery_tags,
 };
 use crate::text::yaml::Node;
-use sim_eks::plan::{Cluster, NodeGroup};
+use sim_eks::plan::Taint;
 
-/// Returns the tags of each node group. The tags that EKS itself adds to a managed node group are not included.
-pub(super) fn read(root: &Node, cluster: &Cluster) -> GroupTags {
-    let groups = raw_node_groups(root);
-    let tags = |(group, read): (&RawNodeGroup<'_>, &NodeGroup)| {
-        (read.name.clone(), node_group_tags(root, group, read, &cluster.name))
-    };
-    groups.iter().zip(&cluster.node_groups).map(tags).collect()
-}
-
-fn node_group_tags(root: &Node, group: &RawNodeGroup<'_>, read: &NodeGroup, cluster: &str) -> Tags {
+pub(super) fn node_group_tags(
+    root: &Node,
+    group: &RawNodeGroup<'_>,
+    labels: &Tags,
+    taints: &[Taint],
+    cluster: &str,
+) -> Tags {
     let propagates = group.boolean("propagateASGTags") == Some(true);
     let mut tags = Tags::new();
     // A self-managed group inherits the tags of its CloudFormation stack. The tags of a managed group reach its Auto
@@ -40,11 +37,11 @@ fn node_group_tags(root: &Node, group: &RawNodeGroup<'_>, read: &NodeGroup, clus
     }
     if propagates {
         // Skip the `kubernetes.io/os` label. The kubelet sets that label, so eksctl creates no tag for it.
-        let labels = read.labels.iter().filter(|(key, _)| *key != "kubernetes.io/os");
+        let labels = labels.iter().filter(|(key, _)| *key != "kubernetes.io/os");
         tags.extend(labels.map(|(key, value)| (format!("{NODE_TEMPLATE_TAG_PREFIX}label/{key}"), value.clone())));
         // eksctl's `GenerateClusterAutoscalerTags` omits the taint effect from the tag value, so the Cluster Autoscaler
         // ignores these tags.
-        for taint in &read.taints {
+        for taint in taints {
             tags.entry(format!("{NODE_TEMPLATE_TAG_PREFIX}taint/{}", taint.key)).or_insert_with(|| taint.value.clone());
         }
     }

@@ -7,12 +7,13 @@
 
 use super::findings::Findings;
 use super::network::ExistingSubnet;
+use crate::resolve::scenario::network::KARPENTER_ONLY_ENDPOINTS;
+use crate::tables::table_builder::Table;
+use crate::tables::tree::{self, Line};
 use crate::text::yaml::{Entry, Node};
 use ipnet::{IpNet, Ipv4Net, Ipv6Net};
-use sim_eks::plan::{
-    AwsService, ConnectedNetwork, Connection, EndpointAccess, Family, NatMode, Network, Peer, Subnet, VpcLayout, Zone,
-    ZoneId,
-};
+use sim_eks::internal::DiagnosticKind;
+use sim_eks::plan::{AwsService, EndpointAccess, Family, NatMode, Network, Subnet, VpcLayout, Zone, ZoneId};
 use sim_kernel::internal::CompactSort;
 
 /// The prefix length of the smallest subnet that AWS allows.
@@ -134,16 +135,45 @@ pub(super) fn build(
             Network::of_subnets(convert_existing_subnets(root, zones, existing, layout.cidr, findings), &layout)
         }
     };
-    if let Some(services) = nested_field(root, "kubernetesNetworkConfig", "serviceIPv4CIDR")
-        && let Some(range) = services.node.text().and_then(parse_cidr)
-    {
-        vpc.service_cidr = range;
-    }
-    choose_control_plane_subnets(root, zones, existing, &layout, is_local, &mut vpc, findings);
-    configure_security_groups(root, &mut vpc, findings);
-    add_vpc_endpoints(root, existing, &mut vpc, findings);
-    connect_remote_networks(root, existing, &mut vpc, findings);
+    choose_control_plane_subnets(root, zones, existing, is_local, &mut vpc, findings);
     vpc
+}
+
+/// Returns the `network` table, without its subnets.
+pub(super) fn to_table(root: &Node, existing: &[ExistingSubnet], findings: &mut Findings<'_>) -> Table {
+    let line_of = |key| Line::from(nested_field(root, "vpc", key).or(root.get("vpc")).map_or(root.line, |it| it.line));
+    let VpcLayout { cidr, family, nat, fully_private, access } = read_layout(root, existing);
+    let (line, mut table) = (line_of("cidr"), Table::new(line_of("cidr")));
+    table.set_text("cidr", line, cidr.to_string()).set_text("family", line, format!("{family:?}"));
+    table.set_text("nat", line_of("nat"), format!("{:?}", if fully_private { NatMode::Disable } else { nat }));
+    let mode = match (access.public, access.private) {
+        (true, true) => "public-and-private",
+        (true, false) => "public",
+        (false, _) => "private",
+    };
+    table.set_text("access", line_of("clusterEndpoints"), mode).set_flag("fully_private", line, fully_private);
+    let allowed = nested_cidrs(root, "vpc", "publicAccessCIDRs");
+    table.set_text_list("public_access_cidrs", line_of("publicAccessCIDRs"), allowed.iter().map(IpNet::to_string));
+    if let Some(range) =
+        nested_field(root, "kubernetesNetworkConfig", "serviceIPv4CIDR").and_then(|it| parse_cidr(it.node.text()?))
+    {
+        table.set_text("service_cidr", line, range.to_string());
+    }
+    table.set_flag("control_plane_private", line, is_control_plane_private(root, existing));
+    // The addresses of a new VPC's gateways cannot be in the allow list yet.
+    if !existing.is_empty() {
+        table.append_to_text_list("unknown", line, "nat_addresses");
+    }
+    configure_security_groups(root, &mut table, findings);
+    add_vpc_endpoints(root, existing, &mut table, findings);
+    connect_remote_networks(root, existing, &mut table, findings);
+    table
+}
+
+fn is_control_plane_private(root: &Node, existing: &[ExistingSubnet]) -> bool {
+    nested_bool(root, "autoModeConfig", "enabled") == Some(true) && existing.is_empty()
+        || root.get("outpost").is_some()
+        || nested_bool(root, "vpc", "controlPlaneOnPrivateSubnets") == Some(true)
 }
 
 /// Converts the file's entries for existing subnets to the model's subnets. A subnet without a CIDR block is assigned
@@ -221,21 +251,16 @@ fn choose_control_plane_subnets(
     root: &Node,
     zones: &[Zone],
     existing: &[ExistingSubnet],
-    layout: &VpcLayout,
     is_local: impl Fn(&str) -> bool,
     vpc: &mut Network,
     findings: &mut Findings<'_>,
 ) {
     let ids = nested_strings(root, "vpc", "controlPlaneSubnetIDs");
     if !ids.is_empty() {
-        vpc.control_plane_subnets =
-            resolve_control_plane_subnet_ids(root, zones, existing, &ids, layout, vpc, findings);
+        vpc.control_plane_subnets = resolve_control_plane_subnet_ids(root, zones, existing, &ids, vpc, findings);
         return;
     }
-    let auto_mode = nested_bool(root, "autoModeConfig", "enabled") == Some(true) && existing.is_empty();
-    let on_private = auto_mode
-        || root.get("outpost").is_some()
-        || nested_bool(root, "vpc", "controlPlaneOnPrivateSubnets") == Some(true);
+    let on_private = is_control_plane_private(root, existing);
     let has_private = vpc.subnets.iter().any(|subnet| !subnet.public);
     let fits = |subnet: &Subnet| {
         let zone = zones.get(subnet.zone.index()).map_or("", |zone| zone.name.as_str());
@@ -251,7 +276,6 @@ fn resolve_control_plane_subnet_ids(
     zones: &[Zone],
     existing: &[ExistingSubnet],
     ids: &[(&str, usize)],
-    layout: &VpcLayout,
     vpc: &mut Network,
     findings: &mut Findings<'_>,
 ) -> Vec<usize> {
@@ -279,17 +303,13 @@ fn resolve_control_plane_subnet_ids(
         let name = (*id).to_owned();
         vpc.subnets.push(Subnet { name, zone: *zone, public: false, cidr, free: None, routes: Vec::new() });
     }
-    vpc.set_nat(layout.nat);
-    if layout.fully_private {
-        vpc.close_private_subnets();
-    }
     chosen.compact_sort();
     chosen.dedup();
     if chosen.is_empty() { vpc.control_plane_subnets.clone() } else { chosen }
 }
 
 /// Configures the control plane's security groups and the shared node security group.
-fn configure_security_groups(root: &Node, vpc: &mut Network, findings: &mut Findings<'_>) {
+fn configure_security_groups(root: &Node, table: &mut Table, findings: &mut Findings<'_>) {
     let single = nested_field(root, "vpc", "securityGroup").and_then(|entry| Some((entry.node.text()?, entry.line)));
     let listed = nested_strings(root, "vpc", "controlPlaneSecurityGroupIDs");
     match single.map_or(listed, |single| vec![single])[..] {
@@ -297,42 +317,37 @@ fn configure_security_groups(root: &Node, vpc: &mut Network, findings: &mut Find
             let extra =
                 nested_cidrs(root, "vpc", "extraCIDRs").into_iter().chain(nested_cidrs(root, "vpc", "extraIPv6CIDRs"));
             let remote = remote_network_cidrs(root).into_iter().map(|(_, range)| IpNet::V4(range));
-            remote.chain(extra).for_each(|cidr| vpc.allow_extra_cidr(cidr));
+            table.set_text_list("extra_cidrs", table.line(), remote.chain(extra).map(|cidr| cidr.to_string()));
         }
-        [(first, line), ref others @ ..] => {
-            vpc.security_groups[Network::CONTROL_PLANE_GROUP].name = first.to_owned();
-            let others: Vec<usize> = others.iter().map(|(name, _)| vpc.group_named(name)).collect();
-            vpc.control_plane_groups = [Network::CLUSTER_GROUP, Network::CONTROL_PLANE_GROUP].into();
-            vpc.control_plane_groups.extend(others);
+        ref all @ [(_, line), ..] => {
+            table.set_text_list("control_plane_security_groups", line.into(), all.iter().map(|it| it.0.to_owned()));
             let field = if single.is_some() { "vpc.securityGroup" } else { "vpc.controlPlaneSecurityGroupIDs" };
             let text = "its rules are not in the file, so eksctl's defaults are assumed: inbound traffic only from node \
                  groups";
             findings.note_applied_default(line, field, text);
             if let Some(extra) = nested_field(root, "vpc", "extraCIDRs") {
                 let text = "eksctl adds these only to a control plane security group that it creates itself";
-                findings.add_warning(extra.line, "vpc.extraCIDRs", text);
+                findings.add_note(DiagnosticKind::IgnoredInput, extra.line, "vpc.extraCIDRs", text);
             }
         }
     }
-    configure_shared_node_security_group(root, vpc, findings);
+    configure_shared_node_security_group(root, table, findings);
 }
 
 /// Configures an existing shared node security group, and the rules between it and the cluster security group.
-fn configure_shared_node_security_group(root: &Node, vpc: &mut Network, findings: &mut Findings<'_>) {
+fn configure_shared_node_security_group(root: &Node, table: &mut Table, findings: &mut Findings<'_>) {
     let shared = nested_field(root, "vpc", "sharedNodeSecurityGroup");
     let Some((name, line)) = shared.and_then(|entry| Some((entry.node.text()?, entry.line))) else { return };
-    vpc.security_groups[Network::SHARED_NODE_GROUP].name = name.to_owned();
+    table.set_text("shared_node_security_group", line.into(), name);
     let text = "its rules are not in the file, so eksctl's defaults are assumed: all traffic from the same group";
     findings.note_applied_default(line, "vpc.sharedNodeSecurityGroup", text);
     if nested_bool(root, "vpc", "manageSharedNodeSecurityGroupRules") == Some(false) {
-        let (cluster, shared) = (Network::CLUSTER_GROUP, Network::SHARED_NODE_GROUP);
-        vpc.security_groups[cluster].inbound.retain(|rule| rule.peer != Peer::Group(shared));
-        vpc.security_groups[shared].inbound.retain(|rule| rule.peer != Peer::Group(cluster));
+        table.set_flag("shared_node_rules", line.into(), false);
     }
 }
 
 /// Adds the VPC endpoints of a fully private cluster.
-fn add_vpc_endpoints(root: &Node, existing: &[ExistingSubnet], vpc: &mut Network, findings: &mut Findings<'_>) {
+fn add_vpc_endpoints(root: &Node, existing: &[ExistingSubnet], table: &mut Table, findings: &mut Findings<'_>) {
     if !is_fully_private(root) {
         return;
     }
@@ -341,8 +356,13 @@ fn add_vpc_endpoints(root: &Node, existing: &[ExistingSubnet], vpc: &mut Network
     if nested_bool(root, "privateCluster", "skipEndpointCreation") == Some(true) {
         let line = nested_field(root, "privateCluster", "skipEndpointCreation").map_or(0, |entry| entry.line);
         if existing.is_empty() {
-            vpc.vpc_endpoints.clear();
-            findings.add_warning(line, field, format!("the new VPC has no VPC endpoints, but the nodes need {needed}"));
+            table.set("vpc_endpoints", line.into(), tree::Node::List(Vec::new()));
+            findings.add_note(
+                DiagnosticKind::ClosedPath,
+                line,
+                field,
+                format!("the new VPC has no VPC endpoints, but the nodes need {needed}"),
+            );
         } else {
             findings.note_applied_default(
                 line,
@@ -355,12 +375,10 @@ fn add_vpc_endpoints(root: &Node, existing: &[ExistingSubnet], vpc: &mut Network
     let logs = nested_field(root, "cloudWatch", "clusterLogging").and_then(|entry| entry.node.get("enableTypes"));
     let logs = logs.filter(|types| types.node.items().count() > 0).map(|_| "logs");
     let additional = nested_strings(root, "privateCluster", "additionalEndpointServices");
-    for name in additional.into_iter().map(|(name, _)| name).chain(logs) {
-        let service = AwsService::ALL.into_iter().find(|service| service.name() == name);
-        vpc.vpc_endpoints.extend(service);
-    }
-    vpc.vpc_endpoints.compact_sort();
-    vpc.vpc_endpoints.dedup();
+    let mut names = Vec::from_iter(additional.into_iter().map(|(name, _)| name).chain(logs));
+    names.retain(|name| AwsService::ALL.iter().any(|it| it.name() == *name) || KARPENTER_ONLY_ENDPOINTS.contains(name));
+    names.extend(VpcLayout::PRIVATE_SERVICES.map(AwsService::name));
+    table.set_text_list("vpc_endpoints", table.line(), names.into_iter().map(str::to_owned));
 }
 
 /// Returns the CIDR blocks of hybrid nodes and their pods, each with a generated name such as `remote-nodes`.
@@ -380,28 +398,41 @@ fn remote_network_cidrs(root: &Node) -> Vec<(String, Ipv4Net)> {
 
 /// Connects the on-premises networks of hybrid nodes to the VPC. In a new VPC, eksctl adds routes to these networks
 /// only in private subnets, and only if `vpcGatewayID` is set.
-fn connect_remote_networks(root: &Node, existing: &[ExistingSubnet], vpc: &mut Network, findings: &mut Findings<'_>) {
+fn connect_remote_networks(root: &Node, existing: &[ExistingSubnet], table: &mut Table, findings: &mut Findings<'_>) {
     let Some(remote) = root.get("remoteNetworkConfig") else { return };
     let field = "remoteNetworkConfig.vpcGatewayID";
     let gateway = nested_field(root, "remoteNetworkConfig", "vpcGatewayID");
     let line = gateway.map_or(remote.line, |entry| entry.line);
     let text = gateway.and_then(|entry| entry.node.text()).unwrap_or_default();
     if existing.is_empty() && !(text.starts_with("tgw-") || text.starts_with("vgw-")) {
-        findings.add_warning(
+        findings.add_note(
+            DiagnosticKind::ClosedPath,
             line,
             field,
             "without a gateway (tgw-..., vgw-...), eksctl creates no route to the remote networks",
         );
         return;
     }
-    if existing.is_empty() && (vpc.family == Family::IPv6 || is_fully_private(root)) {
-        findings.add_warning(line, field, "eksctl creates no route to remote networks in a fully private or IPv6 VPC");
+    if existing.is_empty() && (ip_family(root) == Family::IPv6 || is_fully_private(root)) {
+        findings.add_note(
+            DiagnosticKind::ClosedPath,
+            line,
+            field,
+            "eksctl creates no route to remote networks in a fully private or IPv6 VPC",
+        );
         return;
     }
+    let (at, mut networks) = (Line::from(line), Vec::new());
     for (name, cidr) in remote_network_cidrs(root) {
-        let network = ConnectedNetwork { name, kind: Connection::Vpn, cidr };
-        vpc.connect_from(network, |subnet| !existing.is_empty() || !subnet.public);
+        let mut network = Table::new(at);
+        network.set_text("name", at, name).set_text("cidr", at, cidr.to_string()).set_flag(
+            "private_only",
+            at,
+            existing.is_empty(),
+        );
+        networks.push(network);
     }
+    table.set_table_list("connected", at, networks);
     let routes =
         if existing.is_empty() { "from the private subnets only, as eksctl creates them" } else { "from every subnet" };
     findings.note_applied_default(

@@ -1,7 +1,7 @@
 //! Reports the values of an object that were marked as invalid while the importer read them.
 
 use super::kind_of;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::tree::Line;
 use crate::text::yaml::{Node, ReadStatus, Redaction, Value};
 use std::fmt::Write;
@@ -19,7 +19,7 @@ pub(crate) fn report_invalid_values(file: u32, object: &Node, quoting: Redaction
     let line = Line { file, ..Line::from(object.line) };
     collect_invalid_values(object, line, quoting, &mut Vec::new(), &mut diagnostics.errors);
     if is_unnamed_workload(object) {
-        diagnostics.errors.push(Diagnostic {
+        diagnostics.errors.push(Message {
             line,
             subject: "metadata.name".to_owned(),
             text: "missing required field".to_owned(),
@@ -39,10 +39,10 @@ fn collect_invalid_values<'a>(
     line: Line,
     quoting: Redaction,
     path: &mut Vec<PathSegment<'a>>,
-    errors: &mut Vec<Diagnostic>,
+    errors: &mut Vec<Message>,
 ) {
     if let Some(problem) = node.problem() {
-        errors.push(Diagnostic { line, subject: format_path(path), text: problem.message(quoting) });
+        errors.push(Message { line, subject: format_path(path), text: problem.message(quoting) });
         return;
     }
     let mut visit = |step, child: &'a Node, number: usize| {

@@ -2,23 +2,17 @@
 
 use super::MappingSchema;
 use super::ignored_fields::has_skipped_containers;
-use crate::load::import::Importer;
 use crate::read::files::drop_bulky_and_secret_fields;
 use crate::tables::diagnostics::Impact;
 use crate::text::yaml::{Entry, Node, ReadStatus, Value};
 use serde_json::Value as Json;
 
-/// Removes the fields of an object that the importer neither reads nor reports. Importing the trimmed object gives the
-/// same model as importing the original.
-///
-/// `object` is one Kubernetes object with its `kind`, or one AWS CLI response. An unsupported object keeps only its
-/// kind, name and namespace. Strings that the importer does not read are redacted. Strings that it reads are kept,
-/// including environment variables and arguments.
-pub fn trim_object(object: &mut Json) {
+/// Removes the fields that `import` neither reads nor reports. That function returns whether it knows the object.
+pub(crate) fn trim_unread(object: &mut Json, import: impl FnOnce(&Node) -> bool) {
     drop_image_digests(object);
     let mut node = json_to_node(object);
     drop_bulky_and_secret_fields(&mut node);
-    let is_supported = Importer::default().import_object(1, &node);
+    let is_supported = import(&node);
     for key in ["apiVersion", "kind"] {
         node.get(key);
     }

@@ -10,11 +10,11 @@ use crate::read::telemetry::{api, metrics};
 use crate::read::terraform;
 use crate::tables::diagnostics::SkippedFile;
 use crate::tables::format::SCENARIO;
-use crate::tables::import_notes::SKIPPED_SCENARIO_TEXT;
 use crate::tables::{tree, user_input};
 use crate::text::problem::did_you_mean;
 use crate::text::source::{self, stream};
 use crate::text::yaml::{parse_documents, truncate_for_message};
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::CompactSort;
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -55,6 +55,8 @@ enum FileAction {
     ReadIfValid(String),
     /// The file is named in a warning with this text.
     Warn(String),
+    /// Skips a scenario, with a warning unless it is the one that runs.
+    SkipScenario,
     CountAsUnrelated,
     Ignore,
 }
@@ -77,7 +79,11 @@ impl DirectoryListing {
             match action_for_file(&path) {
                 FileAction::Read => found.files.push(path),
                 FileAction::ReadIfValid(text) => found.optional_settings.push((path, text)),
-                FileAction::Warn(text) => found.skipped.push(SkippedFile { path, text }),
+                FileAction::SkipScenario => {
+                    let text = "not read, because a scenario is for ekssim run".to_owned();
+                    found.skipped.push(SkippedFile { kind: DiagnosticKind::SkippedScenario, path, text });
+                }
+                FileAction::Warn(text) => found.skipped.push(SkippedFile::new(path, text)),
                 FileAction::CountAsUnrelated => found.unrelated.push(path),
                 FileAction::Ignore => {}
             }
@@ -90,7 +96,7 @@ impl DirectoryListing {
             let is_tool_cache = [".git", ".terraform", ".terragrunt-cache"].iter().any(|name| path.ends_with(name));
             if levels > 0 && is_hidden(&path) && !is_tool_cache && may_contain_input(&path) {
                 let text = "not read, because it is hidden. Pass it with its own -f".to_owned();
-                self.skipped.push(SkippedFile { path, text });
+                self.skipped.push(SkippedFile::new(path, text));
             }
             return Ok(());
         }
@@ -105,7 +111,7 @@ impl DirectoryListing {
             self.unrelated.extend(inner.unrelated);
             self.has_unrendered_subdirectories |= inner.has_unrendered_subdirectories;
         } else if may_contain_input(&path) {
-            self.skipped.push(SkippedFile { path, text: "not read. Add -R to read subdirectories".to_owned() });
+            self.skipped.push(SkippedFile::new(path, "not read. Add -R to read subdirectories".to_owned()));
         }
         Ok(())
     }
@@ -132,7 +138,7 @@ fn action_for_file(path: &Path) -> FileAction {
                 FileAction::Ignore
             }
             () if is_own_result(path) => FileAction::Ignore,
-            () if is_experiment(path, &head) => FileAction::Warn(SKIPPED_SCENARIO_TEXT.to_owned()),
+            () if is_experiment(path, &head) => FileAction::SkipScenario,
             () if is_unrelated(path) => FileAction::CountAsUnrelated,
             () => FileAction::Read,
         };
@@ -173,7 +179,7 @@ fn action_for_toml(path: &Path) -> FileAction {
         Err(error) => return warn(&format!("line {} is invalid TOML", error.line)),
     };
     if tables.get("duration").is_some() {
-        return FileAction::Warn(SKIPPED_SCENARIO_TEXT.to_owned());
+        return FileAction::SkipScenario;
     }
     if tables.get("service_limits").is_some() {
         return FileAction::Read;

@@ -2,11 +2,12 @@
 
 use super::dropped_fields::drop_bulky_and_secret_fields;
 use super::{InputItem, OBJECTS_MAX, format_detection};
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::Diagnostics;
 use crate::tables::manifests::{Manifest, record_helm_templates};
 use crate::tables::tree::Line;
 use crate::text::problem::InputError;
 use crate::text::yaml::{Entry, Node, Value};
+use sim_eks::internal::DiagnosticKind;
 use std::path::Path;
 
 /// Passes the objects of one file to the importer, and counts them.
@@ -159,7 +160,7 @@ impl<'a> ObjectSink<'a> {
         let line = Line { file: self.file, ..Line::from(line) };
         let text =
             "duplicate key. The last value is used, as in kubectl, but Kustomize and Flux reject the file".to_owned();
-        self.diagnostics.warnings.push(Diagnostic { line, subject: key.to_owned(), text });
+        self.diagnostics.warn(DiagnosticKind::RefusedOperation, line, key, text);
     }
 }
 

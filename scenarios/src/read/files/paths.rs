@@ -96,7 +96,7 @@ pub(super) fn expand_arguments(
     if let Some(first) = unrelated.first() {
         let others = if unrelated.len() > 1 { format!(", like {} more", unrelated.len() - 1) } else { String::new() };
         let text = format!("not read{others}, because it has neither apiVersion nor kind");
-        diagnostics.skipped_files.push(SkippedFile { path: first.clone(), text });
+        diagnostics.skipped_files.push(SkippedFile::new(first.clone(), text));
     }
     for file in skipped {
         let path = canonical(&file.path);

@@ -198,7 +198,7 @@ fn last_duplicate_key_wins() {
         let (read, diagnostics) = read_file(name, content);
         assert_eq!(describe_items(&read.expect("kubectl accepts duplicate keys")), ["1: Pod b"]);
         assert_eq!(
-            (diagnostics.warnings.len(), diagnostics.warnings[0].line.number, diagnostics.warnings[0].subject.as_str()),
+            (diagnostics.warnings.len(), diagnostics.warnings[0].0.number, diagnostics.warnings[0].1.field.as_str()),
             (1, 4, "name")
         );
     }

@@ -1,9 +1,10 @@
 //! Collects the spans of all trace files, and reports the spans and traces that could not be used.
 
 use crate::read::telemetry::traces::{SpanStore, TraceCounts, Traces};
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::tree::Line;
 use crate::text::problem::InputError;
+use sim_eks::internal::DiagnosticKind;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
@@ -17,7 +18,7 @@ pub(super) struct TraceFiles {
     spans: SpanStore,
     /// The number and path of the first trace file. Messages about the traces as a whole refer to this file.
     first_file: Option<(u32, PathBuf)>,
-    warnings: Vec<Diagnostic>,
+    warnings: Vec<Message>,
 }
 
 impl TraceFiles {
@@ -47,14 +48,16 @@ impl TraceFiles {
         if traces.requests.is_empty() {
             return Err(InputError::new(&path, 0, "", no_requests_message(&traces.counts)));
         }
-        diagnostics.warnings.extend(self.warnings);
+        for Message { line, subject, text } in self.warnings {
+            diagnostics.warn(DiagnosticKind::IgnoredInput, line, subject, text);
+        }
         report_dropped_data(&traces, Line { file, number: 0 }, diagnostics);
         Ok(Some((file, traces)))
     }
 }
 
-fn remark(line: Line, text: String) -> Diagnostic {
-    Diagnostic { line, subject: "traces".to_owned(), text }
+fn remark(line: Line, text: String) -> Message {
+    Message { line, subject: "traces".to_owned(), text }
 }
 
 fn no_requests_message(counts: &TraceCounts) -> String {
@@ -93,12 +96,11 @@ fn report_dropped_data(traces: &Traces, line: Line, diagnostics: &mut Diagnostic
         ),
     ];
     for (count, total, text) in distortions.into_iter().filter(|(count, ..)| *count > 0) {
-        let remarks = if count * WARNING_THRESHOLD_ONE_IN > total {
-            &mut diagnostics.warnings
-        } else {
-            &mut diagnostics.applied_defaults
-        };
-        remarks.push(remark(line, format!("{count} of {total} {text}")));
+        let message = remark(line, format!("{count} of {total} {text}"));
+        match count * WARNING_THRESHOLD_ONE_IN > total {
+            true => diagnostics.warn(DiagnosticKind::MissingInput, line, message.subject, message.text),
+            false => diagnostics.applied_defaults.push(message),
+        }
     }
     let exclusions = [
         (duplicate_spans, "duplicate spans were dropped"),

@@ -8,6 +8,7 @@ use super::document::Action;
 use super::targets::{Keys, Resolver};
 use crate::text::problem::{did_you_mean, quoted};
 use parameters::Parameters;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{Dependency, DependencyKind};
 use sim_eks::plan::NodeGroup;
 use sim_eks::quantity::show_duration;
@@ -96,9 +97,11 @@ pub(super) fn convert(context: &Context<'_>, action: &Action) -> Vec<Step> {
         }
         ("fis:wait", _) => parameters.duration("duration").map(|_| Vec::new()),
         ("cloudwatch:assert-alarm-state", _) => {
-            context
-                .findings
-                .warn(&action.id, "CloudWatch alarms are not evaluated, so the assertion is assumed to hold");
+            context.findings.warn(
+                DiagnosticKind::Approximation,
+                &action.id,
+                "CloudWatch alarms are not evaluated, so the assertion is assumed to hold",
+            );
             return Vec::new();
         }
         _ => {
@@ -146,6 +149,7 @@ fn stop_instances(parameters: &Parameters<'_>, target: &Resolver<'_>) -> Option<
     if !parameters.is_true("completeIfInstancesTerminated") && restart.is_some() && !target.context.experiment.has_ended
     {
         parameters.warn(
+            DiagnosticKind::RefusedOperation,
             "Auto Scaling and Karpenter terminate stopped instances, so the real restart may fail and end the whole \
              experiment; set completeIfInstancesTerminated to true",
         );
@@ -184,8 +188,10 @@ fn terminate_node_group_instances(parameters: &Parameters<'_>, target: &Resolver
         target.instance_count(group, None, false).is_none_or(|it| !(it * percent).is_multiple_of(100))
     };
     if groups.iter().any(is_rounded) {
-        parameters
-            .warn(&format!("{percent}% of a node group is assumed to be rounded to the nearest number of instances"));
+        parameters.warn(
+            DiagnosticKind::Assumption,
+            &format!("{percent}% of a node group is assumed to be rounded to the nearest number of instances"),
+        );
     }
     let targets = groups.iter().map(|group| vec![("node_group", group.name.clone())]).collect();
     Some(steps("node.terminate", targets, &[("share", format!("{percent}%"))], None))
@@ -232,8 +238,10 @@ fn fail_api_calls(parameters: &Parameters<'_>, target: &Resolver<'_>) -> Option<
     let (duration, percent) = (parameters.duration("duration"), parameters.number("percentage", 1..=100, None));
     let service = parameters.one_of("service", &["ec2"])?;
     target.check_has_roles()?;
-    parameters
-        .warn("the errors are assumed to affect every role and EC2 operation of the cluster, despite SDK retries");
+    parameters.warn(
+        DiagnosticKind::Assumption,
+        "the errors are assumed to affect every role and EC2 operation of the cluster, despite SDK retries",
+    );
     let keys = vec![("service", service.to_owned()), ("share", format!("{}%", percent?))];
     Some(steps("cloud_api.error", vec![keys], &[], Some(duration?)))
 }
@@ -248,7 +256,10 @@ fn shift_zone(parameters: &Parameters<'_>, target: &Resolver<'_>) -> Option<Vec<
     }
     target.check_shifts_cluster()?;
     if types.is_none_or(|types| types.split().len() > 1) {
-        parameters.warn("only the zonal shift of the cluster is simulated, not that of other resources");
+        parameters.warn(
+            DiagnosticKind::Approximation,
+            "only the zonal shift of the cluster is simulated, not that of other resources",
+        );
     }
     Some(steps(ZONAL_SHIFT, vec![vec![("zone", context.zone_name(zone?))]], &[], Some(duration?)))
 }

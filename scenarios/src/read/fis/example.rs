@@ -8,7 +8,7 @@ use crate::known::library::find_built_in;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{self, Item, Line, Node};
 use crate::text::yaml::truncate_for_message;
-use sim_eks::internal::NoteTopic;
+use sim_eks::internal::{DiagnosticKind, NoteTopic};
 
 const COPIED_KEYS: [&str; 4] = ["replications", "cluster", "workload", "objectives"];
 
@@ -75,5 +75,9 @@ pub(super) fn warn_about_examples(input: UserInput, findings: &Findings<'_>) {
         (false, true) => "no input file describes a cluster, so an example cluster is used; add your cluster with -f",
         (true, false) => "no input file has workloads, so example pods are used; add your workloads with -f",
     };
-    findings.warn(&Text { field: NoteTopic::EXAMPLE_FIELD.to_owned(), ..Text::default() }, text);
+    findings.warn(
+        DiagnosticKind::RunSetup,
+        &Text { field: NoteTopic::EXAMPLE_FIELD.to_owned(), ..Text::default() },
+        text,
+    );
 }

@@ -3,7 +3,7 @@
 use super::document::Text;
 use crate::text::problem::{InputError, InputErrors, abbreviate_message};
 use regex_lite::Regex;
-use sim_eks::plan::{Note, NoteKind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use std::cell::RefCell;
 use std::path::Path;
 use std::sync::LazyLock;
@@ -12,7 +12,7 @@ use std::sync::LazyLock;
 pub(super) struct Findings<'a> {
     path: &'a Path,
     errors: RefCell<Vec<InputError>>,
-    warnings: RefCell<Vec<Note>>,
+    warnings: RefCell<Vec<Diagnostic>>,
 }
 
 impl<'a> Findings<'a> {
@@ -38,11 +38,11 @@ impl<'a> Findings<'a> {
     }
 
     /// Adds a warning. A target that several actions share gets each warning once.
-    pub fn warn(&self, at: &Text, text: impl AsRef<str>) {
+    pub fn warn(&self, kind: DiagnosticKind, at: &Text, text: impl AsRef<str>) {
         let file = self.path.file_name().unwrap_or_default().to_string_lossy();
         let place = if at.line == 0 { String::new() } else { format!("{file}:{}", at.line) };
         let [field, text] = [at.field.as_str(), text.as_ref()].map(|text| abbreviate_message(&redact(text)));
-        let note = Note { kind: NoteKind::Warning, place, field, text };
+        let note = Diagnostic::new(kind, place, field, text);
         if !self.warnings.borrow().contains(&note) {
             self.warnings.borrow_mut().push(note);
         }
@@ -53,7 +53,7 @@ impl<'a> Findings<'a> {
     }
 
     /// Returns the warnings, or all errors if there are any.
-    pub fn finish(self) -> Result<Vec<Note>, InputErrors> {
+    pub fn finish(self) -> Result<Vec<Diagnostic>, InputErrors> {
         if self.has_errors() { Err(InputErrors::new(self.errors.into_inner())) } else { Ok(self.warnings.into_inner()) }
     }
 }

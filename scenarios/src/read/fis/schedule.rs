@@ -2,6 +2,7 @@
 
 use super::document::{Action, Experiment, value_of};
 use super::findings::Findings;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::quantity::parse_duration;
 use sim_kernel::SimDuration;
 
@@ -104,12 +105,16 @@ fn check_has_run(experiment: &Experiment, action: &Action, findings: &Findings<'
         _ => true,
     };
     if !has_run {
-        findings.warn(status, format!("{name} is not simulated, because its recorded status is {}", status.value));
+        findings.warn(
+            DiagnosticKind::RunSetup,
+            status,
+            format!("{name} is not simulated, because its recorded status is {}", status.value),
+        );
     } else if status.value == "failed" {
         let text = format!(
             "{name} failed, and is assumed to have had its full effect until then; if it had none, add --set fis.skip={name}"
         );
-        findings.warn(status, text);
+        findings.warn(DiagnosticKind::Assumption, status, text);
     }
     has_run
 }

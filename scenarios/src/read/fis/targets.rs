@@ -13,7 +13,7 @@ use super::document::{Action, Selection, Target, Text};
 use crate::resolve::scenario::node_group_discovery::has_placeholder;
 use crate::tables::resource_ids::Tags;
 use crate::text::problem::quoted;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{DiagnosticKind, ListStyle, short_list};
 use sim_eks::plan::ZoneId;
 
 /// The keys of a fault, such as `zone` and `count`, with their values.
@@ -78,7 +78,11 @@ impl Context<'_> {
             // Map by the last letter or digit, so that different zones of the experiment stay different.
             let position = ["a1", "b2", "c3"].iter().position(|ends| name.ends_with(|last: char| ends.contains(last)));
             let zone = ZoneId(position.unwrap_or(0).min(cluster.zones.len() - 1) as u8);
-            self.findings.warn(text, format!("{} stands for {name} in the example cluster", self.zone_name(zone)));
+            self.findings.warn(
+                DiagnosticKind::Assumption,
+                text,
+                format!("{} stands for {name} in the example cluster", self.zone_name(zone)),
+            );
             return Some(zone);
         }
         let names: Vec<&str> = cluster.zones.iter().filter(|it| it.in_cluster).map(|it| it.name.as_str()).collect();
@@ -110,8 +114,8 @@ impl Context<'_> {
 }
 
 impl<'a> Resolver<'a> {
-    fn warn(&self, at: &Text, text: String) {
-        self.context.findings.warn(at, text);
+    fn warn(&self, kind: DiagnosticKind, at: &Text, text: String) {
+        self.context.findings.warn(kind, at, text);
     }
 
     /// Returns the names that `--set fis.targets.NAME` gives.
@@ -137,7 +141,7 @@ impl<'a> Resolver<'a> {
     fn report_empty<T>(&self, reason: &str) -> Option<T> {
         let (action, target) = (&self.action.name, &self.target.name);
         if self.context.experiment.skips_empty_targets && self.action.recorded.start_unix_s.is_none() {
-            self.warn(action, format!("{} is skipped, because {reason}", action.value));
+            self.warn(DiagnosticKind::RunSetup, action, format!("{} is skipped, because {reason}", action.value));
         } else {
             let problem = format!(
                 "the target {} is empty, because {reason}; to run without its action, add --set fis.skip={}",
@@ -198,7 +202,11 @@ impl<'a> Resolver<'a> {
         let filters = filters.map(|filter| (&filter.path.value, &filter.path));
         for (name, at) in filters.chain(self.target.parameters.iter().map(|(key, text)| (key, text))) {
             if ["VpcId", "vpc"].contains(&name.as_str()) {
-                self.warn(at, "the experiment's VPC is assumed to be the cluster's".to_owned());
+                self.warn(
+                    DiagnosticKind::Assumption,
+                    at,
+                    "the experiment's VPC is assumed to be the cluster's".to_owned(),
+                );
             } else if !is_handled(name) {
                 self.reject::<()>(at, &format!("{} cannot be evaluated from the input files", quoted(name)));
             }
@@ -209,7 +217,11 @@ impl<'a> Resolver<'a> {
     fn check_cluster_name(&self, name: &str, at: &Text) {
         let cluster = &self.context.model.cluster.name;
         if name != cluster && self.context.input.has_cluster {
-            self.warn(at, format!("the experiment names the cluster {}, but runs on {cluster}", quoted(name)));
+            self.warn(
+                DiagnosticKind::RunSetup,
+                at,
+                format!("the experiment names the cluster {}, but runs on {cluster}", quoted(name)),
+            );
         }
     }
 
@@ -282,7 +294,11 @@ impl<'a> Resolver<'a> {
     }
 
     fn warn_of_assumed_match(&self, at: &Text, condition: &str, names: &str) {
-        self.warn(at, format!("{condition} is assumed to select {names}; change that with {}", self.mapping_flag()));
+        self.warn(
+            DiagnosticKind::Assumption,
+            at,
+            format!("{condition} is assumed to select {names}; change that with {}", self.mapping_flag()),
+        );
     }
 
     /// Removes the candidates that lack a tag. Files may omit tags, so their tags are used only if at least one
@@ -329,7 +345,7 @@ impl<'a> Resolver<'a> {
             let text = format!(
                 "FIS chooses among {total} resources at random, but every run uses {names}; see others with {flag}"
             );
-            self.warn(&self.target.name, text);
+            self.warn(DiagnosticKind::Approximation, &self.target.name, text);
         }
         Some(candidates.into_iter().map(|candidate| candidate.item).collect())
     }
@@ -353,7 +369,7 @@ impl<'a> Resolver<'a> {
             (Selection::Count(count), None) => count,
             (Selection::Percent(percent), None) => {
                 let text = "the number of resources is not known before the run, so the percentage is rounded to the nearest number, while FIS rounds down";
-                self.warn(&self.target.name, text.to_owned());
+                self.warn(DiagnosticKind::Approximation, &self.target.name, text.to_owned());
                 populations.iter_mut().for_each(|population| population.keys.push(("share", format!("{percent}%"))));
                 return Some(populations);
             }
@@ -367,7 +383,7 @@ impl<'a> Resolver<'a> {
         self.warn_if_target_is_shared();
         if populations.len() > 1 {
             let text = "FIS chooses at random across several groups, zones or workloads, but each gets a fixed part here, the largest first";
-            self.warn(&self.target.name, text.to_owned());
+            self.warn(DiagnosticKind::Approximation, &self.target.name, text.to_owned());
         }
         let counts = divide(count, &populations);
         let with_count = |(mut population, count): (Population, u32)| {
@@ -381,7 +397,7 @@ impl<'a> Resolver<'a> {
         let uses_target = |action: &&Action| action.targets.iter().any(|it| it.value == self.target.name.value);
         if self.context.experiment.actions.iter().filter(uses_target).count() > 1 {
             let text = "FIS gives all actions of this target the same resources, but each fault draws its own";
-            self.warn(&self.target.name, text.to_owned());
+            self.warn(DiagnosticKind::Approximation, &self.target.name, text.to_owned());
         }
     }
 }

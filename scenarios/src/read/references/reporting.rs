@@ -2,21 +2,20 @@
 
 use super::declarations::ObjectName;
 use super::services::Services;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::Diagnostics;
 use crate::tables::object_references::{
     LISTED_SOURCES_MAX, Problem, Reference, ReferenceKind, References, with_sources,
 };
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use crate::text::problem::nearest;
-use sim_eks::internal::NoteTopic;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, NoteTopic, short_list};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// Adds one warning for each target of a broken reference that is no contradiction. Missing ConfigMaps, classes and controllers cause no
 /// warning, because most inputs omit some of these objects. Autoscalers and NodePools have their own warnings.
 pub(crate) fn warn_of_broken_references(references: &References, diagnostics: &mut Diagnostics) {
-    let mut by_target: SortedMap<(&str, Problem), (Line, SortedSet<&str>)> = SortedMap::new();
+    let mut by_target: SortedMap<(&str, Problem, DiagnosticKind), (Line, SortedSet<&str>)> = SortedMap::new();
     // The account has a defect for each Service that an entry point cannot reach.
     let is_reported = |it: &Reference| {
         it.is_contradiction
@@ -24,30 +23,19 @@ pub(crate) fn warn_of_broken_references(references: &References, diagnostics: &m
     };
     for Reference { source, line, kind, target, problem, .. } in references.all.iter().filter(|it| !is_reported(it)) {
         let Some(problem) = *problem else { continue };
-        if matches!(
-            (kind, problem),
-            (ReferenceKind::Backend, Problem::Missing | Problem::NoPods)
-                | (ReferenceKind::BackendPort, Problem::NoSuchPort | Problem::NoNamedPort)
-                | (ReferenceKind::Call, Problem::NoPods | Problem::NoService)
-                | (ReferenceKind::CallPort, Problem::NoNamedPort)
-                | (ReferenceKind::Internal, Problem::NoProbePort | Problem::SelectorMismatch)
-                | (ReferenceKind::Subnets, Problem::NoPublicAddress)
-        ) {
-            let (_, sources) = by_target.entry((target, problem)).or_insert((*line, SortedSet::new()));
+        if let Some(effect) = problem.diagnostic_kind(*kind) {
+            let (_, sources) = by_target.entry((target, problem, effect)).or_insert((*line, SortedSet::new()));
             let is_other_object = source != target && *kind != ReferenceKind::Internal;
             sources.extend(is_other_object.then_some(source.as_str()));
         }
     }
-    let warnings = by_target.into_iter().map(|((target, problem), (line, sources))| {
+    let warnings = by_target.into_iter().map(|((target, problem, kind), (line, sources))| {
         let text = with_sources(problem.predicate(), &sources);
-        match problem {
-            Problem::NoPublicAddress => Diagnostic { line, subject: target.to_owned(), text },
-            _ => Diagnostic {
-                line,
-                subject: NoteTopic::BROKEN_REFERENCE_FIELD.to_owned(),
-                text: format!("{target} {text}"),
-            },
-        }
+        let warning = match problem {
+            Problem::NoPublicAddress => Diagnostic::new(kind, "", target, text),
+            _ => Diagnostic::new(kind, "", NoteTopic::BROKEN_REFERENCE_FIELD, format!("{target} {text}")),
+        };
+        (line, warning.about(target))
     });
     // Put these warnings first, because reports show only the first few.
     diagnostics.warnings.splice(..0, warnings);
@@ -56,7 +44,7 @@ pub(crate) fn warn_of_broken_references(references: &References, diagnostics: &m
 
 /// Returns a single warning that covers all unknown addresses. An address is unknown if the input describes its
 /// namespace but has no Service or workload of that name. Either the address is misspelled, or the input is incomplete.
-fn unknown_address_warning(references: &References) -> Option<Diagnostic> {
+fn unknown_address_warning(references: &References) -> Option<(Line, Diagnostic)> {
     let calls = references.all.iter().filter(|it| it.kind == ReferenceKind::Call);
     let unknown: Vec<&Reference> = calls.filter(|it| it.problem == Some(Problem::Missing)).collect();
     let line = unknown.first()?.line;
@@ -64,7 +52,7 @@ fn unknown_address_warning(references: &References) -> Option<Diagnostic> {
     let verb = if callers.len() == 1 { "has" } else { "have" };
     let names = short_list(callers.iter().copied(), LISTED_SOURCES_MAX, ListStyle::AndAllowingOneExtra);
     let text = format!("{names} {verb} the address of a Service that is not in the input, so that call is left out");
-    Some(Diagnostic { line, subject: "addresses".to_owned(), text })
+    Some((line, Diagnostic::new(DiagnosticKind::MissingInput, "", "addresses", text).about_each(callers)))
 }
 
 /// Returns an `unknown_entries` table for each workload that is the likely target of a broken route and has no working

@@ -49,6 +49,7 @@ use measured_tables::{MeasuredPeriods, Measurements};
 use name_matching::{NameMatcher, TelemetryName};
 use request_samples::TracesWithGraphNodes;
 use sim_eks::Parameters;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use std::sync::LazyLock;
 use throttling::AvailableCpu;
@@ -69,7 +70,7 @@ pub(super) fn fit(
     diagnostics: &mut Diagnostics,
 ) -> Item {
     let (mut inventory, mut findings) = (Inventory::new(tables, editor), Findings::default());
-    metrics.warnings.iter().for_each(|text| findings.warn("metrics", text));
+    metrics.warnings.iter().for_each(|text| findings.warn(DiagnosticKind::MissingInput, "metrics", text));
     let mut matcher = NameMatcher::new(&names_in_telemetry(metrics, traces), &inventory, &mut findings);
     if !inventory.has_applications() {
         usage::add_workloads_without_manifests(metrics, &matcher, &mut inventory, &mut findings);

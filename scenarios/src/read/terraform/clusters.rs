@@ -8,7 +8,7 @@ use super::output::TranslationOutput;
 use crate::known::catalogue::{self, Region};
 use crate::text::yaml::parse_fragment;
 use serde_json::json;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{DiagnosticKind, ListStyle, short_list};
 use sim_kernel::internal::SortedSet;
 use std::path::Path;
 
@@ -133,7 +133,12 @@ pub(super) fn translate(inventory: &Inventory, selected: &SelectedCluster<'_>, o
         .filter(|group| group.get("cluster_name").is_some())
         .filter(is_orphan)
     {
-        output.warn(group, "cluster_name", "the node group is ignored, because its cluster is not in the input");
+        output.warn(
+            DiagnosticKind::IgnoredInput,
+            group,
+            "cluster_name",
+            "the node group is ignored, because its cluster is not in the input",
+        );
     }
     for profile in selected.resources_of_types(inventory, "aws_eks_fargate_profile") {
         let name = profile.text("fargate_profile_name").map_or_else(|| profile.short_name(), str::to_owned);
@@ -185,15 +190,25 @@ fn translate_cluster(
         output.note_assumption(cluster, "version", "unknown until apply, so the default version is assumed");
     }
     if ["public", "private"].iter().any(|side| cluster.is_unknown(&format!("vpc_config.endpoint_{side}_access"))) {
-        output.warn(cluster, "vpc_config", "the endpoint access is unknown until apply, so the EKS default is assumed");
+        output.warn(
+            DiagnosticKind::Assumption,
+            cluster,
+            "vpc_config",
+            "the endpoint access is unknown until apply, so the EKS default is assumed",
+        );
     }
     if cluster.get("outpost_config.control_plane_instance_type").is_some() {
-        output.warn(cluster, "outpost_config", "Outposts are not modeled, so the control plane runs in the region");
+        output.warn(
+            DiagnosticKind::Approximation,
+            cluster,
+            "outpost_config",
+            "Outposts are not modeled, so the control plane runs in the region",
+        );
     }
     if cluster.flag("compute_config.enabled") == Some(true) && cluster.texts("compute_config.node_pools").len() < 2 {
         let text = "the simulation has both built-in NodePools of EKS Auto Mode, general-purpose and system, although \
                     the cluster does not enable both";
-        output.warn(cluster, "compute_config.node_pools", text);
+        output.warn(DiagnosticKind::Approximation, cluster, "compute_config.node_pools", text);
     }
 }
 
@@ -214,6 +229,6 @@ fn translate_add_on(add_on: &InventoryEntry, output: &mut TranslationOutput<'_>)
             "the CoreDNS defaults are used for {}; add the output of kubectl get deploy,pdb -n kube-system -o yaml",
             ignored_keys.join(", ")
         );
-        output.warn(add_on, "configuration_values", text);
+        output.warn(DiagnosticKind::Assumption, add_on, "configuration_values", text);
     }
 }

@@ -5,6 +5,7 @@ use super::network::SUBNET_TYPES;
 use super::output::TranslationOutput;
 use super::resources::text_at;
 use serde_json::{Value, json};
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::SortedMap;
 
 const DB_CLUSTER_TYPES: &str = "aws_rds_cluster aws_docdb_cluster";
@@ -156,6 +157,7 @@ fn translate_replication_group(group: &InventoryEntry, output: &mut TranslationO
     let fails_over = group.flag("automatic_failover_enabled") == Some(true);
     if fails_over && nodes > 1 && zones.is_empty() && group.flag("multi_az_enabled") != Some(true) {
         output.warn(
+            DiagnosticKind::Assumption,
             group,
             "multi_az_enabled",
             "not enabled, but the replicas are assumed to be in other zones than the primary",

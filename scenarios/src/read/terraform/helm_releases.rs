@@ -14,6 +14,7 @@ use super::output::TranslationOutput;
 use super::resources::Resource;
 use crate::resolve::scenario::node_group_discovery::standard_discovery_tags;
 use serde_json::{Value, json};
+use sim_eks::internal::DiagnosticKind;
 use values::HelmValues;
 
 const KARPENTER_CHART: &str = "karpenter";
@@ -54,6 +55,7 @@ pub(super) fn translate(inventory: &Inventory, cluster: &SelectedCluster<'_>, ou
         let values = HelmValues::from_release(release);
         if !values.is_fully_known {
             output.warn(
+                DiagnosticKind::Assumption,
                 release,
                 "values",
                 "unknown until apply or not valid YAML, so the chart's defaults are assumed",
@@ -62,7 +64,7 @@ pub(super) fn translate(inventory: &Inventory, cluster: &SelectedCluster<'_>, ou
         if chart == KARPENTER_CHART && !has_pools {
             let text = "Karpenter is installed, but its NodePools and their nodes are not in the input, so a general-purpose NodePool is assumed; add the output of \
                         kubectl get nodepools,ec2nodeclasses,nodes -o yaml";
-            output.warn(release, "NodePools", text);
+            output.warn(DiagnosticKind::Assumption, release, "NodePools", text);
         }
         let mut deployment = build_deployment(release, chart, &values);
         if let Some((namespace, name)) = running.and_then(|running| running.split_once('/')) {

@@ -4,8 +4,8 @@ use super::output::TranslationOutput;
 use super::parser::PlanOrState;
 use super::references;
 use super::resources::{InstanceKey, Resource, ResourceMode};
-use crate::tables::diagnostics::Diagnostic;
 use crate::tables::tree::Line;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::SortedMap;
 use std::ops::Deref;
 
@@ -96,17 +96,13 @@ impl Inventory {
             }
             if document.is_partial {
                 let text = "the plan is incomplete, as with -target, so resources may be missing".to_owned();
-                output.diagnostics.warnings.push(Diagnostic {
-                    line: Line { file, number: 0 },
-                    subject: "plan".to_owned(),
-                    text,
-                });
+                output.diagnostics.warn(DiagnosticKind::MissingInput, Line { file, number: 0 }, "plan", text);
             }
             for resource in document.root_module.resources {
                 number += 1;
                 let entry = InventoryEntry { line: Line { file, number }, resource };
                 for text in warnings_by_address.remove(&entry.address).unwrap_or_default() {
-                    output.warn(&entry, "references", text);
+                    output.warn(DiagnosticKind::Assumption, &entry, "references", text);
                 }
                 inventory.by_type.entry(entry.type_name.clone()).or_default().add(entry);
             }

@@ -8,14 +8,17 @@ use super::output::TranslationOutput;
 use crate::read::fields::json_to_node;
 use crate::read::files::drop_bulky_and_secret_fields;
 use crate::text::yaml::{self, Node, Value, parse_fragment};
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::quantity::counted;
 use std::path::Path;
 
 pub(super) fn translate(inventory: &Inventory, cluster: &SelectedCluster<'_>, output: &mut TranslationOutput<'_>) {
     let mut first_workload = None;
+    // Other files with workloads may have the objects that cannot be read here.
+    let kind = if output.observed.has_workloads { DiagnosticKind::MissingInput } else { DiagnosticKind::UnreadObject };
     for resource in cluster.resources_of_types(inventory, "kubectl_manifest kubernetes_manifest") {
         let Some(objects) = manifest_objects(resource) else {
-            output.warn(resource, "manifest", "unknown until apply or not valid YAML, so the object is ignored");
+            output.warn(kind, resource, "manifest", "unknown until apply or not valid YAML, so the object is ignored");
             continue;
         };
         for mut object in objects {
@@ -33,7 +36,7 @@ pub(super) fn translate(inventory: &Inventory, cluster: &SelectedCluster<'_>, ou
     if let Some(first) = first_workload.filter(|_| !output.observed.has_workloads) {
         let text =
             "only the workloads that Terraform applies are simulated; add the manifests of the others, or a snapshot";
-        output.warn(first, "workloads", text);
+        output.warn(DiagnosticKind::NoWorkloads, first, "workloads", text);
     }
     let unimported = cluster.resources_of_types(inventory, UNIMPORTED_WORKLOAD_TYPES);
     if let Some(first) = unimported.first().filter(|_| !output.observed.has_pods) {
@@ -41,7 +44,7 @@ pub(super) fn translate(inventory: &Inventory, cluster: &SelectedCluster<'_>, ou
             "the Kubernetes provider's workloads are not read ({}); add their manifests, or a snapshot",
             counted(unimported.len(), "resource")
         );
-        output.warn(first, "workloads", text);
+        output.warn(kind, first, "workloads", text);
     }
 }
 

@@ -6,6 +6,7 @@ use super::output::TranslationOutput;
 use super::resources::InstanceKey;
 use super::{network_acls, routes};
 use serde_json::{Value, json};
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 pub(super) const SUBNET_TYPES: &str = "aws_subnet aws_default_subnet";
@@ -57,7 +58,7 @@ fn translate_nat_gateways(inventory: &Inventory, are_routes_known: bool, output:
     {
         if gateway.text("connectivity_type") == Some("private") {
             let text = "a private NAT gateway has no internet access of its own, but is assumed to provide it";
-            output.warn(gateway, "connectivity_type", text);
+            output.warn(DiagnosticKind::AssumedEgress, gateway, "connectivity_type", text);
         }
         // If the routes are unknown, keep only one NAT gateway per VPC. All subnets then share that gateway, which is
         // the conservative assumption.
@@ -122,7 +123,7 @@ fn translate_subnets(inventory: &Inventory, cluster: &SelectedCluster<'_>, outpu
             "unknown until apply for {} of the subnets, so they are assumed to take turns in the first three zones",
             guessed.len()
         );
-        output.warn(first, "availability_zone", text);
+        output.warn(DiagnosticKind::Assumption, first, "availability_zone", text);
     }
 }
 
@@ -142,7 +143,12 @@ fn translate_vpc_endpoints(inventory: &Inventory, output: &mut TranslationOutput
     let subnets = group_by_attribute(inventory, "aws_vpc_endpoint_subnet_association", "vpc_endpoint_id", "subnet_id");
     for endpoint in inventory.entries_of_types("aws_vpc_endpoint") {
         let Some(service) = endpoint.text("service_name") else {
-            output.warn(endpoint, "service_name", "unknown until apply, so the VPC endpoint is ignored");
+            output.warn(
+                DiagnosticKind::IgnoredInput,
+                endpoint,
+                "service_name",
+                "unknown until apply, so the VPC endpoint is ignored",
+            );
             continue;
         };
         let all = |path: &str, associated: &SortedMap<&str, Vec<&str>>| -> SortedSet<String> {
@@ -174,7 +180,7 @@ pub(super) fn subnet_ids(
     let is_cidr = |id: &str| id.parse::<ipnet::Ipv4Net>().is_ok();
     if given.iter().any(|id| is_cidr(id)) {
         let text = "expected subnet IDs, found CIDR blocks, which AWS rejects. The subnets with these blocks are used";
-        output.warn(resource, path, text);
+        output.warn(DiagnosticKind::RejectedSetting, resource, path, text);
     }
     let with_cidr =
         |cidr: &str| inventory.entries_of_types(SUBNET_TYPES).find(|subnet| subnet.text("cidr_block") == Some(cidr));

@@ -6,6 +6,7 @@ use super::inventory::{Inventory, InventoryEntry};
 use super::output::TranslationOutput;
 use super::resources::{text_at, value_at};
 use serde_json::Value;
+use sim_eks::internal::DiagnosticKind;
 
 pub(super) fn warn_about_restrictive_acls(inventory: &Inventory, output: &mut TranslationOutput<'_>) {
     let is_used = |acl: &&InventoryEntry| {
@@ -20,12 +21,15 @@ pub(super) fn warn_about_restrictive_acls(inventory: &Inventory, output: &mut Tr
     let acls =
         inventory.entries_of_types("aws_network_acl aws_default_network_acl").filter(is_used).find(is_restrictive);
     // A deny rule may also belong to an ACL that another root module manages.
-    let denial =
-        || inventory.entries_of_types("aws_network_acl_rule").find(|rule| rule.text("rule_action") == Some("deny"));
+    let denial = || {
+        inventory.entries_of_types("aws_network_acl_rule").find(|rule| {
+            rule.text("rule_action") == Some("deny") && !is_about_logins(&Value::Object(rule.attributes.clone()))
+        })
+    };
     if let Some(source) = acls.or_else(denial) {
         let text = "network ACLs are not simulated, and this one does not allow all traffic. Check that it lets the \
                     nodes reach the control plane, the NAT gateways and each other";
-        output.warn(source, "network ACL", text);
+        output.warn(DiagnosticKind::UnsimulatedHarm, source, "network ACL", text);
     }
 }
 
@@ -53,5 +57,15 @@ fn restricts_traffic(inventory: &Inventory, acl: &InventoryEntry, direction: &st
         (number, allows_all)
     };
     // An ACL without rules denies everything.
-    rules.map(rank).min().map_or(acl.get(direction).is_some(), |(_, allows_all)| !allows_all)
+    rules
+        .filter(|rule| !is_about_logins(rule))
+        .map(rank)
+        .min()
+        .map_or(acl.get(direction).is_some(), |(_, allows_all)| !allows_all)
+}
+
+/// Returns whether a rule is only about SSH or RDP, which no simulated path uses.
+fn is_about_logins(rule: &Value) -> bool {
+    let ports = ["from_port", "to_port"].map(|key| value_at(rule, key).and_then(Value::as_i64));
+    ports == [Some(22); 2] || ports == [Some(3389); 2]
 }

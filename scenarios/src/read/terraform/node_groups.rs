@@ -11,6 +11,7 @@ use super::user_data::UserData;
 use crate::resolve::scenario::node_group_discovery::{NODE_TEMPLATE_TAG_PREFIX, is_kubernetes_tag};
 use launch_templates::GroupLaunchTemplate;
 use serde_json::{Map, Value, json};
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 const MIXED_INSTANCES_POLICY: &str = "mixed_instances_policy";
@@ -63,7 +64,7 @@ impl NodeGroupTranslator<'_, '_, '_> {
                      the node group's are used",
                     types.join(", ")
                 );
-                self.output.warn(group, "instance_types", text);
+                self.output.warn(DiagnosticKind::RejectedSetting, group, "instance_types", text);
             }
             // The default instance type is t3.medium. Source: the EKS API reference, CreateNodegroup.
             (None, true) if !template.is_missing_from_input => types.push("t3.medium"),
@@ -72,7 +73,7 @@ impl NodeGroupTranslator<'_, '_, '_> {
         if template.has_newer_version_than_group(group) {
             let text =
                 "the nodes use an earlier version of the launch template, but only the latest one is in the input";
-            self.output.warn(group, "launch_template.version", text);
+            self.output.warn(DiagnosticKind::Approximation, group, "launch_template.version", text);
         }
         let real_name = group.text("node_group_name");
         let is_generated = group.get("node_group_name_prefix").is_some();
@@ -123,7 +124,7 @@ impl NodeGroupTranslator<'_, '_, '_> {
         if cluster_name.is_none() && user_data.ami_type_prefix.is_none() && !is_in_eks_module {
             let text =
                 "ignored, because neither a tag kubernetes.io/cluster/NAME nor its user data ties it to the cluster";
-            return self.output.warn(group, "Auto Scaling group", text);
+            return self.output.warn(DiagnosticKind::IgnoredInput, group, "Auto Scaling group", text);
         }
         if tags.contains_key("eks:nodegroup-name") || !self.cluster.owns_resource(group, cluster_name) {
             return;
@@ -132,7 +133,7 @@ impl NodeGroupTranslator<'_, '_, '_> {
             apply_node_template_tags(&tags, &mut user_data);
             let text = "its user data is unknown until apply, compressed or not in the input, so the nodes may lack \
                         labels and taints";
-            self.output.warn(group, "user_data", text);
+            self.output.warn(DiagnosticKind::Assumption, group, "user_data", text);
         }
         let overrides = group.items(&format!("{MIXED_INSTANCES_POLICY}.launch_template.override")).iter();
         let mut types: Vec<&str> = overrides.filter_map(|block| text_at(block, "instance_type")).collect();
@@ -172,7 +173,12 @@ impl NodeGroupTranslator<'_, '_, '_> {
 
     fn scaling_config(&mut self, group: &InventoryEntry, paths: [String; 3]) -> Value {
         if group.get(&paths[1]).is_none() {
-            self.output.warn(group, &paths[1], "unknown until apply, so the minimum size is assumed, or else 2 nodes");
+            self.output.warn(
+                DiagnosticKind::Assumption,
+                group,
+                &paths[1],
+                "unknown until apply, so the minimum size is assumed, or else 2 nodes",
+            );
         }
         let sizes = ["minSize", "desiredSize", "maxSize"].into_iter().zip(&paths);
         Value::Object(sizes.map(|(key, path)| (key.to_owned(), group.count(path).into())).collect::<Map<_, _>>())
@@ -192,6 +198,7 @@ impl NodeGroupTranslator<'_, '_, '_> {
         let name = [name.clone()].into_iter().chain(numbered).find(|name| self.used_names.insert(name.clone()));
         if user_data.has_ignored_settings {
             self.output.warn(
+                DiagnosticKind::Approximation,
                 group,
                 "user_data",
                 "a label or taint is computed at boot or is not valid, and is ignored",
@@ -199,10 +206,15 @@ impl NodeGroupTranslator<'_, '_, '_> {
         }
         if user_data.has_reservations && !self.output.observed.has_nodes {
             let text = "it reserves resources, which is ignored, so real nodes may fit fewer pods than simulated";
-            self.output.warn(group, "user_data", text);
+            self.output.warn(DiagnosticKind::PendingPods, group, "user_data", text);
         }
         for path in ["labels", "taint"].into_iter().filter(|path| group.is_unknown(path)) {
-            self.output.warn(group, path, "unknown until apply, so the nodes are assumed to have none");
+            self.output.warn(
+                DiagnosticKind::Assumption,
+                group,
+                path,
+                "unknown until apply, so the nodes are assumed to have none",
+            );
         }
         let subnets = self.subnet_ids(group);
         let security_groups = template.security_groups();
@@ -223,6 +235,7 @@ impl NodeGroupTranslator<'_, '_, '_> {
             return group_subnets;
         }
         self.output.warn(
+            DiagnosticKind::Assumption,
             group,
             path,
             "unknown until apply, so the nodes are assumed to use the subnets of the cluster",
@@ -246,7 +259,7 @@ impl NodeGroupTranslator<'_, '_, '_> {
         if !given.is_empty() && !observed.has_nodes && self.inventory.entries_of_types(SUBNET_TYPES).next().is_some() {
             let text = "its subnets are not in the input, so other subnets in its zones are used, with their sizes and \
                         routes; add the plan or state of the VPC";
-            self.output.warn(group, "subnets", text);
+            self.output.warn(DiagnosticKind::Assumption, group, "subnets", text);
         }
         let Some(region) = self.cluster.region.filter(|_| given.is_empty() && !observed.has_nodes) else {
             return given;
@@ -268,7 +281,7 @@ impl NodeGroupTranslator<'_, '_, '_> {
                 "its subnets are not in the input, so they are assumed to be in {}; add the plan or state of the VPC",
                 zones.join(", ")
             );
-            self.output.warn(group, "subnets", text);
+            self.output.warn(DiagnosticKind::Assumption, group, "subnets", text);
         }
         zones
     }

@@ -5,10 +5,11 @@ use super::observed_objects::{self, ObservedObjects};
 use super::{DeclaredObject, TranslatedObject};
 use crate::read::fields::json_to_node;
 use crate::read::releases::Release;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::terraform_addresses::TerraformAddresses;
 use crate::text::yaml::Node;
 use serde_json::{Value, json};
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::quantity::counted;
 
 pub(super) struct TranslationOutput<'a> {
@@ -65,9 +66,9 @@ impl<'a> TranslationOutput<'a> {
     }
 
     /// Warns of an assumption or a misconfiguration that can change whether a scenario passes.
-    pub fn warn(&mut self, source: &InventoryEntry, subject: &str, text: impl Into<String>) {
+    pub fn warn(&mut self, kind: DiagnosticKind, source: &InventoryEntry, subject: &str, text: impl Into<String>) {
         let remark = self.remark(source, subject, text.into());
-        self.diagnostics.warnings.push(remark);
+        self.diagnostics.warn(kind, remark.line, remark.subject, remark.text);
     }
 
     pub fn note_assumption(&mut self, source: &InventoryEntry, subject: &str, text: impl Into<String>) {
@@ -75,9 +76,9 @@ impl<'a> TranslationOutput<'a> {
         self.diagnostics.applied_defaults.push(remark);
     }
 
-    fn remark(&mut self, source: &InventoryEntry, subject: &str, text: String) -> Diagnostic {
+    fn remark(&mut self, source: &InventoryEntry, subject: &str, text: String) -> Message {
         self.addresses.insert(source.line, &source.address);
-        Diagnostic { line: source.line, subject: subject.to_owned(), text }
+        Message { line: source.line, subject: subject.to_owned(), text }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -111,10 +112,10 @@ impl<'a> TranslationOutput<'a> {
             );
             if planned.is_some() {
                 text.push_str(". To simulate the planned changes, omit those files");
+                self.diagnostics.warn(DiagnosticKind::IgnoredInput, line, "Terraform", text);
+            } else {
+                self.diagnostics.note_assumption(line, "Terraform", text);
             }
-            let remarks =
-                if planned.is_some() { &mut self.diagnostics.warnings } else { &mut self.diagnostics.applied_defaults };
-            remarks.push(Diagnostic { line, subject: "Terraform".to_owned(), text });
         }
         (self.objects, self.addresses)
     }

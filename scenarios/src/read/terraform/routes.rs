@@ -5,6 +5,7 @@ use super::network::SUBNET_TYPES;
 use super::output::TranslationOutput;
 use super::resources::text_at;
 use serde_json::{Value, json};
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 const ROUTE_TABLE_TYPES: &str = "aws_route_table aws_default_route_table";
@@ -43,7 +44,7 @@ pub(super) fn translate(inventory: &Inventory, output: &mut TranslationOutput<'_
         Err(unknown) => {
             let text = "a subnet, route table or gateway that it refers to is unknown until apply, so the \
                         routes are ignored, and at most one of the NAT gateways is assumed to serve all zones";
-            output.warn(unknown, "routes", text);
+            output.warn(DiagnosticKind::Assumption, unknown, "routes", text);
             output.has_unknown_routes = true;
             return false;
         }

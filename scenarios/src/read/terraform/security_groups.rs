@@ -6,6 +6,7 @@ use super::inventory::{Inventory, InventoryEntry};
 use super::output::TranslationOutput;
 use super::resources::{Resource, text_at, value_at};
 use serde_json::{Value, json};
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 const SECURITY_GROUP_TYPES: &str = "aws_security_group aws_default_security_group";
@@ -66,7 +67,7 @@ pub(super) fn translate(
         Err(incomplete) => {
             let text = "a security group or rule of the cluster is not in the input or is unknown until apply, so the \
                         nodes and the control plane are assumed to reach each other";
-            output.warn(incomplete, "security groups", text);
+            output.warn(DiagnosticKind::Assumption, incomplete, "security groups", text);
         }
     }
 }

@@ -14,6 +14,7 @@ use crate::tables::tree::Line;
 use crate::text::quantity::{show_cpu, show_memory};
 pub(super) use behavior::read_integer_in_range;
 use metrics::{HpaMetric, MetricValue, ResourceMetric};
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::MetricResource;
 use sim_kernel::internal::{CompactSort, SortedMap};
 
@@ -54,7 +55,7 @@ impl PodAutoscalers {
                 by_target.entry(scaler.target.clone()).or_default().push(scaler);
                 continue;
             };
-            scaler.diagnostics.warn(scaler.line, problem);
+            scaler.diagnostics.warn(DiagnosticKind::SuspectReference, scaler.line, problem);
             scaler.diagnostics.flush_to(diagnostics);
         }
         for (target, mut scalers) in by_target {
@@ -74,7 +75,7 @@ impl PodAutoscalers {
                          and maximum replicas",
                     target.display_name()
                 );
-                scaler.diagnostics.warn(scaler.line, text);
+                scaler.diagnostics.warn(DiagnosticKind::NoPodScaling, scaler.line, text);
                 scaler.metrics = vec![HpaMetric::Unsimulated("External", "ambiguous selector".to_owned())];
             }
             if let Some(workload) = registry.workloads.get_mut(&target) {
@@ -160,7 +161,11 @@ impl ImportedAutoscaler {
         // `minReplicaCount`.
         if declared == 0 && !(self.is_scaled_object && self.min_replicas > 0) {
             if self.is_scaled_object {
-                self.diagnostics.warn(self.line, "its target has 0 replicas, and scaling from zero is not simulated");
+                self.diagnostics.warn(
+                    DiagnosticKind::Approximation,
+                    self.line,
+                    "its target has 0 replicas, and scaling from zero is not simulated",
+                );
             }
             return;
         }
@@ -169,7 +174,8 @@ impl ImportedAutoscaler {
             let text = format!(
                 "the maximum replica count is missing or below the minimum, which Kubernetes rejects; {max} is assumed"
             );
-            self.diagnostics.warn(self.line, text);
+            let kind = self.max_replicas.map_or(DiagnosticKind::IncompleteObject, |_| DiagnosticKind::InvalidValue);
+            self.diagnostics.warn(kind, self.line, text);
         }
         let replicas = declared.clamp(min, max);
         workload.replicas = Some(replicas);
@@ -214,8 +220,11 @@ impl ImportedAutoscaler {
             let HpaMetric::Resource(resource_metric) = metric else { continue };
             apply_pod_level_request(resource_metric);
             if let Some(name) = resource_metric.container.as_ref().filter(|name| !containers.has_container(name)) {
-                self.diagnostics
-                    .warn(self.line, format!("the pods have no container named {name}, so that metric has no values"));
+                self.diagnostics.warn(
+                    DiagnosticKind::NoPodScaling,
+                    self.line,
+                    format!("the pods have no container named {name}, so that metric has no values"),
+                );
                 *metric = HpaMetric::Unsimulated("External", format!("{} of {name}", resource_metric.resource.name()));
             }
         }

@@ -6,6 +6,7 @@ use super::field_cursor::FieldCursor;
 use super::observed_pods::{ObservedPod, mark_if_run_to_completion};
 use super::pod::Pod;
 use super::registry::{Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, WorkloadSource};
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::SortedMap;
 
 /// A group of identical pods.
@@ -58,7 +59,7 @@ impl BarePods {
                 let text = "this pod has no controller, so it is not replaced when it is lost. It counts as a service only \
                      if a Service selects it";
                 let line = group.pod.scenario_table.line();
-                group.pod.diagnostics.note_assumption(line, text);
+                group.pod.diagnostics.warn(DiagnosticKind::CommonWeakness, line, text);
                 group.pod.scenario_table.set_flag("bare_pods", line, true);
                 let key = WorkloadKey { namespace: namespace.clone(), kind: WorkloadKind::Deployment, name };
                 let workload =

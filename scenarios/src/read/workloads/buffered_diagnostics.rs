@@ -1,8 +1,9 @@
 //! Buffers the warnings and assumptions about one imported object. They are reported only if the object becomes part of
 //! the scenario.
 
-use crate::tables::diagnostics::{Diagnostic, Diagnostics, Impact};
+use crate::tables::diagnostics::{Diagnostics, Impact};
 use crate::tables::tree::Line;
+use sim_eks::internal::DiagnosticKind;
 
 /// The buffered diagnostics of one object.
 #[derive(Debug, Default)]
@@ -20,14 +21,12 @@ impl BufferedDiagnostics {
 
     /// Records an assumption.
     pub fn note_assumption(&mut self, line: Line, text: impl Into<String>) {
-        let remark = self.remark(line, text);
-        self.diagnostics.applied_defaults.push(remark);
+        self.diagnostics.note_assumption(line, &self.display_name, text);
     }
 
     /// Records a likely misconfiguration.
-    pub fn warn(&mut self, line: Line, text: impl Into<String>) {
-        let remark = self.remark(line, text);
-        self.diagnostics.warnings.push(remark);
+    pub fn warn(&mut self, kind: DiagnosticKind, line: Line, text: impl Into<String>) {
+        self.diagnostics.warn(kind, line, &self.display_name, text);
     }
 
     /// Records that the object uses a feature that is not modeled. Each feature is counted once per object.
@@ -41,10 +40,6 @@ impl BufferedDiagnostics {
         let name = name.into();
         self.diagnostics.unmodelled_impacts.insert(name.clone(), impact);
         self.add_unmodelled_feature(name, line);
-    }
-
-    fn remark(&self, line: Line, text: impl Into<String>) -> Diagnostic {
-        Diagnostic { line, subject: self.display_name.clone(), text: text.into() }
     }
 
     /// Moves the buffered messages to `diagnostics`.

@@ -13,6 +13,7 @@ use crate::known::heap::{self, MaxHeap};
 use crate::read::REDACTED;
 use crate::tables::table_builder::Table;
 use crate::text::quantity::show_memory;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// The age up to which an OOM kill or an eviction is recent. The value is an assumption: it covers a weekly peak.
@@ -264,7 +265,7 @@ fn warn_of_heaps_over_their_limit(pod: &mut Pod) {
         {
             let (name, [heap, limit]) = (&container.name, [heap, limit].map(show_memory));
             let text = format!("the heap of {name} may grow to {heap}, but the container is OOM-killed at {limit}");
-            pod.diagnostics.warn(container.source_line.0, text);
+            pod.diagnostics.warn(DiagnosticKind::KilledContainer, container.source_line.0, text);
         }
     }
 }

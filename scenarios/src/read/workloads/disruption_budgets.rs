@@ -5,9 +5,10 @@ use super::field_cursor::FieldCursor;
 use super::operators::operator_name;
 use super::registry::{WorkloadKey, WorkloadKind, WorkloadRegistry};
 use super::selectors::{Selector, is_database_role_label};
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::SortedMap;
 
 /// The imported PodDisruptionBudgets, by namespace and name.
@@ -113,7 +114,7 @@ impl DisruptionBudgets {
                 ([], _) => {
                     let subject = display_name("PodDisruptionBudget", &namespace, &name);
                     let text = "selects no pod in the input, so it has no effect".to_owned();
-                    diagnostics.warnings.push(Diagnostic { line: budget.line, subject, text });
+                    diagnostics.warn(DiagnosticKind::SuspectReference, budget.line, subject, text);
                 }
                 ([only], Some((key, amount)))
                     if is_sole_budget_of(only)

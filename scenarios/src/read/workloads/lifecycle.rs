@@ -6,6 +6,7 @@ use super::field_cursor::FieldCursor;
 use super::timestamps::seconds_between;
 use crate::known::known_software::strip_image_tag;
 use crate::tables::table_builder::Table;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 
@@ -30,6 +31,7 @@ fn write_images(containers: &Containers, table: &mut Table, remarks: &mut Buffer
     let is_logged_in = |image: &str| containers.has_pull_secrets && registry_kind(image) == "public";
     if containers.all.iter().any(|container| is_logged_in(&container.image)) {
         remarks.warn(
+            DiagnosticKind::Assumption,
             line,
             "its imagePullSecrets are assumed to lift Docker Hub's limit on pulls; if not, set registry=public",
         );
@@ -137,7 +139,7 @@ pub(super) fn write_termination_settings(
                 "the preStop hook sleeps {hook}s but terminationGracePeriodSeconds is {grace}, so the container is \
                  killed before it can shut down"
             );
-            remarks.warn(line, text);
+            remarks.warn(DiagnosticKind::KilledContainer, line, text);
         }
         table.set_text("pre_stop", line, format_seconds(hook.min(grace)));
     }

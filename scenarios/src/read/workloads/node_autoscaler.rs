@@ -11,12 +11,13 @@ use super::field_cursor::FieldCursor;
 use super::namespaces::Namespaces;
 use super::registry::{Workload, WorkloadKey, WorkloadKind, WorkloadRegistry};
 use crate::known::known_software::strip_image_tag;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 pub(super) use flow_schemas::FlowSchemas;
 pub(super) use priority_expander::PriorityExpanderConfigs;
 use settings::Setting;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::SortedMap;
 
 /// The image and settings of a pod's main container. They are used to recognize and configure the Cluster Autoscaler
@@ -86,7 +87,11 @@ pub(super) fn move_autoscalers_to_scenario(
         let mut workload = write_scheduling_constraints(&key, workload, namespaces, diagnostics);
         if tables.contains_key(kind) {
             let line = workload.pod.scenario_table.line();
-            workload.pod.diagnostics.warn(line, format!("a second {kind} is not simulated"));
+            workload.pod.diagnostics.warn(
+                DiagnosticKind::Approximation,
+                line,
+                format!("a second {kind} is not simulated"),
+            );
         } else {
             write_dns_policy_and_flow_schema(&key, &mut workload, flow_schemas);
             tables.insert(kind, build_autoscaler_table(&key, kind, &mut workload, expander_configs, scenario));
@@ -131,9 +136,11 @@ fn write_dns_policy_and_flow_schema(key: &WorkloadKey, workload: &mut Workload, 
     match pod.main_container_settings.dns_policy.as_ref().map(|(policy, line)| (policy.as_str(), *line)) {
         Some(("Default", line)) => _ = pod.scenario_table.set_text("dns_policy", line, "Default"),
         None | Some(("ClusterFirst" | "ClusterFirstWithHostNet", _)) => {}
-        Some((_, line)) => {
-            pod.diagnostics.warn(line, "its name servers are not read, so it is assumed to need cluster DNS")
-        }
+        Some((_, line)) => pod.diagnostics.warn(
+            DiagnosticKind::Assumption,
+            line,
+            "its name servers are not read, so it is assumed to need cluster DNS",
+        ),
     }
     if flow_schemas.prioritizes_lease_requests(&key.namespace, pod.main_container_settings.service_account.as_deref()) {
         let line = pod.scenario_table.line();
@@ -176,9 +183,10 @@ fn note_assumed_karpenter(scenario: &Table, diagnostics: &mut Diagnostics) {
     };
     let text = "the input has no running Karpenter Deployment, so the Helm chart's defaults are assumed: 2 replicas with 1 \
          CPU and 1Gi each, on the node groups";
-    let remarks =
-        if scenario.has("observed_nodes") { &mut diagnostics.warnings } else { &mut diagnostics.applied_defaults };
-    remarks.push(Diagnostic { line: implied.line, subject: "Karpenter".to_owned(), text: text.to_owned() });
+    match scenario.has("observed_nodes") {
+        true => diagnostics.warn(DiagnosticKind::Assumption, implied.line, "Karpenter", text),
+        false => diagnostics.note_assumption(implied.line, "Karpenter", text),
+    }
 }
 
 /// Identifies a node autoscaler by its image or its name.

@@ -10,7 +10,6 @@ mod settings;
 
 pub(super) use budgets::operator_name;
 
-use super::aggregated_notes::AggregatedNotes;
 use super::buffered_diagnostics::{BufferedDiagnostics, display_name};
 use super::containers::Container;
 use super::disruption_budgets::{Budget, DisruptionBudgets};
@@ -26,6 +25,7 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use kafka_defaults::KafkaDefaults;
 use settings::OperatorSettings;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::HOSTNAME_LABEL;
 use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -135,7 +135,7 @@ impl OperatorResources {
         &mut self,
         registry: &mut WorkloadRegistry,
         all_budgets: &mut DisruptionBudgets,
-        notes: &mut AggregatedNotes,
+        notes: &mut Diagnostics,
         diagnostics: &mut Diagnostics,
     ) {
         for (reference, CustomResource { line, stateful_sets: derived, budgets, is_public }) in
@@ -164,7 +164,7 @@ impl OperatorResources {
             let Some(derived) = derived else {
                 let text = "its operator creates pods that are not in the input, so they are not simulated; add the output \
                      of kubectl get pods -o yaml";
-                notes.warn(line, &object_name, text);
+                notes.warn(DiagnosticKind::MissingInput, line, &object_name, text);
                 continue;
             };
             for (name, replicas, mut pod) in derived {
@@ -299,6 +299,7 @@ impl<'a> StatefulSetBuilder<'a> {
         for field in ["additionalPodAffinity", "additionalPodAntiAffinity"] {
             if let Some(terms) = affinity.and_then(|affinity| affinity.get(field)) {
                 pod.diagnostics.warn(
+                    DiagnosticKind::Approximation,
                     terms.line(),
                     format!("its {field} is not simulated; add the output of kubectl get pods -o yaml"),
                 );

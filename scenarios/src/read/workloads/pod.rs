@@ -18,6 +18,7 @@ use crate::known::heap::MaxHeap;
 use crate::tables::diagnostics::Impact;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Line, Node};
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::quantity::parse_duration;
 use sim_kernel::internal::SortedMap;
 
@@ -196,7 +197,7 @@ fn write_disruption_annotations(pod: FieldCursor<'_>, table: &mut Table, remarks
         Some(_) => {
             let text = "Karpenter ignores its annotation karpenter.sh/do-not-disrupt, which is neither \"true\" nor a \
                         duration such as 30m or 24h";
-            remarks.warn(line, text);
+            remarks.warn(DiagnosticKind::Evictions, line, text);
         }
     }
     match annotation(pod, "cluster-autoscaler.kubernetes.io/safe-to-evict") {

@@ -1,7 +1,6 @@
 //! Completes the pod templates after all objects have been read. This module binds volumes and applies the admission
 //! plugins. It then writes each workload's containers and running pods to the workload's scenario table.
 
-use super::aggregated_notes::AggregatedNotes;
 use super::buffered_diagnostics::{BufferedDiagnostics, display_name};
 use super::container_history::{self, ContainerStatus};
 use super::containers::TargetPort;
@@ -23,6 +22,7 @@ use super::storage::{StorageObjects, VolumeBinder};
 use super::{matches_kind_and_group, release_hooks, sidecar_injection};
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{Defect, DefectKind, Severity, ZONE_LABEL};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
@@ -61,7 +61,7 @@ pub(super) struct PodTemplateContext {
     node_zones: SortedMap<String, Option<String>>,
     /// The selector and the target ports of each Service, by namespace.
     services: SortedMap<String, Vec<(ServiceSelector, Vec<TargetPort>)>>,
-    notes: AggregatedNotes,
+    notes: Diagnostics,
 }
 
 impl PodTemplateContext {
@@ -154,7 +154,7 @@ impl PodTemplateContext {
             }
             self.write_pod_template(key, &mut workload.pod);
         }
-        std::mem::take(&mut self.notes).flush_to(diagnostics);
+        std::mem::take(&mut self.notes).flush_grouped_to(diagnostics);
         claims
     }
 
@@ -206,8 +206,11 @@ impl PodTemplateContext {
         }
         if let Some(node) = pod.node_constraints.node_name.as_ref().filter(|node| !self.node_zones.contains_key(*node))
         {
-            pod.diagnostics
-                .warn(line, format!("its nodeName {node} is not a node in the input, so its pods stay Pending"));
+            pod.diagnostics.warn(
+                DiagnosticKind::PendingPods,
+                line,
+                format!("its nodeName {node} is not a node in the input, so its pods stay Pending"),
+            );
         }
         if key.kind != WorkloadKind::Job {
             container_history::write(key, pod, &self.node_pressure, self.clock.latest);
@@ -218,7 +221,7 @@ impl PodTemplateContext {
         {
             let text = "its pods run on nodes that are not in the input, so they are scheduled again; add the output of \
                  kubectl get nodes -o yaml";
-            self.notes.warn(line, &pod.diagnostics.display_name, text);
+            self.notes.warn(DiagnosticKind::MissingInput, line, &pod.diagnostics.display_name, text);
         }
     }
 }

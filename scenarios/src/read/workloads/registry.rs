@@ -4,6 +4,7 @@ use super::buffered_diagnostics::display_name;
 use super::field_cursor::FieldCursor;
 use super::pod::Pod;
 use super::selectors::Selector;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 pub(crate) const DEFINED_TWICE_WARNING: &str = "defined twice; the last definition is used, as with kubectl apply";
@@ -139,7 +140,11 @@ impl WorkloadRegistry {
             let is_same = earlier.replicas == workload.replicas && earlier.pod.is_equivalent(&workload.pod);
             workload.pod.is_changed_by_later_manifest = earlier.pod.is_changed_by_later_manifest || !is_same;
             if !is_same {
-                workload.pod.diagnostics.warn(workload.pod.scenario_table.line(), DEFINED_TWICE_WARNING);
+                workload.pod.diagnostics.warn(
+                    DiagnosticKind::DefinedTwice,
+                    workload.pod.scenario_table.line(),
+                    DEFINED_TWICE_WARNING,
+                );
             }
         }
         self.workloads.insert(key, workload);

@@ -4,6 +4,7 @@ use super::buffered_diagnostics::BufferedDiagnostics;
 use super::field_cursor::FieldCursor;
 use crate::text::quantity::show_cpu;
 use crate::text::yaml::truncate_for_message;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::SortedMap;
 
 /// The extended resource that a scenario calls `gpus`.
@@ -32,8 +33,10 @@ impl Resources {
     /// Reads the `resources` field as it is written. A missing request is not filled in from the limit.
     pub fn read_without_defaults(owner: FieldCursor<'_>, remarks: &mut BufferedDiagnostics) -> Resources {
         let (requests, limits) = (owner.at("resources.requests"), owner.at("resources.limits"));
-        let read =
-            Resources { requests: read_resource_list(requests, remarks), limits: read_resource_list(limits, remarks) };
+        let read = Resources {
+            requests: read_resource_list(requests, remarks),
+            limits: read_amounts(limits, DiagnosticKind::InvalidValue, remarks),
+        };
         // A request must not exceed its limit, as in the API server's `validateResourceRequirements`.
         for (resource, limit) in &read.limits {
             if read.requests.get(resource).is_some_and(|request| request > limit)
@@ -66,13 +69,22 @@ pub(super) fn fill_defaults(amounts: &mut ResourceList, defaults: &ResourceList)
 
 /// Reads a mapping of resource names to quantities.
 pub(super) fn read_resource_list(list: Option<FieldCursor<'_>>, remarks: &mut BufferedDiagnostics) -> ResourceList {
+    read_amounts(list, DiagnosticKind::TinyRequest, remarks)
+}
+
+/// `kind` is that of memory without its unit: no container starts with such a limit.
+fn read_amounts(
+    list: Option<FieldCursor<'_>>,
+    kind: DiagnosticKind,
+    remarks: &mut BufferedDiagnostics,
+) -> ResourceList {
     let mut read = ResourceList::new();
     for (resource, value) in list.into_iter().flat_map(FieldCursor::entries) {
         let Some(thousandths) = value.quantity("") else { continue };
         if resource == "memory" && thousandths > 0 && thousandths < 1_000 * u128::from(MIB) {
             let text = value.node.text().unwrap_or_default();
             let (number, shown) = (text.trim_end_matches(|c: char| !c.is_ascii_digit()), truncate_for_message(text));
-            remarks.warn(value.line(), format!("memory: {shown} is less than 1Mi; did you mean {number}Mi"));
+            remarks.warn(kind, value.line(), format!("memory: {shown} is less than 1Mi; did you mean {number}Mi"));
         }
         read.insert(resource.to_owned(), thousandths);
     }

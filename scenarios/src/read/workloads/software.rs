@@ -8,7 +8,6 @@ mod snapshot;
 pub(super) use snapshot::equivalent_variables;
 
 use super::addresses::{AddressResolver, DATA_STORE_PORTS};
-use super::aggregated_notes::AggregatedNotes;
 use super::pod::Pod;
 use super::registry::{WorkloadKey, WorkloadRegistry};
 use crate::known::known_software::strip_image_tag;
@@ -17,6 +16,7 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Item;
 use matching::{Evidence, is_image_of};
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The name of the `known.txt` row that the condition `@sentinel` looks for.
@@ -48,7 +48,7 @@ pub(super) fn write_keys(registry: &mut WorkloadRegistry, resolver: &AddressReso
             installations.entry(key).or_default().push(candidate);
         }
     }
-    let mut notes = AggregatedNotes::default();
+    let mut notes = Diagnostics::default();
     let mut tables: Vec<(WorkloadKey, Table)> = Vec::new();
     for candidate in &candidates {
         let alone = [candidate];
@@ -68,7 +68,7 @@ pub(super) fn write_keys(registry: &mut WorkloadRegistry, resolver: &AddressReso
             workload.pod.scenario_table.set(&entry.key, entry.line, entry.item.node.clone());
         }
     }
-    notes.flush_to(diagnostics);
+    notes.flush_grouped_to(diagnostics);
 }
 
 /// Returns whether a pod runs an ingress controller or gateway that forwards requests.
@@ -269,17 +269,18 @@ impl Candidate<'_> {
         }
     }
 
-    fn note_assumptions(&self, members: &[&Candidate<'_>], notes: &mut AggregatedNotes) {
+    fn note_assumptions(&self, members: &[&Candidate<'_>], notes: &mut Diagnostics) {
         let pod = self.evidence.pod;
         let (line, name) = (pod.scenario_table.line(), &pod.diagnostics.display_name);
         if let Some(row) = self.row.filter(|row| self.evidence.needs_warning(row)) {
-            notes.warn(line, name, row.warning);
+            let kind = if row.is_unjudged { DiagnosticKind::UnsimulatedHarm } else { DiagnosticKind::Evictions };
+            notes.warn(kind, line, name, row.warning);
         }
         let has_voters = members.iter().any(|member| member.row.is_some_and(has_votes));
         if self.row.is_some_and(|row| row.availability == "quorum") && !has_voters {
             let text = "the voters that it depends on were not found, so a loss of their quorum is not simulated. Give \
                         both the same software_group";
-            notes.warn(line, name, text);
+            notes.warn(DiagnosticKind::UnsimulatedHarm, line, name, text);
         }
     }
 }

@@ -3,15 +3,16 @@
 mod objects;
 pub(super) mod shared;
 
-use super::aggregated_notes::AggregatedNotes;
 use super::field_cursor::FieldCursor;
 use super::pod::{Pod, SourceLine, annotation};
 use super::registry::{Workload, WorkloadKey, WorkloadKind};
 use super::resources::format_bytes;
+use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 pub(super) use objects::{Claim, StorageObjects};
 use shared::{Backing, Driver, Mount};
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::ZONE_LABEL;
 use sim_eks::plan::{NodeRequirement, Operator};
 use sim_kernel::internal::{CompactSort, SortedMap};
@@ -157,7 +158,7 @@ pub(super) struct VolumeBinder<'a> {
     storage: &'a StorageObjects,
     /// The zone of each imported node, by name.
     node_zones: &'a SortedMap<String, Option<String>>,
-    notes: &'a mut AggregatedNotes,
+    notes: &'a mut Diagnostics,
     claims: SortedMap<(String, String), ZonalClaim>,
     /// The number of long-running pods that mount each claim, by namespace and name.
     mounting_pods: SortedMap<(String, String), u64>,
@@ -167,7 +168,7 @@ impl<'a> VolumeBinder<'a> {
     pub fn new(
         storage: &'a StorageObjects,
         node_zones: &'a SortedMap<String, Option<String>>,
-        notes: &'a mut AggregatedNotes,
+        notes: &'a mut Diagnostics,
     ) -> VolumeBinder<'a> {
         VolumeBinder { storage, node_zones, notes, claims: SortedMap::new(), mounting_pods: SortedMap::new() }
     }
@@ -185,7 +186,7 @@ impl<'a> VolumeBinder<'a> {
     pub fn bind(&mut self, key: &WorkloadKey, name: &str, workload: &mut Workload) {
         let pod = &mut workload.pod;
         if let Some(SourceLine(line)) = pod.volumes.classless_ephemeral_volume_line {
-            self.notes.warn(line, &pod.diagnostics.display_name, UNBOUND_CLAIM_WARNING);
+            self.notes.warn(DiagnosticKind::UnboundClaim, line, &pod.diagnostics.display_name, UNBOUND_CLAIM_WARNING);
         }
         for (name, line, driver) in pod.volumes.inline_shares.clone() {
             pod.volumes.mounts.push(Mount { name, line, backing: self.storage.backing_of_inline(&driver) });
@@ -202,7 +203,7 @@ impl<'a> VolumeBinder<'a> {
             if workload.replicas.unwrap_or(1) > 1 {
                 let text = "the replicas share one EBS volume, which can attach to only one node; the simulation only keeps \
                      them in the volume's zone";
-                self.notes.warn(*line, &pod.diagnostics.display_name, text);
+                self.notes.warn(DiagnosticKind::SharedClaim, *line, &pod.diagnostics.display_name, text);
             }
             pod.scenario_table.append_to_text_list("volume_claims", *line, name);
             let zone = claim.zone.clone();
@@ -282,21 +283,26 @@ impl<'a> VolumeBinder<'a> {
             .filter(|observed_pod| observed_pod.volume_claims.iter().any(|claim| claim == name));
         let zone_of_pod = mounting.filter_map(|observed_pod| self.zone_of_node(observed_pod.node.as_ref()?)).min();
         if let Some(claim) = self.storage.claim(&key.namespace, name).filter(|claim| claim.is_unbindable) {
-            self.notes.warn(claim.source_line.0, &pod.diagnostics.display_name, UNBOUND_CLAIM_WARNING);
+            self.notes.warn(
+                DiagnosticKind::IncompleteObject,
+                claim.source_line.0,
+                &pod.diagnostics.display_name,
+                UNBOUND_CLAIM_WARNING,
+            );
         }
         let Some(claim) = self.storage.claim(&key.namespace, name).or(template) else {
             let object_name = format!("PersistentVolumeClaim {}/{name}", key.namespace);
             if self.mounting_pods.get(&(key.namespace.clone(), name.to_owned())) > Some(&PODS_ON_ONE_VOLUME_MAX) {
                 let text = "the claim is not in the input, and so many pods mount it that it is assumed to be a shared \
                             file system such as EFS";
-                self.notes.warn(line, &object_name, text);
+                self.notes.warn(DiagnosticKind::Assumption, line, &object_name, text);
                 let backing = Backing::Unknown("its claim is not in the input".to_owned());
                 pod.volumes.mounts.push(Mount { name: name.to_owned(), line: SourceLine(line), backing });
                 return None;
             }
             let text = "the claim is mounted but not in the input, so it is assumed to be an EBS volume, which keeps its \
                  pods in one zone";
-            self.notes.warn(line, &object_name, text);
+            self.notes.warn(DiagnosticKind::Assumption, line, &object_name, text);
             pod.volumes.mounts.push(Mount { name: name.to_owned(), line: SourceLine(line), backing: Backing::Disk });
             return Some(ZonalClaim { line, bytes: 1 << 30, zone: zone_of_pod, stateful_set_pod: None });
         };

@@ -76,7 +76,7 @@ impl ImportResult {
 
     /// Returns all diagnostics, one per line.
     fn messages(&self) -> String {
-        let remarks = self.diagnostics.applied_defaults.iter().chain(&self.diagnostics.warnings);
+        let remarks = self.diagnostics.applied_defaults.iter().cloned().chain(self.diagnostics.warning_messages());
         let remarks = remarks.map(|remark| format!("{}: {}: {}", remark.line.number, remark.subject, remark.text));
         let not_modelled = self
             .diagnostics

@@ -24,6 +24,7 @@ use config_maps::ConfigMaps;
 pub(super) use entry_points::TrafficControllerInfo;
 pub use entry_points::trim_istio_config;
 pub(crate) use entry_points::{RouteSummary, RouteTarget};
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// A namespace and a name.
@@ -224,7 +225,7 @@ impl TrafficImporter {
                 false => "a Service selects one of its pods, but is assumed to work while the StatefulSet does",
             };
             let mut remarks = BufferedDiagnostics::new(workloads[index].0.display_name());
-            remarks.note_assumption(first.line, text);
+            remarks.warn(DiagnosticKind::CommonWeakness, first.line, text);
             remarks.flush_to(diagnostics);
             single.extend(is_single.then_some(index));
         }
@@ -379,7 +380,11 @@ impl Service {
     ) -> Option<Vec<&'h BackendWorkload>> {
         if self.has_only_generated_labels {
             let mut remarks = BufferedDiagnostics::new(display_name("Service", &name.0, &name.1));
-            remarks.warn(self.line, "its selector has only labels that controllers add, so its workload is unknown");
+            remarks.warn(
+                DiagnosticKind::Assumption,
+                self.line,
+                "its selector has only labels that controllers add, so its workload is unknown",
+            );
             remarks.flush_to(diagnostics);
         }
         let selected = all.matching_selector(&self.selector);

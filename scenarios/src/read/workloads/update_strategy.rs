@@ -5,10 +5,11 @@ use super::field_cursor::FieldCursor;
 use super::lifecycle::format_seconds;
 use super::pod::Pod;
 use super::registry::{WorkloadKey, WorkloadKind, WorkloadRegistry, WorkloadSource};
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Node};
 use crate::text::yaml::IntOrPercent;
+use sim_eks::internal::DiagnosticKind;
 
 /// The assumed delay until a user promotes a paused Argo Rollout.
 const MANUAL_PROMOTION_DELAY: &str = "1m";
@@ -231,11 +232,12 @@ impl WorkloadRefRollouts {
                     "its workloadRef, {}, is not in the input, so the Rollout is ignored",
                     referenced.display_name()
                 );
-                diagnostics.warnings.push(Diagnostic {
-                    line: rollout.table.line(),
-                    subject: rollout.remarks.display_name,
+                diagnostics.warn(
+                    DiagnosticKind::UnreadObject,
+                    rollout.table.line(),
+                    rollout.remarks.display_name,
                     text,
-                });
+                );
                 continue;
             };
             DEPLOYMENT_STRATEGY_KEYS.iter().for_each(|key| workload.pod.scenario_table.remove(key));

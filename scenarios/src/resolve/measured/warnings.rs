@@ -4,10 +4,9 @@ use super::rates::RequestFlows;
 use super::{AT_PEAK, measured_workloads};
 use crate::text::quantity::show_memory;
 use sim_eks::Model;
-use sim_eks::internal::NoteTopic;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, NoteTopic, short_list};
 use sim_eks::objects::{CpuBasis, MeasuredLoad, MeasuredWorkload};
-use sim_eks::plan::{Change, ChaosFault, FaultTargets, Note, NoteKind};
+use sim_eks::plan::{Change, ChaosFault, FaultTargets};
 use sim_eks::quantity::show_duration;
 use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::SimDuration;
@@ -39,16 +38,17 @@ pub fn update_warnings(model: &mut Model) {
         ("peak_rate", below_peak_warning(model, &flows)),
         ("peak_interval", understated_peak_warning(model)),
     ];
-    let note = |(key, text): (&str, Option<String>)| {
-        Some(Note {
-            kind: NoteKind::Warning,
-            place: String::new(),
-            field: format!("{}{key}", NoteTopic::FIT_FIELD_PREFIX),
-            text: text?,
-        })
-    };
+    let mut found = Vec::new();
+    for (key, text) in warnings {
+        let field = format!("{}{key}", NoteTopic::FIT_FIELD_PREFIX);
+        let kind = if key == "peak_memory" { DiagnosticKind::UnsimulatedHarm } else { DiagnosticKind::PoorFit };
+        model.diagnostics.retain(|it| it.object != field);
+        found.extend(text.map(|text| Diagnostic::new(kind, "", field, text)));
+    }
+    // The model may be that of a stored record, which has only notes.
     model.notes.retain(|note| !(note.place.is_empty() && NoteTopic::of(note) == NoteTopic::Fit));
-    model.notes.splice(..0, warnings.into_iter().filter_map(note));
+    model.notes.splice(..0, found.iter().map(Diagnostic::to_note));
+    model.diagnostics.splice(..0, found);
 }
 
 /// Warns if pods get more requests in the scenario than in the measurements, and their CPU time per request is unknown.

@@ -4,9 +4,11 @@ use super::parameter_values::ResolvedParameters;
 use super::traffic::values::{read_request_rate, reject};
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::api_op::Level;
-use sim_eks::internal::{ClusterSize, ControlPlaneDemand, FlowControl, RequestStream, control_plane_parameters};
+use sim_eks::internal::{
+    ClusterSize, ControlPlaneDemand, Diagnostic, DiagnosticKind, FlowControl, RequestStream, control_plane_parameters,
+};
 use sim_eks::objects::{ApiLoad, ApiRequests};
-use sim_eks::plan::{Note, NoteKind, WorkloadCall};
+use sim_eks::plan::WorkloadCall;
 use sim_eks::quantity::Tier;
 use sim_eks::{Model, Parameters};
 
@@ -173,7 +175,7 @@ fn apply_measured_size(fields: &Fields, settings: &ResolvedParameters, model: &m
 }
 
 fn warn(model: &mut Model, text: String) {
-    model.notes.push(Note { kind: NoteKind::Warning, place: String::new(), field: "measured_api".to_owned(), text });
+    model.diagnostics.push(Diagnostic::new(DiagnosticKind::Assumption, "", "measured_api", text));
 }
 
 /// Removes from the measured requests those that the simulated kubelets and controllers send anyway.
@@ -281,7 +283,7 @@ pub(super) fn sample_light_load(model: &mut Model) {
             "the API load is light, so only 1 in {} of its requests is simulated. --exact simulates all",
             model.objects.api_load.sampling.unwrap_or(1)
         );
-        model.notes.push(Note { kind: NoteKind::Filled, place: String::new(), field: "clients".to_owned(), text });
+        model.diagnostics.push(Diagnostic::new(DiagnosticKind::AppliedDefault, "", "clients", text));
     }
 }
 

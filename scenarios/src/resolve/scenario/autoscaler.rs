@@ -9,10 +9,11 @@ use super::workload::{read_settings, read_tolerations};
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::AutoscalerPods;
 use sim_eks::plan::{
-    AutoscalerKind, AwsService, Cluster, CreationOptions, NodeAutoscaler, NodeRequirement, Note, NoteKind, Operator,
-    PlannedWorkload, SYSTEM_CLUSTER_CRITICAL, Toleration,
+    AutoscalerKind, AwsService, Cluster, CreationOptions, NodeAutoscaler, NodeRequirement, Operator, PlannedWorkload,
+    SYSTEM_CLUSTER_CRITICAL, Toleration,
 };
 use sim_eks::quantity::Resources;
 
@@ -76,7 +77,7 @@ pub(crate) fn resolve(
     kind: Option<&str>,
     cluster: &Cluster,
     deployments: &mut Vec<PlannedWorkload>,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Option<NodeAutoscaler> {
     let kind = kind?;
@@ -89,7 +90,7 @@ pub(crate) fn resolve(
             display_name(kind),
             display_name(scenario_kind)
         );
-        notes.push(Note { kind: NoteKind::Warning, place: String::new(), field: "autoscaler".to_owned(), text });
+        notes.push(Diagnostic::new(DiagnosticKind::IgnoredInput, "", "autoscaler", text));
     }
     let planned = match kind {
         "auto-mode" => {
@@ -154,7 +155,7 @@ pub(super) fn resolve_second_autoscaler(
     kind: Option<&str>,
     cluster: &Cluster,
     deployments: &mut Vec<PlannedWorkload>,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Option<NodeAutoscaler> {
     let is_karpenter = matches!(kind, Some("karpenter" | "auto-mode"));
@@ -283,7 +284,7 @@ pub(super) fn warn_about_missing_endpoints(model: &mut Model) {
     if !missing.is_empty() {
         let text = format!("Karpenter has no internet access and lacks these VPC endpoints: {}", missing.join(", "));
         let field = "network.vpc_endpoints".to_owned();
-        model.notes.push(Note { kind: NoteKind::Warning, place: String::new(), field, text });
+        model.diagnostics.push(Diagnostic::new(DiagnosticKind::ClosedPath, "", field, text));
     }
 }
 
@@ -307,7 +308,7 @@ fn present_keys<'f>(
 fn read_cluster_autoscaler(
     fields: &Fields,
     cluster: &Cluster,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> AutoscalerKind {
     for (fields, key) in
@@ -318,7 +319,7 @@ fn read_cluster_autoscaler(
     if !cluster.node_groups.iter().any(|group| group.max > group.min) {
         let text = "the Cluster Autoscaler has nothing to scale because no node group's max is known to be greater than its min"
             .to_owned();
-        notes.push(Note { kind: NoteKind::Warning, place: String::new(), field: "autoscaler".to_owned(), text });
+        notes.push(Diagnostic::new(DiagnosticKind::NoNewNodes, "", "autoscaler", text));
     }
     expanders::resolve(fields, cluster, notes, errors)
 }

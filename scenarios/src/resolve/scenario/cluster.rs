@@ -8,11 +8,13 @@ use crate::known::catalogue::{self, InstanceType, Region, VERSIONS, VERSIONS_OF_
 use crate::tables::fields::{Errors, Fields};
 use crate::tables::tree::Line;
 use crate::text::problem::{did_you_mean, quoted};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::parameters::VersionRule;
 use sim_eks::plan::{
-    AmiFamily, CapacityTypeMix, Cluster, FargateProfile, KubernetesVersion, Network, NodeGroup, NodeSecurity, Note,
-    NoteKind, Offering, Taint, TaintEffect, Zone, ZoneId,
+    AmiFamily, CapacityTypeMix, Cluster, FargateProfile, KubernetesVersion, Network, NodeGroup, Offering, Taint,
+    TaintEffect, Zone, ZoneId,
 };
+use sim_kernel::internal::CompactSort;
 use std::collections::BTreeMap;
 
 /// Reads a scenario's `[cluster]` table. Returns `None` if the Region, the version or the zones are invalid. The rest
@@ -20,16 +22,25 @@ use std::collections::BTreeMap;
 pub(crate) fn read_inline_cluster(
     fields: &Fields,
     network: Option<&Fields>,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Option<Cluster> {
     let mut defaults = DefaultValueRecorder { notes, source_position: errors.format_position(fields.line) };
     let region = read_region(fields, &mut defaults, errors)?;
     let version = read_version(fields, &mut defaults, errors);
     let cluster_zones = read_cluster_zones(fields, region, &mut defaults, errors)?;
-    let zones = with_control_plane_zones(cluster_zones, region);
+    for zone in fields.texts("control_plane_zones").into_iter().flatten().filter(|it| !it.text.starts_with(region.name))
+    {
+        let problem = format!("expected the name of a zone of {}, found {}", region.name, quoted(&zone.text));
+        errors.add(zone.line, fields.key_path("control_plane_zones"), problem);
+    }
+    let zones = with_control_plane_zones(cluster_zones, fields, region);
     let layout = network::read_vpc_layout(network, errors);
     let mut vpc = Network::new(&zones, &layout);
+    vpc.control_plane_subnets.retain(|at| region.has_zone(&zones[vpc.subnets[*at].zone.index()].name));
+    if let Some(network) = network {
+        network::creation::apply(network, &mut vpc, errors);
+    }
     network::declare_security_groups(network, &mut vpc, errors);
     let mut cluster = Cluster {
         name: fields.text("name").cloned().unwrap_or_default(),
@@ -50,17 +61,19 @@ pub(crate) fn read_inline_cluster(
         let read = fargate::read_profile(profile, &cluster, errors);
         cluster.fargate_profiles.extend(read);
     }
-    if let Some(text) = FargateProfile::warning(cluster.fargate_profiles.len()) {
+    if let Some(text) = FargateProfile::warning(cluster.fargate_profiles.len())
+        && !errors.is_from_eksctl(fields.line)
+    {
         let (place, field) =
             (errors.format_position(fields.line_of("fargate_profiles")), fields.key_path("fargate_profiles"));
-        notes.push(Note { kind: NoteKind::Warning, place, field, text });
+        notes.push(Diagnostic::new(DiagnosticKind::Quota, place, field, text));
     }
     Some(cluster)
 }
 
 /// Records a note for each cluster setting that falls back to its default.
 struct DefaultValueRecorder<'a> {
-    notes: &'a mut Vec<Note>,
+    notes: &'a mut Vec<Diagnostic>,
     /// The source position of the cluster table.
     source_position: String,
 }
@@ -74,12 +87,12 @@ impl DefaultValueRecorder<'_> {
     }
 
     fn add_note(&mut self, fields: &Fields, key: &str, text: String) {
-        self.notes.push(Note {
-            kind: NoteKind::Filled,
-            place: self.source_position.clone(),
-            field: fields.key_path(key),
+        self.notes.push(Diagnostic::new(
+            DiagnosticKind::AppliedDefault,
+            self.source_position.clone(),
+            fields.key_path(key),
             text,
-        });
+        ));
     }
 }
 
@@ -116,9 +129,11 @@ fn read_version(
             format!("unsupported version {}; expected 1.{} to 1.{}", quoted(text), VERSIONS.start(), VERSIONS.end());
         errors.add(fields.line_of("version"), fields.key_path("version"), problem);
     }
-    if let Some(text) = minor.and_then(unsupported_version_warning) {
+    if let Some(text) = minor.and_then(unsupported_version_warning)
+        && !errors.is_from_eksctl(fields.line_of("version"))
+    {
         let place = errors.format_position(fields.line_of("version"));
-        defaults.notes.push(Note { kind: NoteKind::Warning, place, field: fields.key_path("version"), text });
+        defaults.notes.push(Diagnostic::new(DiagnosticKind::Version, place, fields.key_path("version"), text));
     }
     minor.map(|minor| KubernetesVersion { major: 1, minor })
 }
@@ -159,7 +174,9 @@ fn read_cluster_zones(
         let lower = item.text.to_ascii_lowercase();
         let name =
             region.zones().into_iter().find(|zone| *zone == lower || zone.strip_prefix(region.name) == Some(&lower));
-        match name {
+        // A zone's index is a byte.
+        let is_local = region.has_local_zone_form(&lower) && index < usize::from(u8::MAX / 2);
+        match name.or(is_local.then_some(lower)) {
             None => {
                 let allowed = region.zones().join(", ");
                 errors.add(
@@ -172,7 +189,10 @@ fn read_cluster_zones(
             Some(name) => names.push(name),
         }
     }
-    if texts.len() < 2 {
+    // A cluster on an Outpost, which only eksctl describes, has one zone.
+    if texts.iter().filter(|it| !region.has_local_zone_form(&it.text)).count() < 2
+        && !errors.is_from_eksctl(fields.line_of("zones"))
+    {
         errors.add(
             fields.line_of("zones"),
             fields.key_path("zones"),
@@ -185,13 +205,16 @@ fn read_cluster_zones(
 
 /// Returns the cluster's zones. The EKS control plane spans three zones, so a cluster with fewer zones gets additional
 /// zones of the Region that only the control plane uses.
-fn with_control_plane_zones(cluster_zones: Vec<String>, region: &Region) -> Vec<Zone> {
-    let mut zones: Vec<Zone> = cluster_zones.into_iter().map(|name| Zone { name, in_cluster: true }).collect();
-    for name in region.eligible_zones().into_iter().chain(region.zones()) {
+fn with_control_plane_zones(cluster_zones: Vec<String>, fields: &Fields, region: &Region) -> Vec<Zone> {
+    let all = cluster_zones.into_iter().map(|name| Zone { name, in_cluster: true });
+    let (mut zones, local): (Vec<Zone>, Vec<Zone>) = all.partition(|zone| region.has_zone(&zone.name));
+    let listed = fields.texts("control_plane_zones").into_iter().flatten().map(|it| it.text.clone());
+    for name in listed.chain(region.eligible_zones()).chain(region.zones()) {
         if zones.len() < CONTROL_PLANE_ZONES && zones.iter().all(|zone| zone.name != name) {
             zones.push(Zone { name, in_cluster: false });
         }
     }
+    zones.extend(local);
     zones
 }
 
@@ -224,11 +247,17 @@ fn read_node_group(fields: &Fields, cluster: &mut Cluster, errors: &mut Errors) 
         let default = each.offering(each.max_pods, spot);
         overrides.apply_to(Offering { gpus: gpus.unwrap_or(default.gpus), ..default })
     };
-    let spot_offerings = types.iter().filter(|_| mix.is_some()).map(|each| offering(each, true));
+    let mut spot_types = if spot || mix.is_some() { types.clone() } else { Vec::new() };
+    if fields.flag("cheapest_spot_first") == Some(&true) {
+        let price = |it: &InstanceType| it.usd_per_hour_us_east_1.unwrap_or(f64::INFINITY);
+        spot_types.compact_sort_by(|a, b| price(a).total_cmp(&price(b)));
+    }
+    let (on_demand_types, spot_offerings) =
+        (if spot { &[][..] } else { &types }, spot_types.iter().map(|each| offering(each, true)));
     Some(NodeGroup {
         name: name?,
         managed: managed?,
-        offerings: types.iter().map(|each| offering(each, spot)).chain(spot_offerings).collect(),
+        offerings: on_demand_types.iter().map(|each| offering(each, false)).chain(spot_offerings).collect(),
         min,
         desired,
         max,
@@ -313,7 +342,7 @@ fn read_security_groups(
     match fields.texts("security_groups") {
         Some(names) => network::resolve_security_groups(fields, names, vpc, errors),
         None if fields.is_invalid("security_groups") => None,
-        None => Some(vpc.secure_nodes(name?, &NodeSecurity::new(managed?))),
+        None => Some(network::creation::secure_nodes(fields, name?, managed?, vpc)),
     }
 }
 

@@ -9,17 +9,11 @@ use sim_eks::internal::offered;
 
 const ORIGIN: &str = "CoreDNS's measured queries";
 
-pub(super) fn resolve(
-    file: &Fields,
-    of_eksctl: Option<[u32; 2]>,
-    settings: &ResolvedParameters,
-    model: &mut Model,
-    errors: &mut Errors,
-) {
+pub(super) fn resolve(file: &Fields, settings: &ResolvedParameters, model: &mut Model, errors: &mut Errors) {
     let add_on = file.table("cluster").and_then(|cluster| cluster.table("coredns"));
     let stated = add_on.and_then(|it| Some([*it.count("min_replicas")? as u32, *it.count("max_replicas")? as u32]));
     model.objects.scalability.coredns_autoscaling =
-        stated.or(of_eksctl).or_else(|| add_ons::has_proportional_dns_autoscaler(model).then_some(COREDNS_REPLICAS));
+        stated.or_else(|| add_ons::has_proportional_dns_autoscaler(model).then_some(COREDNS_REPLICAS));
     // A dump shows the replicas that really run.
     if let Some(index) = add_ons::coredns(model).filter(|_| model.objects.nodes.is_empty()) {
         let mut replicas: Vec<u32> = model.deployments.iter().map(|workload| workload.replicas).collect();

@@ -6,7 +6,7 @@ use crate::tables::fields::{Errors, Fields};
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use sim_eks::Model;
-use sim_eks::internal::PoolSettings;
+use sim_eks::internal::{Diagnostic, DiagnosticKind, PoolSettings};
 use sim_eks::objects::{ContainerHistory, Defect, DefectKind, Severity};
 use sim_eks::plan::Change;
 use sim_eks::quantity::show_duration;
@@ -131,6 +131,14 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     defects.extend(gap_in_addresses(model, &workloads));
     remove_repaired(&mut defects, &workloads, model);
     attribute_to_services(&mut defects, &workloads, model);
+    model.objects.defects = defects;
+}
+
+/// Writes the released notes and defects from the diagnostics, and marks the defects that the team accepts.
+pub(super) fn write_from_diagnostics(file: &Fields, model: &mut Model) {
+    model.plan.notes = model.diagnostics.iter().map(Diagnostic::to_note).collect();
+    let mut defects = std::mem::take(&mut model.objects.defects);
+    defects.extend(model.diagnostics.iter().flat_map(Diagnostic::each).filter_map(Diagnostic::to_defect));
     let accepted = file.table("service_limits").and_then(|limits| limits.leaves("accepted"));
     let accepted: SortedMap<String, &String> =
         accepted.into_iter().flatten().map(|entry| (entry.path.clone(), &entry.text)).collect();
@@ -229,4 +237,12 @@ fn attribute_to_services(defects: &mut Vec<Defect>, workloads: &SortedMap<String
             defect.object.clone_from(&service.name);
         }
     }
+}
+
+/// Adds diagnostics about the scenario, which decide nothing, to a model whose notes are already written.
+pub(super) fn add_late(model: &mut Model, is_first: bool, added: impl IntoIterator<Item = Diagnostic>) {
+    let (start, at) = (model.diagnostics.len(), if is_first { 0 } else { model.notes.len() });
+    model.diagnostics.extend(added);
+    model.objects.has_assumed_rate = model.has_diagnostic(DiagnosticKind::AssumedRate);
+    model.plan.notes.splice(at..at, model.diagnostics[start..].iter().map(Diagnostic::to_note));
 }

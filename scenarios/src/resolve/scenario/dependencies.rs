@@ -6,9 +6,9 @@ use super::traffic::values::{HOUR, MONTH, read_duration_in_range, read_time_dist
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use crate::text::problem::{did_you_mean, quoted, truncated_input};
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
 use sim_eks::objects::{Dependency, DependencyKind, InstanceZone};
-use sim_eks::plan::{Cluster, Note, NoteKind};
+use sim_eks::plan::Cluster;
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{dependency_measures, is_about_dependencies};
 use sim_kernel::SimDuration;
@@ -201,15 +201,10 @@ fn add_assumption_notes(tables: &[Fields], model: &mut Model, errors: &Errors) {
         let Some((fields, first)) = affected.next() else { return };
         let names = std::iter::once(&first.name).chain(affected.map(|(_, dependency)| &dependency.name));
         let text = text.replace("NAME", &short_list(names, 1, ListStyle::Commas));
-        notes.push(Note {
-            kind,
-            place: errors.format_position(fields.line),
-            field: format!("dependencies.{key}"),
-            text,
-        });
+        notes.push(Diagnostic::new(kind, errors.format_position(fields.line), format!("dependencies.{key}"), text));
     };
     note(
-        if has_zone_fault { NoteKind::Warning } else { NoteKind::Filled },
+        if has_zone_fault { DiagnosticKind::Assumption } else { DiagnosticKind::AppliedDefault },
         "zone",
         &|_, dependency| dependency.kind != DependencyKind::Regional && dependency.primary.is_none(),
         "the zone of NAME's primary is unknown, so each replication picks one at random. Averages include runs in which its zone does not fail",
@@ -219,7 +214,7 @@ fn add_assumption_notes(tables: &[Fields], model: &mut Model, errors: &Errors) {
             .is_some_and(|(zone_region, _)| !zone_region.is_empty() && zone_region != region.as_str())
     };
     note(
-        NoteKind::Warning,
+        DiagnosticKind::Assumption,
         "zones",
         &|fields, _| ZONAL_KEYS.iter().flat_map(|key| read_zone_names(fields, key)).any(is_foreign),
         &format!(
@@ -227,7 +222,7 @@ fn add_assumption_notes(tables: &[Fields], model: &mut Model, errors: &Errors) {
         ),
     );
     note(
-        NoteKind::Filled,
+        DiagnosticKind::AppliedDefault,
         "client_dead_after",
         &|fields, dependency| !dependency.standbys.is_empty() && !fields.has("client_dead_after"),
         &format!(
@@ -236,10 +231,10 @@ fn add_assumption_notes(tables: &[Fields], model: &mut Model, errors: &Errors) {
         ),
     );
     note(
-        NoteKind::NotModelled,
+        DiagnosticKind::NotModeled,
         "type",
         &|_, _| true,
         "for NAME: connection and throughput limits, reads from replicas, and the security rules, gateways and VPC resolver on the network path",
     );
-    model.plan.notes.extend(notes);
+    model.diagnostics.extend(notes);
 }

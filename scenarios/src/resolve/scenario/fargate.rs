@@ -3,7 +3,8 @@
 use super::cluster::{read_group_zones, string_map_of};
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use crate::text::problem::quoted;
-use sim_eks::plan::{Cluster, FargateProfile, FargateSelector, Note, NoteKind, PlannedWorkload, ZoneId};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::plan::{Cluster, FargateProfile, FargateSelector, PlannedWorkload, ZoneId};
 
 /// Reads a Fargate profile.
 pub(super) fn read_profile(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<FargateProfile> {
@@ -43,7 +44,7 @@ pub(super) fn assume_profile(
     file: &Fields,
     deployments: &mut [PlannedWorkload],
     cluster: &mut Cluster,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) {
     let key = "run_on_fargate";
@@ -58,6 +59,7 @@ pub(super) fn assume_profile(
         return;
     }
     let zones = zones_with_private_subnet(cluster);
+    let kind = if zones.is_empty() { DiagnosticKind::RefusedOperation } else { DiagnosticKind::Assumption };
     let text = if zones.is_empty() {
         format!("{name} runs on nodes, because the VPC has no private subnet for a Fargate profile")
     } else {
@@ -71,7 +73,7 @@ pub(super) fn assume_profile(
         let removed = if has_selector { " and drops the nodeSelector" } else { "" };
         format!("no Fargate profile selects {name}, so this run assumes one{removed}")
     };
-    notes.push(Note { kind: NoteKind::Warning, place: String::new(), field: key.to_owned(), text });
+    notes.push(Diagnostic::new(kind, "", key, text));
 }
 
 /// Returns the zones in which a Fargate profile can run pods.

@@ -8,8 +8,9 @@ use super::wall_clock::WallClock;
 use super::workload::{read_priority, read_resource_requests, read_tolerations};
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::parameters::Value;
-use sim_eks::plan::{Job, Note, NoteKind, PlannedWorkload, PodStart, WorkloadSettings};
+use sim_eks::plan::{Job, PlannedWorkload, PodStart, WorkloadSettings};
 use sim_eks::quantity::show_duration;
 use sim_kernel::internal::SortedSet;
 use sim_kernel::{Distribution, SimDuration, SimTime};
@@ -22,7 +23,7 @@ pub(crate) fn read_jobs(
     file: &Fields,
     deployments: &mut Vec<PlannedWorkload>,
     duration: SimDuration,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) {
     let (clock, mut not_due) = (WallClock::read(file, errors), Vec::new());
@@ -71,14 +72,14 @@ fn read_schedule(fields: &Fields, errors: &mut Errors) -> Option<CronSchedule> {
 }
 
 /// Returns a single note for all CronJobs that are not due during the run.
-fn note_for_cron_jobs_not_due(not_due: &[(&Fields, String)], clock: &WallClock) -> Option<Note> {
+fn note_for_cron_jobs_not_due(not_due: &[(&Fields, String)], clock: &WallClock) -> Option<Diagnostic> {
     let (field, subject) = match not_due {
         [] => return None,
         [(fields, name)] => (fields.key_path("schedule"), format!("CronJob {name} is")),
         [(_, first), ..] => ("jobs".to_owned(), format!("{} CronJobs, such as {first}, are", not_due.len())),
     };
     let text = format!("{subject} not due during the run, which starts at {}", clock.format_start_time());
-    Some(Note { kind: NoteKind::NotModelled, place: String::new(), field, text })
+    Some(Diagnostic::new(DiagnosticKind::NotModeled, "", field, text))
 }
 
 /// Returns one Job for each time that the CronJob's schedule fires during the run. The Jobs are named `NAME-1`,

@@ -69,7 +69,7 @@ fn needs_objective(harm: HarmKind, file: &Fields, model: &Model) -> bool {
         }
         // A node upgrade states this objective itself.
         HarmKind::BlockedDrain => false,
-        HarmKind::FailedLookups => model.settings.iter().any(|setting| setting.path == "coredns.names_per_second"),
+        HarmKind::FailedLookups => model.is_stated("coredns.names_per_second"),
         HarmKind::FailedJob => model.deployments.iter().any(|workload| workload.control.job.is_some()),
         // A setting can keep an autoscaler away from a bare pod, but none saves it from a failure or a drain.
         HarmKind::LostBarePod => {

@@ -6,8 +6,8 @@ use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::{did_you_mean, quoted};
 use crate::text::quantity::parse_memory;
 use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::{CpuBasis, LatencyObserver, LatencySummary, MeanAndPeak, MeasuredLoad, MeasuredWorkload};
-use sim_eks::plan::{Note, NoteKind};
 use sim_kernel::SimDuration;
 use sim_kernel::internal::SortedMap;
 
@@ -85,11 +85,16 @@ fn find_measured_workload(
         let is_cron_job =
             |job: &Fields| job.has("schedule") && job.text("name").is_some_and(|job_name| job_name == name);
         let (kind, reason) = match file.tables("jobs").is_some_and(|jobs| jobs.iter().any(is_cron_job)) {
-            true => (NoteKind::NotModelled, "the pods of a CronJob are simulated by their requests".to_owned()),
-            false => (NoteKind::Warning, format!("no workload{place} is named {}{hint}", quoted(name))),
+            true => (DiagnosticKind::NotModeled, "the pods of a CronJob are simulated by their requests".to_owned()),
+            false => (DiagnosticKind::UnusedMeasurement, format!("no workload{place} is named {}{hint}", quoted(name))),
         };
         let (place, field) = (errors.format_position(fields.line_of("name")), fields.key_path("name"));
-        model.notes.push(Note { kind, place, field, text: format!("the measurements are not used, because {reason}") });
+        model.diagnostics.push(Diagnostic::new(
+            kind,
+            place,
+            field,
+            format!("the measurements are not used, because {reason}"),
+        ));
     }
     found.first().copied()
 }

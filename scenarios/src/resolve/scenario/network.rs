@@ -1,5 +1,6 @@
 //! Reads a scenario's network: overrides of the cluster's VPC, client locations and security group rules.
 
+pub(super) mod creation;
 pub(crate) mod routing;
 pub(crate) mod subnets;
 pub(crate) mod unknown_settings;
@@ -8,10 +9,10 @@ use super::cluster::cluster_zone_names;
 use crate::tables::fields::{Errors, Fields, LocatedText, unknown_name_message};
 use crate::text::problem::quoted;
 use ipnet::{IpNet, Ipv4Net, Ipv6Net};
-use sim_eks::internal::NoteTopic;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{
     AwsService, Client, ClientLocation, Cluster, ConnectedNetwork, Connection, EndpointAccess, Family, NatMode,
-    Network, NodeGroup, Note, NoteKind, Peer, Rule, Subnet, VpcLayout,
+    Network, NodeGroup, Peer, Rule, Subnet, VpcLayout,
 };
 use sim_kernel::internal::CompactSort;
 use std::net::IpAddr;
@@ -35,7 +36,9 @@ pub(crate) fn read_vpc_layout(network: Option<&Fields>, errors: &mut Errors) -> 
     let Some(fields) = network else { return layout };
     if let Some(text) = fields.text("cidr") {
         match text.parse::<Ipv4Net>() {
-            Ok(cidr) if (16..=24).contains(&cidr.prefix_len()) => layout.cidr = cidr.trunc(),
+            Ok(cidr) if (16..=24).contains(&cidr.prefix_len()) || errors.is_from_eksctl(fields.line_of("cidr")) => {
+                layout.cidr = cidr.trunc()
+            }
             _ => {
                 let problem =
                     format!("expected a CIDR block of /16 to /24 such as 10.10.0.0/16, found {}", quoted(text));
@@ -47,6 +50,7 @@ pub(crate) fn read_vpc_layout(network: Option<&Fields>, errors: &mut Errors) -> 
         layout.family = Family::IPv6;
         layout.access.public_cidrs.push(IpNet::V6(Ipv6Net::default()));
     }
+    layout.fully_private = fields.flag("fully_private") == Some(&true);
     if UnknownSettings::of(fields).nat {
         layout.nat = NatMode::HighlyAvailable;
     }
@@ -71,20 +75,16 @@ fn references_node_group(fields: &Fields, group: &NodeGroup) -> bool {
     names.any(|name| list_contains(fields, "node_groups", name))
 }
 
-fn warn_about_key(fields: &Fields, key: &str, text: &str, notes: &mut Vec<Note>, errors: &Errors) {
+fn warn_about_key(
+    kind: DiagnosticKind,
+    fields: &Fields,
+    key: &str,
+    text: &str,
+    notes: &mut Vec<Diagnostic>,
+    errors: &Errors,
+) {
     let (place, field) = (errors.format_position(fields.line_of(key)), fields.key_path(key));
-    notes.push(Note { kind: NoteKind::Warning, place, field, text: text.to_owned() });
-}
-
-/// Warns about keys that have no effect when the cluster comes from an eksctl file.
-pub(crate) fn warn_about_ignored_keys(network: Option<&Fields>, notes: &mut Vec<Note>, errors: &Errors) {
-    let Some(fields) = network else { return };
-    if fields.has("cidr") && !fields.has("subnets") {
-        warn_about_key(fields, "cidr", "ignored because the cluster file takes precedence", notes, errors);
-    }
-    if fields.has("family") {
-        warn_about_key(fields, "family", "ignored because the cluster file takes precedence", notes, errors);
-    }
+    notes.push(Diagnostic::new(kind, place, field, text));
 }
 
 /// Creates the scenario's security groups without rules, so that node groups, clients and rules can refer to the groups
@@ -118,7 +118,7 @@ pub(crate) fn apply_network_table(
     file: &Fields,
     clients: &mut [Client],
     cluster: &mut Cluster,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) {
     let network = file.table("network");
@@ -134,12 +134,11 @@ pub(crate) fn apply_network_table(
 /// groups, and warns about the settings that no input file describes.
 pub(crate) fn complete_after_node_pools(
     file: &Fields,
-    is_user_cluster: bool,
     cluster: &mut Cluster,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) {
-    notes.retain(|note| note.kind != NoteKind::Warning || note.field != NoteTopic::NAT_FIELD);
+    notes.retain(|note| note.kind != DiagnosticKind::AssumedNat);
     let Some(network) = file.table("network") else { return };
     let vpc = &mut cluster.network;
     let tables = network.tables("security_groups").map_or(&[][..], Vec::as_slice);
@@ -158,13 +157,7 @@ pub(crate) fn complete_after_node_pools(
     let attached: Vec<usize> =
         control_plane_tables.filter_map(index).filter(|at| !vpc.control_plane_groups.contains(at)).collect();
     vpc.control_plane_groups.extend(attached);
-    unknown_settings::apply_assumptions(
-        network,
-        is_user_cluster || file.text("cluster").is_some(),
-        cluster,
-        notes,
-        errors,
-    );
+    unknown_settings::apply_assumptions(network, cluster, notes, errors);
 }
 
 /// Adds the scenario's connected networks to the VPC.
@@ -178,12 +171,13 @@ fn add_connected_networks(network: Option<&Fields>, vpc: &mut Network, errors: &
             let problem = format!("{} is already the name of a network or place", quoted(name));
             errors.add(fields.line_of("name"), fields.key_path("name"), problem);
         }
+        let is_checked = errors.is_from_eksctl(fields.line);
         let mut reject = |problem: String| errors.add(fields.line_of("cidr"), fields.key_path("cidr"), problem);
         let Ok(cidr) = text.parse::<Ipv4Net>().map(|cidr| cidr.trunc()) else {
             reject(format!("expected a CIDR block such as 172.31.0.0/16, found {}", quoted(text)));
             continue;
         };
-        let overlaps = |other: Ipv4Net| other.contains(&cidr) || cidr.contains(&other);
+        let overlaps = |other: Ipv4Net| !is_checked && (other.contains(&cidr) || cidr.contains(&other));
         if overlaps(vpc.cidr) {
             reject(format!("{cidr} overlaps the VPC's CIDR block {}, so it cannot be routed", vpc.cidr));
         } else if let Some(other) = vpc.connected.iter().find(|other| overlaps(other.cidr)) {
@@ -194,7 +188,8 @@ fn add_connected_networks(network: Option<&Fields>, vpc: &mut Network, errors: &
                 "peering" => Connection::Peering,
                 _ => Connection::Vpn,
             };
-            vpc.connect(ConnectedNetwork { name: name.clone(), kind, cidr });
+            let is_private_only = fields.flag("private_only") == Some(&true);
+            vpc.connect_from(ConnectedNetwork { name: name.clone(), kind, cidr }, |it| !(is_private_only && it.public));
         }
     }
 }
@@ -206,7 +201,7 @@ fn find_security_group(vpc: &Network, name: &str) -> Option<usize> {
 }
 
 /// Applies the scenario's overrides to the VPC.
-fn apply_overrides(network: Option<&Fields>, vpc: &mut Network, notes: &mut Vec<Note>, errors: &mut Errors) {
+fn apply_overrides(network: Option<&Fields>, vpc: &mut Network, notes: &mut Vec<Diagnostic>, errors: &mut Errors) {
     let Some(fields) = network else { return };
     let old_nat_addresses: Vec<IpAddr> = vpc.nat_gateways.iter().map(|nat| nat.address).collect();
     if let Some(mode) = fields.text("nat") {
@@ -216,6 +211,9 @@ fn apply_overrides(network: Option<&Fields>, vpc: &mut Network, notes: &mut Vec<
             "Disable" => NatMode::Disable,
             _ => NatMode::Single,
         });
+    }
+    if fields.flag("fully_private") == Some(&true) && vpc.nat_gateways.is_empty() {
+        vpc.close_private_subnets();
     }
     if let Some(access) = read_endpoint_access(fields, vpc, notes, errors) {
         vpc.access = access;
@@ -256,7 +254,7 @@ fn add_nat_addresses_to_public_cidrs(replaced: &[IpAddr], vpc: &mut Network) {
 pub(crate) fn read_endpoint_access(
     fields: &Fields,
     vpc: &Network,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Option<EndpointAccess> {
     if !fields.has("access") && !fields.has("public_access_cidrs") {
@@ -271,11 +269,14 @@ pub(crate) fn read_endpoint_access(
         (access.public, access.private) = enabled_endpoints(mode);
     }
     access.public_cidrs = cidrs.unwrap_or(access.public_cidrs);
-    if fields.has("public_access_cidrs") && !access.public {
+    if fields.has("public_access_cidrs")
+        && !access.public
+        && !errors.is_from_eksctl(fields.line_of("public_access_cidrs"))
+    {
         let place = errors.format_position(fields.line_of("public_access_cidrs"));
         let field = fields.key_path("public_access_cidrs");
         let text = "has no effect while public endpoint access is disabled".to_owned();
-        notes.push(Note { kind: NoteKind::Warning, place, field, text });
+        notes.push(Diagnostic::new(DiagnosticKind::IgnoredInput, place, field, text));
     }
     Some(access)
 }
@@ -290,7 +291,12 @@ fn enabled_endpoints(mode: &str) -> (bool, bool) {
 pub(crate) const NAT_GATEWAYS_KEYWORD: &str = "nat-gateways";
 
 /// Reads the 1 to 40 CIDR blocks that may use the public endpoint.
-fn read_public_cidrs(fields: &Fields, vpc: &Network, notes: &mut Vec<Note>, errors: &mut Errors) -> Option<Vec<IpNet>> {
+fn read_public_cidrs(
+    fields: &Fields,
+    vpc: &Network,
+    notes: &mut Vec<Diagnostic>,
+    errors: &mut Errors,
+) -> Option<Vec<IpNet>> {
     let key = "public_access_cidrs";
     let cidrs = read_cidrs_with_keywords(fields, key, errors, |text| {
         let addresses = || vpc.nat_gateways.iter().map(|nat| IpNet::from(nat.address)).collect();
@@ -309,7 +315,7 @@ fn read_public_cidrs(fields: &Fields, vpc: &Network, notes: &mut Vec<Note>, erro
         let text = format!(
             "EKS rejects private CIDR blocks such as {cidr}, because clients reach the public endpoint from public addresses"
         );
-        notes.push(Note { kind: NoteKind::Warning, place, field: fields.key_path(key), text });
+        notes.push(Diagnostic::new(DiagnosticKind::RejectedSetting, place, fields.key_path(key), text));
     }
     Some(cidrs)
 }

@@ -9,8 +9,9 @@ use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use crate::text::quantity;
 use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::{GroupDiscovery, NodeTemplate};
-use sim_eks::plan::{AutoscalerKind, NodeGroup, Note, NoteKind, Taint, TaintEffect};
+use sim_eks::plan::{AutoscalerKind, NodeGroup, Taint, TaintEffect};
 use std::collections::BTreeMap;
 
 /// The tags of an Auto Scaling group.
@@ -48,17 +49,14 @@ struct NodesFlagEntry<'f> {
 
 /// Records in `model` how the Cluster Autoscaler sees each node group: whether the group is discovered, the size limits
 /// from `--nodes`, and the node template from the tags. Warns about scalable groups that are not discovered.
-///
-/// `eksctl` holds the node groups' tags if the cluster comes from an eksctl file.
-pub(super) fn resolve(file: &Fields, eksctl: Option<GroupTags>, model: &mut Model, errors: &mut Errors) {
+pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     let mut autoscalers = model.autoscaler.iter().chain(&model.objects.node_autoscaling.second);
     let is_running = autoscalers.any(|each| each.kind != AutoscalerKind::Karpenter);
     let Some(fields) = autoscaler_table(file, "cluster-autoscaler").filter(|_| is_running) else { return };
     let groups: Vec<&NodeGroup> = model.cluster.node_groups.iter().filter(|group| group.pool.is_none()).collect();
-    let is_named_by_user =
-        eksctl.is_some() || file.table("cluster").is_some_and(|it| it.has("name") && it.line_of("name").file > 0);
+    let is_named_by_user = file.table("cluster").is_some_and(|it| it.has("name") && it.line_of("name").file > 0);
     let cluster = Some(model.cluster.name.as_str()).filter(|name| is_named_by_user && !has_placeholder(name));
-    let known_tags = eksctl.unwrap_or_else(|| read_inline_group_tags(file));
+    let known_tags = read_inline_group_tags(file);
     let explicit = read_nodes_flag_entries(fields, errors);
     let mut warnings = Vec::new();
     let unmatched = explicit.iter().find(|entry| node_group_of_asg(&groups, entry.asg_name).is_none());
@@ -66,12 +64,13 @@ pub(super) fn resolve(file: &Fields, eksctl: Option<GroupTags>, model: &mut Mode
         let text = format!(
             "no node group is known to have the Auto Scaling group {name}, so the Cluster Autoscaler is assumed to scale all node groups"
         );
-        warnings.push(("nodes", text));
+        warnings.push((DiagnosticKind::Assumption, "nodes", text));
     }
     let required: Vec<&str> =
         fields.texts("discovery_tags").into_iter().flatten().map(|tag| tag.text.as_str()).collect();
     if let Some(tag) = required.iter().find(|tag| !is_kubernetes_tag(tag)) {
         warnings.push((
+            DiagnosticKind::Assumption,
             "discovery_tags",
             format!("the node groups are assumed to have the tag {tag}, unless they give it another value"),
         ));
@@ -87,7 +86,7 @@ pub(super) fn resolve(file: &Fields, eksctl: Option<GroupTags>, model: &mut Mode
                 "the maximum of {max} exceeds that of node group {}. AWS rejects a whole scale-up beyond {}, but the simulated one stops there",
                 group.name, group.max
             );
-            warnings.push(("nodes", text));
+            warnings.push((DiagnosticKind::UnsimulatedHarm, "nodes", text));
         }
         let obstacle = match (selects_groups && entry.is_none() && unmatched.is_none(), required.is_empty()) {
             (false, _) => None,
@@ -97,7 +96,7 @@ pub(super) fn resolve(file: &Fields, eksctl: Option<GroupTags>, model: &mut Mode
         discovery.is_undiscovered = obstacle.is_some();
         if let Some(obstacle) = obstacle.filter(|_| group.max > group.min) {
             let text = format!("the Cluster Autoscaler never scales node group {}, because {obstacle}", group.name);
-            warnings.push(("discovery_tags", text));
+            warnings.push((DiagnosticKind::NoNewNodes, "discovery_tags", text));
         }
         // Use the tags only if the input shows that the real cluster runs a Cluster Autoscaler. If only the scenario
         // adds the autoscaler, the user had no reason to set the tags.
@@ -112,16 +111,16 @@ pub(super) fn resolve(file: &Fields, eksctl: Option<GroupTags>, model: &mut Mode
                 "the tag {tag} of node group {} is ignored, so the Cluster Autoscaler's flags apply to the group",
                 group.name
             );
-            warnings.push(("kind", text));
+            warnings.push((DiagnosticKind::Approximation, "kind", text));
         }
         if discovery != GroupDiscovery::default() {
             discoveries.insert(group.name.clone(), discovery);
         }
     }
     model.objects.node_autoscaling.groups = discoveries;
-    for (key, text) in warnings {
+    for (kind, key, text) in warnings {
         let place = errors.format_position(fields.line_of(key));
-        model.plan.notes.push(Note { kind: NoteKind::Warning, place, field: fields.key_path(key), text });
+        model.diagnostics.push(Diagnostic::new(kind, place, fields.key_path(key), text));
     }
 }
 

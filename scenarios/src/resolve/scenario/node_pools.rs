@@ -8,10 +8,11 @@ use crate::known::catalogue;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use requirements::{RequirementKind, allows_zone, offering_filter, requirement_kind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::{LOCAL_NVME_LABEL, canonical_label};
 use sim_eks::plan::{
-    AmiFamily, Cluster, Consolidation, KubernetesVersion, Network, NodeGroup, NodePool, NodeRequirement, Note,
-    NoteKind, Offering, Operator, Taint, TaintEffect, ZoneId,
+    AmiFamily, Cluster, Consolidation, KubernetesVersion, Network, NodeGroup, NodePool, NodeRequirement, Offering,
+    Operator, Taint, TaintEffect, ZoneId,
 };
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
@@ -23,7 +24,7 @@ pub(super) fn resolve(
     file: &Fields,
     kind: Option<&str>,
     cluster: &mut Cluster,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) {
     let pool_tables = file.tables("node_pools").map_or(&[][..], Vec::as_slice);
@@ -49,12 +50,7 @@ pub(super) fn resolve(
     } else if pool_tables.is_empty() && !file.is_invalid("node_pools") {
         cluster.node_groups.push(general_purpose_pool(cluster, provider, 2));
         let text = "general-purpose, as in the Karpenter documentation: On-Demand, amd64, instance categories c, m and r, generation 3 or later";
-        notes.push(Note {
-            kind: NoteKind::Filled,
-            place: String::new(),
-            field: "node_pools".to_owned(),
-            text: text.to_owned(),
-        });
+        notes.push(Diagnostic::new(DiagnosticKind::AppliedDefault, "", "node_pools", text));
     }
     apply_reserved_enis(file, cluster);
 }
@@ -86,14 +82,14 @@ pub fn declared_name(group: &NodeGroup) -> &str {
 
 /// Renames a node group that has the same name as an imported NodePool, because the model needs unique names. Its nodes
 /// keep the original name in a label.
-fn rename_conflicting_node_group(pool: &Fields, cluster: &mut Cluster, notes: &mut Vec<Note>) {
+fn rename_conflicting_node_group(pool: &Fields, cluster: &mut Cluster, notes: &mut Vec<Diagnostic>) {
     let Some(name) = pool.text("name").filter(|_| pool.line.file > 0) else { return };
     let has_same_name = |group: &&mut NodeGroup| group.pool.is_none() && group.name == *name;
     let Some(group) = cluster.node_groups.iter_mut().find(has_same_name) else { return };
     group.labels.insert(name_label(group).to_owned(), name.clone());
     group.name = format!("{name}{RENAMED_GROUP_SUFFIX}");
     let text = format!("the node group {name} is renamed to {} because a NodePool has the same name", group.name);
-    notes.push(Note { kind: NoteKind::Filled, place: String::new(), field: "node_pools".to_owned(), text });
+    notes.push(Diagnostic::new(DiagnosticKind::AppliedDefault, "", "node_pools", text));
 }
 
 /// The defaults and limits that differ between self-managed Karpenter and EKS Auto Mode.
@@ -176,7 +172,7 @@ fn read_node_pool(
     fields: &Fields,
     default: ProviderDefaults,
     cluster: &Cluster,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Option<NodeGroup> {
     let name = fields.text("name")?.clone();
@@ -187,8 +183,7 @@ fn read_node_pool(
     let requirements = read_requirements_and_labels(fields, errors);
     let (line, field) = (fields.line_of("requirements"), fields.key_path("requirements"));
     let place = errors.format_position(line);
-    let mut warn =
-        |text| notes.push(Note { kind: NoteKind::Warning, place: place.clone(), field: field.clone(), text });
+    let mut warn = |text| notes.push(Diagnostic::new(DiagnosticKind::NoNewNodes, place.clone(), field.clone(), text));
     requirements.iter().filter_map(|requirement| inexact_requirement_warning(&name, requirement)).for_each(&mut warn);
     let mut offerings = matching_offerings(&requirements, default);
     let mut zones = read_group_zones(fields, cluster, errors)?;

@@ -9,28 +9,19 @@ use crate::known::catalogue;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::{did_you_mean, quoted};
 use crate::text::quantity::parse_milli_units;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::Node;
-use sim_eks::plan::{Cluster, NodeGroup, Note, NoteKind, Offering};
+use sim_eks::plan::{Cluster, NodeGroup, Offering};
 use sim_eks::quantity::{Resources, counted};
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
-/// The kind of input that defines the cluster's node groups.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum NodeGroupSource {
-    /// The scenario or `--set` defines the node groups. The configured sizes take precedence over the node counts in
-    /// `observed_nodes`.
-    Scenario,
-    /// An eksctl file defines the node groups. The sizes in that file may be outdated, so the node counts in
-    /// `observed_nodes` take precedence.
-    Eksctl,
-}
+const SCALED_IN: &str = "the group's desired size is smaller";
 
 /// Reads `observed_nodes`. Every returned node has a zone, instance type and capacity type that its group can launch.
 pub(super) fn resolve(
     file: &Fields,
-    group_source: NodeGroupSource,
     cluster: &mut Cluster,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Vec<Node> {
     if file.flag("created") == Some(&true) {
@@ -38,11 +29,9 @@ pub(super) fn resolve(
     }
     let mut by_group: SortedMap<String, Vec<Node>> = SortedMap::new();
     let mut dropped: SortedMap<(String, &str), usize> = SortedMap::new();
-    let mut observed_counts: SortedMap<String, u32> = SortedMap::new();
     let mut names = SortedSet::new();
     for fields in file.tables("observed_nodes").into_iter().flatten() {
         let (Some(mut node), Some(node_names)) = (read_node(fields, errors), fields.texts("names")) else { continue };
-        *observed_counts.entry(node.group.clone()).or_default() += node_names.len() as u32;
         if let Err(reason) = match_node_to_group(&mut node, (file, fields), cluster, errors) {
             *dropped.entry((node.group, reason)).or_default() += node_names.len();
             continue;
@@ -56,23 +45,21 @@ pub(super) fn resolve(
         }
     }
     for group in cluster.node_groups.iter_mut().filter(|group| group.pool.is_none()) {
-        if let (NodeGroupSource::Eksctl, Some(&count)) = (group_source, observed_counts.get(&group.name)) {
-            (group.min, group.desired, group.max) = (group.min.min(count), count, group.max.max(count));
-        }
         if let Some(nodes) = by_group.get_mut(&group.name).filter(|nodes| nodes.len() > group.desired as usize) {
-            dropped.insert(
-                (group.name.clone(), "the group's desired size is smaller"),
-                nodes.len() - group.desired as usize,
-            );
+            dropped.insert((group.name.clone(), SCALED_IN), nodes.len() - group.desired as usize);
             scale_in(nodes, group.desired as usize);
         }
     }
+    let is_what_if = errors.is_from_eksctl(file.line_of("cluster")) && !file.has("observed_cluster");
     for ((name, reason), count) in dropped {
         let is_group = cluster.node_groups.iter().any(|group| group.name == name && group.pool.is_none());
-        let kind =
-            if is_group && group_source == NodeGroupSource::Scenario { NoteKind::Filled } else { NoteKind::Warning };
+        let kind = if is_group && (!is_what_if || reason == SCALED_IN) {
+            DiagnosticKind::AppliedDefault
+        } else {
+            DiagnosticKind::Drift
+        };
         let text = format!("ignored {} of {name} because {reason}. Their pods are rescheduled", counted(count, "node"));
-        notes.push(Note { kind, place: String::new(), field: "observed_nodes".to_owned(), text });
+        notes.push(Diagnostic::new(kind, "", "observed_nodes", text));
     }
     by_group.into_values().flatten().collect()
 }

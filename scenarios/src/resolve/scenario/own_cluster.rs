@@ -15,13 +15,15 @@ mod pinned_amis;
 pub(super) mod requirements;
 mod scaling;
 
+use super::defects::add_late;
 use super::{Hooks, Overrides, ScenarioSource, build_from_tree};
 use crate::tables::set_overrides::KeyOverride;
 use crate::tables::tree::{Item, Node};
 use crate::text::problem::{InputError, InputErrors, quoted};
 use examples::AdaptedScenario;
 use sim_eks::Model;
-use sim_eks::plan::{Bound, Note, NoteKind, Objective};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::plan::{Bound, Objective};
 use sim_eks::spec::Spec;
 use sim_kernel::SimDuration;
 use std::path::Path;
@@ -68,7 +70,7 @@ pub(super) fn build(
     let built = build_from_tree(source, scenario, overrides, hooks);
     let mut model = built.map_err(|errors| adapted_errors.unwrap_or(errors))?;
     let text = "the scenario's examples run together with your files, because the command line refers to them";
-    model.notes.push(note(NoteKind::Warning, Spec::SUBJECT_FIELD, text));
+    add_late(&mut model, false, [note(DiagnosticKind::RunSetup, Spec::SUBJECT_FIELD, text)]);
     Ok(model)
 }
 
@@ -102,13 +104,17 @@ impl Builder<'_> {
         }
         let mut model = build_from_tree(self.source, adapted.scenario, self.overrides.clone(), self.hooks)?;
         model.objects.reports_zero_autoscaler_waits = scaling::has_autoscaler_wait_objective(&model);
-        model.notes.extend(adapted.notes);
+        add_late(&mut model, false, adapted.notes);
         if !adapted.subject.is_empty() {
-            model.notes.push(note(NoteKind::Warning, Spec::SUBJECT_FIELD, &adapted.subject.join(". ")));
+            add_late(
+                &mut model,
+                false,
+                [note(DiagnosticKind::RunSetup, Spec::SUBJECT_FIELD, &adapted.subject.join(". "))],
+            );
         }
         if !model.variants.is_empty() {
             let text = "the verdict is for your cluster as it is, and the details compare it with the variants";
-            model.notes.push(note(NoteKind::Filled, Spec::SECONDARY_VARIANTS_FIELD, text));
+            add_late(&mut model, false, [note(DiagnosticKind::AppliedDefault, Spec::SECONDARY_VARIANTS_FIELD, text)]);
         }
         Ok(model)
     }
@@ -155,7 +161,7 @@ impl Builder<'_> {
             variant: None,
         }];
         let text = format!("this scenario does not apply, because {reason}");
-        model.notes.insert(0, note(NoteKind::Warning, Spec::NOT_APPLICABLE_FIELD, &text));
+        add_late(&mut model, true, [note(DiagnosticKind::RunSetup, Spec::NOT_APPLICABLE_FIELD, &text)]);
         Ok(model)
     }
 }
@@ -165,8 +171,8 @@ fn top_level_key(set: &KeyOverride) -> &str {
     set.segments[0].trim_end_matches('+')
 }
 
-fn note(kind: NoteKind, field: &str, text: &str) -> Note {
-    Note { kind, place: String::new(), field: field.to_owned(), text: text.to_owned() }
+fn note(kind: DiagnosticKind, field: &str, text: &str) -> Diagnostic {
+    Diagnostic::new(kind, "", field, text)
 }
 
 /// Returns the tables of the scenario's faults and changes.

@@ -6,8 +6,10 @@ use crate::tables::fields::{Errors, FlattenedEntry};
 use crate::tables::set_overrides;
 use crate::tables::tree::Line;
 use crate::text::problem::{did_you_mean, nearest, quoted, truncated_input};
+use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::parameters::{declaration, tier_settings_in};
-use sim_eks::plan::{Cluster, KubernetesVersion, Note, NoteKind, Setting};
+use sim_eks::plan::{Cluster, KubernetesVersion, Setting};
 use sim_eks::quantity::Placement;
 use sim_eks::{DECLARATIONS, Parameters, Plan, ValueError};
 use std::path::{Path, PathBuf};
@@ -137,15 +139,15 @@ impl ResolvedParameters {
 
     /// Sets a parameter of `plan` to a value that follows from the input, unless the parameter is stated. The value must
     /// pass the checks of a stated one. Otherwise it is left out with a warning, because the user cannot correct it.
-    pub fn derive(&self, plan: &mut Plan, path: &str, value: &str, origin: &str) {
+    pub fn derive(&self, model: &mut Model, path: &str, value: &str, origin: &str) {
         if self.is_stated(path) {
             return;
         }
-        match with_checked_value(plan, path, value) {
+        match with_checked_value(model, path, value) {
             Ok(parameters) => {
-                plan.parameters = parameters;
-                plan.settings.retain(|setting| setting.path != path);
-                plan.settings.push(Setting {
+                model.parameters = parameters;
+                model.settings.retain(|setting| setting.path != path);
+                model.settings.push(Setting {
                     path: path.to_owned(),
                     value: value.to_owned(),
                     origin: origin.to_owned(),
@@ -154,7 +156,7 @@ impl ResolvedParameters {
             Err(problem) => {
                 let text = format!("the value {value} of {origin} is not used: {problem}");
                 let field = format!("parameters.{path}");
-                plan.notes.push(Note { kind: NoteKind::Warning, place: String::new(), field, text });
+                model.diagnostics.push(Diagnostic::new(DiagnosticKind::IgnoredInput, "", field, text));
             }
         }
     }
@@ -196,11 +198,18 @@ impl ResolvedParameters {
         list
     }
 
+    /// Returns the parameters that the input sets to their defaults.
+    pub fn restated_defaults(&self) -> Vec<String> {
+        let stated = self.set.iter().filter(|(_, origin)| matches!(origin, Origin::File(_) | Origin::CommandLine));
+        let defaults = Parameters::default();
+        stated.filter(|(path, _)| self.parameters.get(path) == defaults.get(path)).map(|it| it.0.to_owned()).collect()
+    }
+
     /// Replaces every distribution by its median and disables jitter.
-    pub fn remove_jitter(&mut self, notes: &mut Vec<Note>) {
+    pub fn remove_jitter(&mut self, notes: &mut Vec<Diagnostic>) {
         self.parameters = self.parameters.clone().still();
         let text = "every distribution is replaced by its median, and jitter is disabled".to_owned();
-        notes.push(Note { kind: NoteKind::Filled, place: "--still".to_owned(), field: "parameters".to_owned(), text });
+        notes.push(Diagnostic::new(DiagnosticKind::AppliedDefault, "--still", "parameters", text));
     }
 
     /// Reports a problem that involves the parameters in `paths`. The error points to the source of the parameter that

@@ -5,7 +5,7 @@ use crate::known::platform_limits::PlatformLimit;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use sim_eks::Model;
-use sim_eks::plan::{Note, NoteKind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use std::collections::BTreeMap;
 
 /// The classes of instance that have a quota of their own, as the scenario names them.
@@ -22,7 +22,7 @@ pub(super) fn resolve(file: &Fields, settings: &ResolvedParameters, model: &mut 
     if !model.objects.measured.ec2_quotas.is_empty() {
         let text = "runs launch instances beyond the EC2 quotas; ekssim headroom checks them".to_owned();
         let place = errors.format_position(file.line_of("ec2_quotas"));
-        model.notes.push(Note { kind: NoteKind::Warning, place, field: "ec2_quotas".to_owned(), text });
+        model.diagnostics.push(Diagnostic::new(DiagnosticKind::Quota, place, "ec2_quotas", text));
     }
 }
 
@@ -52,7 +52,7 @@ fn read(
     if let Some(other) = other_region.filter(|_| quotas.is_empty()) {
         let text = format!("ignored, because they are of {other}. Fetch them with --region {region}");
         let place = errors.format_position(file.line_of(table));
-        model.plan.notes.push(Note { kind: NoteKind::Warning, place, field: "quotas".to_owned(), text });
+        model.diagnostics.push(Diagnostic::new(DiagnosticKind::IgnoredInput, place, "quotas", text));
     }
     quotas
 }

@@ -3,32 +3,38 @@
 //! This is the slowest step of loading a cluster with NodePools. It does not depend on faults, changes or workloads, so
 //! the incidents and remedies of a study start from the result for their cluster.
 
-use super::observed_nodes::{self, NodeGroupSource};
+use super::observed_nodes;
 use super::{network, node_pools, prices};
 use crate::tables::fields::{Errors, Fields};
-use sim_eks::internal::Memo;
+use sim_eks::internal::{Diagnostic, Memo};
 use sim_eks::objects::Node;
 use sim_eks::parameters::VpcCniParameters;
-use sim_eks::plan::{Cluster, Note};
+use sim_eks::plan::Cluster;
 use std::path::PathBuf;
 
 /// The scenario keys that this step reads.
-const KEYS: [&str; 7] =
-    ["cluster", "network", "node_pools", "observed_nodes", "autoscaler", "second_autoscaler", "created"];
+const KEYS: [&str; 8] = [
+    "cluster",
+    "observed_cluster",
+    "network",
+    "node_pools",
+    "observed_nodes",
+    "autoscaler",
+    "second_autoscaler",
+    "created",
+];
 
 /// Everything that the step depends on.
 #[derive(Clone, PartialEq)]
 pub(super) struct UnresolvedCluster {
     pub cluster: Cluster,
     /// The notes so far. The step adds and removes some.
-    pub notes: Vec<Note>,
+    pub notes: Vec<Diagnostic>,
     /// The result of [`UnresolvedCluster::fields_of`].
     pub file: Fields,
     /// The scenario's file, which the positions in the notes name.
     pub scenario_file: PathBuf,
     pub autoscaler_kind: Option<String>,
-    pub is_from_eksctl: bool,
-    pub size_source: NodeGroupSource,
     pub vpc_cni: VpcCniParameters,
 }
 
@@ -36,7 +42,7 @@ pub(super) struct UnresolvedCluster {
 pub(super) struct ResolvedCluster {
     pub cluster: Cluster,
     pub observed_nodes: Vec<Node>,
-    pub notes: Vec<Note>,
+    pub notes: Vec<Diagnostic>,
 }
 
 impl UnresolvedCluster {
@@ -64,9 +70,9 @@ impl UnresolvedCluster {
     fn resolve_now(self, errors: &mut Errors) -> ResolvedCluster {
         let UnresolvedCluster { mut cluster, mut notes, ref file, .. } = self;
         node_pools::resolve(file, self.autoscaler_kind.as_deref(), &mut cluster, &mut notes, errors);
-        network::complete_after_node_pools(file, self.is_from_eksctl, &mut cluster, &mut notes, errors);
-        let observed_nodes = observed_nodes::resolve(file, self.size_source, &mut cluster, &mut notes, errors);
-        prices::apply(&mut cluster, &mut notes);
+        network::complete_after_node_pools(file, &mut cluster, &mut notes, errors);
+        let observed_nodes = observed_nodes::resolve(file, &mut cluster, &mut notes, errors);
+        prices::apply(&mut cluster, !observed_nodes.is_empty(), &mut notes);
         cluster.settle_max_pods(&self.vpc_cni);
         ResolvedCluster { cluster, observed_nodes, notes }
     }

@@ -3,8 +3,9 @@
 use crate::tables::fields::Fields;
 use sim_eks::objects::ScoringStrategy;
 
-/// Returns the cluster's scoring strategy (`strategy`), overridden by the keys in the `[scoring_strategy]` table.
-pub(super) fn resolve(file: &Fields, mut strategy: ScoringStrategy) -> ScoringStrategy {
+/// Reads the `scoring_strategy` table.
+pub(super) fn resolve(file: &Fields) -> ScoringStrategy {
+    let mut strategy = ScoringStrategy::default();
     let Some(fields) = file.table("scoring_strategy") else { return strategy };
     let weight = |key: &str, current: u32| fields.count(key).map_or(current, |weight| *weight as u32);
     strategy.is_most_allocated = fields.text("type").map_or(strategy.is_most_allocated, |name| name == "MostAllocated");

@@ -3,8 +3,7 @@
 
 use crate::tables::fields::Fields;
 use sim_eks::Model;
-use sim_eks::internal::settled_sizes;
-use sim_eks::plan::{Note, NoteKind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, settled_sizes};
 
 const KEY: &str = "settled";
 
@@ -34,6 +33,6 @@ pub(super) fn resolve(file: &Fields, is_own_cluster: bool, is_built_in: bool, se
             "the node group {name} starts with {size} of its {declared} nodes, because the Cluster Autoscaler would have \
              removed the others. To keep them, raise its minimum or use --set {KEY}=false"
         );
-        plan.notes.push(Note { kind: NoteKind::Warning, place: String::new(), field: KEY.to_owned(), text });
+        model.diagnostics.push(Diagnostic::new(DiagnosticKind::RunSetup, "", KEY, text));
     }
 }

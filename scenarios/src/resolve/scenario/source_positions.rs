@@ -9,9 +9,6 @@ use std::collections::BTreeMap;
 pub(crate) struct SourcePositions<'a> {
     file: &'a Fields,
     errors: &'a Errors,
-    /// Whether `--cluster` has replaced the scenario's cluster. If so, the lines of the scenario's `cluster` table do
-    /// not describe the model.
-    is_cluster_replaced: bool,
     workload_tables: OnceCell<WorkloadTables<'a>>,
 }
 
@@ -22,8 +19,8 @@ type WorkloadTables<'a> = BTreeMap<(&'a str, &'a str), &'a Fields>;
 type KeyLocation = (String, String);
 
 impl<'a> SourcePositions<'a> {
-    pub(super) fn new(file: &'a Fields, errors: &'a Errors, is_cluster_replaced: bool) -> Self {
-        SourcePositions { file, errors, is_cluster_replaced, workload_tables: OnceCell::new() }
+    pub(super) fn new(file: &'a Fields, errors: &'a Errors) -> Self {
+        SourcePositions { file, errors, workload_tables: OnceCell::new() }
     }
 
     fn locate_key(&self, table: &Fields, key: &str) -> KeyLocation {
@@ -36,15 +33,19 @@ impl<'a> SourcePositions<'a> {
 
     /// Locates a key of `[network]`, if it is set.
     pub fn locate_network_key(&self, key: &str) -> Option<KeyLocation> {
-        self.file.table("network").filter(|network| network.has(key)).map(|network| self.locate_key(network, key))
+        self.file
+            .table("network")
+            .filter(|it| it.has(key) && !self.errors.is_from_eksctl(it.line_of(key)))
+            .map(|network| self.locate_key(network, key))
     }
 
     /// Returns the location of the first of `keys` that the node group at `index` sets. If the group sets none of them,
     /// the last of `keys` is used. Returns `None` if the scenario file does not define the group.
     pub fn locate_node_group_key(&self, index: usize, keys: &[&str]) -> Option<KeyLocation> {
-        let groups = self.file.table("cluster")?.tables("node_groups").filter(|_| !self.is_cluster_replaced)?;
+        let groups = self.file.table("cluster")?.tables("node_groups")?;
         let group = groups.get(index)?;
-        keys.iter().find(|key| group.has(key)).or(keys.last()).map(|key| self.locate_key(group, key))
+        let key = keys.iter().find(|key| group.has(key)).or(keys.last())?;
+        (!self.errors.is_from_eksctl(group.line_of(key))).then(|| self.locate_key(group, key))
     }
 
     /// Returns the source position of a NodePool's key. Returns an empty string for a default NodePool, which no file

@@ -27,9 +27,10 @@ use network::{
     read_vpc_endpoint_loss, read_zone_latency,
 };
 use sim_eks::Parameters;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{
-    Change, Client, Cluster, NodeGroup, Note, NoteKind, PlannedWorkload, Step, StsFailureMode, Webhook,
-    WebhookFailureMode, WorkloadClient,
+    Change, Client, Cluster, NodeGroup, PlannedWorkload, Step, StsFailureMode, Webhook, WebhookFailureMode,
+    WorkloadClient,
 };
 use sim_eks::quantity::show_duration;
 use sim_kernel::internal::CompactSort;
@@ -85,7 +86,7 @@ pub(crate) struct MarkedSteps {
 pub(crate) fn resolve(
     file: &Fields,
     context: &StepContext<'_>,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> (Vec<Step>, MarkedSteps) {
     let mut steps = Vec::new();
@@ -149,7 +150,7 @@ fn checked_start_time(
     fields: &Fields,
     at: SimDuration,
     context: &StepContext<'_>,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Option<SimTime> {
     let key = if fields.has("after") { "after" } else { "at" };
@@ -161,7 +162,7 @@ fn checked_start_time(
     }
     let mut warn = |key: &str, text: String| {
         let place = errors.format_position(fields.line_of(key));
-        notes.push(Note { kind: NoteKind::Warning, place, field: fields.key_path(key), text });
+        notes.push(Diagnostic::new(DiagnosticKind::RunSetup, place, fields.key_path(key), text));
     };
     // Warn only if the user set `warm_up`. The default warm-up needs no warning, because it is shortened to end before
     // the first fault or change.
@@ -180,7 +181,7 @@ fn checked_start_time(
 fn read_change(
     fields: &Fields,
     context: &StepContext<'_>,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Option<Change> {
     if fields.duration("duration").is_some_and(|duration| duration.as_nanos() == 0) {

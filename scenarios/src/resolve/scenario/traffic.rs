@@ -29,11 +29,12 @@ use crate::text::problem::{did_you_mean, quoted, truncated_input};
 use calls::DeclaredCall;
 use operations::Operations;
 use proxies::{PathResolver, Proxies};
+use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::traffic::{Demand, Source};
-use sim_eks::plan::{Change, ChaosFault, Note, NoteKind};
+use sim_eks::plan::{Change, ChaosFault};
 use sim_eks::record::{is_about_requests, request_measures, traffic_measures};
 use sim_eks::spec::{Spec, StepSpec};
-use sim_eks::{Model, Plan};
 use sim_kernel::internal::SortedMap;
 use std::path::Path;
 use target_directory::TargetDirectory;
@@ -85,8 +86,8 @@ fn tables<'f>(file: &'f Fields, key: &str) -> &'f [Fields] {
     file.tables(key).map_or(&[], Vec::as_slice)
 }
 
-fn note_assumption(notes: &mut Vec<Note>, field: impl Into<String>, text: String) {
-    notes.push(Note { kind: NoteKind::Filled, place: String::new(), field: field.into(), text });
+fn note_assumption(notes: &mut Vec<Diagnostic>, field: impl Into<String>, text: String) {
+    notes.push(Diagnostic::new(DiagnosticKind::AppliedDefault, "", field, text));
 }
 
 /// Reads the traffic sources, load balancers and calls into the model.
@@ -101,7 +102,7 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     let deployment_tables = tables_by_deployment(file, &plan.deployments);
     let mut paths = PathResolver::new(file, &deployment_tables, &proxies, &directory, (&names, &balancers), errors);
     for fields in tables(file, "traffic") {
-        let demand = demand::read(fields, folder, plan.duration, &mut plan.notes, errors);
+        let demand = demand::read(fields, folder, plan.duration, &mut plan.diagnostics, errors);
         let client = values::read_client_policy(fields, errors);
         let balancers_before = plan.traffic.load_balancers.len();
         let entry = paths.resolve_source_path(fields, plan, errors);
@@ -255,12 +256,16 @@ fn check_traffic_objectives(file: &Fields, plan: &Model, errors: &mut Errors) {
 }
 
 /// Adds the default availability objective, unless the plan already has an objective on a request metric.
-fn add_default_objective(plan: &mut Plan, errors: &mut Errors) {
-    if plan.objectives.iter().any(|objective| is_about_requests(&objective.measure)) {
+fn add_default_objective(model: &mut Model, errors: &mut Errors) {
+    if model.objectives.iter().any(|objective| is_about_requests(&objective.measure)) {
         return;
     }
     let (path, text) = DEFAULT_OBJECTIVE;
     let leaf = FlattenedEntry { line: 0.into(), path: path.to_owned(), text: text.to_owned() };
-    plan.objectives.splice(..0, super::objectives::resolve(&[leaf], (&[], &[]), errors));
-    note_assumption(&mut plan.notes, "objectives", format!("{path} {text}, because no objective covers requests"));
+    model.objectives.splice(..0, super::objectives::resolve(&[leaf], (&[], &[]), errors));
+    note_assumption(
+        &mut model.diagnostics,
+        "objectives",
+        format!("{path} {text}, because no objective covers requests"),
+    );
 }

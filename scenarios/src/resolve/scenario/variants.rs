@@ -6,7 +6,9 @@ use crate::tables::set_overrides::{self, KeyOverride};
 use crate::tables::tree::{Item, Line, Node};
 use crate::tables::variant_lists::{DroppedEntries, dropped_entries, merge_lists};
 use crate::text::problem::{InputError, quoted};
-use sim_eks::plan::{Network, Note, NoteKind, Plan, Variant};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::plan::{Network, Plan, Variant};
+use sim_eks::plan::{Note, NoteKind};
 
 /// The maximum number of variants. More variants are hard to compare side by side, so they call for a parameter sweep.
 const VARIANTS_MAX: usize = 8;
@@ -51,14 +53,14 @@ impl VariantSource {
     }
 
     /// Returns the warning that the variant's lists could not be merged with the scenario's.
-    pub fn merge_failure_warning(&self, error: &InputError) -> Note {
+    pub fn merge_failure_warning(&self, error: &InputError) -> Diagnostic {
         let text = format!(
             "the lists of the variant {} replace the scenario's lists because merging them fails: {}: {}",
             quoted(&self.name),
             error.field,
             error.problem
         );
-        Note { kind: NoteKind::Warning, place: self.source_position.clone(), field: self.key_path.clone(), text }
+        Diagnostic::new(DiagnosticKind::RunSetup, self.source_position.clone(), self.key_path.clone(), text)
     }
 }
 
@@ -91,7 +93,7 @@ pub(crate) fn read(
     file: &Fields,
     tree: &Item,
     is_user_cluster: bool,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Vec<VariantSource> {
     let tables = file.tables("variants").map_or(&[][..], Vec::as_slice);
@@ -116,7 +118,7 @@ pub(crate) fn read(
                 "the variant {} is skipped because it changes the cluster, and your own cluster is used",
                 quoted(name)
             );
-            notes.push(Note { kind: NoteKind::Warning, place, field: table.key_path("cluster"), text });
+            notes.push(Diagnostic::new(DiagnosticKind::RunSetup, place, table.key_path("cluster"), text));
         } else if !errors.has_error_under(&table.path) {
             let overrides = without_keys(overrides, &["name"]);
             // If the variant has its own objectives, leave out the scenario's objectives here. `attach_to_base_plan`
@@ -144,14 +146,14 @@ pub(crate) fn read(
 }
 
 /// Returns a note that lists the scenario's entries that are missing from a variant.
-fn dropped_entries_note(dropped: DroppedEntries, variant: &str, table: &Fields, errors: &Errors) -> Note {
+fn dropped_entries_note(dropped: DroppedEntries, variant: &str, table: &Fields, errors: &Errors) -> Diagnostic {
     let (kind, hint) = match dropped.is_workload_or_traffic {
-        true => (NoteKind::Warning, "; list them in the variant to keep them"),
-        false => (NoteKind::Filled, ""),
+        true => (DiagnosticKind::RunSetup, "; list them in the variant to keep them"),
+        false => (DiagnosticKind::AppliedDefault, ""),
     };
     let text = format!("the variant {} drops {} from the scenario{hint}", quoted(variant), dropped.names);
     let place = errors.format_position(dropped.line);
-    Note { kind, place, field: table.key_path(&dropped.list_path), text }
+    Diagnostic::new(kind, place, table.key_path(&dropped.list_path), text)
 }
 
 /// Attaches the variants to the base plan. The notes of each variant move to the base plan, except for duplicates.

@@ -3,7 +3,9 @@
 
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
+use sim_eks::Model;
 use sim_eks::Plan;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::show_duration;
 use sim_kernel::{SimDuration, SimTime};
@@ -12,25 +14,28 @@ const WARM_UP_KEY: &str = "warm_up";
 const MAX_DEFAULT_WARM_UP: SimDuration = SimDuration::from_secs(300);
 
 /// Returns the default warm-up and a note about it. [`adjust_for_early_events`] may shorten this warm-up later.
-pub(super) fn default_for_duration(duration: SimDuration) -> (SimDuration, Note) {
+pub(super) fn default_for_duration(duration: SimDuration) -> (SimDuration, Diagnostic) {
     let tenth = (duration / 10).min(MAX_DEFAULT_WARM_UP);
     let text = format!("{} (a tenth of the duration, at most 5m)", show_duration(tenth));
-    (tenth, Note { kind: NoteKind::Filled, place: String::new(), field: WARM_UP_KEY.to_owned(), text })
+    (tenth, Diagnostic::new(DiagnosticKind::AppliedDefault, "", WARM_UP_KEY, text))
 }
 
 /// Shortens a default warm-up to end before the first event. An explicit warm-up is kept, with a warning if it hides a
 /// change in traffic. Hidden faults and cluster changes get their warning from the code that reads them.
-pub(super) fn adjust_for_early_events(file: &Fields, plan: &mut Plan, first_step: Option<SimTime>, errors: &Errors) {
-    let traffic = traffic_changes(file, plan);
-    let end = SimTime::ZERO + plan.warm_up;
+pub(super) fn adjust_for_early_events(file: &Fields, model: &mut Model, first_step: Option<SimTime>, errors: &Errors) {
+    let traffic = traffic_changes(file, model);
+    let end = SimTime::ZERO + model.warm_up;
     if !file.has(WARM_UP_KEY) {
-        let jobs = plan.deployments.iter().filter_map(|workload| Some(workload.control.job.as_ref()?.created));
+        let jobs = model.deployments.iter().filter_map(|workload| Some(workload.control.job.as_ref()?.created));
         let steps = first_step.into_iter().chain(jobs.filter(|created| *created > SimTime::ZERO));
         let first = steps.chain(traffic.iter().map(|(at, _)| *at)).min();
         // End the warm-up halfway to the first event. The metrics then include some normal operation before the event,
         // as well as the requests that are in flight when the event occurs.
         if let Some(first) = first.filter(|first| *first <= end) {
-            shorten(plan, (first - SimTime::ZERO) / 2);
+            model.warm_up = (first - SimTime::ZERO) / 2;
+            for note in model.diagnostics.iter_mut().filter(|note| note.object == WARM_UP_KEY) {
+                note.text = describe_shortened(model.plan.warm_up);
+            }
         }
         return;
     }
@@ -38,9 +43,9 @@ pub(super) fn adjust_for_early_events(file: &Fields, plan: &mut Plan, first_step
         traffic.into_iter().filter(|(at, _)| *at < end).map(|(_, description)| description).collect();
     if !hidden.is_empty() {
         let text =
-            format!("metrics exclude the first {}, which hides {}", show_duration(plan.warm_up), hidden.join(" and "));
+            format!("metrics exclude the first {}, which hides {}", show_duration(model.warm_up), hidden.join(" and "));
         let place = errors.format_position(file.line_of(WARM_UP_KEY));
-        plan.notes.push(Note { kind: NoteKind::Warning, place, field: WARM_UP_KEY.to_owned(), text });
+        model.diagnostics.push(Diagnostic::new(DiagnosticKind::RunSetup, place, WARM_UP_KEY, text));
     }
 }
 
@@ -64,11 +69,12 @@ fn is_default_warm_up_note(note: &Note) -> bool {
 fn shorten(plan: &mut Plan, warm_up: SimDuration) {
     plan.warm_up = warm_up;
     for note in plan.notes.iter_mut().filter(|note| is_default_warm_up_note(note)) {
-        note.text = format!(
-            "{}, shortened so that it hides no fault, change, spike, ramp or recorded rate",
-            show_duration(warm_up)
-        );
+        note.text = describe_shortened(warm_up);
     }
+}
+
+fn describe_shortened(warm_up: SimDuration) -> String {
+    format!("{}, shortened so that it hides no fault, change, spike, ramp or recorded rate", show_duration(warm_up))
 }
 
 /// Gives all plans in a comparison the same warm-up, namely the shortest one. Does nothing if any plan sets its warm-up

@@ -10,9 +10,10 @@ use super::scheduling;
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use crate::text::problem::quoted;
 use crate::text::quantity::show_memory;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{
-    Amount, Client, ClientLocation, Cluster, DaemonSet, DisruptionBudget, ExternalClient, HpaSettings, NodeGroup, Note,
-    NoteKind, PlannedWorkload, PodMemory, PodStart, PodTerm, SYSTEM_CLUSTER_CRITICAL, SYSTEM_NODE_CRITICAL,
+    Amount, Client, ClientLocation, Cluster, DaemonSet, DisruptionBudget, ExternalClient, HpaSettings, NodeGroup,
+    PlannedWorkload, PodMemory, PodStart, PodTerm, SYSTEM_CLUSTER_CRITICAL, SYSTEM_NODE_CRITICAL,
     SchedulingConstraints, Selection, TaintEffect, Toleration, Topology, WorkloadCall, WorkloadClient, WorkloadKind,
     WorkloadSettings,
 };
@@ -44,7 +45,7 @@ pub(crate) fn read_or_generate_deployments(
     file: &Fields,
     cluster: &Cluster,
     has_pods: bool,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Vec<PlannedWorkload> {
     let mut deployments = Vec::new();
@@ -74,7 +75,7 @@ pub(crate) fn add_coredns(
     file: &Fields,
     has_only_auto_mode: bool,
     deployments: &mut Vec<PlannedWorkload>,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) {
     let is_coredns = |deployment: &PlannedWorkload| deployment.namespace == "kube-system" && deployment.name == COREDNS;
@@ -110,8 +111,8 @@ fn configure_coredns(add_on: &mut PlannedWorkload, fields: &Fields, errors: &mut
     }
 }
 
-fn note_default(notes: &mut Vec<Note>, field: &str, text: String) {
-    notes.push(Note { kind: NoteKind::Filled, place: String::new(), field: field.to_owned(), text });
+fn note_default(notes: &mut Vec<Diagnostic>, field: &str, text: String) {
+    notes.push(Diagnostic::new(DiagnosticKind::AppliedDefault, "", field, text));
 }
 
 fn read_deployment(
@@ -352,7 +353,7 @@ fn generate_workload(
     fields: &Fields,
     cluster: &Cluster,
     (has_pods, may_launch): (bool, bool),
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
 ) -> Option<Vec<PlannedWorkload>> {
     let default = if has_pods { 0 } else { DEFAULT_PODS_PER_NODE };
     let pods_per_node = fields.count("pods_per_node").copied().unwrap_or(default);
@@ -564,7 +565,7 @@ fn is_in_cluster_client_class(class: &str) -> bool {
 
 /// Reads the API clients outside the cluster. The default is one administrator and one CI system. It applies if
 /// `clients` is absent, or if all its entries were derived from imported metrics.
-pub(crate) fn read_external_clients(file: &Fields, notes: &mut Vec<Note>, errors: &mut Errors) -> Vec<Client> {
+pub(crate) fn read_external_clients(file: &Fields, notes: &mut Vec<Diagnostic>, errors: &mut Errors) -> Vec<Client> {
     let is_user_defined = |fields: &Fields| fields.flag("measured") != Some(&true);
     let Some(listed) = file.tables("clients").filter(|all| all.is_empty() || all.iter().any(is_user_defined)) else {
         if !file.is_invalid("clients") {

@@ -90,6 +90,12 @@ pub(super) static NETWORK: TableSchema = TableSchema {
         FREE_ADDRESSES,
         key("connected", Tables(&CONNECTED_NETWORK), Derived("none"), "Networks with a private connection to the VPC."),
         SECURITY_GROUPS,
+        key("fully_private", Flag, Default("false"), "Whether VPC endpoints replace the public subnets and NAT."),
+        key("service_cidr", Text, Derived("as EKS chooses it"), "The CIDR block of the ClusterIPs."),
+        key("control_plane_private", Flag, Default("false"), "Whether EKS uses only the private default subnets."),
+        key("control_plane_security_groups", Texts, Derived("eksctl's"), "The control plane's additional groups."),
+        key("shared_node_security_group", Text, Derived("eksctl's"), "The group that self-managed nodes share."),
+        key("shared_node_rules", Flag, Default("true"), "Whether that group and the cluster's admit each other."),
         key(
             "subnets",
             Tables(&SUBNET),
@@ -106,7 +112,7 @@ pub(super) static NETWORK: TableSchema = TableSchema {
             "unknown",
             Texts,
             Derived("none"),
-            "The settings that no input file described: \"nat\", \"access\". Until that key is set, a run assumes one NAT gateway per zone or a public endpoint, and warns.",
+            "The settings that no input file described: \"nat\", \"access\", \"nat_addresses\". Until that is set, a run assumes one NAT gateway per zone, a public endpoint or allowed addresses, and warns.",
         ),
     ],
 };
@@ -185,6 +191,7 @@ pub(super) static CONNECTED_NETWORK: TableSchema = TableSchema {
         key("name", Text, Required, "The name that a client's place can refer to."),
         key("kind", OneOf(&["vpn", "direct-connect", "peering"]), Default("vpn"), "The connection type."),
         key("cidr", Text, Required, "The CIDR block. It must not overlap the VPC's."),
+        key("private_only", Flag, Default("false"), "Whether only private subnets have a route to it."),
     ],
 };
 

@@ -10,7 +10,7 @@ use super::{
 use crate::tables::format::{CHANGE_KINDS, COMMON_STEP_KEYS, FAULT_KINDS, IfAbsent, Key, TableSchema};
 use crate::tables::tree::{Item, Line, Node};
 use crate::text::problem::{quoted, truncated_input};
-use sim_eks::plan::{Note, NoteKind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_kernel::SimDuration;
 use std::path::PathBuf;
@@ -275,7 +275,7 @@ pub(crate) fn append_steps_to_title(scenario: &mut Item, overrides: &[KeyOverrid
 
 /// Lengthens the run to give the cluster time to recover from the faults and changes on the command line. Returns a
 /// note if the duration changed. A duration from `--set` is never changed.
-pub(crate) fn extend_run_for_recovery(scenario: &mut Item, overrides: &[KeyOverride]) -> Option<Note> {
+pub(crate) fn extend_run_for_recovery(scenario: &mut Item, overrides: &[KeyOverride]) -> Option<Diagnostic> {
     if overrides.iter().any(|set| set.segments == ["duration"]) {
         return None;
     }
@@ -286,7 +286,7 @@ pub(crate) fn extend_run_for_recovery(scenario: &mut Item, overrides: &[KeyOverr
     }
     insert_value(scenario, "duration", Item { line, node: Node::Text(show_duration(needed)) });
     let text = format!("{}, to include the recovery from the added faults and changes", show_duration(needed));
-    Some(Note { kind: NoteKind::Filled, place: String::new(), field: "duration".to_owned(), text })
+    Some(Diagnostic::new(DiagnosticKind::AppliedDefault, "", "duration", text))
 }
 
 /// Returns the time by which the cluster should have recovered from a fault or change, including all its repetitions.

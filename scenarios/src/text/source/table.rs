@@ -16,8 +16,7 @@ pub(crate) use time::{TimeFormatDetector, TimeParser, is_date, is_time_of_day, p
 
 use crate::text::problem::{InputError, expected_found_message, quoted, truncated_input};
 use csv::{ReaderBuilder, StringRecord};
-use sim_eks::internal::{ListStyle, short_list};
-use sim_eks::plan::NoteKind;
+use sim_eks::internal::{DiagnosticKind, ListStyle, short_list};
 use std::path::Path;
 
 /// The number of errors after which reading stops.
@@ -33,7 +32,7 @@ const TOTALS_LABELS: [&str; 5] = ["total", "totals", "grand total", "sum", "aver
 const COMMENT_COLUMNS: [&str; 7] = ["", "comment", "comments", "note", "notes", "description", "remark"];
 
 /// The kind and text of a note about a file. The caller adds the file name.
-pub(crate) type FileNote = (NoteKind, String);
+pub(crate) type FileNote = (DiagnosticKind, String);
 
 /// A CSV file whose header has been found.
 pub(crate) struct Table<'t> {
@@ -223,8 +222,9 @@ impl<'t> Table<'t> {
         let others = (0..self.column_names.len())
             .filter(|column| !used_columns.contains(column) && !self.column_names[*column].is_empty());
         let others: Vec<String> = others.map(|column| self.column_display_name(column)).collect();
-        (!others.is_empty())
-            .then(|| (NoteKind::NotModelled, format!("these columns are ignored: {}", summarize_name_list(&others))))
+        (!others.is_empty()).then(|| {
+            (DiagnosticKind::NotModeled, format!("these columns are ignored: {}", summarize_name_list(&others)))
+        })
     }
 
     /// Returns the file name without its directory, for notes.
@@ -261,7 +261,7 @@ pub(crate) fn is_totals_label(cell: &str) -> bool {
 
 /// Returns the warning that a totals row is skipped.
 pub(crate) fn skipped_totals_warning(line: usize) -> FileNote {
-    (NoteKind::Warning, format!("line {line} is skipped because its name suggests a totals row"))
+    (DiagnosticKind::Assumption, format!("line {line} is skipped because its name suggests a totals row"))
 }
 
 /// Normalizes a column name: `Time (s)` becomes `time_s`, and `USD/hour` becomes `usd_per_hour`.

@@ -225,11 +225,11 @@ fn edit_node_group(
             group.set(&["volumeSize"], setting.parse_integer().ok()?)
         }
         // eksctl rejects this key in a managed group that has its own launch template or AMI.
-        ("maxPodsPerNode", _)
+        ("maxPodsPerNode" | "allocatable", value)
             if !is_managed
                 || !(group.get("launchTemplate").exists() || group.get("ami").text().starts_with("ami-")) =>
         {
-            group.set(&["maxPodsPerNode"], setting.parse_integer().ok()?)
+            group.set(&["maxPodsPerNode"], value.rsplit("pods=").next()?.parse::<u64>().ok()?)
         }
         ("cpu_credits", mode) if !is_managed => group.set(&["cpuCredits"], mode),
         ("max_unavailable", _) if is_managed => {

@@ -7,7 +7,7 @@ use sim_kernel::{Digest, SimTime};
 impl Model {
     /// Returns a copy of the model whose node groups have only their first offering. Offering IDs are not valid in it.
     pub(crate) fn without_further_offerings(&self) -> Model {
-        let Model { plan, objects, variant_objects, collection, memo } = self;
+        let Model { plan, objects, variant_objects, collection, diagnostics, memo } = self;
         let plan = Plan {
             cluster: cluster_without_further_offerings(&plan.cluster),
             scenario: plan.scenario.clone(),
@@ -33,7 +33,14 @@ impl Model {
             ..*plan
         };
         let (objects, variant_objects) = (objects.clone(), variant_objects.clone());
-        Model { plan, objects, variant_objects, collection: *collection, memo: memo.clone() }
+        Model {
+            plan,
+            objects,
+            variant_objects,
+            collection: *collection,
+            diagnostics: diagnostics.clone(),
+            memo: memo.clone(),
+        }
     }
 
     /// Returns a digest that distinguishes the same models as [`Model::hash`], and is faster to compute. Its value may

@@ -63,6 +63,10 @@ pub enum DefectKind {
     BlockedUpgrade,
     /// A limit of the cluster, such as etcd's quota or a subnet, is nearly used up.
     ThinMargin,
+    /// The input shows that an object cannot work. The `reason` is the kind of the diagnostic.
+    CannotWork,
+    /// The simulation leaves out harm that the input makes likely. The `reason` is the kind of the diagnostic.
+    NotJudged,
 }
 
 /// What a [`Defect`] does to a verdict, the most severe first.
@@ -80,7 +84,7 @@ pub enum Severity {
 }
 
 impl DefectKind {
-    /// The name of each kind in scenario files and in the names of weaknesses.
+    /// The names in scenario files and in the names of weaknesses, without the kinds that diagnostics give.
     pub const NAMES: [(DefectKind, &'static str); 15] = [
         (DefectKind::NotReady, "not-ready"),
         (DefectKind::PendingPods, "pending-pods"),
@@ -99,9 +103,13 @@ impl DefectKind {
         (DefectKind::ThinMargin, "thin-margin"),
     ];
 
-    /// Returns the kind's entry in [`DefectKind::NAMES`].
+    /// Returns the name of the kind.
     pub fn name(self) -> &'static str {
-        Self::NAMES[self as usize].1
+        match self {
+            DefectKind::CannotWork => "cannot-work",
+            DefectKind::NotJudged => "not-judged",
+            _ => Self::NAMES[self as usize].1,
+        }
     }
 
     /// Returns whether a dump shows it in the status of a workload or its pods.

@@ -1,6 +1,7 @@
 //! A cluster's network: its VPC, subnets, routes, security groups and API endpoint access.
 
 mod eksctl_vpc;
+pub(crate) mod unknown_addresses;
 
 use super::{Zone, ZoneId};
 pub use eksctl_vpc::{NatMode, NodeSecurity, VpcLayout};
@@ -244,7 +245,7 @@ impl Connection {
 impl Default for ClientLocation {
     /// Returns an internet location in a range reserved for documentation (RFC 5737).
     fn default() -> Self {
-        ClientLocation::Internet(IpAddr::V4([198, 51, 100, 1].into()))
+        ClientLocation::Internet(unknown_addresses::OF_CLIENT)
     }
 }
 
@@ -303,7 +304,8 @@ impl fmt::Display for EndpointAccess {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.name())?;
         if self.public && !self.admits_all() {
-            let list: Vec<String> = self.public_cidrs.iter().map(IpNet::to_string).collect();
+            let mut list: Vec<String> = self.public_cidrs.iter().map(unknown_addresses::show_address).collect();
+            list.dedup();
             write!(f, " (public from {})", list.join(", "))?;
         }
         Ok(())
@@ -425,6 +427,7 @@ impl Network {
     /// Describes a client's location.
     pub fn describe_place(&self, place: &ClientLocation) -> String {
         match place {
+            ClientLocation::Internet(unknown_addresses::OF_CLIENT) => "on the internet".to_owned(),
             ClientLocation::Internet(address) => format!("on the internet, {address}"),
             ClientLocation::Connected { network, address } => {
                 let name = self.connected.get(*network).map_or("?", |network| network.name.as_str());

@@ -1,5 +1,6 @@
 //! The result of tracing a network connection: the hops, and the routes and rules that allow or block the connection.
 
+use crate::plan::network::unknown_addresses::show_address;
 use crate::plan::{Family, ZoneId};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -109,8 +110,8 @@ impl BlockReason {
                  through a NAT gateway and add its address, or enable private access"
                     .to_owned()
             }
-            BlockReason::NotListed { address } if address.contains('/') => {
-                format!("add {address} to publicAccessCidrs")
+            BlockReason::NotListed { address } if address.contains('/') || show_address(address) != *address => {
+                format!("add {} to publicAccessCidrs", show_address(address))
             }
             BlockReason::NotListed { address } => {
                 let bits = if address.contains(':') { 128 } else { 32 };
@@ -144,7 +145,9 @@ impl fmt::Display for BlockReason {
             BlockReason::NotListed { address } if address.is_empty() => {
                 write!(f, "publicAccessCidrs does not include the public IP addresses of these hosts")
             }
-            BlockReason::NotListed { address } => write!(f, "publicAccessCidrs does not include {address}"),
+            BlockReason::NotListed { address } => {
+                write!(f, "publicAccessCidrs does not include {}", show_address(address))
+            }
             BlockReason::NoRoute { subnet, to } => write!(f, "{subnet} has no route to {to}"),
             BlockReason::NotRoutable { from } => write!(f, "private IP addresses are not routable from {from}"),
             BlockReason::NoRuleInbound { groups, source, port } => {

@@ -1,4 +1,5 @@
-//! What a note about the input is about. A stored [`Note`] says so only in its `field`, which no other code interprets.
+//! What a note of a stored plan is about, for ordering and wording a report. Such a [`Note`] has lost the kind of its
+//! diagnostic, and says so only in its `field`.
 
 use super::Spec;
 use crate::plan::{Note, NoteKind};

@@ -700,7 +700,7 @@ fn locking_out_all_nodes_evicts_no_pods() {
     assert_eq!(final_ready_node_count(&record), 0.0);
     assert_eq!(metric_value(&record, "pods.evicted"), 0.0);
     assert_eq!(metric_value(&record, "workload.availability"), 1.0, "kube-proxies keep their last rules");
-    assert!(find_timeline_event(&record, "publicAccessCidrs does not include 203.0.113.1").is_some());
+    assert!(find_timeline_event(&record, "publicAccessCidrs does not include a NAT gateway's address").is_some());
     let repaired = locked_out.at(40, repair).with_duration_minutes(75).run_to_end();
     assert_eq!(final_ready_node_count(&repaired), 9.0);
 }

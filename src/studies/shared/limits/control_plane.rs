@@ -1,6 +1,5 @@
 //! The limits of the control plane: the API servers, etcd, and the rates at which pods are created and scheduled.
 
-use super::data_plane::is_set;
 use super::limit::{Kind, Usage};
 use sim_eks::api_op::Level;
 use sim_eks::internal::{ClusterSize, ControlPlaneDemand, RequestStream, control_plane_parameters};
@@ -121,14 +120,14 @@ fn pod_rate_usage(model: &Model, parameters: &Parameters, size: ClusterSize) -> 
         let observed = today.filter(|_| is_measured && tier >= model.parameters.control_plane.tier);
         if is_known { usage } else { usage.against_default(observed) }.known_if(today.is_some())
     };
-    let is_scheduling_known = is_set(model, "scheduler.qps") || tier != Tier::Standard;
+    let is_scheduling_known = model.is_stated("scheduler.qps") || tier != Tier::Standard;
     [
         usage(
             Kind::PodCreation,
             "pod creation rate",
             by_controller,
             parameters.controllers.qps,
-            is_set(model, "controllers.qps"),
+            model.is_stated("controllers.qps"),
         ),
         usage(Kind::PodScheduling, "pod scheduling rate", all, parameters.scheduler.qps, is_scheduling_known),
     ]

@@ -114,14 +114,14 @@ impl DataPlane {
                 limits.vcpus as f64,
                 PODS_STAY_PENDING,
             );
-            usage.push(vcpus.known_if(is_set(model, "fargate.vcpus")));
+            usage.push(vcpus.known_if(model.is_stated("fargate.vcpus")));
             let creations = super::control_plane::pod_creations_per_s(model, growth);
             let launches = creations.unwrap_or(0.0) * fargate_pods as f64 / workload_pods.max(1) as f64;
             let rate = limits.launch_rate.min(limits.cluster_rate);
             let launches =
                 Usage::new(Kind::FargateLaunches, "Fargate launch rate", launches, rate, "new pods wait ever longer");
             let observed = model.objects.api_load.observed.pod_creations_per_s.map(|_| launches.needed / growth);
-            let is_stated = is_set(model, "fargate.launch_rate") || is_set(model, "fargate.cluster_rate");
+            let is_stated = model.is_stated("fargate.launch_rate") || model.is_stated("fargate.cluster_rate");
             usage.push(
                 if is_stated { launches } else { launches.against_default(observed) }.known_if(creations.is_some()),
             );
@@ -206,11 +206,6 @@ pub(super) fn replicas_of(model: &Model) -> Vec<u32> {
     model.deployments.iter().map(|workload| workload.replicas).collect()
 }
 
-/// Returns whether the user has set a parameter.
-pub(crate) fn is_set(model: &Model, path: &str) -> bool {
-    model.settings.iter().any(|setting| setting.path == path)
-}
-
 /// Returns the use of each subnet that has nodes. `fargate` has the profile and the pods of each workload on Fargate.
 fn subnet_usage(model: &Model, groups: &[GroupLoad], fargate: &[(usize, u64)]) -> Vec<Usage> {
     let (cluster, cni) = (&model.cluster, &model.parameters.vpc_cni);
@@ -257,7 +252,7 @@ fn dns_usage(model: &Model, replicas: &[u32], pods: u64, nodes: u64) -> Vec<Usag
             servers.min(nodes as f64),
         ),
     ];
-    let is_known = is_set(model, "coredns.names_per_second");
+    let is_known = model.is_stated("coredns.names_per_second");
     limits
         .map(|(kind, name, needed, servers)| {
             Usage::new(kind, name, needed, servers, "lookups time out").known_if(is_known)

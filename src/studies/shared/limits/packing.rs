@@ -6,6 +6,7 @@
 //! which is too slow for the hundreds of growth factors that are tried here.
 
 use crate::studies::shared::pod_limit::usable_pod_slots;
+use scenarios::internal::is_application;
 use scenarios::internal::serves_daemon_set;
 use sim_eks::internal::{AddressPool, PoolSettings};
 use sim_eks::plan::{NodeGroup, Offering};
@@ -120,10 +121,7 @@ impl Packer {
         let max_nodes: Vec<Option<u32>> = max_nodes.collect();
         // A pod that its volume holds in one zone does not set that zone's group apart.
         let mut applications = vec![Vec::new(); max_nodes.len()];
-        for &index in order
-            .iter()
-            .filter(|it| scenarios::is_application(&model.deployments[**it]) && !spec.workload(**it).has_zonal_volume())
-        {
+        for &index in order.iter().filter(|it| is_application(model, **it) && !spec.workload(**it).has_zonal_volume()) {
             capacity.pods[index].fits.iter().for_each(|kind| applications[capacity.nodes[*kind].group].push(index));
         }
         applications.iter_mut().for_each(Vec::dedup);

@@ -8,6 +8,7 @@ use super::{Edit, Effort, RemedyKind, Target, Trait, format_names, quote_path_se
 use reports::diagnosis::Subject;
 use scenarios::internal::is_stand_in_client;
 use sim_eks::Model;
+use sim_eks::internal::is_unknown_address;
 use sim_eks::plan::{Client, ClientLocation, EndpointAccess, Network, Peer, Rule, Subnet};
 use sim_eks::spec::Spec;
 use std::net::IpAddr;
@@ -144,9 +145,14 @@ fn extend_public_access_cidrs(target: &Target<'_>) -> Edit {
 fn extended_ranges(target: &Target<'_>, access: &EndpointAccess) -> Option<(String, String)> {
     let model = target.model;
     let is_refused = |address: IpAddr| access.public && !access.public_cidrs.iter().any(|cidr| cidr.contains(&address));
-    let (mut names, mut ranges) = (Vec::new(), Vec::from_iter(access.public_cidrs.iter().map(ToString::to_string)));
-    if !access.private && model.cluster.network.nat_gateways.iter().any(|nat| is_refused(nat.address)) {
+    let gateways = &model.cluster.network.nat_gateways;
+    let is_placeholder = |address| is_unknown_address(address) && gateways.iter().any(|nat| nat.address == address);
+    let known = access.public_cidrs.iter().filter(|cidr| !is_placeholder(cidr.addr()));
+    let (mut names, mut ranges) = (Vec::new(), Vec::from_iter(known.map(ToString::to_string)));
+    if !access.private && gateways.iter().any(|nat| is_refused(nat.address)) {
         names.push("the NAT gateways".to_owned());
+    }
+    if !names.is_empty() || ranges.len() < access.public_cidrs.len() {
         ranges.push("nat-gateways".to_owned());
     }
     let has_api_objective =

@@ -6,6 +6,7 @@ use super::target::Workload;
 use super::{Caution, Edit, Effort, RemedyKind, Target, Trait};
 use reports::diagnosis::Subject;
 use scenarios::internal::declared_name;
+use scenarios::internal::is_application;
 use sim_eks::Model;
 use sim_eks::objects::MoreReplicas;
 use sim_eks::plan::NodeGroup;
@@ -101,7 +102,7 @@ fn is_worth_resizing(target: &Target<'_>, group: &NodeGroup) -> bool {
     let has_pools = target.model.cluster.node_groups.iter().any(|group| group.pool.is_some());
     let is_named = |subject: Subject| target.diagnosed_subjects.contains(&subject);
     let depends_on_group = |workload: &Workload<'_>| {
-        (scenarios::is_application(workload) || is_named(Subject::Workload(workload.full_name())))
+        (is_application(target.model, workload.index) || is_named(Subject::Workload(workload.full_name())))
             && !workload.runs_on_node_pool()
             && workload.eligible_node_groups().any(|fitting| fitting.name == group.name)
     };

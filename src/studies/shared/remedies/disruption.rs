@@ -4,8 +4,8 @@ use super::scenario_queries::has_rollout_of;
 use super::target::Workload;
 use super::{Caution, Edit, Effort, RemedyKind, Target, Trait};
 use scenarios::internal::ReplicaSafety;
-use sim_eks::internal::NoteTopic;
-use sim_eks::internal::disruptions_allowed;
+use scenarios::internal::is_application;
+use sim_eks::internal::{NoteTopic, disruptions_allowed};
 use sim_eks::objects::LOST_NODE_TAINTS;
 use sim_eks::objects::{MoreReplicas, PodDisruptionBudget, PodSelector, UpdateStrategy};
 use sim_eks::plan::{DisruptionBudget, WorkloadKind};
@@ -122,7 +122,7 @@ fn shorter_toleration(target: &Target<'_>) -> Vec<Edit> {
             && matches!(workload.replica_safety(), ReplicaSafety::Unsafe(_));
         let is_worker = shows_requests
             && workload.control.kind == WorkloadKind::Deployment
-            && scenarios::is_application(&workload)
+            && is_application(model, workload.index)
             && !graph.receives_requests(workload.index)
             && !workload.keeps_data();
         (workload.edit(shorter_toleration_settings(workload)))

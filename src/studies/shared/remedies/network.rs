@@ -87,12 +87,8 @@ pub(super) const LOWER_POD_LIMIT: RemedyKind = RemedyKind {
     drawback: "The nodes must be replaced, and the same pods may need more nodes",
     compute_edits: |target| {
         let edit = |group: &NodeGroup| {
-            let LowerPodLimit { value, keys, eksctl_keys } = LowerPodLimit::of(target.model, group)?;
-            Some(
-                node_group_edit(group, keys)
-                    .with_fallback(node_group_edit(group, eksctl_keys))
-                    .with_display_value(value),
-            )
+            let LowerPodLimit { value, keys } = LowerPodLimit::of(target.model, group)?;
+            Some(node_group_edit(group, keys).with_display_value(value))
         };
         target.node_groups().into_iter().filter_map(edit).collect()
     },

@@ -240,8 +240,7 @@ fn switch_to_on_demand(target: &Target<'_>) -> Vec<Edit> {
 
 fn suspend_az_rebalance(model: &Model, group: &NodeGroup) -> Option<Edit> {
     let rebalances = group.pool.is_none() && group.zones.len() > 1 && !group.stays_uneven;
-    let edit =
-        node_group_edit(group, ["rebalance=false"]).with_fallback(Edit::for_cluster(["node_group.rebalance=false"]));
+    let edit = node_group_edit(group, ["rebalance=false"]);
     (rebalances && model.parameters.node_group.rebalance).then_some(edit)
 }
 
@@ -253,8 +252,7 @@ fn enable_node_auto_repair(model: &Model, group: &NodeGroup) -> Option<Edit> {
             Edit::for_object(&group.name, ["karpenter.node_repair=true"]).of(Subject::NodeGroup(group.name.clone()))
         });
     }
-    let edit = node_group_edit(group, ["auto_repair=true"])
-        .with_fallback(node_group_edit(group, ["nodeRepairConfig.enabled=true"]));
+    let edit = node_group_edit(group, ["auto_repair=true"]);
     (group.managed && !group.auto_repair).then_some(edit)
 }
 
@@ -264,8 +262,7 @@ fn raise_update_max_unavailable(model: &Model, group: &NodeGroup) -> Option<Edit
     let (index, current) = find_node_group_update(model, &group.name)?;
     let nodes = (2 * current).max(group.desired.div_ceil(3)).min(group.desired).min(100);
     let edit = match current == group.max_unavailable {
-        true => node_group_edit(group, [format!("max_unavailable={nodes}")])
-            .with_fallback(node_group_edit(group, [format!("updateConfig.maxUnavailable={nodes}")])),
+        true => node_group_edit(group, [format!("max_unavailable={nodes}")]),
         false => Edit::for_object(&group.name, [format!("changes.{index}.max_unavailable={nodes}")])
             .of(Subject::NodeGroup(group.name.clone())),
     };
@@ -276,10 +273,7 @@ fn enable_unlimited_cpu_credits(model: &Model, group: &NodeGroup) -> Option<Edit
     let configured = model.objects.cpu.node_groups.get(&group.name).and_then(|limits| limits.has_unlimited_credits);
     let instance_type = &group.preferred().instance_type;
     let is_limited = is_burstable(instance_type) && !configured.unwrap_or(!instance_type.starts_with("t2"));
-    is_limited.then(|| {
-        node_group_edit(group, ["cpu_credits=unlimited"])
-            .with_fallback(node_group_edit(group, ["cpuCredits=unlimited"]))
-    })
+    is_limited.then(|| node_group_edit(group, ["cpu_credits=unlimited"]))
 }
 
 fn larger_root_volumes(target: &Target<'_>) -> Vec<Edit> {
@@ -302,7 +296,6 @@ fn larger_root_volume(target: &Target<'_>, group: &NodeGroup, usage: Option<&Dis
     let volume = RootVolume::smallest_of(model, index)?;
     let needed = volume.gib_to_hold(on_one_node.copied().fold(0, u64::saturating_add));
     let gib = needed.next_multiple_of(STEP_GIB).max(2 * volume.gib);
-    let edit = node_group_edit(group, [format!("volume_gib={gib}")])
-        .with_fallback(node_group_edit(group, [format!("volumeSize={gib}")]));
+    let edit = node_group_edit(group, [format!("volume_gib={gib}")]);
     Some(edit.with_display_value(format!("{gib} GiB")))
 }

@@ -25,11 +25,8 @@ pub(super) const NEWER_AMI_FAMILY: RemedyKind = RemedyKind {
     effort: Effort::Rework,
     drawback: "The group must be replaced, its user data must use nodeadm, and its software must support cgroup v2",
     compute_edits: |target| {
-        let edit = |group| {
-            node_group_edit(group, ["ami_family=AmazonLinux2023"])
-                .with_fallback(node_group_edit(group, ["amiFamily=AmazonLinux2023"]))
-                .with_caution(Caution::OtherOperatingSystem)
-        };
+        let edit =
+            |group| node_group_edit(group, ["ami_family=AmazonLinux2023"]).with_caution(Caution::OtherOperatingSystem);
         target.node_groups().into_iter().map(edit).collect()
     },
 };

@@ -6,7 +6,8 @@
 use super::{
     DependencyCandidate, Object, distinct_zones, is_out_of_service, non_blank_text, read_host_names, read_zone,
 };
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::Diagnostics;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::DependencyKind;
 use sim_kernel::internal::SortedMap;
 
@@ -123,7 +124,7 @@ impl ElastiCache {
                  output of aws elasticache describe-replication-groups",
                 first.name
             );
-            diagnostics.warnings.push(Diagnostic { line: first.line, subject: "CacheClusters".to_owned(), text });
+            diagnostics.warn(DiagnosticKind::Assumption, first.line, "CacheClusters", text);
         }
         all.extend(self.replication_groups.into_values().flatten());
         all.into_iter().chain(undescribed.into_values()).chain(self.serverless_caches.into_values()).collect()

@@ -4,11 +4,11 @@
 use super::DependencyCandidate;
 use crate::known::aws_hosts::zonal_service_of;
 use crate::tables::account::Fate;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::import_notes::DEPENDENCY_COUNT_KEYS;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Line};
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
 use sim_eks::objects::DependencyKind;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
@@ -90,7 +90,7 @@ impl DependencyCandidates {
                  requests unless you add [[calls]]",
                 format_name_list(uncalled.map(|(_, name)| name.as_str()))
             );
-            diagnostics.applied_defaults.push(Diagnostic {
+            diagnostics.applied_defaults.push(Message {
                 line: self.all[*first].line,
                 subject: "dependencies".to_owned(),
                 text,
@@ -99,7 +99,7 @@ impl DependencyCandidates {
         if let Some(first) = calls.first() {
             let text = "with traffic, each request is assumed to call every database and cache in its pod's configuration \
                  once, and to fail if a call fails";
-            diagnostics.applied_defaults.push(Diagnostic {
+            diagnostics.applied_defaults.push(Message {
                 line: first.line(),
                 subject: "calls".to_owned(),
                 text: text.to_owned(),
@@ -137,11 +137,7 @@ impl DependencyCandidates {
         if let Some(first) = in_other_vpc.first() {
             let names = format_name_list(in_other_vpc.iter().map(|candidate| candidate.name.as_str()));
             let text = format!("ignored, because they are in another VPC and no workload refers to them: {names}");
-            diagnostics.applied_defaults.push(Diagnostic {
-                line: first.line,
-                subject: "dependencies".to_owned(),
-                text,
-            });
+            diagnostics.applied_defaults.push(Message { line: first.line, subject: "dependencies".to_owned(), text });
         }
         names
     }
@@ -238,8 +234,9 @@ fn warn_of_unknown_hosts<'h>(
             format_name_list(hosts.into_iter())
         );
         let needed = (described[service] + unknown[service].len()) as u64;
-        diagnostics.unknown_dependency_warnings.insert(text.clone(), (DEPENDENCY_COUNT_KEYS[service], needed));
-        diagnostics.warnings.push(Diagnostic { line, subject: "dependencies".to_owned(), text });
+        diagnostics.unknown_dependency_warnings.insert(DEPENDENCY_COUNT_KEYS[service].to_owned(), needed);
+        let warning = Diagnostic::new(DiagnosticKind::Assumption, "", "dependencies", text);
+        diagnostics.warnings.push((line, warning.about(DEPENDENCY_COUNT_KEYS[service])));
     }
 }
 

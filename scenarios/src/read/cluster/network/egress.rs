@@ -1,11 +1,12 @@
 //! Resolves each subnet's default route, and derives the scenario's NAT gateways from the routes.
 
 use super::resources::{NatGateway, Resources};
-use super::{Network, join_names, warn};
+use super::{Network, join_names};
 use crate::resolve::scenario::network::subnets::NO_GATEWAY_KEYWORD;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The default route of a subnet.
@@ -99,7 +100,12 @@ impl NatGateways {
             gateways.gateway_by_subnet.insert((*id).clone(), name);
         }
         if !guesses.is_empty() {
-            warn(diagnostics, line, "default routes", guesses.into_iter().collect::<Vec<_>>().join(". "));
+            diagnostics.warn(
+                DiagnosticKind::Assumption,
+                line,
+                "default routes",
+                guesses.into_iter().collect::<Vec<_>>().join(". "),
+            );
         }
         warn_of_isolated_subnets(network, used, diagnostics);
         let is_unknown = |id: &&String| network.default_routes[*id] == DefaultRoute::Unknown;
@@ -156,7 +162,7 @@ impl NatGateways {
                 join_names(&ids)
             )
         };
-        warn(diagnostics, line, "NAT gateways", text);
+        diagnostics.warn(DiagnosticKind::Assumption, line, "NAT gateways", text);
     }
 
     /// Returns whether the input has enough information to derive the NAT gateways.
@@ -204,7 +210,7 @@ fn warn_of_isolated_subnets(network: &Network, used: &SortedSet<&String>, diagno
         let line = network.resources.subnets[*first].line;
         let text =
             format!("the nodes in {} have no working default route and no VPC endpoint for ECR", join_names(&isolated));
-        warn(diagnostics, line, "subnets", text);
+        diagnostics.warn(DiagnosticKind::ClosedPath, line, "subnets", text);
     }
 }
 

@@ -1,11 +1,12 @@
 //! The VPC endpoints that the cluster's nodes can use.
 
+use super::join_names;
 use super::resources::{Resources, VpcEndpoint};
-use super::{join_names, warn};
 use crate::resolve::scenario::network::KARPENTER_ONLY_ENDPOINTS;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Node};
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::plan::AwsService;
 use sim_kernel::internal::SortedSet;
 
@@ -48,7 +49,7 @@ pub(super) fn write_vpc_endpoints(
             "{}: each is in only one subnet and would fail with that zone, but the simulation keeps it available",
             join_names(in_one_zone)
         );
-        warn(diagnostics, line, "VPC endpoints", text);
+        diagnostics.warn(DiagnosticKind::UnsimulatedHarm, line, "VPC endpoints", text);
     }
     network.set("vpc_endpoints", line, Node::List(services));
 }

@@ -4,10 +4,10 @@
 
 use super::super::Object;
 use super::security_groups::SecurityGroup;
-use super::warn;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use ipnet::Ipv4Net;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use std::net::Ipv4Addr;
 
@@ -87,8 +87,8 @@ impl Resources {
     pub fn import_response(&mut self, response: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
         let Some(kind) = RESPONSE_KEYS.into_iter().find(|kind| response.get(&[kind]).is_some()) else { return false };
         if response.text(&["NextToken"]).is_some() {
-            warn(
-                diagnostics,
+            diagnostics.warn(
+                DiagnosticKind::MissingInput,
                 response.line(),
                 kind,
                 "this is only one page of the list; run the command without --max-items".to_owned(),
@@ -101,7 +101,7 @@ impl Resources {
         for item in response.items(&[kind]) {
             if self.import_item(kind, item).is_none() {
                 let text = "an item has no ID, zone or CIDR block, and is ignored".to_owned();
-                warn(diagnostics, item.line(), kind, text);
+                diagnostics.warn(DiagnosticKind::IgnoredInput, item.line(), kind, text);
             }
         }
         true

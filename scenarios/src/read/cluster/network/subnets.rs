@@ -6,11 +6,12 @@
 use super::super::eks::EksResponses;
 use super::egress::{DefaultRoute, NatGateways};
 use super::subnet_usage::{self, NodeSource};
-use super::{Network, join_names, report_assumption, warn};
+use super::{Network, join_names, report_assumption};
 use crate::known::catalogue;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use sim_eks::Parameters;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The subnets that the scenario lists, and the node groups, NodePools and Fargate profiles that use each subnet.
@@ -222,7 +223,7 @@ impl<'n> SubnetLayout<'n> {
         if let Some(id) = self.subnet_ids.first().filter(|_| parameters.vpc_cni.custom_networking) {
             let text = "with custom networking, pods have their own subnets, but the simulation assigns pod IP addresses \
                  from the node subnets";
-            warn(diagnostics, resources.subnets[*id].line, "subnets", text.to_owned());
+            diagnostics.warn(DiagnosticKind::Approximation, resources.subnets[*id].line, "subnets", text.to_owned());
         }
     }
 }
@@ -244,7 +245,12 @@ fn report_multiple_subnets_per_zone(
     );
     let line = network.resources.first_response_line.unwrap_or_default();
     match with_multiple.iter().any(|(routes_differ, _)| *routes_differ) {
-        true => warn(diagnostics, line, "subnets", format!("{text}, although their default routes differ")),
+        true => diagnostics.warn(
+            DiagnosticKind::Approximation,
+            line,
+            "subnets",
+            format!("{text}, although their default routes differ"),
+        ),
         false => report_assumption(diagnostics, line, "subnets", text),
     }
 }

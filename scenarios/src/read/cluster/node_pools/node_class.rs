@@ -2,10 +2,11 @@
 
 use super::Object;
 use crate::known::catalogue::mentions_reservations;
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use crate::text::quantity::parse_memory;
+use sim_eks::internal::DiagnosticKind;
 
 /// Kubelet settings that change a node's allocatable resources.
 const KUBELET_RESERVATION_KEYS: [&str; 4] = ["podsPerCore", "kubeReserved", "systemReserved", "evictionHard"];
@@ -29,18 +30,18 @@ impl NodeClass {
                 "the kubelet setting {} is ignored, so real nodes may fit fewer pods than simulated",
                 ignored.join(", ")
             );
-            diagnostics.warnings.push(Diagnostic { line, subject: format!("{kind} {name}"), text });
+            diagnostics.warn(DiagnosticKind::PendingPods, line, format!("{kind} {name}"), text);
         }
         if class.node.peek("spec").and_then(|spec| spec.peek("userData")?.text()).is_some_and(mentions_reservations) {
             let text =
                 "its userData reserves resources, which is ignored, so real nodes may fit fewer pods than simulated";
-            diagnostics.warnings.push(Diagnostic { line, subject: format!("{kind} {name}"), text: text.to_owned() });
+            diagnostics.warn(DiagnosticKind::PendingPods, line, format!("{kind} {name}"), text);
         }
         if let Some(condition) = failed_condition(class) {
             let text = format!(
                 "its status has {condition}=False, so it launches no nodes, but the simulation assumes that it is Ready"
             );
-            diagnostics.warnings.push(Diagnostic { line, subject: format!("{kind} {name}"), text });
+            diagnostics.warn(DiagnosticKind::UnsimulatedHarm, line, format!("{kind} {name}"), text);
         }
         let terms = || class.items(&["spec", "amiSelectorTerms"]);
         NodeClass {

@@ -4,6 +4,7 @@ use super::parameters::Parameters;
 use super::{Step, steps};
 use crate::read::fis::targets::{Keys, Resolver};
 use crate::text::problem::quoted;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::quantity::Resources;
 use sim_kernel::SimDuration;
 
@@ -23,10 +24,10 @@ fn assumed_node_size(parameters: &Parameters<'_>) -> Option<Resources> {
         return parameters
             .refuse(parameters.get("duration")?, "the stress depends on the size of a node, but the cluster has none");
     };
-    parameters.warn(&format!(
-        "the stress depends on the size of the node, which is assumed to be {}",
-        offering.instance_type
-    ));
+    parameters.warn(
+        DiagnosticKind::Assumption,
+        &format!("the stress depends on the size of the node, which is assumed to be {}", offering.instance_type),
+    );
     Some(offering.allocatable)
 }
 
@@ -52,7 +53,10 @@ pub(super) fn block_pod_port(parameters: &Parameters<'_>, target: &Resolver<'_>)
     let (duration, port, pods) =
         (parameters.duration("duration"), parameters.number("port", 1..=65_535, None), target.pods());
     parameters.one_of("protocol", &["tcp"]).zip(parameters.one_of("trafficType", &["ingress"]))?;
-    parameters.warn(&format!("port {} is assumed to be the port that serves requests and probes", port?));
+    parameters.warn(
+        DiagnosticKind::Assumption,
+        &format!("port {} is assumed to be the port that serves requests and probes", port?),
+    );
     Some(steps("network.port_blackhole", pods?, &[], Some(duration?)))
 }
 
@@ -70,7 +74,7 @@ fn read_traffic(parameters: &Parameters<'_>, target: &Resolver<'_>) -> Option<Tr
     parameters.ignore(&["trafficType"]);
     let (context, sources) = (parameters.context, parameters.get("sources"));
     if parameters.number("flowsPercent", 1..=100, Some(100))? < 100 {
-        parameters.warn("flowsPercent is not simulated, so all flows are affected");
+        parameters.warn(DiagnosticKind::Approximation, "flowsPercent is not simulated, so all flows are affected");
     }
     let Some(sources) =
         sources.filter(|it| !it.split().iter().any(|it| ["ALL", "0.0.0.0/0"].contains(&it.value.as_str())))
@@ -95,7 +99,8 @@ fn read_traffic(parameters: &Parameters<'_>, target: &Resolver<'_>) -> Option<Tr
         }
         _ => return parameters.refuse(sources, &problem),
     };
-    parameters.warn("the fault affects all pods of the zone, not only those of the target");
+    parameters
+        .warn(DiagnosticKind::Approximation, "the fault affects all pods of the zone, not only those of the target");
     Some(traffic)
 }
 

@@ -4,6 +4,7 @@ use crate::read::fis::Context;
 use crate::read::fis::document::{Action, Text, TextMap};
 use crate::read::fis::schedule::parse_action_duration;
 use crate::text::problem::quoted;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::SimDuration;
 use std::cell::RefCell;
 use std::ops::RangeInclusive;
@@ -116,8 +117,8 @@ impl<'a> Parameters<'a> {
         None
     }
 
-    pub fn warn(&self, text: &str) {
-        self.context.findings.warn(&self.action.name, text);
+    pub fn warn(&self, kind: DiagnosticKind, text: &str) {
+        self.context.findings.warn(kind, &self.action.name, text);
     }
 
     pub fn reject_unread(&self) {

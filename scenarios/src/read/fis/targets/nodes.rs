@@ -3,6 +3,7 @@
 use super::{Candidate, Keys, Population, Resolver, into_keys, resource_id};
 use crate::read::fis::document::Text;
 use crate::text::problem::quoted;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::Node;
 use sim_eks::plan::{NodeGroup, ZoneId};
 use std::collections::BTreeMap;
@@ -140,7 +141,7 @@ impl<'a> Resolver<'a> {
         if self.context.model.has_auto_mode() && groups.iter().any(|group| group.pool.is_some()) {
             let text =
                 "EKS Auto Mode instances do not support the instance actions of FIS, so the real action may fail";
-            self.warn(&self.target.name, text.to_owned());
+            self.warn(DiagnosticKind::RefusedOperation, &self.target.name, text.to_owned());
         }
     }
 
@@ -186,7 +187,7 @@ impl<'a> Resolver<'a> {
             remaining -= count;
             if count < size {
                 let text = "each listed instance is simulated as a random node of the same group and zone";
-                self.warn(&self.target.name, text.to_owned());
+                self.warn(DiagnosticKind::Approximation, &self.target.name, text.to_owned());
             }
             let keys = vec![("zone", zone.clone()), ("node_group", group.clone()), ("count", count.to_string())];
             populations.extend((count > 0).then_some(Population { keys, size: Some(size) }));

@@ -1,6 +1,7 @@
 //! Targets that are VPC endpoints, databases, caches or the cluster itself.
 
 use super::{Candidate, Resolver, list, resource_id};
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{Dependency, DependencyKind, InstanceZone};
 use sim_eks::plan::ZoneId;
 
@@ -40,7 +41,7 @@ impl<'a> Resolver<'a> {
                     "{} has no effect, because the primary of {names} is in another zone",
                     self.action.name.value
                 );
-                self.warn(&self.action.name, text);
+                self.warn(DiagnosticKind::RunSetup, &self.action.name, text);
                 return None;
             }
         }
@@ -51,7 +52,7 @@ impl<'a> Resolver<'a> {
         if dependency.primary.is_none() {
             let text =
                 format!("the zone of the primary of {} is unknown, so it is assumed to fail over", dependency.name);
-            self.warn(&self.target.name, text);
+            self.warn(DiagnosticKind::Assumption, &self.target.name, text);
         }
         dependency.primary.as_ref().is_none_or(|it| matches!(it, InstanceZone::Planned(zone) if zones.contains(zone)))
     }

@@ -2,6 +2,7 @@
 
 use super::{Candidate, Keys, Resolver, resource_id};
 use crate::read::fis::document::Selection;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::plan::{Subnet, ZoneId};
 
 type Subnets<'a> = Vec<Candidate<'a, &'a Subnet>>;
@@ -63,7 +64,11 @@ impl<'a> Resolver<'a> {
         let unknown = "the input files do not say in which zone the target's subnets are";
         if !context.input.has_cluster {
             let zone = *zones.first()?;
-            self.warn(&self.target.name, format!("{unknown}, so {} is assumed", context.zone_name(zone)));
+            self.warn(
+                DiagnosticKind::Assumption,
+                &self.target.name,
+                format!("{unknown}, so {} is assumed", context.zone_name(zone)),
+            );
             return Some(vec![zone]);
         }
         let advice = format!("name it with --set fis.zone=ZONE, or the subnets with {}", self.mapping_flag());

@@ -5,6 +5,7 @@ use crate::read::fis::document::{Text, value_of};
 use crate::read::fis::label_selector::LabelSelector;
 use crate::resolve::scenario::node_group_discovery::has_placeholder;
 use crate::text::problem::quoted;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::plan::{PlannedWorkload, ZoneId};
 use sim_eks::spec::Spec;
 
@@ -30,7 +31,11 @@ impl<'a> Resolver<'a> {
         if parameter("selectorType").is_some_and(|kind| kind.value == "podName") {
             populations.truncate(1);
             populations.iter_mut().for_each(|population| population.keys.push(("count", "1".to_owned())));
-            self.warn(&self.target.name, "the named pod is simulated as a random pod of its workload".to_owned());
+            self.warn(
+                DiagnosticKind::Approximation,
+                &self.target.name,
+                "the named pod is simulated as a random pod of its workload".to_owned(),
+            );
             return Some(into_keys(populations));
         }
         self.select_random(populations).map(into_keys)
@@ -115,7 +120,11 @@ impl<'a> Resolver<'a> {
         for (name, daemon_set) in all.iter().filter(|(name, _)| !is_served(name)) {
             if daemon_set.namespace.as_ref() == Some(&namespace.value) && selector.matches(&daemon_set.template.labels)
             {
-                self.warn(text, format!("the selector also matches the DaemonSet {name}, whose pods get no fault"));
+                self.warn(
+                    DiagnosticKind::Approximation,
+                    text,
+                    format!("the selector also matches the DaemonSet {name}, whose pods get no fault"),
+                );
             }
         }
         Some(())

@@ -5,7 +5,7 @@ use super::format::{format_as_millis, format_cores, format_memory, format_rate, 
 use super::inventory::Inventory;
 use crate::read::telemetry::api::{ApiMeasurements, Harm, HarmWindow, MeasuredRequests, RequestKind, Scope, Verb};
 use crate::tables::table_builder::Table;
-use sim_eks::internal::REPLAYING_PROCESSES;
+use sim_eks::internal::{DiagnosticKind, REPLAYING_PROCESSES};
 use sim_eks::plan::traffic::Demand;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
@@ -23,7 +23,7 @@ const SIMULATED_RESOURCES: [&str; 3] = ["pods", "nodes", "leases"];
 const OBJECTS_PER_REQUEST: f64 = 20.0;
 
 pub(super) fn add_clients(api: &ApiMeasurements, inventory: &mut Inventory, findings: &mut Findings) {
-    api.warnings.iter().for_each(|text| findings.warn("measured_api", text));
+    api.warnings.iter().for_each(|text| findings.warn(DiagnosticKind::MissingInput, "measured_api", text));
     let (line, requests) = (inventory.editor.source_position, without_rare_kinds(api));
     let mut by_call: SortedMap<&str, Vec<Table>> = SortedMap::new();
     for requests in &requests {
@@ -249,6 +249,7 @@ fn report_assumptions(requests: &[MeasuredRequests], api: &ApiMeasurements, find
     findings.note_assumption("clients", text);
     if api.lacks_events {
         findings.warn(
+            DiagnosticKind::MissingInput,
             "measured_api",
             "EKS does not log requests for Events, so their load is missing. Add scrapes of /metrics",
         );
@@ -260,6 +261,7 @@ fn report_assumptions(requests: &[MeasuredRequests], api: &ApiMeasurements, find
     if !names.is_empty() {
         let names = name_list(&Vec::from_iter(names));
         findings.warn(
+            DiagnosticKind::Assumption,
             "measured_api",
             format!("a list of {names} is assumed to have 100 objects. Add a scrape of /metrics"),
         );

@@ -3,9 +3,10 @@
 use super::format::{format_percent, format_rate, name_list, round_to_three_digits};
 use super::graph::{Graph, Node, NodeId};
 use super::inventory::{Inventory, Target, is_flag_set};
-use crate::tables::diagnostics::{Diagnostic, Diagnostics};
+use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::tree::Line;
 use sim_eks::Parameters;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::quantity::show_duration;
 use sim_kernel::internal::SortedSet;
 
@@ -21,7 +22,7 @@ const UNSIMULATED_REQUEST_FRACTION_MAX: f64 = 0.05;
 
 #[derive(Default)]
 pub(super) struct Findings {
-    warnings: Vec<(&'static str, String)>,
+    warnings: Vec<Diagnostic>,
     assumptions: Vec<(&'static str, String)>,
     /// The service names in the telemetry that match several workloads.
     pub ambiguous_names: SortedSet<String>,
@@ -40,8 +41,8 @@ pub(super) struct Findings {
 }
 
 impl Findings {
-    pub fn warn(&mut self, subject: &'static str, text: impl Into<String>) {
-        self.warnings.push((subject, text.into()));
+    pub fn warn(&mut self, kind: DiagnosticKind, subject: &'static str, text: impl Into<String>) {
+        self.warnings.push(Diagnostic::new(kind, "", subject, text));
     }
 
     pub fn note_assumption(&mut self, subject: &'static str, text: impl Into<String>) {
@@ -49,9 +50,15 @@ impl Findings {
     }
 
     /// Adds a warning about the names in `names`. Does nothing if the list is empty.
-    fn warn_about_names(&mut self, subject: &'static str, names: &[String], text: impl FnOnce(String) -> String) {
+    fn warn_about_names(
+        &mut self,
+        kind: DiagnosticKind,
+        subject: &'static str,
+        names: &[String],
+        text: impl FnOnce(String) -> String,
+    ) {
         if !names.is_empty() {
-            self.warn(subject, text(name_list(names)));
+            self.warn(kind, subject, text(name_list(names)));
         }
     }
 
@@ -65,8 +72,8 @@ impl Findings {
             diagnostics.applied_defaults.retain(|remark| remark.subject != "calls");
         }
         let line: Line = inventory.editor.source_position;
-        let remark = |(subject, text): (&str, String)| Diagnostic { line, subject: subject.to_owned(), text };
-        diagnostics.warnings.extend(self.warnings.into_iter().map(remark));
+        let remark = |(subject, text): (&str, String)| Message { line, subject: subject.to_owned(), text };
+        diagnostics.warnings.extend(self.warnings.into_iter().map(|warning| (line, warning)));
         diagnostics.applied_defaults.extend(self.assumptions.into_iter().map(remark));
     }
 
@@ -74,24 +81,32 @@ impl Findings {
         const MAPPING: &str = "To say which workload a name means, pass a file with a [[services]] entry for it";
         let assumed = inventory.workloads.iter().filter(|workload| workload.is_telemetry_only && !workload.is_dropped);
         let assumed: Vec<String> = assumed.map(|workload| workload.name.clone()).collect();
-        self.warn_about_names("deployments", &assumed, |names| match inventory.has_applications() {
-            true => {
-                format!("no workload in your files matches {names}, so a Deployment is assumed for each. {MAPPING}")
-            }
-            false => format!(
-                "no manifests describe {names}, so each is assumed to have the pods that telemetry shows, or one, \
+        self.warn_about_names(DiagnosticKind::Assumption, "deployments", &assumed, |names| {
+            match inventory.has_applications() {
+                true => {
+                    format!("no workload in your files matches {names}, so a Deployment is assumed for each. {MAPPING}")
+                }
+                false => format!(
+                    "no manifests describe {names}, so each is assumed to have the pods that telemetry shows, or one, \
                  with no limits, probes or placement rules. Add the manifests with -f"
-            ),
+                ),
+            }
         });
-        self.warn_about_names("measured", &Vec::from_iter(self.ambiguous_names.clone()), |it| {
-            format!("ambiguous names: {it}. {MAPPING}")
-        });
-        self.warn_about_names("traffic", &self.unrelated_services.clone(), |names| {
+        self.warn_about_names(
+            DiagnosticKind::Assumption,
+            "measured",
+            &Vec::from_iter(self.ambiguous_names.clone()),
+            |it| format!("ambiguous names: {it}. {MAPPING}"),
+        );
+        self.warn_about_names(DiagnosticKind::IgnoredInput, "traffic", &self.unrelated_services.clone(), |names| {
             format!("the requests to {names} are ignored, because they reach no workload in your files. {MAPPING}")
         });
-        self.warn_about_names("measured", &Vec::from_iter(self.name_suffix_matches.clone()), |names| {
-            format!("matched only by the end of the workload's name: {names}. {MAPPING}")
-        });
+        self.warn_about_names(
+            DiagnosticKind::Assumption,
+            "measured",
+            &Vec::from_iter(self.name_suffix_matches.clone()),
+            |names| format!("matched only by the end of the workload's name: {names}. {MAPPING}"),
+        );
         if !self.similar_name_matches.is_empty() {
             self.note_assumption(
                 "measured",
@@ -100,16 +115,21 @@ impl Findings {
         }
         let is_external =
             |it: &Node| matches!(it.target, Target::Dependency(index) if index >= inventory.declared_dependency_count);
-        self.warn_about_names("dependencies", &names_of_matching_nodes(graph, inventory, |node| is_external(node) && node.simulated_rate > 0.0), |names| {
+        self.warn_about_names(DiagnosticKind::Assumption, "dependencies", &names_of_matching_nodes(graph, inventory, |node| is_external(node) && node.simulated_rate > 0.0), |names| {
             format!("only their callers describe {names}, so they are assumed to survive any zone outage. Set their type in [[dependencies]]")
         });
     }
 
     fn warn_about_memory_and_replica_mismatches(&mut self) {
-        self.warn_about_names("memory_used", &self.workloads_above_memory_limit.clone(), |names| {
-            format!("the measured memory exceeds the limit in your files, so the limit is used instead: {names}")
-        });
-        self.warn_about_names("replicas", &self.replica_mismatches.clone(), |names| {
+        self.warn_about_names(
+            DiagnosticKind::UnsimulatedHarm,
+            "memory_used",
+            &self.workloads_above_memory_limit.clone(),
+            |names| {
+                format!("the measured memory exceeds the limit in your files, so the limit is used instead: {names}")
+            },
+        );
+        self.warn_about_names(DiagnosticKind::Drift, "replicas", &self.replica_mismatches.clone(), |names| {
             format!("your files have other replica counts than were measured, and these carry the whole measured load: {names}")
         });
     }
@@ -122,12 +142,13 @@ impl Findings {
             .keys()
             .filter(|(from, to)| from != to && is_used(*from) && !graph.can_simulate_call(*from, *to));
         let back: Vec<String> = back.map(|(from, to)| format!("{} to {}", name(*from), name(*to))).collect();
-        self.warn_about_names("calls", &back, |names| {
+        self.warn_about_names(DiagnosticKind::Approximation, "calls", &back, |names| {
             format!(
                 "calls that close a cycle or end at a proxy count as the caller's own time, and cannot fail: {names}"
             )
         });
         self.warn_about_names(
+            DiagnosticKind::Approximation,
             "calls",
             &Vec::from_iter(self.nodes_with_truncated_calls.iter().map(|node| name(*node))),
             |names| {
@@ -167,7 +188,7 @@ impl Findings {
         let lost =
             lost.map(|(from, to)| (name(*from), name(*to))).filter(|(from, _)| !self.unrelated_services.contains(from));
         let lost: Vec<String> = lost.map(|(from, to)| format!("{from} to {to}")).collect();
-        self.warn_about_names("calls", &lost, |names| {
+        self.warn_about_names(DiagnosticKind::Approximation, "calls", &lost, |names| {
             format!(
                 "the calls of queue consumers and other background work are not simulated, so they cannot fail or \
                  overload their targets: {names}"
@@ -184,7 +205,7 @@ impl Findings {
         let failing = failing.map(|node| {
             format!("{} ({})", inventory.reference_name(node.target), format_percent(node.failed_fraction))
         });
-        self.warn_about_names("traffic", &Vec::from_iter(failing), |names| {
+        self.warn_about_names(DiagnosticKind::ReportedProblem, "traffic", &Vec::from_iter(failing), |names| {
             format!("simulated availability excludes the errors that were already measured: {names}")
         });
         let defaults = Parameters::default();

@@ -10,6 +10,7 @@ use super::inventory::{Inventory, Target, is_flag_set};
 use super::{Findings, network_round_trip_seconds};
 use crate::read::telemetry::metrics::{RequestMetrics, Series};
 use crate::tables::tree::Item;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The assumed service time of a call target without telemetry, in seconds. The value is large enough to include the
@@ -54,7 +55,7 @@ pub(super) fn estimate_call_rates(
     if !edges.is_empty() {
         let text = "the metrics do not say who calls whom, so calls are guessed from addresses in the manifests, and \
             only their rates are measured. Add traces to confirm them";
-        findings.warn("calls", text);
+        findings.warn(DiagnosticKind::Assumption, "calls", text);
     }
     edges
         .into_iter()

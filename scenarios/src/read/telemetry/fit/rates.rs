@@ -7,6 +7,7 @@ use super::graph::{Graph, Node};
 use super::inventory::Target;
 use crate::read::telemetry::metrics::Source;
 use crate::read::telemetry::traces::Traces;
+use sim_eks::internal::DiagnosticKind;
 
 /// A service that is called by other services gets external traffic only if that traffic is at least this fraction of
 /// its requests. A smaller fraction is attributed to health checks and measurement noise.
@@ -66,7 +67,11 @@ fn rate_per_traced_request(traces: &Traces, graph: &Graph, findings: &mut Findin
         return Some(counted / traced);
     }
     let Some(total) = traces.rate(&traces.requests) else {
-        findings.warn("traffic", "the traces are too few to give a request rate. Set it with --traffic NAME=RATE");
+        findings.warn(
+            DiagnosticKind::MissingInput,
+            "traffic",
+            "the traces are too few to give a request rate. Set it with --traffic NAME=RATE",
+        );
         return None;
     };
     if traces.requests.iter().any(|request| request.sampling_probability.is_none()) {
@@ -75,7 +80,7 @@ fn rate_per_traced_request(traces: &Traces, graph: &Graph, findings: &mut Findin
              higher: add metrics from `ekssim snapshot --prometheus`, or set --traffic NAME=RATE",
             format_rate(total)
         );
-        findings.warn("traffic", text);
+        findings.warn(DiagnosticKind::Assumption, "traffic", text);
     }
     Some(traces.recorded_duration.as_secs_f64().recip())
 }

@@ -11,6 +11,7 @@ use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Line};
 use crate::tables::user_input;
 use sim_eks::Parameters;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
 /// The maximum number of `[[traffic]]` tables that are generated from telemetry. A scenario allows 100 in total, so 10
@@ -181,7 +182,7 @@ impl<'w> CallGraphWriter<'w> {
         if lacks_calls && entries.iter().all(|node| node.traced_requests == 0.0) {
             let text = "the metrics do not say who calls whom, so each service gets its requests directly, and its \
                 failures affect no other. Add traces, or the manifests";
-            findings.warn("calls", text);
+            findings.warn(DiagnosticKind::Assumption, "calls", text);
         }
         let is_internal = lacks_calls || entries.iter().any(|node| is_in(node, &exposed));
         let has_latency = entries.iter().any(|node| node.latency.is_some());
@@ -190,6 +191,7 @@ impl<'w> CallGraphWriter<'w> {
         if !left_out.is_empty() {
             let listed = name_list(&Vec::from_iter(left_out.iter().map(|node| inventory.reference_name(node.target))));
             findings.warn(
+                DiagnosticKind::Approximation,
                 "traffic",
                 format!("only the {TRAFFIC_TABLES_MAX} busiest services get requests from outside, not {listed}"),
             );

@@ -13,6 +13,7 @@ use crate::tables::table_builder::Table;
 use crate::tables::tree::Item;
 use crate::text::quantity::show_memory;
 use sim_eks::Parameters;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::quantity::parse_duration;
 use sim_kernel::internal::{CompactSort, SortedMap};
 
@@ -105,7 +106,7 @@ pub(super) fn match_usage_to_workloads<'m>(
         findings
             .note_assumption("measured", format!("the metrics have no CPU or memory usage of {}", name_list(&others)));
     }
-    applications.into_iter().for_each(|text| findings.warn("measured", text));
+    applications.into_iter().for_each(|text| findings.warn(DiagnosticKind::Assumption, "measured", text));
     add_ons.into_iter().for_each(|text| findings.note_assumption("measured", text));
     usages
 }

@@ -3,7 +3,6 @@
 //! A scenario has shorthand keys for common constraints, such as `spread_zones = true`. A shorthand key is used if it
 //! means exactly the same as the constraint. Any other constraint becomes a table with its full label selector.
 
-use super::super::aggregated_notes::AggregatedNotes;
 use super::super::namespaces::Namespaces;
 use super::super::pod::Pod;
 use super::super::registry::{WorkloadKey, WorkloadKind, WorkloadRegistry};
@@ -12,6 +11,7 @@ use super::{AffinityTerm, ConstraintScope, SelectedPods, SpreadConstraint};
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
@@ -21,7 +21,7 @@ pub(in crate::read::workloads) fn write(
     namespaces: &Namespaces,
     diagnostics: &mut Diagnostics,
 ) {
-    let mut notes = AggregatedNotes::default();
+    let mut notes = Diagnostics::default();
     let index = WorkloadLabelIndex::build(registry);
     for (key, workload) in &mut registry.workloads {
         let constraints = std::mem::take(&mut workload.pod.inter_pod_constraints);
@@ -43,7 +43,7 @@ pub(in crate::read::workloads) fn write(
             spread,
         );
     }
-    notes.flush_to(diagnostics);
+    notes.flush_grouped_to(diagnostics);
 }
 
 /// A workload that a selector may match.
@@ -112,12 +112,12 @@ struct ConstraintWriter<'a> {
     key: &'a WorkloadKey,
     pod: &'a mut Pod,
     index: &'a WorkloadLabelIndex,
-    notes: &'a mut AggregatedNotes,
+    notes: &'a mut Diagnostics,
 }
 
 impl ConstraintWriter<'_> {
-    fn warn(&mut self, line: Line, text: &str) {
-        self.notes.warn(line, &self.pod.diagnostics.display_name, text);
+    fn warn(&mut self, kind: DiagnosticKind, line: Line, text: &str) {
+        self.notes.warn(kind, line, &self.pod.diagnostics.display_name, text);
     }
 
     /// Converts an affinity term. If a short scenario key such as `pod_affinity` is equivalent, writes that key and
@@ -138,7 +138,11 @@ impl ConstraintWriter<'_> {
             && term.weight.is_none()
             && !matches!(selected, SelectedPods::SameJob)
         {
-            self.warn(line, "its required podAffinity matches no pod in the input, so its pods stay Pending");
+            self.warn(
+                DiagnosticKind::PendingPods,
+                line,
+                "its required podAffinity matches no pod in the input, so its pods stay Pending",
+            );
         }
         let topology = [(ZONE_LABEL, "zone"), (HOSTNAME_LABEL, "host")];
         if let ([only], SelectedPods::ByLabels { same_revision: false, .. }) = (&matches[..], &selected)
@@ -187,7 +191,7 @@ impl ConstraintWriter<'_> {
             if let Some(name) = self.index.namespaces.iter().find(|name| needs_labels && !known.contains(name)) {
                 let text =
                     format!("its namespaceSelector matches on labels, but the Namespace {name} is not in the input");
-                self.warn(term.scope.source_line.0, &text);
+                self.warn(DiagnosticKind::Assumption, term.scope.source_line.0, &text);
             }
         }
         Some(names.into_iter().cloned().collect())
@@ -197,7 +201,7 @@ impl ConstraintWriter<'_> {
         let selected = scope.selected_pods(self.key.kind, &self.pod.labels);
         if selected.is_none() {
             let text = "a constraint with mismatchLabelKeys on the revision or Job label is not simulated";
-            self.warn(scope.source_line.0, text);
+            self.warn(DiagnosticKind::Approximation, scope.source_line.0, text);
         }
         selected
     }
@@ -217,6 +221,7 @@ impl ConstraintWriter<'_> {
         }
         if !counts_own_pods {
             self.warn(
+                DiagnosticKind::NoZoneSpread,
                 line,
                 "the labelSelector of a topology spread constraint does not match the workload's own pods, so they \
                  are not spread",

@@ -8,6 +8,7 @@ use super::{
     Container, Containers, DEFAULT_PROBE_FAILURE_THRESHOLD, DEFAULT_PROBE_PERIOD_S, DEFAULT_PROBE_TIMEOUT_S, Probe,
 };
 use crate::tables::table_builder::Table;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{CompactSort, SortedSet};
 
 /// The resources that a container in a scenario can request, each with the scenario key that holds its limit.
@@ -49,7 +50,11 @@ impl Containers {
         write_startup_settings(self, table, remarks);
         self.note_missing_requests(remarks);
         let Some(main) = self.main() else {
-            return remarks.warn(line, "the pod template has no containers, so the pods request no resources");
+            return remarks.warn(
+                DiagnosticKind::IncompleteObject,
+                line,
+                "the pod template has no containers, so the pods request no resources",
+            );
         };
         // The application handles HTTP and gRPC probes like client requests, so overload can make these probes fail.
         // The traffic simulation therefore needs their timing.

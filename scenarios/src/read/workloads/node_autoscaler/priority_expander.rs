@@ -8,6 +8,7 @@ use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use crate::text::yaml::{Value, parse_fragment};
 use regex_lite::Regex;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::SortedMap;
 use std::path::Path;
 
@@ -41,7 +42,7 @@ impl PriorityExpanderConfigs {
                     "the Cluster Autoscaler ignores the ConfigMap {CONFIG_MAP_NAME}, because its priorities are not a map from \
                      integers to lists of regular expressions"
                 );
-                remarks.warn(*line, text);
+                remarks.warn(DiagnosticKind::RefusedOperation, *line, text);
             }
         }
     }

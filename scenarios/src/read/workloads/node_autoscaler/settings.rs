@@ -10,6 +10,7 @@ use crate::resolve::scenario::node_group_discovery::parse_nodes_flag;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Line, Node};
 use sim_eks::Parameters;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::quantity::parse_duration;
 
 /// The Cluster Autoscaler flags that map to a simulation parameter, each with the parameter's name. Source:
@@ -235,11 +236,14 @@ fn apply_expander(flag: &Setting, table: &mut Table, remarks: &mut BufferedDiagn
     if (1..names.len()).any(|index| names[index - 1] == "random" || names[..index].contains(&names[index])) {
         let text = "the real Cluster Autoscaler does not start, because --expander repeats a name or continues after \
                     random. The simulated one runs";
-        remarks.warn(flag.line, text);
+        remarks.warn(DiagnosticKind::ControllerCannotStart, flag.line, text);
     }
     for name in others {
-        remarks
-            .warn(flag.line, format!("the {name} expander is not simulated, so another node group may be scaled up"));
+        remarks.warn(
+            DiagnosticKind::Approximation,
+            flag.line,
+            format!("the {name} expander is not simulated, so another node group may be scaled up"),
+        );
     }
     table.set_text("expander", flag.line, if simulated.is_empty() { "random".to_owned() } else { simulated.join(",") });
     true
@@ -355,5 +359,9 @@ fn warn_about_ignored_settings(ignored: &[&Setting], prefix: &str, remarks: &mut
         format!("{prefix}{}={}", setting.name, setting.value.as_deref().unwrap_or("(from a reference)"))
     };
     let all: Vec<String> = ignored.iter().map(show).collect();
-    remarks.warn(first.line, format!("these settings are not simulated, so their defaults apply: {}", all.join(" ")));
+    remarks.warn(
+        DiagnosticKind::Approximation,
+        first.line,
+        format!("these settings are not simulated, so their defaults apply: {}", all.join(" ")),
+    );
 }

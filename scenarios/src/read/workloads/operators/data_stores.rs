@@ -11,6 +11,7 @@ use super::super::pod::{Pod, SourceLine};
 use super::super::resources::{ResourceList, Resources, to_scenario_units};
 use super::super::storage::Claim;
 use super::{StatefulSetBuilder, labels_from_pairs};
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::HOSTNAME_LABEL;
 
 const RABBITMQ_NO_SPREAD_ANNOTATION: &str = "rabbitmq.com/disable-default-topology-spread-constraints";
@@ -278,7 +279,7 @@ impl<'a> StatefulSetBuilder<'a> {
         for field in layout.unread {
             if let Some(value) = part.at(field).filter(|value| value.node.text() != Some("0")) {
                 let text = format!("its field {field} is not simulated; add the output of kubectl get pods -o yaml");
-                pod.diagnostics.warn(value.line(), text);
+                pod.diagnostics.warn(DiagnosticKind::Approximation, value.line(), text);
             }
         }
     }

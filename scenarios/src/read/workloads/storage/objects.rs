@@ -1,12 +1,13 @@
 //! Imports PersistentVolumeClaims, PersistentVolumes and StorageClasses. Determines whether a volume is zonal, which
 //! means that only nodes in one zone can mount it. Also finds the zone of such a volume.
 
-use super::super::aggregated_notes::AggregatedNotes;
 use super::super::field_cursor::FieldCursor;
 use super::super::pod::{SourceLine, annotation};
 use super::super::resources::to_scenario_units;
 use super::super::selectors::{Labels, Selector};
 use super::shared::{Backing, Driver};
+use crate::tables::diagnostics::Diagnostics;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// Words in a provisioner's name that identify volumes on a node's local disk.
@@ -198,7 +199,7 @@ impl StorageObjects {
         name: &str,
         claim: &Claim,
         object_name: &str,
-        notes: &mut AggregatedNotes,
+        notes: &mut Diagnostics,
     ) -> Backing {
         let (line, class_name) = (claim.source_line.0, self.class_name(claim));
         let volume = self.bound_volume(namespace, name, claim).or_else(|| self.shared_candidate(claim));
@@ -209,7 +210,7 @@ impl StorageObjects {
         });
         if volume.map_or(is_local_class, |volume| volume.is_local) {
             let text = "the volume is local to one node; the simulation only keeps its pods in that node's zone";
-            notes.warn(line, object_name, text);
+            notes.warn(DiagnosticKind::UnsimulatedHarm, line, object_name, text);
             return Backing::Disk;
         }
         if volume.is_some_and(|volume| volume.is_bound_to_zone) {

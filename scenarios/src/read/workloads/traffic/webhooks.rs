@@ -11,7 +11,7 @@ use super::{
     BufferedDiagnostics, Diagnostics, FieldCursor, Line, NamespacedName, Table, TrafficImporter, is_valid_name,
     reserve_unique_name,
 };
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{DiagnosticKind, ListStyle, short_list};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The maximum number of webhooks in a scenario.
@@ -135,7 +135,11 @@ impl TrafficImporter {
                 if tables.len() < WEBHOOKS_MAX {
                     tables.push(table.normalize_for_list("webhooks").0);
                 } else {
-                    buffered.warn(webhook.line, format!("only the first {WEBHOOKS_MAX} webhooks are simulated"));
+                    buffered.warn(
+                        DiagnosticKind::UnreadObject,
+                        webhook.line,
+                        format!("only the first {WEBHOOKS_MAX} webhooks are simulated"),
+                    );
                 }
             }
             buffered.flush_to(diagnostics);
@@ -173,7 +177,11 @@ impl TrafficImporter {
             return None;
         }
         if webhook.fails_closed && webhook.has_match_conditions {
-            buffered.warn(line, format!("the matchConditions of {name} are not evaluated, and are assumed to be true"));
+            buffered.warn(
+                DiagnosticKind::Assumption,
+                line,
+                format!("the matchConditions of {name} are not evaluated, and are assumed to be true"),
+            );
         }
         let mut table = Table::new(line);
         let reviews = match (intercepts_pods, intercepts_all) {
@@ -250,8 +258,11 @@ impl TrafficImporter {
         recovery.dedup();
         if !recovery.is_empty() {
             let resources = recovery.join(", ");
-            buffered
-                .warn(line, format!("while {name} is down, it blocks writes to {resources}, which is not simulated"));
+            buffered.warn(
+                DiagnosticKind::BlockingWebhook,
+                line,
+                format!("while {name} is down, it blocks writes to {resources}, which is not simulated"),
+            );
         } else if !webhook.intercepted_release_writes.is_empty() {
             let resources = webhook.intercepted_release_writes.join(", ");
             let scope = match simulated.is_empty() {
@@ -261,8 +272,8 @@ impl TrafficImporter {
             let text = format!("while {name} is down, it blocks releases that change {resources}, {scope}");
             // With several replicas, the webhook is hardly more fragile than the release itself.
             match self.replicas_behind(webhook, registry) {
-                1 => buffered.warn(line, format!("{text}. It has a single replica")),
-                _ => buffered.note_assumption(line, text),
+                1 => buffered.warn(DiagnosticKind::BlockingWebhook, line, format!("{text}. It has a single replica")),
+                _ => buffered.warn(DiagnosticKind::CommonWeakness, line, text),
             }
         }
     }
@@ -312,10 +323,18 @@ impl TrafficImporter {
                 "no Deployment or StatefulSet in the input serves {}, so it is assumed to be always available",
                 webhook.name
             );
-            return if webhook.fails_closed { buffered.warn(line, text) } else { buffered.note_assumption(line, text) };
+            return if webhook.fails_closed {
+                buffered.warn(DiagnosticKind::Assumption, line, text)
+            } else {
+                buffered.note_assumption(line, text)
+            };
         };
         if backends.len() > 1 && webhook.fails_closed {
-            buffered.warn(line, format!("several workloads serve {}, but only {} is called", webhook.name, key.name));
+            buffered.warn(
+                DiagnosticKind::Approximation,
+                line,
+                format!("several workloads serve {}, but only {} is called", webhook.name, key.name),
+            );
         }
         let is_in_scope =
             self.namespaces_matching(&webhook.namespace_selector, registry).contains(&key.namespace.as_str());
@@ -328,7 +347,7 @@ impl TrafficImporter {
                 "{} intercepts its own pods, so if all of them are lost, no replacement can be created",
                 webhook.name
             );
-            buffered.warn(line, text);
+            buffered.warn(DiagnosticKind::BlockingWebhook, line, text);
         }
         table.set_text("deployment", line, format!("{}/{}", key.namespace, registry.name_in_scenario(key)));
         let named = |target: &String| registry.workloads[key].pod.containers.named_port_number(target);

@@ -5,9 +5,9 @@
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use crate::text::problem::quoted;
 use regex_lite::Regex;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
 use sim_eks::objects::ExpanderKind;
-use sim_eks::plan::{AutoscalerKind, Cluster, Expander, NodeGroup, Note, NoteKind};
+use sim_eks::plan::{AutoscalerKind, Cluster, Expander, NodeGroup};
 
 /// The simulated expanders, by name.
 pub(crate) const EXPANDERS: [(&str, ExpanderKind); 5] = [
@@ -29,7 +29,7 @@ const PLACEHOLDER_STACK_ID: &str = "000000000000";
 pub(super) fn resolve(
     fields: &Fields,
     cluster: &Cluster,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> AutoscalerKind {
     for name in configured_expander_names(fields).filter(|name| expander_named(name).is_none()) {
@@ -40,7 +40,7 @@ pub(super) fn resolve(
     let priorities = read_group_priorities(fields, cluster, &mut warnings, errors);
     if configured_expanders(fields).contains(&ExpanderKind::Priority) {
         let (place, field) = (errors.format_position(fields.line_of("expander")), fields.key_path("expander"));
-        let warning = |text| Note { kind: NoteKind::Warning, place: place.clone(), field: field.clone(), text };
+        let warning = |text| Diagnostic::new(DiagnosticKind::Assumption, place.clone(), field.clone(), text);
         notes.extend(warnings.into_iter().map(warning));
     }
     AutoscalerKind::ClusterAutoscaler { expander: primary_expander(fields), priorities }

@@ -5,7 +5,8 @@ use crate::known::catalogue;
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use crate::text::problem::quoted;
 use ipnet::{IpNet, Ipv4Net};
-use sim_eks::plan::{Cluster, NatGateway, NatMode, Network, NodeGroup, Note, Route, RouteTarget, Subnet, Zone, ZoneId};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::plan::{Cluster, NatGateway, NatMode, Network, NodeGroup, Route, RouteTarget, Subnet, Zone, ZoneId};
 use sim_kernel::internal::CompactSort;
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -18,10 +19,22 @@ type SubnetWithTable<'f> = (Subnet, Option<&'f Fields>);
 
 /// Replaces the cluster's subnets with those in `network.subnets`, and moves the node groups, Fargate profiles and
 /// control plane into the new subnets.
-pub(super) fn replace_subnets(network: &Fields, cluster: &mut Cluster, notes: &mut Vec<Note>, errors: &mut Errors) {
+pub(super) fn replace_subnets(
+    network: &Fields,
+    cluster: &mut Cluster,
+    notes: &mut Vec<Diagnostic>,
+    errors: &mut Errors,
+) {
     let Some(tables) = network.tables("subnets").filter(|tables| !tables.is_empty()) else {
         if network.has("nat_gateways") {
-            warn_about_key(network, "nat_gateways", "has no effect without network.subnets", notes, errors);
+            warn_about_key(
+                DiagnosticKind::IgnoredInput,
+                network,
+                "nat_gateways",
+                "has no effect without network.subnets",
+                notes,
+                errors,
+            );
         }
         return;
     };
@@ -136,7 +149,7 @@ fn warn_about_ignored_subnets(
     network: &Fields,
     tables: &[Fields],
     listed: &[SubnetWithTable<'_>],
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &Errors,
 ) {
     let has_users =
@@ -148,7 +161,7 @@ fn warn_about_ignored_subnets(
             "the subnets in {} are ignored because the cluster is not in these zones, although nodes use them",
             ignored.join(", ")
         );
-        warn_about_key(network, "subnets", &text, notes, errors);
+        warn_about_key(DiagnosticKind::Drift, network, "subnets", &text, notes, errors);
     }
 }
 
@@ -189,14 +202,18 @@ fn set_vpc_cidr(
     network: &Fields,
     listed: &[SubnetWithTable<'_>],
     vpc: &mut Network,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &Errors,
 ) {
     let Some((first, _)) = listed.first() else { return };
+    if network.has("cidr") && errors.is_from_eksctl(network.line_of("cidr")) {
+        return;
+    }
     let contains_subnet = |cidr: &Ipv4Net| listed.iter().any(|(subnet, _)| cidr.contains(&subnet.cidr));
     let configured = network.text("cidr").and_then(|text| text.parse::<Ipv4Net>().ok()).map(|cidr| cidr.trunc());
     if configured.is_some_and(|cidr| !contains_subnet(&cidr)) {
         warn_about_key(
+            DiagnosticKind::IgnoredInput,
             network,
             "cidr",
             "ignored because it contains none of network.subnets, which keep their sizes",
@@ -213,7 +230,7 @@ fn keep_default_subnets_in_other_zones(
     network: &Fields,
     listed: &mut Vec<SubnetWithTable<'_>>,
     cluster: &Cluster,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &Errors,
 ) {
     let is_unlisted = |subnet: &&Subnet| listed.iter().all(|(other, _)| other.zone != subnet.zone);
@@ -226,7 +243,7 @@ fn keep_default_subnets_in_other_zones(
             "the cluster uses {}, but no subnet is listed there, so default subnets are assumed",
             zones.join(", ")
         );
-        warn_about_key(network, "subnets", &text, notes, errors);
+        warn_about_key(DiagnosticKind::Assumption, network, "subnets", &text, notes, errors);
     }
     listed.extend(kept.into_iter().map(|subnet| (subnet, None)));
 }

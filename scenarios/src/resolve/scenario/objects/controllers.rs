@@ -21,7 +21,7 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
     }
     let unfinished = rollouts::unfinished_updates_warning(model);
     let ignored = rollouts::ignored_max_unavailable_warnings(workloads, model);
-    model.notes.extend(unfinished.into_iter().chain(ignored));
+    model.diagnostics.extend(unfinished.into_iter().chain(ignored));
     disruption_budgets::resolve(file, workloads, model, errors);
     quotas::resolve(file, model, errors);
     if errors.is_empty() {

@@ -1,7 +1,6 @@
 //! Merges identical notes about many workloads into one note that lists the workloads.
 
-use sim_eks::internal::{ListStyle, short_list};
-use sim_eks::plan::{Note, NoteKind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
 
 /// Maximum number of workloads that a note lists by name.
 const LISTED_WORKLOADS_MAX: usize = 3;
@@ -9,26 +8,28 @@ const LISTED_WORKLOADS_MAX: usize = 3;
 /// Notes grouped by their text, in the order in which they were first added. Each note is paired with the workloads
 /// that it applies to.
 #[derive(Default)]
-pub(super) struct GroupedNotes(Vec<(Note, Vec<String>)>);
+pub(super) struct GroupedNotes(Vec<(Diagnostic, Vec<String>)>);
 
 impl GroupedNotes {
     /// Adds a workload to the note that has this `text`. `subject` is the workload's name, with any details. If no note
     /// has this `text` yet, one is created with the source position `place`.
-    pub fn add(&mut self, kind: NoteKind, field: &str, text: &str, place: &str, subject: String) {
+    pub fn add(&mut self, kind: DiagnosticKind, field: &str, text: &str, place: &str, subject: String) {
         match self.0.iter_mut().find(|(note, _)| note.text == text) {
             Some((_, subjects)) => subjects.push(subject),
             None => {
-                let note = Note { kind, place: place.to_owned(), field: field.to_owned(), text: text.to_owned() };
+                let note = Diagnostic::new(kind, place, field, text);
                 self.0.push((note, vec![subject]));
             }
         }
     }
 
     /// Appends the notes to `notes`. The text of each note is followed by its workloads: `text: a, b, c and 4 more`.
-    pub fn append_to(self, notes: &mut Vec<Note>) {
-        for (mut note, subjects) in self.0 {
-            note.text = format!("{}: {}", note.text, short_list(subjects, LISTED_WORKLOADS_MAX, ListStyle::Commas));
-            notes.push(note);
+    pub fn append_to(self, notes: &mut Vec<Diagnostic>) {
+        for (note, subjects) in self.0 {
+            notes.extend(Diagnostic::of_each(&subjects, String::clone, |subjects| {
+                let text = format!("{}: {}", note.text, short_list(subjects, LISTED_WORKLOADS_MAX, ListStyle::Commas));
+                Diagnostic { text, ..note.clone() }
+            }));
         }
     }
 }

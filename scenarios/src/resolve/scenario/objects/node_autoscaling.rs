@@ -12,8 +12,9 @@ use crate::resolve::scenario::wall_clock::WallClock;
 use crate::resolve::scenario::{autoscaler, scheduling};
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::{INSTANCE_MEMORY_LABEL, NodePoolSettings, TopologySpread, canonical_label};
-use sim_eks::plan::{NodeGroup, NodeRequirement, Note, NoteKind, Operator};
+use sim_eks::plan::{NodeGroup, NodeRequirement, Operator};
 use sim_eks::spec::Spec;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use std::collections::BTreeMap;
@@ -77,7 +78,7 @@ pub(super) fn resolve(file: &Fields, _workloads: &[WorkloadTable<'_>], model: &m
         // Skip this step after an earlier error. Parsing invalid requirements again would report the same errors twice.
         if errors.is_empty() {
             settings.label_choices =
-                custom_label_combinations(name, fields, &referenced_labels, &mut model.notes, errors);
+                custom_label_combinations(name, fields, &referenced_labels, &mut model.diagnostics, errors);
         }
         let group = &mut model.cluster.node_groups[index];
         if settings.label_choices.len() == 1 {
@@ -112,7 +113,13 @@ fn read_default_topology_spread(file: &Fields, model: &mut Model, errors: &mut E
     if !constraints.is_empty() && (0..model.deployments.len()).any(has_no_selector) {
         let text = "Karpenter also applies the default constraints of SCHEDULER_CONFIG to Jobs and bare pods that a \
                     Service selects. That is not simulated, so such pods may get too few nodes";
-        model.plan.notes.push(warning_at_key(fields, "default_topology_spread", text.to_owned(), errors));
+        model.diagnostics.push(warning_at_key(
+            DiagnosticKind::NoNewNodes,
+            fields,
+            "default_topology_spread",
+            text.to_owned(),
+            errors,
+        ));
     }
     model.objects.node_autoscaling.karpenter.default_spread = constraints;
 }
@@ -146,10 +153,10 @@ fn warn_about_timed_do_not_disrupt(model: &mut Model) {
         if is_timed && model.parameters.karpenter.fleet_age.as_nanos() == 0 && !is_job() {
             let text = "pods are assumed to be new at the start, so karpenter.sh/do-not-disrupt protects them for its \
                         full duration. Set karpenter.fleet_age to their age";
-            warnings.add(NoteKind::Warning, "do_not_disrupt_for", text, &workload.source, name.clone());
+            warnings.add(DiagnosticKind::BlockedDrain, "do_not_disrupt_for", text, &workload.source, name.clone());
         }
     }
-    warnings.append_to(&mut model.plan.notes);
+    warnings.append_to(&mut model.diagnostics);
 }
 
 /// Adds a note that the imported NodePool nodes are assumed to be new, because the importer does not record node ages.
@@ -163,9 +170,9 @@ fn add_node_age_note(model: &mut Model) {
     };
     let expected: f64 = model.cluster.node_groups.iter().filter_map(expiries).sum();
     if expected > 0.0 && model.parameters.karpenter.fleet_age.as_nanos() == 0 {
-        let kind = if expected >= 0.5 { NoteKind::Warning } else { NoteKind::Filled };
+        let kind = if expected >= 0.5 { DiagnosticKind::Assumption } else { DiagnosticKind::AppliedDefault };
         let text = "NodePool nodes are assumed to be new, so they expire later than your real nodes. Set karpenter.fleet_age and karpenter.fleet_spread to their ages".to_owned();
-        model.plan.notes.push(Note { kind, place: String::new(), field: "observed_nodes".to_owned(), text });
+        model.diagnostics.push(Diagnostic::new(kind, "", "observed_nodes", text));
     }
 }
 
@@ -201,7 +208,7 @@ fn custom_label_combinations(
     name: &str,
     fields: &Fields,
     referenced_labels: &ReferencedLabels,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Vec<BTreeMap<String, String>> {
     let mut by_key: SortedMap<String, Vec<NodeRequirement>> = SortedMap::new();
@@ -225,7 +232,7 @@ fn custom_label_combinations(
             let text = format!(
                 "NodePool {name} allows more than {LABEL_COMBINATIONS_MAX} combinations of custom labels. Pods that need a later value of {key} stay Pending"
             );
-            notes.push(warning_at_key(fields, "requirements", text, errors));
+            notes.push(warning_at_key(DiagnosticKind::PendingPods, fields, "requirements", text, errors));
         }
     }
     choices
@@ -246,11 +253,6 @@ fn allowed_label_values(
     values.into_iter().filter(is_allowed).take(if referenced_labels.is_some() { usize::MAX } else { 1 }).collect()
 }
 
-fn warning_at_key(fields: &Fields, key: &str, text: String, errors: &Errors) -> Note {
-    Note {
-        kind: NoteKind::Warning,
-        place: errors.format_position(fields.line_of(key)),
-        field: fields.key_path(key),
-        text,
-    }
+fn warning_at_key(kind: DiagnosticKind, fields: &Fields, key: &str, text: String, errors: &Errors) -> Diagnostic {
+    Diagnostic::new(kind, errors.format_position(fields.line_of(key)), fields.key_path(key), text)
 }

@@ -5,8 +5,9 @@ use super::WorkloadTable;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::Pod;
-use sim_eks::plan::{Note, NoteKind, PlannedWorkload, WorkloadKind};
+use sim_eks::plan::{PlannedWorkload, WorkloadKind};
 use sim_eks::quantity::counted;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
@@ -44,7 +45,7 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
             counted(unplaced.len(), "pod")
         );
         let (place, field) = (errors.format_position(*line), "observed_pods".to_owned());
-        model.notes.push(Note { kind: NoteKind::Filled, place, field, text });
+        model.diagnostics.push(Diagnostic::new(DiagnosticKind::AppliedDefault, place, field, text));
     }
 }
 

@@ -8,11 +8,11 @@ use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use crate::text::quantity::{parse_cpu, parse_memory};
 use sim_eks::Model;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{
     HorizontalPodAutoscaler, Metric, MetricProblem, MetricResource, MetricTarget, ScalingBehavior, ScalingPolicy,
     ScalingRules, SelectPolicy,
 };
-use sim_eks::plan::NoteKind;
 use sim_kernel::SimDuration;
 
 /// The first Kubernetes minor version in which the feature gate HPAConfigurableTolerance is on by default.
@@ -52,7 +52,7 @@ pub(super) fn resolve(_file: &Fields, workloads: &[WorkloadTable<'_>], model: &m
             model.objects.pod_autoscalers.push(autoscaler);
         }
     }
-    notes.append_to(&mut model.notes);
+    notes.append_to(&mut model.diagnostics);
 }
 
 /// Whether a Deployment's table has an HPA that scales on `resource`.
@@ -173,7 +173,13 @@ fn drop_unsupported_tolerances(
     };
     if behavior.scale_up.tolerance.take().or(behavior.scale_down.tolerance.take()).is_some() {
         let text = "Kubernetes ignores a HorizontalPodAutoscaler's tolerance before version 1.35";
-        notes.add(NoteKind::Warning, "HorizontalPodAutoscaler", text, place, model.workload_full_name(index));
+        notes.add(
+            DiagnosticKind::IgnoredInput,
+            "HorizontalPodAutoscaler",
+            text,
+            place,
+            model.workload_full_name(index),
+        );
     }
 }
 
@@ -208,7 +214,7 @@ fn warn_about_unusable_metrics(
             ),
         };
         let subject = format!("{} ({detail})", model.workload_full_name(index));
-        notes.add(NoteKind::Warning, "HorizontalPodAutoscaler", text, place, subject);
+        notes.add(DiagnosticKind::NoPodScaling, "HorizontalPodAutoscaler", text, place, subject);
     }
 }
 
@@ -227,7 +233,7 @@ fn clamp_initial_replicas(
         model.deployments[index].replicas = bounded;
         let subject = format!("{} ({bounded} instead of {replicas})", model.workload_full_name(index));
         notes.add(
-            NoteKind::Filled,
+            DiagnosticKind::AppliedDefault,
             "replicas",
             "adjusted to the autoscaler's minReplicas or maxReplicas",
             place,

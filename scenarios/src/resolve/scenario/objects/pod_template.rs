@@ -10,8 +10,9 @@ use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use crate::text::quantity::parse_milli_units;
 use sim_eks::Model;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{AffinityTerm, PodSelector, PodTemplate, Scheduling, TimedToleration, TopologySpread};
-use sim_eks::plan::{NodeRequirement, NoteKind, TaintEffect, Toleration};
+use sim_eks::plan::{NodeRequirement, TaintEffect, Toleration};
 use sim_kernel::internal::CompactSort;
 use std::collections::BTreeMap;
 
@@ -57,11 +58,11 @@ pub(super) fn warn_about_unknown_extended_resources(model: &mut Model) {
             if resource != "ephemeral-storage" && !is_offered {
                 let text =
                     format!("no node in the input files has {resource}, so the other nodes are assumed to have enough");
-                warnings.add(NoteKind::Warning, "other_requests", &text, &workload.source, name.clone());
+                warnings.add(DiagnosticKind::Assumption, "other_requests", &text, &workload.source, name.clone());
             }
         }
     }
-    warnings.append_to(&mut model.plan.notes);
+    warnings.append_to(&mut model.diagnostics);
 }
 
 fn read_template(table: &WorkloadTable<'_>, errors: &mut Errors) -> PodTemplate {

@@ -7,8 +7,8 @@ use super::grouped_notes::GroupedNotes;
 use crate::resolve::scenario::traffic::values::{HOUR, SECOND};
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{Container, Probe};
-use sim_eks::plan::NoteKind;
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 use sim_kernel::internal::CompactSort;
@@ -35,7 +35,7 @@ pub(super) fn resolve(workloads: &[WorkloadTable<'_>], model: &mut Model, errors
             let (startup, allowed) = (show_duration(startup), show_duration(allowed));
             let subject = format!("{name} (takes {startup}, its {kind} probe allows {allowed})");
             notes.add(
-                NoteKind::Warning,
+                DiagnosticKind::KilledContainer,
                 "probes",
                 SLOW_STARTUP_WARNING,
                 &errors.format_position(table.fields.line),
@@ -54,14 +54,14 @@ pub(super) fn resolve(workloads: &[WorkloadTable<'_>], model: &mut Model, errors
     unknown_startup_times.compact_sort();
     for (allowed, name, place) in unknown_startup_times {
         notes.add(
-            NoteKind::Filled,
+            DiagnosticKind::AppliedDefault,
             "answers_after",
             UNKNOWN_STARTUP_TIME_NOTE,
             place,
             format!("{name} ({})", show_duration(allowed)),
         );
     }
-    notes.append_to(&mut model.notes);
+    notes.append_to(&mut model.diagnostics);
 }
 
 /// Returns the application's startup time on an idle node, if it is known.

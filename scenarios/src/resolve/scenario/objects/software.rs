@@ -5,9 +5,8 @@ use super::WorkloadTable;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
 use sim_eks::objects::{Availability, CopyPlacement, FailoverTrigger, MoreReplicas, Replication, Software};
-use sim_eks::plan::{Note, NoteKind};
 use sim_eks::spec::Spec;
 use sim_kernel::internal::SortedMap;
 
@@ -125,15 +124,21 @@ fn warn_about_stores(deployments: &[&WorkloadTable<'_>], model: &mut Model) {
         short_list(tables.iter().flat_map(|table| &table.full_names), NAMED_STORES_MAX, ListStyle::Commas)
     };
     let clauses: Vec<String> = assumed.iter().map(|(text, tables)| format!("{} ({text})", names(tables))).collect();
-    let mut warn = |field: &str, first: Option<&&WorkloadTable<'_>>, text: String| {
-        let place = first.map(|table| table.source_position.clone());
-        model.notes.extend(place.map(|place| Note { kind: NoteKind::Warning, place, field: field.to_owned(), text }));
-    };
-    warn("replication", assumed.values().flatten().next(), format!("assumed for {}", clauses.join("; ")));
+    if let Some(first) = assumed.values().flatten().next() {
+        let text = format!("assumed for {}", clauses.join("; "));
+        let warning = Diagnostic::new(DiagnosticKind::Assumption, &first.source_position, "replication", text);
+        model.diagnostics.push(warning.about_each(assumed.values().flatten().flat_map(|table| &table.full_names)));
+    }
     let ephemeral: Vec<_> = deployments.iter().copied().filter(|it| is_set(it.fields, "ephemeral_data")).collect();
-    let text =
-        format!("{} has no persistent volume, so its data is lost whenever its pod is replaced", names(&ephemeral));
-    warn(Spec::EPHEMERAL_DATA_FIELD, ephemeral.first(), text);
+    model.diagnostics.extend(Diagnostic::of_each(
+        &ephemeral,
+        |table| names(&[table]),
+        |tables| {
+            let text =
+                format!("{} has no persistent volume, so its data is lost whenever its pod is replaced", names(tables));
+            Diagnostic::new(DiagnosticKind::EphemeralData, &tables[0].source_position, Spec::EPHEMERAL_DATA_FIELD, text)
+        },
+    ));
 }
 
 /// Applies `one_per_node`. If the nodes are not known in advance, as with NodePools, one node per zone is assumed.
@@ -174,5 +179,5 @@ fn note_assumed_replicas(deployments: &[&WorkloadTable<'_>], model: &mut Model) 
     let names = short_list(assumed.iter().filter_map(|table| table.fields.text("name")), 3, ListStyle::Commas);
     let text = format!("1 for {names}, because spec.replicas is absent and the input has no autoscaler that sets it");
     let place = first.source_position.clone();
-    model.notes.push(Note { kind: NoteKind::Filled, place, field: "replicas".to_owned(), text });
+    model.diagnostics.push(Diagnostic::new(DiagnosticKind::AppliedDefault, place, "replicas", text));
 }

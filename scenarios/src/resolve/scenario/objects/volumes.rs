@@ -5,9 +5,8 @@ use crate::resolve::scenario::cluster::cluster_zone_names;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::{did_you_mean, quoted};
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
 use sim_eks::objects::VolumeClaim;
-use sim_eks::plan::{Note, NoteKind};
 use sim_kernel::internal::SortedSet;
 
 /// Adds the PersistentVolumeClaims to the model, and records which workloads mount them.
@@ -106,7 +105,7 @@ fn warn_about_claims(claims: &[VolumeClaim], text: &str, model: &mut Model) {
     let Some(first) = claims.first() else { return };
     let names = claims.iter().map(|claim| format!("{}/{}", claim.namespace, claim.name));
     let field = format!("PersistentVolumeClaim {}", short_list(names, 1, ListStyle::Commas));
-    model.notes.push(Note { kind: NoteKind::Warning, place: first.source.clone(), field, text: text.to_owned() });
+    model.diagnostics.push(Diagnostic::new(DiagnosticKind::SuspectReference, first.source.clone(), field, text));
 }
 
 fn resolve_mounted_claims(

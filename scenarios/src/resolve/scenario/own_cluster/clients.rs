@@ -8,9 +8,9 @@ use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Line, Node};
 use ipnet::{IpNet, Ipv4Net};
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
 use sim_eks::plan::{
-    Client, ClientLocation, Cluster, ConnectedNetwork, Connection, ExternalClient, Network, Note, NoteKind, Peer, Rule,
+    Client, ClientLocation, Cluster, ConnectedNetwork, Connection, ExternalClient, Network, Peer, Rule,
 };
 use sim_eks::spec::Spec;
 use std::net::{IpAddr, Ipv4Addr};
@@ -41,7 +41,7 @@ pub(crate) fn locate_assumed_clients(
     file: &Fields,
     clients: &mut [Client],
     network: &mut Network,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
 ) -> Vec<String> {
     let tables = file.tables("clients").map_or(&[][..], Vec::as_slice);
     let mut assumed = Vec::new();
@@ -60,7 +60,7 @@ pub(crate) fn locate_assumed_clients(
     }
     if location.is_some() {
         let text = "connect from a network that the API endpoint allows; list yours under [[clients]]";
-        notes.push(super::note(NoteKind::Filled, "clients", text));
+        notes.push(super::note(DiagnosticKind::AppliedDefault, "clients", text));
     }
     assumed
 }

@@ -6,7 +6,7 @@ use crate::resolve::scenario::traffic::target_workload::{deployment_receiving_tr
 use crate::resolve::scenario::{Overrides, ScenarioSource};
 use crate::tables::set_overrides::has_entry_name;
 use crate::tables::tree::{Entry, Item, Node};
-use sim_eks::plan::{Note, NoteKind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 
 /// The keys that describe the example cluster, apart from `cluster` itself.
 const EXAMPLE_CLUSTER_KEYS: [&str; 3] = ["network", "autoscaler", "node_pools"];
@@ -48,7 +48,7 @@ pub(crate) struct AdaptedScenario {
     needs_target: bool,
     /// The sentences that tell the user what the scenario acts on, and what it adds.
     pub(super) subject: Vec<String>,
-    pub(super) notes: Vec<Note>,
+    pub(super) notes: Vec<Diagnostic>,
 }
 
 impl AdaptedScenario {
@@ -208,7 +208,7 @@ impl AdaptedScenario {
             variants.partition(|variant| is_own || !variant.entries().iter().any(changes_example));
         for name in removed.iter().filter_map(|variant| variant.text("name")) {
             let text = format!("the variant \"{name}\" is skipped, because it changes the scenario's example");
-            self.notes.push(note(NoteKind::Filled, "variants", &text));
+            self.notes.push(note(DiagnosticKind::AppliedDefault, "variants", &text));
         }
         ["variants", "base"].into_iter().for_each(|key| self.scenario.remove(key));
         if !kept.is_empty() {

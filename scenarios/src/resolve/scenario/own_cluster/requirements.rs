@@ -1,7 +1,7 @@
 //! Decides whether a scenario applies to the user's cluster, and says why it does not.
 
 use super::examples::AdaptedScenario;
-use crate::known::library::is_application;
+use crate::known::audience::is_application;
 use crate::resolve::scenario::fargate;
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use crate::tables::format::own_cluster::REQUIREMENTS;
@@ -117,7 +117,7 @@ fn check(requirement: &str, adapted: &AdaptedScenario, model: &Model) -> Option<
         ),
         "stateful-set" => (
             model.deployments.iter().enumerate().any(|(index, workload)| {
-                is_application(workload)
+                is_application(model, index)
                     && workload.control.kind == WorkloadKind::StatefulSet
                     && Spec::of(model).workload(index).has_zonal_volume()
             }),

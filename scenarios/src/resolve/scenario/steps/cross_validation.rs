@@ -5,7 +5,8 @@ use super::LocatedStep;
 use crate::resolve::scenario::network;
 use crate::tables::fields::Errors;
 use crate::text::problem::quoted;
-use sim_eks::plan::{Change, Cluster, Note, NoteKind, Step, ZoneId};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::plan::{Change, Cluster, Step, ZoneId};
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 
@@ -32,7 +33,7 @@ pub(super) fn reject_revoking_unknown_rules(steps: &[LocatedStep], cluster: &Clu
 pub(super) fn inherit_public_cidrs(
     steps: &mut [LocatedStep],
     cluster: &Cluster,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &Errors,
 ) {
     let mut before = cluster.network.access.clone();
@@ -44,7 +45,7 @@ pub(super) fn inherit_public_cidrs(
         if *access == before {
             let place = errors.format_position(located.line);
             let text = "EKS rejects an update that changes nothing".to_owned();
-            notes.push(Note { kind: NoteKind::Warning, place, field: located.table_path.clone(), text });
+            notes.push(Diagnostic::new(DiagnosticKind::RefusedOperation, place, located.table_path.clone(), text));
         }
         before.clone_from(access);
     }

@@ -5,8 +5,9 @@ use super::targets::{parse_percent_as_fraction, resolve_target_zone};
 use crate::resolve::scenario::network;
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use crate::text::problem::quoted;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::parameters::Value as _;
-use sim_eks::plan::{AwsService, Change, Cluster, NatGateway, Note, NoteKind};
+use sim_eks::plan::{AwsService, Change, Cluster, NatGateway};
 use sim_kernel::{Distribution, SimDuration};
 
 /// The highest packet loss that `zone.impair` accepts, as a fraction. With more loss, TCP retransmissions would make
@@ -21,14 +22,14 @@ pub(super) fn read_cluster_zonal_shift(
     fields: &Fields,
     cluster: &Cluster,
     duration: Option<SimDuration>,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Option<Change> {
     if !cluster.zonal_shift {
         let place = errors.format_position(fields.line);
         let text = "zonal shift is not enabled on the cluster; the run assumes that it is enabled from this point on"
             .to_owned();
-        notes.push(Note { kind: NoteKind::Warning, place, field: fields.path.clone(), text });
+        notes.push(Diagnostic::new(DiagnosticKind::RefusedOperation, place, fields.path.clone(), text));
     }
     Some(Change::ShiftCluster {
         zone: resolve_target_zone(fields, cluster, cluster.zones.len(), errors)?,
@@ -41,7 +42,7 @@ pub(super) fn read_cluster_zonal_shift(
 pub(super) fn read_network_change(
     fields: &Fields,
     context: &StepContext<'_>,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Option<Change> {
     let vpc = &context.cluster.network;

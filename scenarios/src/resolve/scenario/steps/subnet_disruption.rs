@@ -5,8 +5,9 @@ use super::targets::resolve_target_zone;
 use crate::resolve::scenario::traffic::values::reject;
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::{DisruptionScope, SubnetDisruption, SubnetSelection};
-use sim_eks::plan::{Cluster, Note, NoteKind, Subnet, ZoneId};
+use sim_eks::plan::{Cluster, Subnet, ZoneId};
 
 const SUBNET_KINDS: [&str; 3] = ["private", "public", "all"];
 
@@ -31,7 +32,7 @@ pub(super) fn read(file: &Fields, fields: &Fields, model: &mut Model, errors: &m
     let mut disruption = SubnetDisruption::new(zone, subnets, scope, *fields.duration("bootstrap_timeout")?);
     disruption.spares_dependencies = !*fields.flag("dependencies")?;
     let texts = assumption_warnings(file, cluster, &disruption);
-    model.plan.notes.extend(texts.into_iter().map(|text| warning(fields, text, errors)));
+    model.diagnostics.extend(texts.into_iter().map(|text| warning(fields, text, errors)));
     Some(disruption)
 }
 
@@ -90,14 +91,14 @@ fn assumption_warnings(file: &Fields, cluster: &Cluster, disruption: &SubnetDisr
 
 /// Returns a warning for a `network.partition` of all nodes in a zone. That fault resembles the AWS FIS action
 /// `aws:network:disrupt-connectivity`, but is milder.
-pub(super) fn zonal_partition_warning(fields: &Fields, errors: &Errors) -> Option<Note> {
+pub(super) fn zonal_partition_warning(fields: &Fields, errors: &Errors) -> Option<Diagnostic> {
     let is_narrowed = ["deployment", "node_group", "count", "share"].into_iter().any(|key| fields.has(key));
     let text = "network.partition spares databases and the nodes that are launched later; use subnet.disrupt for what \
                 AWS FIS does in aws:network:disrupt-connectivity";
     (fields.kind == "network.partition" && fields.has("zone") && !is_narrowed).then(|| warning(fields, text, errors))
 }
 
-fn warning(fields: &Fields, text: &str, errors: &Errors) -> Note {
+fn warning(fields: &Fields, text: &str, errors: &Errors) -> Diagnostic {
     let place = errors.format_position(fields.line);
-    Note { kind: NoteKind::Warning, place, field: fields.path.clone(), text: text.to_owned() }
+    Diagnostic::new(DiagnosticKind::Assumption, place, fields.path.clone(), text)
 }

@@ -11,9 +11,9 @@ use crate::tables::fields::{Errors, Fields};
 use crate::tables::tree::Line;
 use crate::text::problem::{did_you_mean, quoted};
 use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::{ClassCost, TerminationStep};
 use sim_eks::plan::traffic::{OnSigterm, Server};
-use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -127,10 +127,10 @@ fn warn_about_unknown_classes(file: &Fields, model: &mut Model, errors: &Errors)
     let hint = did_you_mean(first, known.iter().copied());
     let text =
         format!("no traffic has the class {}{more}, so its calls and service times are unused{hint}", quoted(first));
-    model.notes.push(Note {
-        kind: NoteKind::Warning,
-        place: errors.format_position(*line),
-        field: "classes".to_owned(),
+    model.diagnostics.push(Diagnostic::new(
+        DiagnosticKind::IgnoredInput,
+        errors.format_position(*line),
+        "classes",
         text,
-    });
+    ));
 }

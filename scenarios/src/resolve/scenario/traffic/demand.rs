@@ -7,7 +7,7 @@ use super::values::{
     read_request_rate, read_time_distribution, read_u32, read_with_parser, reject, reject_keys_if_set,
 };
 use crate::tables::fields::{Errors, Fields};
-use sim_eks::plan::Note;
+use sim_eks::internal::Diagnostic;
 use sim_eks::plan::traffic::Demand;
 use sim_kernel::{SimDuration, SimTime};
 use std::path::Path;
@@ -29,7 +29,7 @@ pub(super) fn read(
     fields: &Fields,
     folder: &Path,
     duration: SimDuration,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Option<(Demand, SurgeInterval)> {
     if fields.has("users") {

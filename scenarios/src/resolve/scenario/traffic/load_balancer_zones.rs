@@ -10,9 +10,10 @@ use crate::resolve::scenario::dependencies::find_zone;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::{InstanceZone, LoadBalancerSettings};
 use sim_eks::plan::traffic::{LoadBalancer, LoadBalancerKind, TargetType};
-use sim_eks::plan::{Cluster, Note, NoteKind, ZoneId};
+use sim_eks::plan::{Cluster, ZoneId};
 use sim_eks::spec::Spec;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
@@ -72,27 +73,37 @@ pub(super) fn resolve(
     for (fields, balancer, owner, target_zones) in members {
         let subnets = &subnets_by_owner[&owner];
         let zones = subnets.zones(&model.cluster);
-        let mut warn = |model: &mut Model, place: String, text: String| {
+        let mut warn = |kind, model: &mut Model, place: String, text: String| {
             if warned.insert((owner, text.clone())) {
-                model.notes.push(Note { kind: NoteKind::Warning, place, field: balancer.title(), text });
+                model.diagnostics.push(Diagnostic::new(kind, place, balancer.title(), text));
             }
         };
         if can_have_empty_zone(balancer, zones.len(), directory, model) {
             let text = "cross-zone load balancing is off, so requests that enter a zone without targets can get HTTP 503, \
                         which is not simulated. Turn it on, or keep pods in every zone";
-            warn(model, errors.format_position(fields.line_of("cross_zone")), text.to_owned());
+            warn(
+                DiagnosticKind::UnsimulatedHarm,
+                model,
+                errors.format_position(fields.line_of("cross_zone")),
+                text.to_owned(),
+            );
         }
         let mut settings = LoadBalancerSettings::default();
         if !target_zones.is_empty() {
             settings.source = errors.format_position(fields.line_of("target_zones"));
             settings.target_zones = target_zones.into_iter().collect();
             let names = zone_names(&settings.target_zones, &model.cluster);
-            warn(model, settings.source.clone(), format!("only the nodes in {names} are its targets"));
+            warn(
+                DiagnosticKind::SingleZone,
+                model,
+                settings.source.clone(),
+                format!("only the nodes in {names} are its targets"),
+            );
         }
         if zones.len() < all_zones.len() {
             settings.source = subnets.place.clone().unwrap_or_default();
             if let Some(text) = subnets.warning(&zones, &model.cluster) {
-                warn(model, settings.source.clone(), text);
+                warn(DiagnosticKind::SingleZone, model, settings.source.clone(), text);
             }
             settings.zones = zones;
         }

@@ -8,9 +8,9 @@ use crate::resolve::scenario::deployment_index::tables_by_deployment;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::{did_you_mean, quoted};
 use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::{Operation, OperationStep};
 use sim_eks::plan::traffic::Call;
-use sim_eks::plan::{Note, NoteKind};
 use sim_kernel::internal::SortedMap;
 
 /// The simulator's limits for one workload or dependency: the number of operations, and the total number of calls that
@@ -48,7 +48,7 @@ impl Operations {
                 steps.filter_map(|step| Some((step, all.unknown_reference_warning(step, server, model)?)));
             if let Some((step, text)) = problems.next() {
                 let (place, field) = (errors.format_position(step.line), "operations".to_owned());
-                model.notes.push(Note { kind: NoteKind::Warning, place, field, text });
+                model.diagnostics.push(Diagnostic::new(DiagnosticKind::IgnoredInput, place, field, text));
             }
         }
         all.set_mean_fan_outs(reached, directory, model);

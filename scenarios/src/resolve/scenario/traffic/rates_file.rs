@@ -16,8 +16,8 @@ use crate::text::source::table::{
 };
 use columns::Columns;
 use series::{Point, Series};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::traffic::Demand;
-use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::{counted, show_duration};
 use sim_kernel::SimDuration;
 use sim_kernel::internal::SortedMap;
@@ -35,7 +35,7 @@ const LATER_PEAK_WARNING_FACTOR: f64 = 1.1;
 pub(super) fn read(
     path: &Path,
     duration: SimDuration,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Option<Vec<(SimDuration, f64)>> {
     let text = source::read(path, MAX_FILE_SIZE_MIB, "a CSV file with request rates")
@@ -45,7 +45,7 @@ pub(super) fn read(
     let mut remarks = Vec::new();
     let points = total_rates(&table, duration.as_secs_f64(), &mut remarks).map_err(|found| errors.merge(found)).ok()?;
     for (kind, text) in remarks {
-        let note = Note { kind, place: table.file_name(), field: "traffic".to_owned(), text };
+        let note = Diagnostic::new(kind, table.file_name(), "traffic", text);
         // Several traffic sources may read the same file. Add each note only once.
         if !notes.contains(&note) {
             notes.push(note);
@@ -218,7 +218,7 @@ impl<'a> SeriesCollector<'a> {
                 None => self.table.file_error(0, "the file has no rows; expected a time and a rate below the header"),
             });
         }
-        let mut warn = |text| remarks.push((NoteKind::Warning, text));
+        let mut warn = |text| remarks.push((DiagnosticKind::Assumption, text));
         if let Some(line) = self.empty_cell_lines.first() {
             warn(format!(
                 "the file has {} (first on line {line}); a series is interpolated between its values and adds no traffic before or after them",
@@ -267,7 +267,7 @@ fn apply_units(table: &Table<'_>, all: &mut [Series], remarks: &mut Vec<FileNote
             "{} has no unit and is read as requests per second; name the column requests_per_s or requests_per_min to set it",
             series.name
         );
-        remarks.push((NoteKind::Warning, text));
+        remarks.push((DiagnosticKind::Assumption, text));
     }
     let Some(first) = with_unit(all, Unit::CountPerPeriod) else { return Ok(()) };
     // CloudWatch omits periods without requests, so take the shortest interval between two rows as the period.
@@ -280,7 +280,7 @@ fn apply_units(table: &Table<'_>, all: &mut [Series], remarks: &mut Vec<FileNote
         all[first].name,
         series::show_seconds(period_s)
     );
-    remarks.push((NoteKind::Warning, text));
+    remarks.push((DiagnosticKind::Assumption, text));
     for series in all.iter_mut().filter(|series| series.has_values_without_unit && series.unit == Unit::CountPerPeriod)
     {
         series.points.iter_mut().for_each(|point| point.rate /= period_s);
@@ -295,7 +295,7 @@ fn coverage_note(points: &[Point], within: usize, run_s: f64) -> Option<FileNote
     let show_rate = |point: &Point| format!("{}/s", (point.rate * 1000.0).round() / 1000.0);
     let (covered_s, run) = (last.at_s - first.at_s, show_duration(SimDuration::from_secs_f64(run_s)));
     if covered_s < run_s {
-        let kind = if covered_s < run_s / 2.0 { NoteKind::Warning } else { NoteKind::Filled };
+        let kind = if covered_s < run_s / 2.0 { DiagnosticKind::RunSetup } else { DiagnosticKind::AppliedDefault };
         let (covered, rate) = (series::show_seconds(covered_s), show_rate(last));
         return Some((
             kind,
@@ -307,6 +307,6 @@ fn coverage_note(points: &[Point], within: usize, run_s: f64) -> Option<FileNote
     (later.rate > inside.rate * LATER_PEAK_WARNING_FACTOR).then(|| {
         let (rate, at) = (show_rate(&later), series::show_seconds(later.at_s - first.at_s));
         let text = format!("the {run} run ends before the file's peak of {rate} at {at} (line {})", later.line);
-        (NoteKind::Warning, text + "; remove earlier rows or increase the duration")
+        (DiagnosticKind::RunSetup, text + "; remove earlier rows or increase the duration")
     })
 }

@@ -122,7 +122,8 @@ fn check_cpu_time_and_limit(fields: &Fields, server: &Server, requested: u64, pl
 
 /// Fills in a missing `cpu_per_request` by dividing the workload's CPU usage (`load`) by its initial request rate. Also
 /// adds a note for each server setting that uses a default.
-pub(super) fn derive_cpu_and_note_defaults(plan: &mut Plan, rates: &[f64]) {
+pub(super) fn derive_cpu_and_note_defaults(model: &mut Model, rates: &[f64]) {
+    let Model { plan, diagnostics, .. } = model;
     let defaults = &plan.parameters.server;
     for (server, rate) in
         plan.traffic.servers.iter_mut().zip(rates).filter(|(server, _)| server.cpu_per_request.is_none())
@@ -134,7 +135,7 @@ pub(super) fn derive_cpu_and_note_defaults(plan: &mut Plan, rates: &[f64]) {
             server.replaces_load_milli = (cpu * rate * 1000.0).round() as u64;
             let text =
                 format!("{:.2}ms for {}, derived from its load and its initial request rate", cpu * 1e3, server.name);
-            note_assumption(&mut plan.notes, "cpu_per_request", text);
+            note_assumption(diagnostics, "cpu_per_request", text);
         }
     }
     let traffic = &plan.traffic;
@@ -148,7 +149,7 @@ pub(super) fn derive_cpu_and_note_defaults(plan: &mut Plan, rates: &[f64]) {
         }
         let names = short_list(lacking, 1, ListStyle::Commas);
         let value = plan.parameters.get(&format!("server.{key}")).expect("each of these keys has a parameter");
-        note_assumption(&mut plan.notes, key, format!("{value} for {names} (server.{key})"));
+        note_assumption(diagnostics, key, format!("{value} for {names} (server.{key})"));
     };
     note("service_time", |server| server.service_time.is_none());
     note("workers", |server| server.workers.is_none());

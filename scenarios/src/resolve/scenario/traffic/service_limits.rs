@@ -6,8 +6,8 @@ use crate::tables::fields::{Errors, Fields};
 use crate::tables::tree::Line;
 use crate::text::problem::{did_you_mean, expected_found_message, quoted, truncated_input};
 use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::{DowntimeLimit, ServiceLimit, ServiceLimits};
-use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::parse_duration;
 use sim_eks::spec::{ServiceGraph, Spec};
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
@@ -23,8 +23,8 @@ pub(super) fn are_enabled(file: &Fields) -> bool {
 pub(super) fn resolve(file: &Fields, directory: &TargetDirectory, model: &mut Model, errors: &mut Errors) {
     let limits = file.table(KEY).map(|table| {
         let names = Names::of(model, directory);
-        let warning = |text| Note { kind: NoteKind::Warning, place: String::new(), field: KEY.to_owned(), text };
-        model.notes.extend(conflicts(table, &names).into_iter().map(warning));
+        let warning = |text| Diagnostic::new(DiagnosticKind::IgnoredInput, "", KEY, text);
+        model.diagnostics.extend(conflicts(table, &names).into_iter().map(warning));
         read(table, &names, errors)
     });
     model.objects.service_limits = limits.or_else(|| are_enabled(file).then(ServiceLimits::default));

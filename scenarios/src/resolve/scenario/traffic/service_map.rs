@@ -7,10 +7,10 @@ use super::{calls, load_balancer_zones, load_balancers, service_limits, tables};
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::{did_you_mean, truncated_input};
 use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::{ServiceCall, ServiceEntryPoint, TargetGroup};
 use sim_eks::plan::traffic::TargetType;
 use sim_eks::plan::traffic::{LoadBalancer, Reuse};
-use sim_eks::plan::{Note, NoteKind};
 use sim_eks::record::{service_downtime_metric, service_in_downtime_metric, service_measures_of, service_metric};
 use sim_eks::spec::{ServiceGraph, Spec};
 use sim_kernel::internal::{CompactSort, SortedSet};
@@ -36,11 +36,13 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) -> 
         add_calls(file, &directory, &gateways, model, skipped);
     }
     if service_limits::are_enabled(file) && tables(file, "traffic").is_empty() {
-        model.notes.extend(skipped.first().map(|error| Note {
-            kind: NoteKind::Warning,
-            place: String::new(),
-            field: error.field.clone(),
-            text: format!("{}. The downtime of services is computed without this entry", error.problem),
+        model.diagnostics.extend(skipped.first().map(|error| {
+            Diagnostic::new(
+                DiagnosticKind::UnreadObject,
+                "",
+                error.field.clone(),
+                format!("{}. The downtime of services is computed without this entry", error.problem),
+            )
         }));
     }
     service_limits::resolve(file, &directory, model, errors);
@@ -111,7 +113,7 @@ fn warn_about_instance_targets_on_fargate(
             balancer.title(),
             model.workload_full_name(workloads[0])
         );
-        model.notes.push(Note { kind: NoteKind::Warning, place, field: "target_type".to_owned(), text });
+        model.diagnostics.push(Diagnostic::new(DiagnosticKind::ClosedPath, place, "target_type", text));
     }
 }
 

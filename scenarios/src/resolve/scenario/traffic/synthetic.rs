@@ -11,10 +11,9 @@ use super::{add_servers, load_balancers, tables};
 use crate::resolve::scenario::deployment_index::tables_by_deployment;
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
-use sim_eks::internal::RequestPaths;
+use sim_eks::internal::{Diagnostic, DiagnosticKind, RequestPaths};
 use sim_eks::objects::SyntheticTraffic;
 use sim_eks::plan::traffic::{ClientPolicy, Demand, Source};
-use sim_eks::plan::{Note, NoteKind};
 use sim_eks::spec::{GraphService, ServiceGraph, Spec, StepSpec};
 use sim_kernel::SimDuration;
 use sim_kernel::internal::SortedSet;
@@ -43,7 +42,7 @@ pub(super) fn resolve(file: &Fields, directory: &TargetDirectory, model: &mut Mo
     if services.is_empty() {
         return;
     }
-    let (note_count, zonal_shift) = (model.notes.len(), model.parameters.elb.zonal_shift);
+    let (note_count, zonal_shift) = (model.diagnostics.len(), model.parameters.elb.zonal_shift);
     let mut read = |makes_calls| {
         let mut synthetic = SyntheticTraffic::default();
         synthetic.settings.load_balancers.clone_from(&model.objects.traffic.load_balancers);
@@ -55,7 +54,7 @@ pub(super) fn resolve(file: &Fields, directory: &TargetDirectory, model: &mut Mo
         result.map(|()| synthetic)
     };
     let result = read(true).or_else(|_| read(false));
-    model.notes.truncate(note_count);
+    model.diagnostics.truncate(note_count);
     if model.has_traffic() {
         model.parameters.elb.zonal_shift = zonal_shift;
     }
@@ -66,7 +65,7 @@ pub(super) fn resolve(file: &Fields, directory: &TargetDirectory, model: &mut Mo
         }
         Err(problem) => {
             let text = format!("none are sent, so load balancers and proxies are not checked: {problem}");
-            model.notes.push(Note { kind: NoteKind::Warning, place: String::new(), field: KEY.to_owned(), text });
+            model.diagnostics.push(Diagnostic::new(DiagnosticKind::UnreadObject, "", KEY, text));
         }
     }
 }

@@ -1,9 +1,8 @@
 //! Warns if a tail latency objective, such as p99, depends on a service time that is constant or left at its default.
 
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
 use sim_eks::plan::traffic::Source;
-use sim_eks::plan::{Note, NoteKind};
 use sim_kernel::internal::SortedSet;
 
 /// The warning names a server only if the server accounts for at least this fraction of a request's processing time.
@@ -37,7 +36,7 @@ pub(super) fn warn_about_constant_or_default_service_times(model: &mut Model) {
         "{metric} depends on {}. Set service_time to a measured distribution, such as \"lognormal(median 20ms, p95 80ms)\"",
         clauses.collect::<Vec<_>>().join(", and on ")
     );
-    model.notes.push(Note { kind: NoteKind::Warning, place: String::new(), field: "service_time".to_owned(), text });
+    model.diagnostics.push(Diagnostic::new(DiagnosticKind::Assumption, "", "service_time", text));
 }
 
 /// Returns the index of the server at which a latency metric starts measuring a request. `prefix` is the start of the

@@ -10,7 +10,8 @@ use crate::resolve::scenario::workload;
 use crate::tables::fields::Fields;
 use crate::tables::set_overrides::{KeyOverride, has_entry_name};
 use crate::tables::tree::{Item, Node};
-use sim_eks::plan::{Note, NoteKind, PlannedWorkload};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::plan::PlannedWorkload;
 use sim_eks::quantity::Resources;
 use std::cmp::Reverse;
 
@@ -24,7 +25,7 @@ const PLACEHOLDER_REQUESTS: Resources = Resources { milli_cpu: 100, memory_mib: 
 pub(crate) fn add_placeholder_deployments(
     file: &Fields,
     deployments: &mut Vec<PlannedWorkload>,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
 ) {
     let unaddressed = tables(file, "traffic").iter().filter(|fields| !fields.has("to"));
     for name in unaddressed.filter_map(|fields| fields.text("name")) {
@@ -73,7 +74,7 @@ pub(crate) fn replace_target_workload(
     scenario: &mut Item,
     imported: Option<&Item>,
     sets: &[KeyOverride],
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<Diagnostic>,
 ) -> Option<String> {
     let old = scenario.text("target")?;
     let from_files = imported.and_then(|imported| imported.list("traffic")).unwrap_or_default();
@@ -92,7 +93,11 @@ pub(crate) fn replace_target_workload(
     let named = sets.iter().rfind(sets_target).map(|set| set.value.clone()).or(named);
     let traffic = &named.or_else(|| choose_main_workload(imported?, old))?;
     if has_traffic && !names.contains(&traffic.as_str()) {
-        notes.push(target_choice_warning(scenario, old, traffic));
+        let mut warning = target_choice_warning(scenario, old, traffic);
+        if sets.iter().any(|set| matches!(&set.segments[..], [list, _, key] if list == "traffic" && key == "rate")) {
+            warning.kind = DiagnosticKind::RunSetup;
+        }
+        notes.push(warning);
     }
     let traffic = traffic.as_str();
     let (deployment, reference) = match imported.filter(|imported| imported.get("deployments").is_some()) {
@@ -157,12 +162,12 @@ fn unambiguous_name<'i>(item: &Item, list: impl Iterator<Item = &'i Item>) -> Op
     })
 }
 
-fn target_choice_warning(scenario: &Item, target: &str, chosen: &str) -> Note {
+fn target_choice_warning(scenario: &Item, target: &str, chosen: &str) -> Diagnostic {
     let traffic = scenario.list("traffic").unwrap_or_default().iter().find(|table| has_entry_name(table, target));
     let rate =
         traffic.and_then(|table| table.text("rate")).map_or(String::new(), |rate| format!(", at an assumed {rate}"));
     let text = format!("only {chosen} is tested{rate}. Choose the workload and its real rate with --traffic NAME=RATE");
-    Note { kind: NoteKind::Warning, place: String::new(), field: "traffic".to_owned(), text }
+    Diagnostic::new(DiagnosticKind::AssumedRate, "", "traffic", text)
 }
 
 /// Removes the scenario's route called `name`. The scenario's variants then modify the user's route of that name

@@ -2,7 +2,7 @@
 
 use super::{FileNote, Row, Table, is_digits};
 use crate::text::problem::{InputError, quoted, truncated_input};
-use sim_eks::plan::NoteKind;
+use sim_eks::internal::DiagnosticKind;
 use std::borrow::Cow;
 
 /// Characters that can be thousands separators, but never decimal separators.
@@ -127,7 +127,10 @@ impl NumberFormat {
         let reading =
             if self.is_decimal_separator(*mark) { "a decimal number" } else { "a number with a thousands separator" };
         let cell = truncated_input(cell);
-        Some((NoteKind::Warning, format!("line {line}: {cell} is read as {reading}; do not use thousands separators")))
+        Some((
+            DiagnosticKind::Assumption,
+            format!("line {line}: {cell} is read as {reading}; do not use thousands separators"),
+        ))
     }
 }
 

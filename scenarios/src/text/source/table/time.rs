@@ -4,7 +4,7 @@
 use super::date::{DateTime, NANOS_PER_DAY, NANOS_PER_SECOND, parse_time_of_day};
 use super::{Decimal, FileNote, NumberFormat, Row, Table};
 use crate::text::problem::{InputError, quoted};
-use sim_eks::plan::NoteKind;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::quantity::parse_duration;
 use std::ops::RangeInclusive;
 
@@ -85,7 +85,7 @@ impl TimeFormatDetector {
     pub fn finish(self, table: &Table<'_>, key: &str) -> Result<TimeParser, InputError> {
         let has_times_of_day = self.has_times_of_day && self.first_date.is_none();
         let parser = |format, warning: Option<String>| {
-            Ok(TimeParser { format, has_times_of_day, warning: warning.map(|text| (NoteKind::Warning, text)) })
+            Ok(TimeParser { format, has_times_of_day, warning: warning.map(|text| (DiagnosticKind::Assumption, text)) })
         };
         if let Some(first) = self.first_date {
             // If all dates are on the same day, the order of day and month does not affect any interval.

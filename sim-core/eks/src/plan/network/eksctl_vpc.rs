@@ -2,6 +2,7 @@
 //!
 //! Source: eksctl-io/eksctl, `pkg/cfn/builder` and `pkg/vpc` (the resources of its CloudFormation stacks).
 
+use super::unknown_addresses::nat_gateway_address;
 use super::{
     AwsService, EndpointAccess, Family, NatGateway, Network, Peer, Route, RouteTarget, Rule, SecurityGroup, Subnet,
     VpcDns, cluster_zones,
@@ -109,11 +110,6 @@ pub(super) fn all_ipv4_addresses() -> IpNet {
 /// Returns `::/0`.
 fn all_ipv6_addresses() -> IpNet {
     IpNet::V6(Ipv6Net::new(Ipv6Addr::UNSPECIFIED, 0).expect("a valid prefix"))
-}
-
-/// Returns a NAT gateway address in a range reserved for documentation (RFC 5737).
-fn nat_gateway_address(index: usize) -> IpAddr {
-    IpAddr::V4(Ipv4Addr::new(203, 0, 113, (index % 250) as u8 + 1))
 }
 
 impl Network {

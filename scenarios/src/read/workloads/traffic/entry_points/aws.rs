@@ -12,7 +12,6 @@ mod zones;
 
 use super::super::NamespacedName;
 use super::controller_detection::TrafficControllerKind;
-use super::notes::Notes;
 use super::request_paths::{Balancer, BalancerOrigin, RequestPaths};
 use super::routes::{RouteSummary, RouteTarget};
 use super::settings::{ScenarioKeys, Settings, SettingsReader};
@@ -25,6 +24,7 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use crate::text::yaml::Node;
 pub(super) use annotations::ALB_ANNOTATION_PREFIX;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::SortedMap;
 
 /// The controller that manages a load balancer.
@@ -150,6 +150,8 @@ struct TargetGroup<'t> {
     /// The load balancer type, as in the scenario key `type`: `alb`, `nlb` and so on.
     load_balancer_type: &'t str,
     has_ip_targets: bool,
+    /// Whether no flag or object outside the input could choose another target type.
+    is_target_type_known: bool,
     scenario_keys: ScenarioKeys,
 }
 
@@ -158,13 +160,14 @@ impl<'a> Controllers<'a> {
         objects: &'a Objects,
         ingresses: &ingress::Objects,
         cluster: &'a Cluster<'a>,
-        notes: &mut Notes,
+        notes: &mut Diagnostics,
     ) -> Controllers<'a> {
         let host = ClusterWorkload::with_most_replicas(
             cluster.workloads_running(TrafficControllerKind::LoadBalancerController),
         );
         let target_type = host.and_then(|host| {
             let mut flags = SettingsReader {
+                is_strict: true,
                 settings: &host.traffic_controller().settings,
                 object_name: &host.key.display_name(),
                 notes,
@@ -239,7 +242,9 @@ impl<'a> Controllers<'a> {
         if !has_ip_targets && !object.has_node_ports {
             let text = "instance targets need node ports, which a ClusterIP Service lacks, so the real load balancer would \
                  have no targets. The Service is simulated as type NodePort. Set the target type to ip";
-            paths.notes.warn(group.object_name, line, text);
+            let kind =
+                if group.is_target_type_known { DiagnosticKind::NoTargets } else { DiagnosticKind::DoubtfulRoute };
+            paths.notes.warn(kind, line, group.object_name, text);
         }
         paths.balancers.push(Balancer { origin, name, service: service.clone(), line, scenario_keys: keys });
     }
@@ -255,7 +260,7 @@ impl<'a> Controllers<'a> {
 }
 
 /// Reports that a load balancer rule splits traffic between several target groups by weight, which is not modeled.
-fn report_unmodelled_target_group_weights(line: Line, notes: &mut Notes) {
+fn report_unmodelled_target_group_weights(line: Line, notes: &mut Diagnostics) {
     let text = "target group weights are not modeled, so traffic to a Service goes only to its own target group";
     notes.add_caveat("load balancer rule with several Services", line, text);
 }

@@ -11,6 +11,7 @@ use super::{Cluster, matches_kind_and_group, other_proxies};
 use crate::read::workloads::buffered_diagnostics::display_name;
 use crate::read::workloads::field_cursor::FieldCursor;
 use crate::tables::tree::Line;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 const TRAEFIK_GROUPS: &[&str] = &["traefik.io", "traefik.containo.us"];
@@ -132,7 +133,7 @@ impl Objects {
             let (subject, line) = (display_name(kind, &name.0, &name.1), route.line);
             if route.needs_parent && !self.included_proxies.contains(name) {
                 let text = "it has no virtualhost, and no HTTPProxy in the input includes it; it is simulated anyway";
-                paths.notes.warn(&subject, line, text);
+                paths.notes.warn(DiagnosticKind::DoubtfulRoute, line, &subject, text);
             }
             let proxy = &*proxies.entry(route.proxy_keyword).or_insert_with(|| {
                 other_proxies::find_controller_proxy(route.proxy_keyword, cluster, &mut paths.notes)

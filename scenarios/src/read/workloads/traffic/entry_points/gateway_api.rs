@@ -9,6 +9,7 @@ use crate::read::workloads::buffered_diagnostics::display_name;
 use crate::read::workloads::field_cursor::FieldCursor;
 use crate::read::workloads::selectors::Labels;
 use crate::tables::tree::Line;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::SimDuration;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
@@ -127,7 +128,7 @@ impl Objects {
     pub fn add_request_paths(&self, controllers: &Controllers<'_>, cluster: &Cluster<'_>, paths: &mut RequestPaths) {
         for route in self.routes.values() {
             if let Some(kind) = &route.non_gateway_parent_kind {
-                paths.notes.add_unmodelled(&format!("{} with a {kind} as its parent", route.kind), route.line);
+                paths.notes.add_unmodelled_setting(&format!("{} with a {kind} as its parent", route.kind), route.line);
             }
             if route.has_listener_set() && route.parent_gateways.is_empty() {
                 route.add_unknown_entry_points(&UnknownEntry::of_listener_set(), cluster, paths);
@@ -163,7 +164,10 @@ impl Objects {
                  anyway",
                 qualified_name(&gateway.name)
             );
-            paths.notes.warn(&route.display_name(), route.line, &text);
+            // A rendered chart may leave the namespace to the installation.
+            let is_unplaced = route.name.0 == "default" || gateway.name.0 == "default";
+            let kind = if is_unplaced { DiagnosticKind::DoubtfulRoute } else { DiagnosticKind::RouteNotAccepted };
+            paths.notes.warn(kind, route.line, &route.display_name(), &text);
         }
         let controller = self.controller_name(gateway);
         if let Some(kind) = ["alb", "nlb"].into_iter().find(|kind| controller == format!("gateway.k8s.aws/{kind}")) {

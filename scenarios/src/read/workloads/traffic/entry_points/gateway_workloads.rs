@@ -5,7 +5,6 @@
 
 use super::super::NamespacedName;
 use super::gateway_api::{GATEWAY_NAME_LABEL, Gateway, Objects};
-use super::notes::Notes;
 use crate::read::fields::json_to_node;
 use crate::read::workloads::field_cursor::FieldCursor;
 use crate::read::workloads::registry::WorkloadRegistry;
@@ -50,7 +49,7 @@ pub(super) fn generate(
     registry: &WorkloadRegistry,
     diagnostics: &mut Diagnostics,
 ) -> Vec<(u32, Node)> {
-    let (mut generated, mut notes, mut merged_classes) = (Vec::new(), Notes::default(), SortedSet::new());
+    let (mut generated, mut notes, mut merged_classes) = (Vec::new(), Diagnostics::default(), SortedSet::new());
     for gateway in objects.gateways.values() {
         let is_istio = objects.is_istio_gateway(gateway) || objects.is_waypoint(gateway);
         // The address of an Istio Gateway refers to a Service that the user deploys, so istiod creates nothing.
@@ -62,7 +61,7 @@ pub(super) fn generate(
         let reference = gateway.parameters_ref.as_ref().or(objects.class_parameters(gateway));
         let settings = reference.and_then(|(name, _)| proxies.0.get(name)).filter(|_| !is_istio);
         if let Some((_, line)) = reference.filter(|_| settings.is_none()) {
-            notes.add_unmodelled("the parametersRef of a Gateway", *line);
+            notes.add_unmodelled_setting("the parametersRef of a Gateway", *line);
         }
         let (spec, line) = settings.map_or((&Value::Null, gateway.line), |(spec, line)| (spec, *line));
         let manifests = match () {
@@ -72,14 +71,14 @@ pub(super) fn generate(
         };
         let text = "its controller creates a proxy that is not in the input, so that is simulated with the \
              controller's defaults and 1 replica, unless an EnvoyProxy states other values";
-        notes.add_assumption(&gateway.display_name(), gateway.line, text);
+        notes.note_assumption(gateway.line, &gateway.display_name(), text);
         for manifest in manifests {
             let mut node = json_to_node(&manifest);
             node.set_line_recursively(line.number as usize);
             generated.push((line.file, node));
         }
     }
-    notes.report(diagnostics);
+    notes.flush_grouped_to(diagnostics);
     generated
 }
 
@@ -112,7 +111,7 @@ fn istio_manifests(gateway: &Gateway, is_waypoint: bool) -> Vec<Value> {
     ]
 }
 
-fn envoy_manifests(gateway: &Gateway, spec: &Value, line: Line, notes: &mut Notes) -> Vec<Value> {
+fn envoy_manifests(gateway: &Gateway, spec: &Value, line: Line, notes: &mut Diagnostics) -> Vec<Value> {
     let ((namespace, name), settings) = (&gateway.name, &spec["provider"]["kubernetes"]);
     let is_daemon_set = settings["envoyDaemonSet"].is_object();
     let workload = &settings[if is_daemon_set { "envoyDaemonSet" } else { "envoyDeployment" }];
@@ -126,7 +125,7 @@ fn envoy_manifests(gateway: &Gateway, spec: &Value, line: Line, notes: &mut Note
         ),
     };
     if workload["patch"].is_object() {
-        notes.add_unmodelled("the patch of an EnvoyProxy", line);
+        notes.add_unmodelled_setting("the patch of an EnvoyProxy", line);
     }
     let mut labels = json!({
         "app.kubernetes.io/name": "envoy",

@@ -7,7 +7,6 @@ mod objects;
 mod policy;
 
 use super::super::{NamespacedName, qualified_name, reserve_unique_name};
-use super::notes::Notes;
 use super::request_paths::{
     Backend, Proxy, RequestPaths, RoutingRule, UnknownEntry, backend_tables, with_name_and_namespace,
 };
@@ -15,12 +14,14 @@ use super::settings::ScenarioKeys;
 use super::{Cluster, ClusterWorkload};
 use crate::read::workloads::containers::ContainerRole;
 use crate::read::workloads::selectors::{Labels, Selector};
+use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Item;
 use config::ControlPlanes;
 pub use config::trim_istio_config;
 use objects::{Destination, DestinationRule, RouteRule, VirtualService};
 pub(super) use objects::{IstioObjects, service_of_host};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_kernel::internal::SortedSet;
 
 const SIDECAR_CONTAINER_NAME: &str = "istio-proxy";
@@ -32,19 +33,19 @@ pub(super) struct Mesh<'a> {
 }
 
 impl<'a> Mesh<'a> {
-    pub fn from_cluster(objects: &'a IstioObjects, cluster: &'a Cluster<'a>, notes: &mut Notes) -> Mesh<'a> {
+    pub fn from_cluster(objects: &'a IstioObjects, cluster: &'a Cluster<'a>, notes: &mut Diagnostics) -> Mesh<'a> {
         Mesh { objects, cluster, control_planes: ControlPlanes::from_cluster(cluster, notes) }
     }
 
     /// Describes the workload `host` as an Istio gateway proxy, with the settings from its mesh config and annotations.
-    pub fn gateway_proxy<'h>(&self, host: ClusterWorkload<'h>, notes: &mut Notes) -> Proxy<'h> {
+    pub fn gateway_proxy<'h>(&self, host: ClusterWorkload<'h>, notes: &mut Diagnostics) -> Proxy<'h> {
         let mut keys = self.control_planes.proxy_keys(host, notes);
         keys.set_text("preset", host.line(), "istio-gateway");
         Proxy { workload: host, product_name: "an Istio gateway", scenario_keys: keys }
     }
 
     /// Returns the gateway that serves Ingresses of the Istio class.
-    pub fn ingress_gateway(&self, notes: &mut Notes) -> Option<Proxy<'a>> {
+    pub fn ingress_gateway(&self, notes: &mut Diagnostics) -> Option<Proxy<'a>> {
         Some(self.gateway_proxy(self.default_gateway()?, notes))
     }
 
@@ -87,8 +88,9 @@ impl<'a> Mesh<'a> {
         let selector = self.objects.gateway_selectors.get(name);
         let hosts: Vec<ClusterWorkload<'_>> =
             selector.into_iter().flat_map(|(selector, _)| self.workloads_matching(selector)).collect();
-        for rule in self.objects.rules_with_delegates(service) {
-            let backends = self.weighted_backends(rule, &mut paths.notes);
+        let rules = Vec::from_iter(self.objects.rules_with_delegates(service));
+        for (index, rule) in rules.iter().enumerate() {
+            let backends = self.weighted_backends(rule, index + 1 == rules.len(), &mut paths.notes);
             if hosts.is_empty() {
                 let describe =
                     if selector.is_some() { UnknownEntry::without_pods } else { UnknownEntry::without_gateway };
@@ -109,11 +111,11 @@ impl<'a> Mesh<'a> {
         }
     }
 
-    fn weighted_backends(&self, rule: &RouteRule, notes: &mut Notes) -> Vec<Backend> {
+    fn weighted_backends(&self, rule: &RouteRule, is_last: bool, notes: &mut Diagnostics) -> Vec<Backend> {
         let mut backends = Vec::new();
         for destination in rule.destinations.iter().filter(|destination| destination.weight > 0) {
             let service_backend = Backend::new(destination.service.clone(), destination.weight);
-            let Some(members) = self.subset_workloads(destination, rule, notes) else {
+            let Some(members) = self.subset_workloads(destination, rule, is_last, notes) else {
                 backends.push(service_backend);
                 continue;
             };
@@ -135,7 +137,8 @@ impl<'a> Mesh<'a> {
         &self,
         destination: &Destination,
         rule: &RouteRule,
-        notes: &mut Notes,
+        is_last: bool,
+        notes: &mut Diagnostics,
     ) -> Option<Vec<ClusterWorkload<'a>>> {
         let (name, service_workloads) =
             (destination.subset.as_ref()?, self.cluster.workloads_behind(&destination.service));
@@ -151,7 +154,15 @@ impl<'a> Mesh<'a> {
                  whole Service is simulated instead",
                 qualified_name(&destination.service)
             );
-            notes.warn("VirtualService", rule.line, &text);
+            // An earlier rule may be for an idle canary. Istio merges the DestinationRules of a host, which may also be
+            // elsewhere, and Argo Rollouts selects by a label that no template has.
+            let rules = self.objects.destination_rules.values().filter(|it| it.host.matches(&destination.service));
+            let is_certain = is_last
+                && rules.count() == 1
+                && labels.is_none_or(|labels| labels.keys().all(|key| !key.ends_with("pod-template-hash")));
+            let kind = if is_certain { DiagnosticKind::EmptySubset } else { DiagnosticKind::DoubtfulRoute };
+            let subset = format!("{}/{name}", qualified_name(&destination.service));
+            notes.warnings.push((rule.line, Diagnostic::new(kind, "", "VirtualService", text).about(subset)));
         }
         (!members.is_empty() && members.len() < service_workloads.len()).then_some(members)
     }
@@ -213,15 +224,15 @@ impl<'a> Mesh<'a> {
             .extend(shared.into_iter().map(|(name, table)| (name.clone(), with_name_and_namespace(&name, table))));
     }
 
-    fn report_unmodelled_meshes(&self, host: ClusterWorkload<'_>, notes: &mut Notes) {
+    fn report_unmodelled_meshes(&self, host: ClusterWorkload<'_>, notes: &mut Diagnostics) {
         const MODE: &str = "istio.io/dataplane-mode";
         let containers = &host.workload.pod.containers;
         let mode = host.label(MODE).or(self.cluster.namespace_label(&host.key.namespace, MODE));
         if mode == Some("ambient") && !containers.has_container(SIDECAR_CONTAINER_NAME) {
-            notes.add_unmodelled("ztunnel of Istio's ambient mode", host.line());
+            notes.add_unmodelled_setting("ztunnel of Istio's ambient mode", host.line());
         }
         if containers.has_container("linkerd-proxy") {
-            notes.add_unmodelled("Linkerd's proxy", host.line());
+            notes.add_unmodelled_setting("Linkerd's proxy", host.line());
         }
     }
 
@@ -236,12 +247,12 @@ impl<'a> Mesh<'a> {
         if let Some((virtual_service, first)) = mesh_service.and_then(|it| Some((it, it.rules.first()?))) {
             line = first.line;
             keys.extend(&first.policy);
-            backends = self.weighted_backends(first, &mut paths.notes);
+            backends = self.weighted_backends(first, virtual_service.rules.len() == 1, &mut paths.notes);
             backends.retain(|backend| self.cluster.has_workload(&backend.service));
             if virtual_service.rules.len() > 1 {
                 let text =
                     "there are several rules, and all calls in the mesh are assumed to follow the least specific one";
-                paths.notes.add_assumption(&virtual_service.display_name(), line, text);
+                paths.notes.note_assumption(line, &virtual_service.display_name(), text);
             }
         }
         if matches!(&backends[..], [only] if only.service == *service && only.workload.is_none()) {

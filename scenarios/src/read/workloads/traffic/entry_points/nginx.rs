@@ -4,11 +4,12 @@
 
 use super::controller_detection::TrafficControllerKind;
 use super::ingress::{Ingress, IngressPath, ResolvedIngressClass};
-use super::notes::Notes;
 use super::request_paths::{Backend, Proxy, RequestPaths};
 use super::settings::{PROXY_TIMEOUT_MAX, RETRIES_MAX, ScenarioKeys, Settings, SettingsReader, settings_with_prefix};
 use super::{Cluster, ClusterWorkload};
 use crate::read::workloads::buffered_diagnostics::display_name;
+use crate::tables::diagnostics::Diagnostics;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::quantity::parse_duration;
 use sim_kernel::SimDuration;
 use sim_kernel::internal::SortedMap;
@@ -45,22 +46,22 @@ pub(super) struct NginxController<'a> {
 }
 
 impl<'a> NginxController<'a> {
-    pub fn find_all(cluster: &Cluster<'a>, notes: &mut Notes) -> Vec<NginxController<'a>> {
+    pub fn find_all(cluster: &Cluster<'a>, notes: &mut Diagnostics) -> Vec<NginxController<'a>> {
         cluster
             .workloads_running(TrafficControllerKind::IngressNginx)
             .map(|host| NginxController::read(host, cluster, notes))
             .collect()
     }
 
-    fn read(host: ClusterWorkload<'a>, cluster: &Cluster<'a>, notes: &mut Notes) -> NginxController<'a> {
+    fn read(host: ClusterWorkload<'a>, cluster: &Cluster<'a>, notes: &mut Diagnostics) -> NginxController<'a> {
         let (flags, title) = (&host.traffic_controller().settings, host.key.display_name());
         let mut keys = ScenarioKeys::default();
         keys.set_text("preset", host.line(), "ingress-nginx");
         let (config, config_title) = find_controller_config_map(host, cluster, notes);
-        let mut reader = SettingsReader { settings: &config, object_name: &config_title, notes };
+        let mut reader = SettingsReader { is_strict: false, settings: &config, object_name: &config_title, notes };
         keys.extend(&read_upstream_policy(&mut reader));
         keys.extend(&read_global_settings(&mut reader));
-        let mut reader = SettingsReader { settings: flags, object_name: &title, notes };
+        let mut reader = SettingsReader { is_strict: false, settings: flags, object_name: &title, notes };
         // `NGINXController.Stop` sleeps for this period before it stops nginx.
         if let Some((delay, line)) = reader.seconds("shutdown-grace-period", 0..=NUMERIC_SETTING_MAX) {
             keys.set_duration("shutdown_delay", line, delay.min(PROXY_TIMEOUT_MAX));
@@ -111,7 +112,8 @@ impl<'a> NginxController<'a> {
         let (mut primaries, mut canaries) = (Vec::new(), SortedMap::new());
         for ingress in ingresses {
             let (settings, title) = (settings_with_prefix(&ingress.annotations, &prefix), ingress.display_name());
-            let mut reader = SettingsReader { settings: &settings, object_name: &title, notes: &mut paths.notes };
+            let mut reader =
+                SettingsReader { is_strict: false, settings: &settings, object_name: &title, notes: &mut paths.notes };
             if reader.is_true("canary") {
                 let weights = read_canary_weights(&mut reader);
                 canaries.extend(ingress.paths.iter().map(|path| (host_and_path(path), (*ingress, path, weights))));
@@ -135,7 +137,7 @@ impl<'a> NginxController<'a> {
         }
         for (ingress, _, _) in unmatched.into_values() {
             let text = "this canary gets no requests, because no other Ingress has the same host and path";
-            paths.notes.warn(&ingress.display_name(), ingress.line, text);
+            paths.notes.warn(DiagnosticKind::SuspectReference, ingress.line, &ingress.display_name(), text);
         }
     }
 
@@ -175,7 +177,7 @@ fn resolve_namespace<'n>(name: &'n str, host: ClusterWorkload<'n>) -> &'n str {
 fn find_controller_config_map(
     host: ClusterWorkload<'_>,
     cluster: &Cluster<'_>,
-    notes: &mut Notes,
+    notes: &mut Diagnostics,
 ) -> (Settings, String) {
     let Some((flag, line)) = host.traffic_controller().settings.get("configmap") else { return Default::default() };
     let (namespace, name) = flag.split_once('/').unwrap_or((&host.key.namespace, flag));
@@ -218,9 +220,9 @@ fn read_upstream_policy(reader: &mut SettingsReader<'_>) -> ScenarioKeys {
     if let Some((algorithm, line)) = reader.one_of("load-balance", &["round_robin", "ewma"]) {
         keys.set_text("balancing", line, if algorithm == "ewma" { "least-request" } else { "round-robin" });
         if algorithm == "ewma" {
-            reader.notes.add_assumption(
-                reader.object_name,
+            reader.notes.note_assumption(
                 line,
+                reader.object_name,
                 "ewma is simulated by choosing the less busy of two random pods",
             );
         }
@@ -276,9 +278,9 @@ fn read_canary_weights(reader: &mut SettingsReader<'_>) -> (u64, u64) {
     let weight = reader.integer("canary-weight", 0..=NUMERIC_SETTING_MAX).map_or(0, |(weight, _)| weight.min(total));
     if let Some((_, line)) = ["canary-by-header", "canary-by-cookie"].iter().find_map(|name| reader.settings.get(*name))
     {
-        reader.notes.add_assumption(
-            reader.object_name,
+        reader.notes.note_assumption(
             *line,
+            reader.object_name,
             "requests are assumed not to have this canary's header or cookie",
         );
     }

@@ -2,11 +2,11 @@
 //! Kong. If the pods of such a controller are in the input, the controller is simulated as a generic proxy with Envoy's
 //! defaults.
 
-use super::notes::Notes;
 use super::request_paths::{Proxy, RequestPaths};
 use super::settings::ScenarioKeys;
 use super::{Cluster, ClusterWorkload, NamespacedName};
 use crate::known::known_software::strip_image_tag;
+use crate::tables::diagnostics::Diagnostics;
 use sim_kernel::internal::SortedSet;
 
 struct KnownProxy {
@@ -53,7 +53,7 @@ pub(super) fn is_proxy_class(class: &str) -> bool {
 pub(super) fn find_controller_proxy<'a>(
     controller: &str,
     cluster: &Cluster<'a>,
-    notes: &mut Notes,
+    notes: &mut Diagnostics,
 ) -> Option<Proxy<'a>> {
     let known = KNOWN_PROXIES.iter().find(|known| {
         controller.contains(known.name_keyword) && controller != super::nginx::DEFAULT_CONTROLLER_CLASS
@@ -100,7 +100,7 @@ fn is_named_like_contour_proxy(host: &ClusterWorkload<'_>) -> bool {
 
 /// Describes the workload `host` as a proxy with Envoy's default settings. `title` is the product name to show in
 /// notes.
-pub(super) fn generic_proxy<'a>(host: ClusterWorkload<'a>, title: &'a str, notes: &mut Notes) -> Proxy<'a> {
+pub(super) fn generic_proxy<'a>(host: ClusterWorkload<'a>, title: &'a str, notes: &mut Diagnostics) -> Proxy<'a> {
     if host.service_backend.is_some() {
         let text = format!(
             "{title} has no preset, so it is simulated with Envoy's defaults, and its own timeouts and retries are \

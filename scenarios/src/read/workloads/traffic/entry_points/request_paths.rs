@@ -2,7 +2,6 @@
 //! tables.
 
 use super::super::{NamespacedName, qualified_name, reserve_unique_name};
-use super::notes::Notes;
 use super::routes::{RouteSummary, RouteTarget};
 use super::settings::ScenarioKeys;
 use super::{Cluster, ClusterWorkload, Routes, TrafficTables};
@@ -129,7 +128,7 @@ struct RouteKey {
 /// The load balancers, proxies and routes collected so far.
 #[derive(Default)]
 pub(super) struct RequestPaths {
-    pub notes: Notes,
+    pub notes: Diagnostics,
     pub account: Account,
     /// The unresolved proxies and entry points, by name.
     defects: SortedMap<String, (Line, Defect)>,
@@ -273,7 +272,7 @@ impl RequestPaths {
         if !known.has_same_content(&table) {
             let text = "several rules with different timeouts, retries or weights route to it, and all requests follow the \
                  first";
-            self.notes.add_assumption(&display_name("Service", &name.0, &name.1), known.line(), text);
+            self.notes.note_assumption(known.line(), &display_name("Service", &name.0, &name.1), text);
         }
     }
 
@@ -293,7 +292,7 @@ impl RequestPaths {
             ("unknown_entries", self.unknown_entry_points.into_values().collect()),
             ("calls", self.calls),
         ];
-        self.notes.report(diagnostics);
+        self.notes.flush_grouped_to(diagnostics);
         diagnostics.account.merge(self.account);
         self.defects.into_values().for_each(|(line, defect)| diagnostics.add_defect(line, defect));
         TrafficTables {
@@ -330,7 +329,7 @@ impl RequestPaths {
                     "the Service has several load balancers, so traffic uses that of {kind} unless the scenario \
                      selects another"
                 );
-                self.notes.add_assumption(&display_name("Service", &service.0, &service.1), *line, &text);
+                self.notes.note_assumption(*line, &display_name("Service", &service.0, &service.1), &text);
             }
         }
         tables

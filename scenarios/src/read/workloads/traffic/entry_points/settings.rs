@@ -1,12 +1,13 @@
 //! Parses the string-valued settings of ingress and load balancer controllers (annotations, flags and ConfigMaps), and
 //! collects the resulting scenario keys.
 
-use super::notes::Notes;
 use crate::read::workloads::field_cursor::FieldCursor;
+use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Line, Node};
 use crate::text::problem::quoted;
 use crate::text::yaml::{self, Value};
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_kernel::SimDuration;
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -138,7 +139,9 @@ pub(super) struct SettingsReader<'r> {
     pub settings: &'r Settings,
     /// The display name of the object that has the settings.
     pub object_name: &'r str,
-    pub notes: &'r mut Notes,
+    pub notes: &'r mut Diagnostics,
+    /// Whether the real controller fails on an invalid value, instead of using its default.
+    pub is_strict: bool,
 }
 
 impl<'r> SettingsReader<'r> {
@@ -156,7 +159,8 @@ impl<'r> SettingsReader<'r> {
         let read = parse(value);
         if read.is_none() {
             let text = format!("{name}: expected {allowed}, found {}; the default is used", quoted(value));
-            self.notes.warn(self.object_name, *line, &text);
+            let kind = if self.is_strict { DiagnosticKind::RejectedSetting } else { DiagnosticKind::IgnoredInput };
+            self.notes.warn(kind, *line, self.object_name, &text);
         }
         Some((read?, *line))
     }
@@ -196,7 +200,8 @@ impl<'r> SettingsReader<'r> {
         let in_use = self.settings.iter().filter(|(_, (value, _))| !["", "false", "off"].contains(&value.as_str()));
         for (name, (_, line)) in in_use {
             if let Some(prefix) = prefixes.iter().find(|prefix| name.starts_with(**prefix)) {
-                self.notes.add_unmodelled(&format!("{owner} setting {}", prefix.trim_end_matches(['.', '-'])), *line);
+                self.notes
+                    .add_unmodelled_setting(&format!("{owner} setting {}", prefix.trim_end_matches(['.', '-'])), *line);
             }
         }
     }

@@ -5,8 +5,9 @@ use crate::resolve::scenario::cluster::string_map_of;
 use crate::resolve::scenario::objects::{WorkloadTable, read_pod_selector};
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::{DrainSignal, PodDisruptionBudget, PodSelector};
-use sim_eks::plan::{DisruptionBudget, Note, NoteKind};
+use sim_eks::plan::DisruptionBudget;
 use sim_eks::spec::Spec;
 
 const BUDGETS_KEY: &str = "disruption_budgets";
@@ -28,11 +29,11 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
     }
     workloads.iter().for_each(|table| convert_always_allow_budget(table, model));
     if !model.objects.disruption_budgets.is_empty() {
-        let warnings: Vec<Note> = [unmatched_budgets_warning(workloads, model), blocked_drains_warning(model)]
+        let warnings: Vec<Diagnostic> = [unmatched_budgets_warning(workloads, model), blocked_drains_warning(model)]
             .into_iter()
             .flatten()
             .collect();
-        model.notes.extend(warnings);
+        model.diagnostics.extend(warnings);
     }
 }
 
@@ -65,16 +66,22 @@ fn read_disruption_limit(fields: &Fields, errors: &mut Errors) -> Option<Disrupt
 }
 
 /// Returns a warning about the PodDisruptionBudgets that select no pod.
-fn unmatched_budgets_warning(workloads: &[WorkloadTable<'_>], model: &Model) -> Option<Note> {
+fn unmatched_budgets_warning(workloads: &[WorkloadTable<'_>], model: &Model) -> Option<Diagnostic> {
     let index = model.label_index();
     let is_unmatched = |budget: &&PodDisruptionBudget| {
         index.select(&budget.selector).is_empty() && !selects_inactive_job(&budget.selector, workloads)
     };
     let unmatched: Vec<&PodDisruptionBudget> = model.objects.disruption_budgets.iter().filter(is_unmatched).collect();
     let place = unmatched.first()?.source.clone();
-    let names = join_truncated(unmatched.iter().map(|budget| budget.name.clone()).collect());
-    let text = format!("these PodDisruptionBudgets select no pods and have no effect: {names}");
-    Some(Note { kind: NoteKind::Warning, place, field: BUDGETS_KEY.to_owned(), text })
+    Diagnostic::of_each(
+        &unmatched,
+        |budget| budget.name.clone(),
+        |unmatched| {
+            let names = join_truncated(unmatched.iter().map(|budget| budget.name.clone()).collect());
+            let text = format!("these PodDisruptionBudgets select no pods and have no effect: {names}");
+            Diagnostic::new(DiagnosticKind::SuspectReference, &place, BUDGETS_KEY, text)
+        },
+    )
 }
 
 /// Whether a selector matches a Job that is suspended, or a CronJob that is not due during the run. A
@@ -90,11 +97,11 @@ fn selects_inactive_job(selector: &PodSelector, workloads: &[WorkloadTable<'_>])
 
 /// Returns a warning about the workloads whose pods can never be evicted because of an entry in `disruption_budgets`.
 /// Budgets that come from a workload's `pdb_*` keys are checked separately, by the lint pass.
-fn blocked_drains_warning(model: &Model) -> Option<Note> {
+fn blocked_drains_warning(model: &Model) -> Option<Diagnostic> {
     let mut blocked = model.never_evictable_workloads();
     blocked.retain(|(index, budgets)| budgets.len() > 1 || Spec::of(model).workload(*index).shorthand_pdb().is_none());
     let (_, first_budgets) = blocked.first()?;
-    let first_budget = model.objects.disruption_budgets.iter().find(|budget| first_budgets.contains(&budget.name));
+    let first_budget = model.objects.disruption_budgets.iter().find(|budget| first_budgets.contains(&budget.name))?;
     let describe = |(index, budgets): &(usize, Vec<String>)| {
         let workload = model.workload_full_name(*index);
         match &budgets[..] {
@@ -102,8 +109,15 @@ fn blocked_drains_warning(model: &Model) -> Option<Note> {
             several => format!("{workload} ({} overlap)", several.join(" and ")),
         }
     };
-    let workloads = join_truncated(blocked.iter().map(describe).collect());
-    let text =
-        format!("PodDisruptionBudgets deny every eviction of these workloads and block node drains: {workloads}");
-    Some(Note { kind: NoteKind::Warning, place: first_budget?.source.clone(), field: BUDGETS_KEY.to_owned(), text })
+    Diagnostic::of_each(
+        &blocked,
+        |it| model.workload_full_name(it.0),
+        |blocked| {
+            let workloads = join_truncated(blocked.iter().map(describe).collect());
+            let text = format!(
+                "PodDisruptionBudgets deny every eviction of these workloads and block node drains: {workloads}"
+            );
+            Diagnostic::new(DiagnosticKind::BlockedDrain, &first_budget.source, BUDGETS_KEY, text)
+        },
+    )
 }

@@ -4,8 +4,9 @@ use super::{join_truncated, namespaced_tables};
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::{QuotaResource, QuotaScope, ResourceQuota};
-use sim_eks::plan::{Note, NoteKind, SYSTEM_CLUSTER_CRITICAL, SYSTEM_NODE_CRITICAL};
+use sim_eks::plan::{SYSTEM_CLUSTER_CRITICAL, SYSTEM_NODE_CRITICAL};
 
 const QUOTAS_KEY: &str = "resource_quotas";
 
@@ -36,7 +37,7 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     }
     if !model.objects.resource_quotas.is_empty() {
         let warning = quota_exceeded_warning(model);
-        model.notes.extend(warning);
+        model.diagnostics.extend(warning);
     }
 }
 
@@ -57,7 +58,7 @@ fn read_priorities(fields: &Fields, key: &str, errors: &mut Errors) -> Option<Ve
 }
 
 /// Returns a warning about the workloads that cannot create all of their initial replicas because of a quota.
-fn quota_exceeded_warning(model: &Model) -> Option<Note> {
+fn quota_exceeded_warning(model: &Model) -> Option<Diagnostic> {
     let over_quota = model.workloads_over_quota();
     let namespace = model.namespace_of(over_quota.first()?.0);
     let place = model.objects.resource_quotas.iter().find(|quota| quota.namespace == namespace)?.source.clone();
@@ -65,7 +66,13 @@ fn quota_exceeded_warning(model: &Model) -> Option<Note> {
         let (name, replicas) = (model.workload_full_name(*index), model.deployments[*index].replicas);
         format!("{name} gets {admitted} of {replicas} pods ({reason})")
     };
-    let workloads = join_truncated(over_quota.iter().map(describe).collect());
-    let text = format!("a ResourceQuota rejects pods even before any fault: {workloads}");
-    Some(Note { kind: NoteKind::Warning, place, field: QUOTAS_KEY.to_owned(), text })
+    Diagnostic::of_each(
+        &over_quota,
+        |it| model.workload_full_name(it.0),
+        |over_quota| {
+            let workloads = join_truncated(over_quota.iter().map(describe).collect());
+            let text = format!("a ResourceQuota rejects pods even before any fault: {workloads}");
+            Diagnostic::new(DiagnosticKind::Quota, &place, QUOTAS_KEY, text)
+        },
+    )
 }

@@ -4,8 +4,9 @@ use super::{join_truncated, parse_count_or_percentage, read_count_or_percentage}
 use crate::resolve::scenario::objects::WorkloadTable;
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::{ConcurrencyPolicy, CronJob, ProgressiveDelivery, Rollout, RolloutStep, UpdateStrategy};
-use sim_eks::plan::{Amount, Note, NoteKind};
+use sim_eks::plan::Amount;
 use sim_eks::quantity::show_duration;
 use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::SimDuration;
@@ -119,7 +120,7 @@ fn read_cron_job_policy(fields: &Fields, errors: &mut Errors) -> Option<CronJob>
 
 /// Returns a warning about the workload updates that cannot finish before the run ends, for example because the
 /// Deployment is paused. The results cover only part of such an update.
-pub(super) fn unfinished_updates_warning(model: &Model) -> Option<Note> {
+pub(super) fn unfinished_updates_warning(model: &Model) -> Option<Diagnostic> {
     let unfinished = |step: StepSpec<'_>| {
         let deployment = step.updated_workload()?;
         let workload = model.workload(deployment)?;
@@ -138,12 +139,12 @@ pub(super) fn unfinished_updates_warning(model: &Model) -> Option<Note> {
     updates.dedup();
     let place = (*places.first()?).clone();
     let text = format!("the run ends before the update of {}", join_truncated(updates));
-    Some(Note { kind: NoteKind::Warning, place, field: "deployments".to_owned(), text })
+    Some(Diagnostic::new(DiagnosticKind::RunSetup, place, "deployments", text))
 }
 
 /// Returns warnings about the StatefulSets whose `max_unavailable` is ignored. The value is ignored if it is 0, or if
 /// the Kubernetes version does not support the field.
-pub(super) fn ignored_max_unavailable_warnings(workloads: &[WorkloadTable<'_>], model: &Model) -> Vec<Note> {
+pub(super) fn ignored_max_unavailable_warnings(workloads: &[WorkloadTable<'_>], model: &Model) -> Vec<Diagnostic> {
     let (mut dropped, mut zero) = (Vec::new(), Vec::new());
     for table in workloads.iter().filter(|table| table.fields.text("kind").is_some_and(|kind| kind == "StatefulSet")) {
         let declared = table.fields.text("max_unavailable").and_then(|text| parse_count_or_percentage(text));
@@ -155,14 +156,22 @@ pub(super) fn ignored_max_unavailable_warnings(workloads: &[WorkloadTable<'_>], 
             zero.push(found);
         }
     }
-    let warn = |found: Vec<(&String, String)>, problem: &str| {
+    let warn = |kind, found: Vec<(&String, String)>, problem: &str| {
         let place = found.first()?.0.clone();
         let names = join_truncated(found.into_iter().map(|(_, name)| name).collect());
         let text = format!("{problem}, so a rolling update replaces one pod at a time: {names}");
-        Some(Note { kind: NoteKind::Warning, place, field: "max_unavailable".to_owned(), text })
+        Some(Diagnostic::new(kind, place, "max_unavailable", text))
     };
-    let dropped = warn(dropped, "EKS ignores the maxUnavailable of a StatefulSet before Kubernetes 1.37");
-    let zero = warn(zero, "Kubernetes rejects a maxUnavailable of 0 for a StatefulSet. The simulation uses 1");
+    let dropped = warn(
+        DiagnosticKind::IgnoredInput,
+        dropped,
+        "EKS ignores the maxUnavailable of a StatefulSet before Kubernetes 1.37",
+    );
+    let zero = warn(
+        DiagnosticKind::RejectedSetting,
+        zero,
+        "Kubernetes rejects a maxUnavailable of 0 for a StatefulSet. The simulation uses 1",
+    );
     dropped.into_iter().chain(zero).collect()
 }
 

@@ -6,8 +6,9 @@ use crate::resolve::scenario::wall_clock::WallClock;
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use crate::text::problem::quoted;
 use sim_eks::Model;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{DisruptionReason, NodeBudget};
-use sim_eks::plan::{Amount, Note, NoteKind};
+use sim_eks::plan::Amount;
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_kernel::SimTime;
 use std::ops::Range;
@@ -33,7 +34,13 @@ pub(super) fn read(
             let subject = format!("the disruption budget of NodePool {name} with the schedule {}", quoted(schedule));
             let Some((cron, length)) = schedule.rsplit_once(" for ") else {
                 let text = format!("{subject} is ignored, because it has no duration such as \"for 8h\"");
-                model.plan.notes.push(warning_at_key(fields, "schedule", text, errors));
+                model.diagnostics.push(warning_at_key(
+                    DiagnosticKind::RejectedSetting,
+                    fields,
+                    "schedule",
+                    text,
+                    errors,
+                ));
                 continue;
             };
             let Some((cron, length)) = CronSchedule::parse(cron).zip(parse_duration(length).ok()) else {
@@ -46,15 +53,18 @@ pub(super) fn read(
             let (activity, start) = (describe_active_periods(&periods, model.end()), clock.format_start_time());
             let (kind, text) = match clock.has_default_start() {
                 true => (
-                    NoteKind::Warning,
+                    DiagnosticKind::Assumption,
                     format!(
                         "{subject} is {activity}, because the run is assumed to start at {start} (UTC). Try another \
                          time with --set 'start_time=Tue 14:30'"
                     ),
                 ),
-                false => (NoteKind::Filled, format!("{subject} is {activity}, because the run starts at {start}")),
+                false => (
+                    DiagnosticKind::AppliedDefault,
+                    format!("{subject} is {activity}, because the run starts at {start}"),
+                ),
             };
-            model.plan.notes.push(Note { kind, ..warning_at_key(fields, "schedule", text, errors) });
+            model.diagnostics.push(warning_at_key(kind, fields, "schedule", text, errors));
             budget.active = Some(periods);
         }
         budgets.push(budget);

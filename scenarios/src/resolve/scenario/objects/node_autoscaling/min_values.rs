@@ -4,6 +4,7 @@ use super::warning_at_key;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use sim_eks::Model;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{INSTANCE_MEMORY_LABEL, canonical_label, instance_label, is_instance_label};
 use sim_kernel::internal::SortedSet;
 use std::collections::BTreeMap;
@@ -27,7 +28,7 @@ pub(super) fn read(group: usize, fields: &Fields, model: &mut Model, errors: &mu
             let text = format!(
                 "minValues for {key} is not simulated, so NodePool {name} may launch nodes that the real one cannot"
             );
-            model.plan.notes.push(warning_at_key(fields, "min_values", text, errors));
+            model.diagnostics.push(warning_at_key(DiagnosticKind::UnsimulatedHarm, fields, "min_values", text, errors));
             continue;
         }
         let values: SortedSet<String> =
@@ -38,7 +39,7 @@ pub(super) fn read(group: usize, fields: &Fields, model: &mut Model, errors: &mu
                 "NodePool {name} cannot launch any node: minValues for {key} is {min}, but its instance types have only {}",
                 values.len()
             );
-            model.plan.notes.push(warning_at_key(fields, "min_values", text, errors));
+            model.diagnostics.push(warning_at_key(DiagnosticKind::NoNewNodes, fields, "min_values", text, errors));
         }
         min_values.insert(key.into_owned(), min);
     }

@@ -5,8 +5,9 @@ use crate::resolve::scenario::cluster::parse_taint;
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use crate::text::problem::quoted;
 use sim_eks::Model;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::StartupTaint;
-use sim_eks::plan::{DaemonSet, Note, NoteKind, Taint, Toleration};
+use sim_eks::plan::{DaemonSet, Taint, Toleration};
 
 /// The keys of well-known startup taints, each with the default name of the DaemonSet that removes it.
 const KNOWN_TAINT_REMOVERS: [(&str, &str); 6] = [
@@ -49,7 +50,7 @@ pub(super) fn read(name: &str, pool: &Fields, model: &mut Model, errors: &mut Er
         };
         let is_permanent = removed_by.as_ref().is_some_and(Vec::is_empty);
         if is_permanent || !fields.has("removed_by") {
-            model.plan.notes.push(Note { kind, ..warning_at_key(fields, "taint", text, errors) });
+            model.diagnostics.push(warning_at_key(kind, fields, "taint", text, errors));
         }
         if !is_permanent {
             // If an imported node still has this taint, the node was starting when the cluster was dumped. The run
@@ -116,7 +117,7 @@ fn tolerates(set: &DaemonSet, taint: &Taint) -> bool {
 
 /// Returns the kind and text of a note that explains whether and when a startup taint is removed. `subject` is the
 /// phrase that names the taint in that text.
-fn describe_taint_removal(subject: &str, taint: &Taint, remover: &TaintRemover<'_>) -> (NoteKind, String) {
+fn describe_taint_removal(subject: &str, taint: &Taint, remover: &TaintRemover<'_>) -> (DiagnosticKind, String) {
     const STAYS: &str = "so no pod is scheduled on its new nodes unless it tolerates the taint";
     const REMEDY: &str = "Add the DaemonSet that removes it to the input, or set removed_by in startup_taints";
     let TaintRemover::DaemonSets(sets) = remover else {
@@ -124,13 +125,13 @@ fn describe_taint_removal(subject: &str, taint: &Taint, remover: &TaintRemover<'
             "{subject} is assumed to be removed as soon as a node is Ready, so real pods may start later than \
              simulated. {REMEDY}"
         );
-        return (NoteKind::Warning, text);
+        return (DiagnosticKind::Assumption, text);
     };
     let tolerating: Vec<&str> = sets.iter().filter(|set| tolerates(set, taint)).map(|set| set.name.as_str()).collect();
     match sets.first() {
-        None => (NoteKind::Warning, format!("nothing in the input removes {subject}, {STAYS}. {REMEDY}")),
+        None => (DiagnosticKind::PendingPods, format!("nothing in the input removes {subject}, {STAYS}. {REMEDY}")),
         Some(set) if tolerating.is_empty() => (
-            NoteKind::Warning,
+            DiagnosticKind::PendingPods,
             format!("DaemonSet {} does not tolerate {subject} and cannot remove it, {STAYS}", set.name),
         ),
         Some(_) => {
@@ -138,7 +139,7 @@ fn describe_taint_removal(subject: &str, taint: &Taint, remover: &TaintRemover<'
                 "{subject} is assumed to be removed once the pod of {} is Ready on a node",
                 tolerating.join(" and ")
             );
-            (NoteKind::Filled, text)
+            (DiagnosticKind::AppliedDefault, text)
         }
     }
 }

@@ -13,9 +13,8 @@ use crate::resolve::scenario::traffic::note_assumption;
 use crate::resolve::scenario::traffic::target_directory::TargetDirectory;
 use crate::tables::fields::Errors;
 use sim_eks::Model;
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
 use sim_eks::plan::traffic::Source;
-use sim_eks::plan::{Note, NoteKind};
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
 /// The maximum number of guessed calls in one call chain. It is half of `DEPTH_MAX`, which leaves the other half for
@@ -51,14 +50,14 @@ pub(in crate::resolve::scenario::traffic) fn resolve(
             summarize_call_names(sources_by_call.keys(), calls)
         );
         let place = errors.format_position(calls[*first].fields.line);
-        model.notes.push(Note { kind: NoteKind::Warning, place, field: "calls".to_owned(), text });
+        model.diagnostics.push(Diagnostic::new(DiagnosticKind::Assumption, place, "calls", text));
     }
     if !skipped.is_empty() {
         let text = format!(
             "skipped guessed calls whose targets already receive requests: {}",
             summarize_call_names(skipped.iter(), calls)
         );
-        note_assumption(&mut model.notes, "calls", text);
+        note_assumption(&mut model.diagnostics, "calls", text);
     }
     let mut sources_of_calls = (0..).map(|index| sources_by_call.get(&index));
     super::retain(calls, |listed| {

@@ -7,8 +7,8 @@ use crate::resolve::scenario::traffic::values::{optional_str, reject};
 use crate::resolve::scenario::traffic::{note_assumption, tables};
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::traffic::LoadBalancer;
-use sim_eks::plan::{Note, NoteKind};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The maximum number of backends that are listed by name in the description of a request path.
@@ -219,7 +219,7 @@ impl<'a, 'f> PathResolver<'a, 'f> {
         used.iter().position(|known| known == balancer).unwrap_or_else(|| {
             if path.balancer.is_none() {
                 let text = format!("an ALB with ip targets in front of {}, which has no load balancer", assumed.name);
-                note_assumption(&mut model.plan.notes, "load_balancers", text);
+                note_assumption(&mut model.diagnostics, "load_balancers", text);
             }
             used.push(balancer.clone());
             used.len() - 1
@@ -282,8 +282,12 @@ impl<'a, 'f> PathResolver<'a, 'f> {
         } else {
             return;
         };
-        let kind = if self.reported_warnings.insert(warning) { NoteKind::Warning } else { NoteKind::NotModelled };
-        model.notes.push(Note { kind, place, field: "entry".to_owned(), text });
+        let kind = if self.reported_warnings.insert(warning) {
+            DiagnosticKind::Assumption
+        } else {
+            DiagnosticKind::NotModeled
+        };
+        model.diagnostics.push(Diagnostic::new(kind, place, "entry", text));
     }
 
     /// Whether a target's workloads come from the user's files, and not from the scenario itself.

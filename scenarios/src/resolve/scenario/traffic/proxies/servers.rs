@@ -4,9 +4,10 @@ use super::{DeclaredProxy, PathResolver};
 use crate::resolve::scenario::traffic::note_assumption;
 use crate::tables::fields::Errors;
 use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::{PROXY_WORKERS, Proxy, RetryOn};
+use sim_eks::plan::PodStop;
 use sim_eks::plan::traffic::{OnSigterm, Server};
-use sim_eks::plan::{Note, NoteKind, PodStop};
 use sim_kernel::Distribution;
 
 impl<'f> PathResolver<'_, 'f> {
@@ -52,26 +53,21 @@ impl<'f> PathResolver<'_, 'f> {
             let (gateway, sidecar) = (self.gateway_proxy_of(deployment), self.sidecar_proxy_of(deployment));
             let Some(listed) = gateway.or(sidecar) else { continue };
             model.objects.traffic.servers.entry(name.clone()).or_default().proxy = Some(listed.proxy.clone());
-            let note = |kind, text| Note {
-                kind,
-                place: errors.format_position(listed.fields.line),
-                field: "proxies".to_owned(),
-                text,
-            };
+            let note = |kind, text| Diagnostic::new(kind, errors.format_position(listed.fields.line), "proxies", text);
             if gateway.is_some() && sidecar.is_some() {
-                model.notes.push(note(
-                    NoteKind::NotModelled,
+                model.diagnostics.push(note(
+                    DiagnosticKind::NotModeled,
                     format!("the sidecar of {name}, because that workload is itself a proxy"),
                 ));
             }
             if gateway.is_some() && retries_assume_idempotency(model, index) {
                 let text =
                     format!("0% for {name}, so it may retry any request that it has sent, as if none were a POST");
-                note_assumption(&mut model.notes, "non_idempotent", text);
+                note_assumption(&mut model.diagnostics, "non_idempotent", text);
             }
             if let Some(call) = gateway.and_then(|_| find_direct_call_to_gateway(model, index)) {
                 let text = format!("the call {call} ends at the proxy {name}; call the workload behind it instead");
-                model.notes.push(note(NoteKind::Warning, text));
+                model.diagnostics.push(note(DiagnosticKind::Approximation, text));
             }
         }
     }

@@ -6,7 +6,7 @@ use crate::text::source::table::{
     FileNote, NumberFormat, Row, Table, TimeFormatDetector, TimeParser, is_date, is_null, is_time_of_day,
     summarize_name_list,
 };
-use sim_eks::plan::NoteKind;
+use sim_eks::internal::DiagnosticKind;
 use std::borrow::Cow;
 
 /// The preferred names of the time column. If several columns have one of these names, the leftmost column is used.
@@ -163,7 +163,7 @@ impl Columns {
                 table.column_display_name(first),
                 summarize_name_list(&names)
             );
-            remarks.push((NoteKind::Warning, text));
+            remarks.push((DiagnosticKind::IgnoredInput, text));
         }
         remarks
     }
@@ -292,7 +292,10 @@ fn cloudwatch_columns(
     }
     for (column, _) in values.iter().filter(|(column, _)| cell(&statuses, *column) != "Complete") {
         let (name, status) = (table.column_display_name(*column), quoted(&cell(&statuses, *column)));
-        remarks.push((NoteKind::Warning, format!("{name} has the StatusCode {status}, so values may be missing")));
+        remarks.push((
+            DiagnosticKind::MissingInput,
+            format!("{name} has the StatusCode {status}, so values may be missing"),
+        ));
     }
     Ok(Some(values))
 }

@@ -3,7 +3,7 @@
 use super::units::Unit;
 use crate::text::problem::truncated_input;
 use crate::text::source::table::{FileNote, Table};
-use sim_eks::plan::NoteKind;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::plan::traffic::Demand;
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
@@ -141,7 +141,7 @@ impl Series {
             let (first, second) = (rows[0].line, rows[1].line);
             let text =
                 format!("lines {first} and {second} have the same time and are read as a step, not as two series");
-            (NoteKind::Warning, text)
+            (DiagnosticKind::Assumption, text)
         }))
     }
 
@@ -152,7 +152,7 @@ impl Series {
         let pair = pairs.find(|pair| pair[1].at_s - pair[0].at_s > GAP_THRESHOLD_FACTOR * median_s)?;
         let (length, from, to) = (show_seconds(pair[1].at_s - pair[0].at_s), pair[0].line, pair[1].line);
         Some((
-            NoteKind::Warning,
+            DiagnosticKind::Approximation,
             format!("rates are interpolated over a gap of {length} between lines {from} and {to}"),
         ))
     }

@@ -17,7 +17,7 @@ fn read_rates_from_bytes(bytes: &[u8], run_s: u64) -> Result<RatesAndWarnings, S
         .into_result(rates)
         .map_err(|errors| errors.to_string())?
         .expect("rates are returned if there is no error");
-    let warnings = notes.iter().filter(|note| note.kind == NoteKind::Warning).map(|note| format!("{}\n", note.text));
+    let warnings = notes.iter().filter(|note| note.kind.is_warning()).map(|note| format!("{}\n", note.text));
     Ok((rates.iter().map(|(at, rate)| (at.as_secs_f64(), *rate)).collect(), warnings.collect()))
 }
 

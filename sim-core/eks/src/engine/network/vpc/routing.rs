@@ -7,6 +7,7 @@
 use super::{Site, SiteId, SiteLocation, Target, Vpc};
 use crate::engine::network::security_groups as packet_filter;
 use crate::engine::network::security_groups::{FlowEnd, MatchedRule};
+use crate::plan::network::unknown_addresses::show_address;
 use crate::plan::{AwsService, Family, Network, Peer, RouteTarget, ZoneId};
 use crate::record::trace::{BlockReason, Hop, NO_NAMES, Trace};
 use ipnet::IpNet;
@@ -77,7 +78,7 @@ impl Vpc {
                 address: egress.public_source.map(|source| format_address_or_cidr(&source)).unwrap_or_default(),
             });
         };
-        trace.add_deciding_rule(format!("publicAccessCidrs {matching_cidr}"));
+        trace.add_deciding_rule(format!("publicAccessCidrs {}", show_address(&matching_cidr)));
         Ok(())
     }
 

@@ -4,7 +4,6 @@
 
 use super::super::super::qualified_name;
 use super::super::gateway_api::{Gateway, Route};
-use super::super::notes::Notes;
 use super::super::request_paths::{BalancerOrigin, RequestPaths};
 use super::super::settings::{Settings, SettingsReader};
 use super::annotations::{INGRESS_HEALTH_CHECK_ANNOTATIONS, read_attribute_list, settings_to_scenario_keys};
@@ -12,7 +11,9 @@ use super::zones::read_subnet_list;
 use super::{BalancerController, Controllers, NamespacedName, TargetGroup, report_unmodelled_target_group_weights};
 use crate::read::workloads::buffered_diagnostics::display_name;
 use crate::read::workloads::field_cursor::FieldCursor;
+use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The fields of `healthCheckConfig`, in the order of [`INGRESS_HEALTH_CHECK_ANNOTATIONS`].
@@ -96,7 +97,7 @@ impl GatewayConfigurations {
         &self,
         references: [Option<&(NamespacedName, Line)>; 2],
         route: &Route,
-        notes: &mut Notes,
+        notes: &mut Diagnostics,
     ) -> TargetGroupProperties {
         let mut layers =
             references.map(|it| find_or_report_missing(&self.load_balancers, "LoadBalancerConfiguration", it?, notes));
@@ -121,7 +122,7 @@ fn find_or_report_missing<'c, T>(
     all: &'c SortedMap<NamespacedName, T>,
     kind: &str,
     (name, line): &(NamespacedName, Line),
-    notes: &mut Notes,
+    notes: &mut Diagnostics,
 ) -> Option<&'c T> {
     let found = all.get(name);
     if found.is_none() {
@@ -199,6 +200,7 @@ impl Controllers<'_> {
                 configurations.target_groups[configuration].merge_into(route, &mut merged);
             }
             let declared = merged.settings.get("target-type").map(|(word, _)| word.as_str());
+            let is_target_type_known = declared.is_some();
             let has_ip_targets =
                 self.has_ip_targets(BalancerController::SelfManaged, BalancerOrigin::Gateway, service, declared);
             let is_local =
@@ -211,7 +213,12 @@ impl Controllers<'_> {
             let mut settings = merged.settings;
             settings.extend(defaults.map(|(name, value)| (name.to_owned(), (value.to_string(), line))));
             settings.extend(merged.health_check.unwrap_or_default());
-            let mut reader = SettingsReader { settings: &settings, object_name: &object_name, notes: &mut paths.notes };
+            let mut reader = SettingsReader {
+                is_strict: true,
+                settings: &settings,
+                object_name: &object_name,
+                notes: &mut paths.notes,
+            };
             let mut keys = settings_to_scenario_keys(kind, INGRESS_HEALTH_CHECK_ANNOTATIONS, line, &mut reader);
             self.objects.zones.add_keys(gateway.hostname.as_deref(), &mut reader, &mut keys);
             if kind == "alb" {
@@ -231,6 +238,7 @@ impl Controllers<'_> {
                     service,
                     load_balancer_type: kind,
                     has_ip_targets,
+                    is_target_type_known,
                     scenario_keys: keys,
                 },
                 paths,
@@ -241,18 +249,23 @@ impl Controllers<'_> {
 
 /// Warns about route features that the load balancer ignores. Returns false if this type of load balancer does not
 /// accept the route's kind, such as a TCPRoute on an ALB.
-fn validate_route(kind: &str, route: &Route, notes: &mut Notes) -> bool {
+fn validate_route(kind: &str, route: &Route, notes: &mut Diagnostics) -> bool {
     if matches!(route.kind.as_str(), "HTTPRoute" | "GRPCRoute") != (kind == "alb") {
         let text = format!(
             "an {} Gateway does not accept the kind {}, so this route gets no requests",
             kind.to_uppercase(),
             route.kind
         );
-        notes.warn(&route.display_name(), route.line, &text);
+        notes.warn(DiagnosticKind::RouteNotAccepted, route.line, &route.display_name(), &text);
         return false;
     }
     if route.rules.iter().any(|(_, policy)| !policy.is_empty()) {
-        notes.warn(&route.display_name(), route.line, "an ALB ignores the timeouts and retries of a route");
+        notes.warn(
+            DiagnosticKind::IgnoredInput,
+            route.line,
+            &route.display_name(),
+            "an ALB ignores the timeouts and retries of a route",
+        );
     }
     if route.rules.iter().any(|(backends, _)| backends.len() > 1) {
         report_unmodelled_target_group_weights(route.line, notes);

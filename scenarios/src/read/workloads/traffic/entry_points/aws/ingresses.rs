@@ -90,8 +90,13 @@ impl Controllers<'_> {
             }
             let mut settings = annotations.clone();
             settings.extend(self.objects.services.get(service).into_iter().flat_map(|it| it.alb_annotations.clone()));
-            settings.extend(overrides.clone());
-            let mut reader = SettingsReader { settings: &settings, object_name: &object_name, notes: &mut paths.notes };
+            settings.extend(overrides.clone().unwrap_or_default());
+            let mut reader = SettingsReader {
+                is_strict: true,
+                settings: &settings,
+                object_name: &object_name,
+                notes: &mut paths.notes,
+            };
             let mut keys = settings_to_scenario_keys("alb", INGRESS_HEALTH_CHECK_ANNOTATIONS, line, &mut reader);
             self.objects.zones.add_keys(ingress.hostname.as_deref(), &mut reader, &mut keys);
             let declared = reader.one_of("target-type", &["ip", "instance"]).map(|(word, _)| word);
@@ -114,6 +119,7 @@ impl Controllers<'_> {
                 service,
                 load_balancer_type: "alb",
                 has_ip_targets: self.has_ip_targets(owner, BalancerOrigin::Ingress, service, declared),
+                is_target_type_known: overrides.is_some() && (declared.is_some() || self.controller_workload.is_some()),
                 scenario_keys: keys,
             };
             self.add_target_group(group, paths);
@@ -121,15 +127,15 @@ impl Controllers<'_> {
     }
 
     /// Returns the settings of a class's IngressClassParams, which override all annotations.
-    fn ingress_class_overrides(&self, class: ResolvedIngressClass<'_>, paths: &mut RequestPaths) -> Settings {
+    fn ingress_class_overrides(&self, class: ResolvedIngressClass<'_>, paths: &mut RequestPaths) -> Option<Settings> {
         let Some((name, line)) = class.ingress_class.and_then(|class| class.parameters.as_ref()) else {
-            return Settings::new();
+            return Some(Settings::new());
         };
         let found = self.objects.ingress_class_params.get(name);
         if found.is_none() {
             let text = "not in the input, so it is assumed to set no target type or attributes";
             paths.notes.add_caveat(&format!("IngressClassParams {name}"), *line, text);
         }
-        found.cloned().unwrap_or_default()
+        found.cloned()
     }
 }

@@ -1,6 +1,5 @@
 //! The load balancer of a Service.
 
-use super::super::notes::Notes;
 use super::super::request_paths::{BalancerOrigin, RequestPaths, UnknownEntry};
 use super::super::settings::{Settings, SettingsReader, annotations_with_prefix};
 use super::annotations::{
@@ -18,6 +17,7 @@ use crate::read::workloads::selectors::Labels;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use crate::text::problem::quoted;
+use sim_eks::internal::DiagnosticKind;
 
 const SERVICE_TYPES: [&str; 4] = ["ClusterIP", "NodePort", "LoadBalancer", "ExternalName"];
 const AUTO_MODE_LOAD_BALANCER_CLASS: &str = "eks.amazonaws.com/nlb";
@@ -64,6 +64,7 @@ impl Service {
         if !kind.is_empty() && !SERVICE_TYPES.contains(&kind) {
             let mut remarks = BufferedDiagnostics::new(service_display_name(name));
             remarks.warn(
+                DiagnosticKind::InvalidValue,
                 line,
                 format!(
                     "type: expected one of {}, found {}; ClusterIP is assumed",
@@ -185,7 +186,7 @@ impl Controllers<'_> {
         &self,
         name: &NamespacedName,
         service: &'s Service,
-        notes: &mut Notes,
+        notes: &mut Diagnostics,
     ) -> Result<BalancerController, &'s str> {
         if let Some(owner) = service.live_state.as_ref().and_then(LiveServiceState::controller) {
             return Ok(owner);
@@ -221,7 +222,7 @@ impl Controllers<'_> {
             return Ok(BalancerController::CloudControllerManager);
         };
         let text = format!("{title} provisions an NLB, assuming that it was set up before the Service was created");
-        notes.add_assumption(&service_display_name(name), service.line, &text);
+        notes.note_assumption(service.line, &service_display_name(name), &text);
         Ok(owner)
     }
 
@@ -265,8 +266,12 @@ impl Controllers<'_> {
             _ => "nlb",
         };
         let (object_name, line) = (service_display_name(name), service.line);
-        let mut reader =
-            SettingsReader { settings: &service.settings, object_name: &object_name, notes: &mut paths.notes };
+        let mut reader = SettingsReader {
+            is_strict: true,
+            settings: &service.settings,
+            object_name: &object_name,
+            notes: &mut paths.notes,
+        };
         let mut keys = settings_to_scenario_keys(kind, SERVICE_HEALTH_CHECK_ANNOTATIONS, line, &mut reader);
         if service.ports > 1 && kind.starts_with("nlb") {
             keys.set_integer("ports", line, service.ports.min(1_000));
@@ -280,7 +285,7 @@ impl Controllers<'_> {
         if owner == BalancerController::CloudControllerManager && declared == Some("ip") {
             let text = "the Service requests ip targets, but no AWS Load Balancer Controller in the input manages it, so \
                  the cloud controller manager is assumed to create instance targets";
-            paths.notes.add_assumption(&object_name, line, text);
+            paths.notes.note_assumption(line, &object_name, text);
         }
         let is_internal = service.setting("scheme") == Some("internal")
             || service.setting("scheme").is_none() && service.setting("internal").is_some_and(|value| value != "false");
@@ -296,6 +301,7 @@ impl Controllers<'_> {
             service,
             load_balancer_type: kind,
             has_ip_targets,
+            is_target_type_known: declared.is_some() || self.controller_workload.is_some(),
             scenario_keys: keys,
         };
         self.add_target_group(group, paths);

@@ -112,6 +112,7 @@ impl Controllers<'_> {
                     service,
                     load_balancer_type: kind,
                     has_ip_targets,
+                    is_target_type_known: true,
                     scenario_keys: keys,
                 },
                 paths,

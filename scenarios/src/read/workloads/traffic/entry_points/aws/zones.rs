@@ -95,7 +95,7 @@ impl ZoneIndex {
         let mut lists = PER_SUBNET_SETTINGS.iter().filter_map(|name| settings.get(*name));
         match lists.find(|(list, _)| !list.is_empty()) {
             Some((list, line)) if list == REDACTED => {
-                reader.notes.add_unmodelled("load balancer setting subnets", *line)
+                reader.notes.add_unmodelled_setting("load balancer setting subnets", *line)
             }
             Some((list, line)) => {
                 let items = list.split(',').map(str::trim).filter(|item| !item.is_empty());
@@ -146,7 +146,7 @@ fn add_target_zones(reader: &mut SettingsReader<'_>, keys: &mut ScenarioKeys) {
             Some((key, zone)) if ZONE_LABELS.contains(&key) && is_zone_name(zone) => {
                 keys.set_texts("target_zones", *line, [zone]);
             }
-            _ => reader.notes.add_unmodelled("load balancer setting target-node-labels", *line),
+            _ => reader.notes.add_unmodelled_setting("load balancer setting target-node-labels", *line),
         }
     }
 }

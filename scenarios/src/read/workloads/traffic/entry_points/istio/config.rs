@@ -2,7 +2,6 @@
 
 use super::super::super::qualified_name;
 use super::super::controller_detection::{NATIVE_SIDECAR_ANNOTATION, PROXY_CONFIG_ANNOTATION, TrafficControllerKind};
-use super::super::notes::Notes;
 use super::super::settings::{PROXY_TIMEOUT_MAX, ScenarioKeys, SettingsReader, parse_embedded_document};
 use super::super::{Cluster, ClusterWorkload};
 use super::policy::{NON_NEGATIVE_DURATION_RANGE, POSITIVE_DURATION_RANGE, TrafficPolicy, read_retry_policy};
@@ -13,6 +12,7 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use crate::text::yaml::{Node, ReadStatus, Redaction, Value};
 use serde_json::Value as Json;
+use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::CompactSort;
 
 const REVISION_LABEL: &str = "istio.io/rev";
@@ -44,7 +44,7 @@ pub(super) struct ControlPlanes<'a> {
 }
 
 impl<'a> ControlPlanes<'a> {
-    pub fn from_cluster(cluster: &'a Cluster<'a>, notes: &mut Notes) -> ControlPlanes<'a> {
+    pub fn from_cluster(cluster: &'a Cluster<'a>, notes: &mut Diagnostics) -> ControlPlanes<'a> {
         let mut found: Vec<Option<ClusterWorkload<'a>>> =
             cluster.workloads_running(TrafficControllerKind::Istiod).map(Some).collect();
         found.compact_sort_by_key(|istiod| istiod.map(|it| (revision(it) != "default", it.key)));
@@ -69,7 +69,7 @@ impl<'a> ControlPlanes<'a> {
     }
 
     /// Returns the settings of a workload's gateway or sidecar proxy, as keys of a `proxies` table in the scenario.
-    pub fn proxy_keys(&self, host: ClusterWorkload<'_>, notes: &mut Notes) -> ScenarioKeys {
+    pub fn proxy_keys(&self, host: ClusterWorkload<'_>, notes: &mut Diagnostics) -> ScenarioKeys {
         let plane = self.control_plane_of(host);
         let mut keys = plane.config.proxy_keys.clone();
         match plane.istiod.filter(|istiod| istiod.service_backend.is_some()) {
@@ -89,8 +89,9 @@ impl<'a> ControlPlanes<'a> {
 
     /// Whether Istio's sidecar injector adds the proxy to this workload's pods as a native sidecar (a restartable init
     /// container).
-    pub fn injects_native_sidecar(&self, host: ClusterWorkload<'_>, notes: &mut Notes) -> bool {
+    pub fn injects_native_sidecar(&self, host: ClusterWorkload<'_>, notes: &mut Diagnostics) -> bool {
         let mut annotations = SettingsReader {
+            is_strict: true,
             settings: &host.traffic_controller().istio_annotations,
             object_name: &host.key.display_name(),
             notes,
@@ -128,7 +129,7 @@ fn revision(istiod: ClusterWorkload<'_>) -> &str {
 
 /// Reads the mesh config of an istiod revision. It is stored under the key `mesh` in the ConfigMap `istio` or
 /// `istio-REVISION`.
-fn read_mesh_config(istiod: Option<ClusterWorkload<'_>>, cluster: &Cluster<'_>, notes: &mut Notes) -> MeshConfig {
+fn read_mesh_config(istiod: Option<ClusterWorkload<'_>>, cluster: &Cluster<'_>, notes: &mut Diagnostics) -> MeshConfig {
     let namespace = istiod.map_or(DEFAULT_ROOT_NAMESPACE, |istiod| &istiod.key.namespace);
     let name = match istiod.map(revision) {
         None | Some("default") => "istio".to_owned(),
@@ -179,18 +180,23 @@ fn read_embedded_yaml<T>(
     text: &str,
     line: Line,
     title: &str,
-    notes: &mut Notes,
+    notes: &mut Diagnostics,
     read: fn(FieldCursor<'_>) -> T,
 ) -> Option<T> {
     let Some(document) = parse_embedded_document(text, line) else {
-        notes.warn(title, line, "invalid YAML, so the defaults are used");
+        notes.warn(DiagnosticKind::RejectedSetting, line, title, "invalid YAML, so the defaults are used");
         return None;
     };
     let (value, mut diagnostics) = (read(FieldCursor::new(line.file, &document)), Diagnostics::default());
     report_invalid_values(line.file, &document, Redaction::ShowValue, &mut diagnostics);
     for problem in diagnostics.errors {
         let field = if problem.subject.is_empty() { String::new() } else { format!("{}: ", problem.subject) };
-        notes.warn(title, line, &format!("{field}{}; the default is used", problem.text));
+        notes.warn(
+            DiagnosticKind::RejectedSetting,
+            line,
+            title,
+            &format!("{field}{}; the default is used", problem.text),
+        );
     }
     Some(value)
 }

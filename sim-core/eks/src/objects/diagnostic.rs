@@ -1,0 +1,119 @@
+//! What the readers and checks have to say about the input. Every diagnostic has a kind, and every kind an effect.
+//!
+//! The released [`Note`]s of a plan are written from the diagnostics, and so is a [`Defect`] for each one that decides.
+
+mod kind;
+
+use super::{Defect, DefectKind, Severity};
+use crate::plan::{Note, NoteKind};
+pub use kind::{DiagnosticKind, Effect};
+use std::sync::Arc;
+
+/// One statement about the input.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Diagnostic {
+    /// What kind of statement it is.
+    pub kind: DiagnosticKind,
+    /// What it is about. With the kind, this identifies it on both sides of a change.
+    pub object: String,
+    /// The file and line, such as `web.yaml:12`. It may be empty.
+    pub place: String,
+    /// The object or field with which the message starts.
+    pub field: String,
+    /// The message, without a final period.
+    pub text: String,
+    /// The diagnostics that this one summarizes for printing, one for each object.
+    pub members: Arc<[Diagnostic]>,
+}
+
+impl Diagnostic {
+    /// Creates a diagnostic about `field`.
+    pub fn new(
+        kind: DiagnosticKind,
+        place: impl Into<String>,
+        field: impl Into<String>,
+        text: impl Into<String>,
+    ) -> Self {
+        let field = field.into();
+        Diagnostic {
+            kind,
+            object: field.clone(),
+            place: place.into(),
+            field,
+            text: text.into(),
+            members: Arc::default(),
+        }
+    }
+
+    /// Converts a stored note, which has no kind of its own.
+    pub fn of_stored(note: Note) -> Self {
+        let kind = match note.kind {
+            NoteKind::NotModelled => DiagnosticKind::NotModeled,
+            NoteKind::Filled => DiagnosticKind::AppliedDefault,
+            NoteKind::Warning => DiagnosticKind::Stored,
+        };
+        Diagnostic::new(kind, note.place, note.field, note.text)
+    }
+
+    /// Describes all `items` at once, and each of them alone. `describe` never gets an empty list.
+    pub fn of_each<T>(items: &[T], object: impl Fn(&T) -> String, describe: impl Fn(&[T]) -> Self) -> Option<Self> {
+        let members = items.chunks(1).map(|one| describe(one).about(object(&one[0])));
+        if items.is_empty() { None } else { Some(Diagnostic { members: members.collect(), ..describe(items) }) }
+    }
+
+    /// Sets the object, where `field` does not name it.
+    #[must_use]
+    pub fn about(self, object: impl Into<String>) -> Self {
+        Diagnostic { object: object.into(), ..self }
+    }
+
+    /// Makes this the summary of the same text about each of `objects`.
+    #[must_use]
+    pub fn about_each(self, objects: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        let members = objects.into_iter().map(|it| Diagnostic::new(self.kind, &self.place, it, &self.text)).collect();
+        Diagnostic { members, ..self }
+    }
+
+    /// Returns one diagnostic for each object.
+    pub fn each(&self) -> &[Diagnostic] {
+        if self.members.is_empty() { std::slice::from_ref(self) } else { &self.members }
+    }
+
+    /// Returns the released form.
+    pub fn to_note(&self) -> Note {
+        Note {
+            kind: self.kind.note_kind(),
+            place: self.place.clone(),
+            field: self.field.clone(),
+            text: self.text.clone(),
+        }
+    }
+
+    /// Returns the defect through which the effect reaches the verdict of every study.
+    pub fn to_defect(&self) -> Option<Defect> {
+        let (kind, severity) = match self.kind.effect() {
+            Effect::Broken => (DefectKind::CannotWork, Severity::Missed),
+            // The scope of a verdict has a released list of its own for these.
+            Effect::Unjudged if self.kind == DiagnosticKind::Unrendered => return None,
+            Effect::Unjudged => (DefectKind::NotJudged, Severity::Open),
+            Effect::Risk | Effect::Note => return None,
+        };
+        let defect =
+            Defect::new(kind, self.object.replace(' ', "/"), severity, format!("{}: {}", self.field, self.text));
+        Some(Defect { reason: self.kind.name().to_owned(), source: self.place.clone(), ..defect })
+    }
+}
+
+impl Defect {
+    /// Returns whether this was written from a diagnostic.
+    #[doc(hidden)]
+    pub fn is_of_diagnostic(&self) -> bool {
+        matches!(self.kind, DefectKind::CannotWork | DefectKind::NotJudged)
+    }
+
+    /// Returns whether this and a note of a stored record were written from the same diagnostic.
+    #[doc(hidden)]
+    pub fn restates(&self, note: &Note) -> bool {
+        self.is_of_diagnostic() && self.source == note.place && self.text.contains(&note.text)
+    }
+}

@@ -1,0 +1,157 @@
+//! Typed diagnostics, the merge of an eksctl file with a dump, and what is only assumed.
+
+use crate::support::{TestDir, data};
+use serde_json::Value;
+use sim_eks::internal::{DiagnosticKind, Effect};
+
+const BASE: &str = "-f cluster.yaml -f web.yaml";
+const GROUP: &str = "nodegroup: {nodegroupName: general, scalingConfig: {minSize: 3, desiredSize: 6, maxSize: 6}}";
+
+fn input(name: &str) -> String {
+    std::fs::read_to_string(data(&format!("diagnostics/{name}.yaml"))).unwrap_or_else(|_| panic!("no input {name}"))
+}
+
+fn healthy_cluster() -> TestDir {
+    let dir = TestDir::new();
+    dir.write("cluster.yaml", &input("cluster"));
+    dir.write("web.yaml", &input("web"));
+    dir
+}
+
+fn stored(dir: &TestDir, command: &str, file: &str) -> Value {
+    let (code, _, errors) = dir.run(&format!("{command} --quiet --out out"));
+    assert!([0, 99].contains(&code), "{command}: {errors}");
+    serde_json::from_str(&dir.read(&format!("out/{file}"))).unwrap()
+}
+
+fn verdict(dir: &TestDir, command: &str) -> Value {
+    stored(dir, command, "result.json")["verdict"].take()
+}
+
+fn run(arguments: &str) -> String {
+    format!("run steady-state --replications 2 --sensitivity off {arguments}")
+}
+
+#[test]
+fn every_broken_kind_has_an_input_and_a_healthy_twin() {
+    let dir = healthy_cluster();
+    for kind in DiagnosticKind::ALL.iter().filter(|kind| kind.effect() == Effect::Broken) {
+        let template = input(&format!("broken/{}", kind.name()));
+        for (side, expected) in [Value::from(kind.name()), Value::Null].into_iter().enumerate() {
+            let choose = |part: &str| match part.split_once(">>") {
+                Some((choices, rest)) => format!("{}{rest}", choices.split('|').nth(side).unwrap()),
+                None => part.to_owned(),
+            };
+            dir.write("it.yaml", &template.split("<<").map(choose).collect::<String>());
+            dir.write("saved.toml", &dir.run(&format!("import {BASE} -f it.yaml")).1);
+            for files in [&format!("{BASE} -f it.yaml"), "-f saved.toml"] {
+                let (code, json, _) = dir.run(&format!("check {files} --format json"));
+                assert_eq!(code, 0, "{kind:?}");
+                assert_eq!(serde_json::from_str::<Value>(&json).unwrap()["defects"][0]["reason"], expected, "{kind:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn unseen_default_gives_open_until_it_is_accepted() {
+    let dir = healthy_cluster();
+    dir.write("it.yaml", &input("broken/no-targets").replace("target-type: <<instance|ip>>", "scheme: internal"));
+    assert_eq!(verdict(&dir, &run(&format!("{BASE} -f it.yaml"))), "open");
+    dir.write("limits.toml", "[service_limits.accepted]\n\"not-judged:Ingress/shop/web\" = \"the default is ip\"\n");
+    assert_eq!(verdict(&dir, &run(&format!("{BASE} -f it.yaml -f limits.toml"))), "met");
+}
+
+#[test]
+fn dump_outranks_the_eksctl_file_but_not_the_command_line() {
+    let dir = healthy_cluster();
+    dir.write("group.yaml", GROUP);
+    dir.write("saved.toml", &dir.run(&format!("import {BASE} -f group.yaml")).1);
+    for (arguments, max) in [
+        (format!("{BASE} -f group.yaml"), 6),
+        ("-f saved.toml".to_owned(), 6),
+        (format!("{BASE} -f group.yaml --set cluster.node_groups.general.max=30"), 30),
+        (format!("{BASE} -f group.yaml --set cluster.managedNodeGroups.general.maxSize=30"), 30),
+        ("--cluster cluster.yaml -f web.yaml -f group.yaml".to_owned(), 30),
+    ] {
+        let record = stored(&dir, &run(&arguments), "record.json");
+        assert_eq!(record["plan"]["cluster"]["node_groups"][0]["max"], max, "{arguments}");
+    }
+}
+
+#[test]
+fn edit_in_a_diff_outranks_the_dump() {
+    let dir = healthy_cluster();
+    dir.write("group.yaml", GROUP);
+    dir.write(
+        "after.yaml",
+        &input("cluster").replace("maxSize: 30", "maxSize: 30, taints: [{key: a, effect: NoSchedule}]"),
+    );
+    assert_eq!(verdict(&dir, "diff cluster.yaml after.yaml -f web.yaml -f group.yaml --replications 3"), "missed");
+}
+
+#[test]
+fn unknown_address_gives_no_miss_and_is_not_printed() {
+    let dir = healthy_cluster();
+    let listed = input("cluster").replace("vpc:", "vpc:\n  publicAccessCIDRs: [192.0.2.0/24]");
+    dir.write("listed.yaml", &listed);
+    assert_eq!(verdict(&dir, "diff cluster.yaml listed.yaml -f web.yaml --replications 3"), "met");
+    let subnets = "id: vpc-1\n  subnets: {private: {us-east-1a: {id: subnet-a}, us-east-1b: {id: subnet-b}}}";
+    let public = listed.replace("privateAccess: true", "privateAccess: false");
+    let existing = public.replace("nat: {gateway: HighlyAvailable}", subnets).replace("availabilityZones", "#");
+    for (cluster, expected) in [(existing, "open"), (public, "missed")] {
+        dir.write("cluster.yaml", &cluster);
+        assert_eq!(verdict(&dir, &run(BASE)), expected);
+        let shown = ["show", "paths"].map(|command| dir.run(&format!("{command} steady-state {BASE}")).1);
+        let printed = dir.read("out/summary.txt") + &shown.concat();
+        assert!(!printed.contains("203.0.113."), "{printed}");
+    }
+}
+
+#[test]
+fn default_that_the_user_sets_is_stated() {
+    let (dir, command) = (healthy_cluster(), format!("headroom {BASE} --set replications=2 --set workload.churn=60/s"));
+    assert_eq!(verdict(&dir, &command), "open");
+    assert_eq!(verdict(&dir, &format!("{command} --set controllers.qps=20")), "missed");
+}
+
+#[test]
+fn add_on_is_no_application_in_any_study() {
+    let dir = healthy_cluster();
+    dir.write("web.yaml", &input("web").replace("web", "velero"));
+    for study in ["audit --no-fixes", "headroom"] {
+        assert_eq!(verdict(&dir, &format!("{study} {BASE}")), "open", "{study}");
+    }
+}
+
+#[test]
+fn called_service_is_not_background_work() {
+    let (dir, audit) = (healthy_cluster(), format!("audit --no-fixes {BASE} -f db.yaml"));
+    dir.write("db.yaml", &input("web").replace("web", "db").replace("replicas: 3", "replicas: 1"));
+    assert_eq!(verdict(&dir, &audit), "met");
+    dir.write(
+        "web.yaml",
+        &input("web").replace("resources:", "env: [{name: DB_HOST, value: db}]\n          resources:"),
+    );
+    assert_eq!(verdict(&dir, &audit), "missed");
+}
+
+#[test]
+fn new_warning_is_found_beside_many_of_its_kind() {
+    let dir = healthy_cluster();
+    let with_claim = |name: &str| {
+        let volume =
+            format!("volumes: [{{name: data, persistentVolumeClaim: {{claimName: {name}}}}}]\n      containers:");
+        input("web").replace("web", name).replace("replicas: 3", "replicas: 1").replace("containers:", &volume)
+    };
+    dir.write("older.yaml", &["a", "b", "c", "d", "e"].map(with_claim).join("---\n"));
+    dir.write("before.yaml", &with_claim("wiki").replace("replicas: 1", "replicas: 1\n  strategy: {type: Recreate}"));
+    dir.write("after.yaml", &with_claim("wiki"));
+    let result =
+        stored(&dir, &format!("diff before.yaml after.yaml {BASE} -f older.yaml --replications 2"), "result.json");
+    assert!(
+        result["new_warnings"].to_string().contains("a rolling update of shop/wiki can"),
+        "{}",
+        result["new_warnings"]
+    );
+}
