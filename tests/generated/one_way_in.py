@@ -132,6 +132,10 @@ def stale_file(place: Place, draw: random.Random) -> list[str]:
             problems.append(f"with the group {name}, the model has {found}, not {expected}")
         if f"cluster.node_groups.{name}" not in place.call(f"check {dump} -f stale.yaml").stdout:
             problems.append(f"the difference in {name} is not named")
+        if name == "general":
+            limit = "--set cluster.node_groups.general.maxPodsPerNode=20"
+            if place.groups(f"{dump} -f stale.yaml {limit}", keys)[0]["offerings"][0]["max_pods"] != 20:
+                problems.append("the pod limit does not apply to the running instance type")
     return problems
 
 

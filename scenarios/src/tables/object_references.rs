@@ -123,9 +123,11 @@ impl Problem {
         Some(match (reference, self) {
             (Subnets, Problem::NoPublicAddress) => DiagnosticKind::NodesCannotJoin,
             (Backend | Call, Problem::NoPods)
-            | (BackendPort | CallPort, Problem::NoSuchPort | Problem::NoNamedPort) => DiagnosticKind::DoubtfulRoute,
+            | (CallPort, Problem::NoSuchPort)
+            | (BackendPort | CallPort, Problem::NoNamedPort) => DiagnosticKind::DoubtfulRoute,
             (Backend, Problem::Missing | Problem::NoReplicas)
             | (Call, Problem::NoService | Problem::NoReplicas)
+            | (BackendPort, Problem::NoSuchPort)
             | (BackendPort | CallPort, Problem::UndeclaredPort)
             | (Internal, Problem::NoProbePort | Problem::SelectorMismatch) => DiagnosticKind::SuspectReference,
             _ => return None,

@@ -30,6 +30,8 @@ pub(crate) struct Merge {
     pub nodes: Vec<Item>,
     /// Whether the dump has the subnets, and so the zones in which nodes may run.
     pub has_subnets: bool,
+    /// The groups that `--set` names, which stay even without a running node.
+    pub named_groups: Vec<String>,
     pub differences: Vec<Difference>,
 }
 
@@ -84,6 +86,27 @@ pub(crate) fn resize(group: &mut Item, desired: u64) {
     set_count(group, "desired", desired);
     set_count(group, "min", count(group, "min").min(desired));
     set_count(group, "max", count(group, "max").max(desired));
+}
+
+/// Merges each resource of each instance type. With `has_one_pod_limit`, the file's limit holds for any type.
+fn merge_allocatable(file: [&Item; 2], running: &Item, has_one_pod_limit: bool, merged: &mut Item) {
+    let mut by_type = Item { line: merged.line, node: Node::Table(Vec::new()) };
+    for name in texts(merged, "instance_types") {
+        let mut parts = Vec::new();
+        for resource in ["cpu=", "memory=", "pods="] {
+            let find = |group: &Item, of_any_type: bool| {
+                let all = group.get("allocatable")?;
+                let entry = all.entry(&name).or(all.entries().first().filter(|_| of_any_type))?;
+                show(Some(&entry.item)).split(',').find(|part| part.starts_with(resource)).map(str::to_owned)
+            };
+            let [old, new] = file.map(|group| find(group, has_one_pod_limit && resource == "pods="));
+            parts.extend(if old == new { find(running, false).or(new) } else { new });
+        }
+        if !parts.is_empty() {
+            by_type.set_node(&name, Node::Text(parts.join(",")));
+        }
+    }
+    merged.set("allocatable", by_type);
 }
 
 impl Merge {
@@ -154,6 +177,7 @@ impl Merge {
                 (Some(old), Some(running)) => {
                     merged.push(self.table(&field(entry), [old, entry], running, |_| Trust::ObservedIfPresent))
                 }
+                (_, None) if self.named_groups.contains(&show(entry.get("name"))) => merged.push(entry.clone()),
                 // A list of nodes has all of them.
                 (Some(old), None) if is_group && !self.nodes.is_empty() && !is_edited([old, entry], "desired") => {
                     if count(old, "min") > 0 {
@@ -229,9 +253,6 @@ impl Merge {
                 node.remove("allocatable");
             }
         }
-        if let (Some(own), Some(real)) = (stated.get("allocatable"), running.get("allocatable")) {
-            running.set("allocatable", own.overridden_by(real));
-        }
         // Nodes show what a group runs now, but not what else it may launch.
         let mut merged = self.table(field, file, &running, |key| match key {
             "zones" if knows_subnets || is_elsewhere => Trust::ObservedIfPresent,
@@ -256,6 +277,7 @@ impl Merge {
             let trust = |key: &str| if has_nodes && is_own(key) { Trust::Observed } else { Trust::ObservedIfPresent };
             merged.set("labels", self.table(&format!("{field}.labels"), [old, new], real, trust));
         }
+        merge_allocatable(file, &running, is_managed || is_edited(file, "allocatable"), &mut merged);
         let mut desired = count(&merged, "desired");
         if is_edited(file, "min") {
             desired = desired.max(count(stated, "min"));

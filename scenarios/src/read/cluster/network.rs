@@ -156,7 +156,7 @@ impl Network {
                     diagnostics.warn(
                         DiagnosticKind::SuspectReference,
                         line,
-                        &format!("NodePool {pool}"),
+                        format!("NodePool {pool}"),
                         text.to_owned(),
                     );
                 }

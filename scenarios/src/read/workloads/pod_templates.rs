@@ -74,7 +74,7 @@ impl PodTemplateContext {
         }
         if release_hooks::is_inactive_release_hook(kind, object) {
             let text = "ignored, because Helm and Argo CD hooks do not run in steady state";
-            self.notes.note_assumption(object.line(), &display_name(kind, namespace, name), text);
+            self.notes.note_assumption(object.line(), display_name(kind, namespace, name), text);
             object.mark_all_read();
             return true;
         }

@@ -93,8 +93,12 @@ pub(super) fn expand(
     let file = errors.add_eksctl_file(&path);
     map_source_lines(&mut tables, &|line| Line { file, ..line });
     let has_subnets = tree.get("network").is_some_and(|it| it.get("subnets").is_some());
-    let mut merge =
-        Merge { nodes: tree.list("observed_nodes").unwrap_or_default().to_vec(), has_subnets, differences: Vec::new() };
+    let mut merge = Merge {
+        nodes: tree.list("observed_nodes").unwrap_or_default().to_vec(),
+        has_subnets,
+        named_groups: overrides.eksctl_keys.iter().filter_map(|set| set.segments.get(2).cloned()).collect(),
+        differences: Vec::new(),
+    };
     let stated = tables.get("cluster")?;
     let cluster = match observed {
         Some(observed) => {
@@ -167,6 +171,7 @@ fn as_key_of_tables(set: &KeyOverride, has_dump: bool) -> Option<KeyOverride> {
     // The tables have one list of groups, and no variants of AMI families.
     let is_only_eksctl = set.segments.iter().any(|it| it == "amiFamily" || it.parse::<usize>().is_ok());
     let is_of_tables = match Vec::from_iter(set.segments.iter().map(String::as_str))[..] {
+        [.., "desired" | "desiredCapacity"] if set.value == "null" => false,
         // eksctl knows neither the letters of zones nor kubectl's form of taints.
         ["cluster", "zones"] | ["cluster", "node_groups", _, "zones"] => has_dump || !set.value.contains('-'),
         ["cluster", _, _, "amiFamily"] | ["cluster", "managedNodeGroups" | "nodeGroups", _, _] if is_only_eksctl => {

@@ -154,7 +154,7 @@ impl EntryPoints {
             if cluster.workloads_behind(name).iter().any(|workload| !public.contains(&workload.index)) {
                 let text = "it has a NodePort or external IP address, so it is assumed to be public. If it is not, list \
                      it in service_limits.internal_services";
-                paths.notes.note_assumption(line, &super::display_name("Service", &name.0, &name.1), text);
+                paths.notes.note_assumption(line, super::display_name("Service", &name.0, &name.1), text);
                 let entry =
                     UnknownEntry::run_by_aws("a NodePort".to_owned(), "a load balancer is assumed in front of it");
                 paths.add_unknown_entry_point(cluster, name, &entry, line);

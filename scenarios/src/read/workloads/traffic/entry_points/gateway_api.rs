@@ -167,7 +167,7 @@ impl Objects {
             // A rendered chart may leave the namespace to the installation.
             let is_unplaced = route.name.0 == "default" || gateway.name.0 == "default";
             let kind = if is_unplaced { DiagnosticKind::DoubtfulRoute } else { DiagnosticKind::RouteNotAccepted };
-            paths.notes.warn(kind, route.line, &route.display_name(), &text);
+            paths.notes.warn(kind, route.line, route.display_name(), &text);
         }
         let controller = self.controller_name(gateway);
         if let Some(kind) = ["alb", "nlb"].into_iter().find(|kind| controller == format!("gateway.k8s.aws/{kind}")) {

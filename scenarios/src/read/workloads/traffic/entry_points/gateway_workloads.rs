@@ -71,7 +71,7 @@ pub(super) fn generate(
         };
         let text = "its controller creates a proxy that is not in the input, so that is simulated with the \
              controller's defaults and 1 replica, unless an EnvoyProxy states other values";
-        notes.note_assumption(gateway.line, &gateway.display_name(), text);
+        notes.note_assumption(gateway.line, gateway.display_name(), text);
         for manifest in manifests {
             let mut node = json_to_node(&manifest);
             node.set_line_recursively(line.number as usize);

@@ -163,7 +163,7 @@ impl Objects {
             return None;
         }
         let text = "its IngressClass is not in the input, so it is assumed to use an ALB";
-        paths.notes.note_assumption(ingress.line, &ingress.display_name(), text);
+        paths.notes.note_assumption(ingress.line, ingress.display_name(), text);
         Some(controllers.aws.default_controller())
     }
 

@@ -252,7 +252,7 @@ impl<'a> Mesh<'a> {
             if virtual_service.rules.len() > 1 {
                 let text =
                     "there are several rules, and all calls in the mesh are assumed to follow the least specific one";
-                paths.notes.note_assumption(line, &virtual_service.display_name(), text);
+                paths.notes.note_assumption(line, virtual_service.display_name(), text);
             }
         }
         if matches!(&backends[..], [only] if only.service == *service && only.workload.is_none()) {

@@ -137,7 +137,7 @@ impl<'a> NginxController<'a> {
         }
         for (ingress, _, _) in unmatched.into_values() {
             let text = "this canary gets no requests, because no other Ingress has the same host and path";
-            paths.notes.warn(DiagnosticKind::SuspectReference, ingress.line, &ingress.display_name(), text);
+            paths.notes.warn(DiagnosticKind::SuspectReference, ingress.line, ingress.display_name(), text);
         }
     }
 

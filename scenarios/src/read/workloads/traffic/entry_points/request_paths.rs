@@ -272,7 +272,7 @@ impl RequestPaths {
         if !known.has_same_content(&table) {
             let text = "several rules with different timeouts, retries or weights route to it, and all requests follow the \
                  first";
-            self.notes.note_assumption(known.line(), &display_name("Service", &name.0, &name.1), text);
+            self.notes.note_assumption(known.line(), display_name("Service", &name.0, &name.1), text);
         }
     }
 
@@ -329,7 +329,7 @@ impl RequestPaths {
                     "the Service has several load balancers, so traffic uses that of {kind} unless the scenario \
                      selects another"
                 );
-                self.notes.note_assumption(*line, &display_name("Service", &service.0, &service.1), &text);
+                self.notes.note_assumption(*line, display_name("Service", &service.0, &service.1), &text);
             }
         }
         tables

@@ -256,14 +256,14 @@ fn validate_route(kind: &str, route: &Route, notes: &mut Diagnostics) -> bool {
             kind.to_uppercase(),
             route.kind
         );
-        notes.warn(DiagnosticKind::RouteNotAccepted, route.line, &route.display_name(), &text);
+        notes.warn(DiagnosticKind::RouteNotAccepted, route.line, route.display_name(), &text);
         return false;
     }
     if route.rules.iter().any(|(_, policy)| !policy.is_empty()) {
         notes.warn(
             DiagnosticKind::IgnoredInput,
             route.line,
-            &route.display_name(),
+            route.display_name(),
             "an ALB ignores the timeouts and retries of a route",
         );
     }

@@ -222,7 +222,7 @@ impl Controllers<'_> {
             return Ok(BalancerController::CloudControllerManager);
         };
         let text = format!("{title} provisions an NLB, assuming that it was set up before the Service was created");
-        notes.note_assumption(service.line, &service_display_name(name), &text);
+        notes.note_assumption(service.line, service_display_name(name), &text);
         Ok(owner)
     }
 

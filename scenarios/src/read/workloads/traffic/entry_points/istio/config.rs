@@ -195,7 +195,7 @@ fn read_embedded_yaml<T>(
             DiagnosticKind::RejectedSetting,
             line,
             title,
-            &format!("{field}{}; the default is used", problem.text),
+            format!("{field}{}; the default is used", problem.text),
         );
     }
     Some(value)
