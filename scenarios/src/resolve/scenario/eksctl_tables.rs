@@ -103,16 +103,7 @@ pub(super) fn expand(
     let cluster = match observed {
         Some(observed) => {
             let deployed = (hooks.read_eksctl)(&path, None).ok();
-            // The cluster runs, whatever eksctl would say to its file today.
-            for note in notes.iter_mut().filter(|it| it.kind == DiagnosticKind::RejectedSetting) {
-                if deployed
-                    .iter()
-                    .flat_map(|it| &it.notes)
-                    .any(|old| (old.kind, &old.object) == (note.kind, &note.object))
-                {
-                    note.kind = DiagnosticKind::RefusedOperation;
-                }
-            }
+            excuse_deployed_settings(&mut notes, deployed.as_ref());
             merge.cluster(
                 [deployed.as_ref().and_then(|it| it.tables.get("cluster")).unwrap_or(stated), stated],
                 observed,
@@ -136,14 +127,7 @@ pub(super) fn expand(
         *nodes = std::mem::take(&mut merge.nodes);
     }
     if let Some(mut network) = tree.get("network").cloned() {
-        for key in ["cidr", "family"] {
-            if let Some(entry) = network.entry(key).filter(|it| it.line.file == 0 && !(key == "cidr" && has_subnets)) {
-                let (place, text) =
-                    (errors.format_position(entry.line), "ignored because the cluster file takes precedence");
-                notes.push(Diagnostic::new(DiagnosticKind::IgnoredInput, place, format!("network.{key}"), text));
-                network.remove(key);
-            }
-        }
+        remove_scenario_layout(&mut network, has_subnets, &mut notes, errors);
         if observed.is_some() {
             report_network(&stated_network, &network, &mut merge);
         }
@@ -156,11 +140,8 @@ pub(super) fn expand(
     for (set, problem) in set_overrides::apply(&mut merged, &in_tables, set_line) {
         errors.add(set_line, truncated_input(&set.path), problem);
     }
-    let drift = |Difference { line, field, text, is_undecided }| {
-        let kind = if is_undecided { DiagnosticKind::IncompleteObject } else { DiagnosticKind::Drift };
-        Diagnostic::new(kind, errors.format_position(line), field, text)
-    };
-    notes.splice(..0, merge.differences.into_iter().map(drift));
+
+    notes.splice(..0, merge.differences.into_iter().map(|it| to_diagnostic(it, errors)));
     Some(Translation { tables: merged, options, notes })
 }
 
@@ -267,4 +248,30 @@ fn with_file_name_only(note: Diagnostic, path: &Path) -> Diagnostic {
         None => note.place,
     };
     Diagnostic { place, ..note }
+}
+
+/// Makes a risk of each rejected setting that was deployed: the cluster runs, whatever eksctl would say today.
+fn excuse_deployed_settings(notes: &mut [Diagnostic], deployed: Option<&Translation>) {
+    for note in notes.iter_mut().filter(|it| it.kind == DiagnosticKind::RejectedSetting) {
+        if deployed.iter().flat_map(|it| &it.notes).any(|old| (old.kind, &old.object) == (note.kind, &note.object)) {
+            note.kind = DiagnosticKind::RefusedOperation;
+        }
+    }
+}
+
+/// Removes the CIDR block and IP family that the scenario sets, because those of the eksctl file apply.
+fn remove_scenario_layout(network: &mut Item, has_subnets: bool, notes: &mut Vec<Diagnostic>, errors: &Errors) {
+    for key in ["cidr", "family"] {
+        if let Some(entry) = network.entry(key).filter(|it| it.line.file == 0 && !(key == "cidr" && has_subnets)) {
+            let (place, text) =
+                (errors.format_position(entry.line), "ignored because the cluster file takes precedence");
+            notes.push(Diagnostic::new(DiagnosticKind::IgnoredInput, place, format!("network.{key}"), text));
+            network.remove(key);
+        }
+    }
+}
+
+fn to_diagnostic(Difference { line, field, text, is_undecided }: Difference, errors: &Errors) -> Diagnostic {
+    let kind = if is_undecided { DiagnosticKind::IncompleteObject } else { DiagnosticKind::Drift };
+    Diagnostic::new(kind, errors.format_position(line), field, text)
 }
