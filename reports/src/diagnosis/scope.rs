@@ -145,8 +145,8 @@ pub fn assumed_maximum(spec: Spec<'_>) -> Option<Defect> {
 }
 
 /// Returns the gap of a run whose misses come with an overload at a rate that the user did not state.
-fn assumed_rate(report: &Report) -> Option<Defect> {
-    let source = report.plan.traffic.sources.first().filter(|_| report.objects().has_assumed_rate)?;
+pub fn assumed_rate(report: &Report) -> Option<Defect> {
+    let gap = rate_gap(&report.plan, report.objects())?;
     let needs_load = |part: &Part| {
         let is_cpu = matches!(part.cause, Cause::CpuLimit | Cause::NodeCpu | Cause::CpuCredits);
         !part.is_ordinary && (is_cpu || part.cause.info().area == Area::Load)
@@ -155,10 +155,16 @@ fn assumed_rate(report: &Report) -> Option<Defect> {
         |metric| Diagnosis::find(&report.diagnoses, metric).is_some_and(|it| it.parts.iter().any(needs_load));
     let verdict = verdict(report);
     let mut missed = verdict.objectives.iter().filter(|it| it.outcome == VerdictStatus::Missed);
-    let name = &source.name;
-    let text = format!("{name} is overloaded, but its request rate is assumed. State it with --traffic {name}=RATE");
-    (verdict.missed && missed.all(|it| is_overload(&it.objective.measure)))
-        .then(|| Defect::new(DefectKind::ModelGap, name, Severity::Open, text))
+    (verdict.missed && missed.all(|it| is_overload(&it.objective.measure))).then_some(gap)
+}
+
+/// Returns the gap that an overload would rest on, if the request rate is assumed.
+pub fn rate_gap(plan: &Plan, objects: &sim_eks::objects::Objects) -> Option<Defect> {
+    let name = &plan.traffic.sources.first().filter(|_| objects.has_assumed_rate)?.name;
+    let text = format!(
+        "a miss may come from the request rate of {name}, which is assumed. State it with --traffic {name}=RATE"
+    );
+    Some(Defect::new(DefectKind::ModelGap, name, Severity::Open, text))
 }
 
 /// Keeps a gap of the model from overruling a miss that it does not explain.

@@ -337,11 +337,11 @@ impl Context<'_> {
         Some(transition)
     }
 
-    /// Adds API availability objectives for administrators and CI. If the input has no `[[clients]]`, administrators
-    /// and CI are assumed to use the public endpoint from unknown addresses outside the VPC.
+    /// Adds API availability objectives for the administrators and CI that the input declares. If it declares none, a
+    /// closed public endpoint has a caveat of its own.
     fn add_api_client_objectives(&self, transition: &mut Transition, closes_public_endpoint: bool) {
         let has_clients = self.trees.after.get("clients").is_some();
-        if has_clients || closes_public_endpoint {
+        if has_clients {
             for class in ["admin", "ci"] {
                 let has_class = |client: &crate::tables::tree::Item| client.text("class") == Some(class);
                 if self.trees.after.list("clients").is_none_or(|clients| clients.iter().any(has_class)) {
@@ -349,12 +349,9 @@ impl Context<'_> {
                 }
             }
         }
-        let assumption = match closes_public_endpoint {
-            true => "administrators and CI are assumed to connect from the internet",
-            false => "the addresses of administrators and CI are unknown, so their access is not checked",
-        };
+        let assumption = "the addresses of administrators and CI are unknown, so their access is not checked";
         let hint = "describe them as [[clients]] in a scenario file, and pass it with -f";
-        transition.assumption = (!has_clients).then(|| format!("{assumption}; {hint}"));
+        transition.assumption = (!has_clients && !closes_public_endpoint).then(|| format!("{assumption}; {hint}"));
     }
 
     fn nat_gateway_replacement_transition(&self) -> Option<Transition> {

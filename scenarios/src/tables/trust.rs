@@ -75,7 +75,8 @@ fn named<'t>(cluster: &'t Item, list: &str, entry: &Item) -> Option<&'t Item> {
     cluster.list(list)?.iter().find(|it| it.text("name") == entry.text("name"))
 }
 
-fn is_edited([deployed, stated]: [&Item; 2], key: &str) -> bool {
+/// Returns whether a change or `--set` has edited `key` since the file was deployed.
+pub(crate) fn is_edited([deployed, stated]: [&Item; 2], key: &str) -> bool {
     // A value without a line follows from another.
     let is_written = [deployed, stated].iter().any(|it| it.get(key).is_some_and(|it| it.line.number > 0));
     is_written && show(deployed.get(key)) != show(stated.get(key))

@@ -46,7 +46,11 @@ pub(super) fn build_result(advice: &Advice) -> StudyResult {
     warnings.extend(blast_radius.doubt());
     let mut answer = answer(advice, &result);
     before.add_as_baseline(&mut answer, &warnings);
-    let result = result.with_answer(answer).with_defects_of_original(&model.objects.defects);
+    let mut defects = model.objects.defects.clone();
+    if model.objects.has_assumed_rate {
+        defects.extend(reports::internal::assumed_rate(&report_for(advice.result())));
+    }
+    let result = result.with_answer(answer).with_defects_of_original(&defects);
     let result = result.with_run_warnings(&warnings).with_warnings(&[&model.plan]);
     result.with_scope(Some(&advice.before.model.plan))
 }

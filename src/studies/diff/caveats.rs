@@ -5,6 +5,7 @@ use super::incident_comparison::IncidentResult;
 use super::incidents::Incident;
 use super::renames::former_names;
 use super::statistics::MIN_RUNS_FOR_INTERVAL;
+use crate::studies::shared::remedies::api_access::declared_clients;
 use reports::internal::answer::{Entry, Label};
 use reports::show_value;
 use scenarios::UnsimulatedChange;
@@ -36,7 +37,19 @@ impl Diff<'_> {
                  PersistentVolume with -f"
             )
         });
-        volumes.chain(self.prefix_delegation_risk()).chain(uncompared).chain(unsimulated).collect()
+        volumes
+            .chain(self.prefix_delegation_risk())
+            .chain(self.lockout_risk())
+            .chain(uncompared)
+            .chain(unsimulated)
+            .collect()
+    }
+
+    fn lockout_risk(&self) -> Option<String> {
+        let [Ok(before), Ok(after)] = &self.incidents.first()?.models else { return None };
+        let closes = before.cluster.network.access.public && !after.cluster.network.access.public;
+        let text = "the public endpoint closes, which locks out any administrator or CI on the internet. Describe them as [[clients]] in a scenario file, and pass it with -f";
+        (closes && declared_clients(after).next().is_none()).then(|| text.to_owned())
     }
 
     fn reason_not_compared(&self, incident: &Incident) -> Option<String> {

@@ -9,6 +9,7 @@ use super::reach::Reach;
 use super::renames::former_names;
 use super::runs::{RunsByZone, ZoneRuns, is_suite_scenario};
 use crate::studies::shared::cluster_incidents::Event;
+use crate::studies::shared::remedies::api_access::declared_clients;
 use sim_eks::Model;
 use sim_eks::internal::{HarmKind, is_unknown_address};
 use sim_eks::plan::Client;
@@ -290,7 +291,7 @@ fn api_access_metrics(models: [&Model; 2]) -> Vec<Metric> {
     let is_judged =
         |client: &&Client| !access.public || access.admits_all() || !is_unknown_address(client.place.address());
     let clients = names_in_both_models(models, |model| {
-        model.clients.iter().filter(is_judged).map(|client| client.name.clone()).collect()
+        declared_clients(model).filter(is_judged).map(|client| client.name.clone()).collect()
     });
     let names = clients.iter().map(|name| format!("client.{name}.availability"));
     let names = names.chain(["api.availability.kubelet", "api.availability.workload"].map(str::to_owned));

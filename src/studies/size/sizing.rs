@@ -222,6 +222,7 @@ impl StudyDefinition for Sizing<'_> {
 
     fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
         let SearchResult { study_result: mut result, candidate, passing_trial } = self.search.run(options)?;
+        let has_size = passing_trial.is_some();
         self.peak_load.iter().for_each(|peak| peak.add_to(&mut result));
         if let Some((candidate, trial)) = candidate.zip(passing_trial).filter(|_| !self.has_growth) {
             let mut baseline = Baseline::new(&trial.model, &trial.findings, &trial.diagnoses, &trial.records);
@@ -231,8 +232,14 @@ impl StudyDefinition for Sizing<'_> {
                 result = result.with_sensitivity(&sensitivity);
             }
         }
-        let defects = self.search.current_model.as_ref().map_or(&[][..], |model| &model.objects.defects);
-        let result = result.with_defects_of_original(defects);
+        let mut defects = Vec::new();
+        if let Some(model) = &self.search.current_model {
+            defects.clone_from(&model.objects.defects);
+            if !has_size {
+                defects.extend(reports::internal::rate_gap(model, &model.objects));
+            }
+        }
+        let result = result.with_defects_of_original(&defects);
         let result = result.with_warnings(&candidate.iter().map(|candidate| &candidate.model.plan).collect::<Vec<_>>());
         Ok(result.with_scope(self.search.current_model.as_ref().map(|model| &model.plan)))
     }

@@ -72,6 +72,7 @@ fn dump_outranks_the_eksctl_file_but_not_the_command_line() {
         ("-f saved.toml".to_owned(), 6),
         (format!("{BASE} -f group.yaml --set cluster.node_groups.general.max=30"), 30),
         (format!("{BASE} -f group.yaml --set cluster.managedNodeGroups.general.maxSize=30"), 30),
+        (format!("{BASE} -f group.yaml --set cluster.managedNodeGroups.0.maxSize=30"), 30),
         ("--cluster cluster.yaml -f web.yaml -f group.yaml".to_owned(), 30),
     ] {
         let record = stored(&dir, &run(&arguments), "record.json");
@@ -154,4 +155,41 @@ fn new_warning_is_found_beside_many_of_its_kind() {
         "{}",
         result["new_warnings"]
     );
+}
+
+#[test]
+fn endpoint_access_of_the_command_line_outranks_the_dump() {
+    let dir = healthy_cluster();
+    dir.write("group.yaml", GROUP);
+    let access = "{endpointPublicAccess: true, endpointPrivateAccess: false}";
+    dir.write("eks.yaml", &format!("cluster: {{name: demo, version: '1.34', arn: 'arn:aws:eks:us-east-1:111122223333:cluster/demo', resourcesVpcConfig: {access}}}"));
+    for (arguments, is_private) in [
+        (BASE, false),
+        (&format!("{BASE} --set cluster.vpc.clusterEndpoints.privateAccess=true"), true),
+        ("--cluster cluster.yaml -f web.yaml", true),
+    ] {
+        let record = stored(&dir, &run(&format!("{arguments} -f eks.yaml -f group.yaml")), "record.json");
+        assert_eq!(record["plan"]["cluster"]["network"]["access"]["private"], is_private, "{arguments}");
+    }
+}
+
+#[test]
+fn closing_the_public_endpoint_misses_only_for_a_declared_client() {
+    let (dir, diff) = (healthy_cluster(), "diff cluster.yaml private.yaml -f web.yaml --replications 3");
+    dir.write("private.yaml", &input("cluster").replace("publicAccess: true", "publicAccess: false"));
+    assert_eq!(verdict(&dir, diff), "open");
+    dir.write("clients.toml", "[[clients]]\nname = \"laptop\"\nclass = \"admin\"\nrate = \"1/s\"\n");
+    assert_eq!(verdict(&dir, &format!("{diff} -f clients.toml")), "missed");
+}
+
+#[test]
+fn snapshot_without_its_budgets_is_not_met() {
+    let dir = healthy_cluster();
+    for (what, expected) in [("poddisruptionbudgets", "open"), ("RDS instances", "met")] {
+        dir.write(
+            "index.yaml",
+            &format!("{{apiVersion: ekssim/v1, kind: Snapshot, missing: [{{what: {what}, reason: forbidden}}]}}"),
+        );
+        assert_eq!(verdict(&dir, &run(&format!("{BASE} -f index.yaml"))), expected);
+    }
 }

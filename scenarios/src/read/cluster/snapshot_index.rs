@@ -5,6 +5,18 @@ use crate::tables::diagnostics::{Diagnostics, Message};
 use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::SortedMap;
 
+/// The resources without which workloads, their paths or what blocks them would be missing unnoticed.
+const JUDGED_RESOURCES: [&str; 8] = [
+    "services",
+    "deployments",
+    "statefulsets",
+    "daemonsets",
+    "cronjobs",
+    "poddisruptionbudgets",
+    "ingresses",
+    "httproutes",
+];
+
 /// Imports the index of a snapshot. Returns false for any other object.
 pub(super) fn import_index(object: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
     if object.text(&["apiVersion"]) != Some("ekssim/v1") {
@@ -23,7 +35,9 @@ pub(super) fn import_index(object: Object<'_>, diagnostics: &mut Diagnostics) ->
         let parts: Vec<String> =
             by_reason.iter().map(|(reason, what)| format!("{} ({reason})", what.join(", "))).collect();
         let Message { line, subject, text } = remark(format!("could not collect {}", parts.join("; ")));
-        diagnostics.warn(DiagnosticKind::MissingInput, line, subject, text);
+        let lacks_judged = by_reason.values().flatten().any(|what| JUDGED_RESOURCES.contains(what));
+        let kind = if lacks_judged { DiagnosticKind::UnreadObject } else { DiagnosticKind::MissingInput };
+        diagnostics.warn(kind, line, subject, text);
     }
     let not_measured = object.text_list(&["notMeasured"]);
     if !not_measured.is_empty() {

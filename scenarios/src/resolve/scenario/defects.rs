@@ -139,6 +139,11 @@ pub(super) fn write_from_diagnostics(file: &Fields, model: &mut Model) {
     model.plan.notes = model.diagnostics.iter().map(Diagnostic::to_note).collect();
     let mut defects = std::mem::take(&mut model.objects.defects);
     defects.extend(model.diagnostics.iter().flat_map(Diagnostic::each).filter_map(Diagnostic::to_defect));
+    for defect in defects.iter_mut().filter(|it| it.is_of_diagnostic()) {
+        if is_stopped_workload(&defect.object, model) {
+            defect.severity = Severity::Named;
+        }
+    }
     let accepted = file.table("service_limits").and_then(|limits| limits.leaves("accepted"));
     let accepted: SortedMap<String, &String> =
         accepted.into_iter().flatten().map(|entry| (entry.path.clone(), &entry.text)).collect();
@@ -245,4 +250,12 @@ pub(super) fn add_late(model: &mut Model, is_first: bool, added: impl IntoIterat
     model.diagnostics.extend(added);
     model.objects.has_assumed_rate = model.has_diagnostic(DiagnosticKind::AssumedRate);
     model.plan.notes.splice(at..at, model.diagnostics[start..].iter().map(Diagnostic::to_note));
+}
+
+/// Returns whether `object`, as `Kind/namespace/name`, is a workload that has no replicas and no autoscaler.
+fn is_stopped_workload(object: &str, model: &Model) -> bool {
+    let Some(("Deployment" | "StatefulSet", name)) = object.split_once('/') else { return false };
+    sim_eks::internal::workloads_with_full_name(model, name).any(|index| {
+        model.deployments.get(index).is_some_and(|it| it.replicas == 0) && !Spec::of(model).workload(index).has_hpa()
+    })
 }

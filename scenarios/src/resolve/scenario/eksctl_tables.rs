@@ -1,9 +1,12 @@
 //! Replaces the name of an eksctl file with its tables, merged with the dump and the `--set` overrides.
 
+mod vpc;
+
 use super::{Hooks, Overrides, ScenarioSource, cluster, network};
 use crate::tables::fields::{Errors, validate_table};
 use crate::tables::format;
 use crate::tables::set_overrides::{self, KeyOverride, NODES_KEY};
+use crate::tables::tree::Entry;
 use crate::tables::tree::{Item, Line, Node, map_source_lines};
 use crate::tables::trust::{Difference, Merge, resize};
 use crate::text::problem::{InputErrors, quoted, truncated_input};
@@ -64,27 +67,19 @@ pub(super) fn expand(
     let path = overrides.eksctl_path.map(Path::to_owned).or_else(|| Some(source.folder.join(tree.text("cluster")?)))?;
     let is_new = tree.get("created").is_some_and(|it| it.node == Node::Flag(true));
     let observed = tree.get("observed_cluster").filter(|_| !overrides.is_what_if && !is_new);
-    let (mut in_yaml, mut in_tables, mut merged) = (Vec::new(), Vec::new(), tree.clone());
-    for set in &overrides.eksctl_keys {
-        match as_key_of_tables(set, observed.is_some()) {
-            Some(set) => in_tables.push(set),
-            None => in_yaml.push(set.clone()),
-        }
-    }
+    let ([in_yaml, in_tables], mut merged) = (split_overrides(overrides, observed.is_some()), tree.clone());
     // eksctl derives further values from some keys, so the YAML gets those too if it can take them.
     let all = Vec::from_iter(overrides.eksctl_keys.iter().filter(|it| as_key_of_tables(it, false).is_none()).cloned());
     let read = (hooks.read_eksctl)(&path, Some(&all)).or_else(|_| (hooks.read_eksctl)(&path, Some(&in_yaml)));
     let Translation { mut tables, options, mut notes } = match read {
         Ok(translation) => translation,
         Err(others) => {
-            match tree.entry("cluster").filter(|_| overrides.eksctl_path.is_none() && !path.exists()) {
-                Some(entry) => errors.add(
-                    entry.line,
-                    "cluster",
-                    format!("the file {} does not exist", quoted(&path.to_string_lossy())),
-                ),
-                None => errors.merge(others),
-            }
+            report_unread_file(
+                tree.entry("cluster").filter(|_| overrides.eksctl_path.is_none()),
+                &path,
+                others,
+                errors,
+            );
             merged.set_node("cluster", Node::Text(path.to_string_lossy().into_owned()));
             return Some(Translation { tables: merged, options: CreationOptions::default(), notes: Vec::new() });
         }
@@ -100,40 +95,39 @@ pub(super) fn expand(
         differences: Vec::new(),
     };
     let stated = tables.get("cluster")?;
+    let deployed = if observed.is_some() { (hooks.read_eksctl)(&path, None).ok() } else { None };
     let cluster = match observed {
         Some(observed) => {
-            let deployed = (hooks.read_eksctl)(&path, None).ok();
             excuse_deployed_settings(&mut notes, deployed.as_ref());
-            merge.cluster(
-                [deployed.as_ref().and_then(|it| it.tables.get("cluster")).unwrap_or(stated), stated],
-                observed,
-            )
+            let mut old = deployed.as_ref().and_then(|it| it.tables.get("cluster")).unwrap_or(stated).clone();
+            for set in &in_yaml {
+                mark_as_edited(&mut old, set);
+            }
+            merge.cluster([&old, stated], observed)
         }
         None => {
             merged.remove("observed_cluster");
-            let sizes = [NODES_KEY, "desired", "desiredCapacity", "min", "minSize", "max", "maxSize"];
-            let is_sized =
-                in_yaml.iter().any(|set| set.segments.last().is_some_and(|key| sizes.contains(&key.as_str())));
-            with_node_counts(stated, if is_sized || is_new { &[] } else { &merge.nodes })
+            with_node_counts(stated, if is_new || in_yaml.iter().any(sets_size) { &[] } else { &merge.nodes })
         }
     };
-    let mut stated_network = tables.get("network")?.clone();
+    let mut network = tables.get("network")?.clone();
 
     if cluster.text("region") != stated.text("region") {
-        stated_network.remove("subnets");
+        network.remove("subnets");
     }
     merged.set("cluster", cluster);
     if let Some(Node::List(nodes)) = merged.get_mut("observed_nodes").map(|it| &mut it.node) {
         *nodes = std::mem::take(&mut merge.nodes);
     }
-    if let Some(mut network) = tree.get("network").cloned() {
-        remove_scenario_layout(&mut network, has_subnets, &mut notes, errors);
+    if let Some(over) = tree.get("network") {
+        let mut over = vpc::with_edits(over, &network, deployed.as_ref(), overrides);
+        vpc::remove_scenario_layout(&mut over, has_subnets, &mut notes, errors);
         if observed.is_some() {
-            report_network(&stated_network, &network, &mut merge);
+            vpc::report_differences(&network, &over, &mut merge);
         }
-        stated_network = merge_network(stated_network, &network);
+        network = vpc::merge(network, &over);
     }
-    merged.set("network", stated_network);
+    merged.set("network", network);
     if let Some(scoring) = tables.get("scoring_strategy") {
         merged.set("scoring_strategy", scoring.overridden_by(tree.get("scoring_strategy").unwrap_or(scoring)));
     }
@@ -200,45 +194,6 @@ fn with_node_counts(cluster: &Item, nodes: &[Item]) -> Item {
     cluster
 }
 
-/// Names the differences in the endpoint access and the NAT gateways.
-fn report_network(stated: &Item, network: &Item, merge: &mut Merge) {
-    // The scenario is file 0, and `--set` has line 0.
-    let is_observed = |key| network.get(key).is_some_and(|it| it.line.file > 0 && it.line.number > 0);
-    if is_observed("access") {
-        merge.report(stated, "network", "access", network);
-    }
-    if is_observed("nat_gateways") && stated.get("subnets").is_none() {
-        let mode =
-            if network.list("nat_gateways").is_some_and(|it| it.len() > 1) { "HighlyAvailable" } else { "Single" };
-        let mut running = network.clone();
-        running.set_node("nat", Node::Text(mode.to_owned()));
-        merge.report(stated, "network", "nat", &running);
-    }
-}
-
-/// Lays the `network` of the dump, the scenario and `--set` over that of the eksctl file.
-fn merge_network(mut stated: Item, over: &Item) -> Item {
-    let entries = |key| over.list(key).unwrap_or_default().iter();
-    if over.get("nat_gateways").is_some() || entries("subnets").any(|it| it.get("nat_gateway").is_some()) {
-        stated.remove("nat");
-    }
-    if over.get("subnets").is_some() {
-        stated.remove("cidr");
-    }
-    if entries("security_groups").any(|it| it.text("replaces") == Some("ControlPlaneSecurityGroup")) {
-        stated.remove("extra_cidrs");
-    }
-    let mut merged = stated.overridden_by(over);
-    for key in ["extra_cidrs", "unknown", "connected"] {
-        if let (Some(own), Some(added)) = (stated.list(key), over.list(key)) {
-            let is_new =
-                |it: &&Item| it.get("name").is_none() || own.iter().all(|own| own.text("name") != it.text("name"));
-            merged.set_node(key, Node::List(own.iter().chain(added.iter().filter(is_new)).cloned().collect()));
-        }
-    }
-    merged
-}
-
 /// Removes the directory from the file path in a note's source position. Notes are part of the plan, and the plan must
 /// be the same on every machine.
 fn with_file_name_only(note: Diagnostic, path: &Path) -> Diagnostic {
@@ -259,19 +214,66 @@ fn excuse_deployed_settings(notes: &mut [Diagnostic], deployed: Option<&Translat
     }
 }
 
-/// Removes the CIDR block and IP family that the scenario sets, because those of the eksctl file apply.
-fn remove_scenario_layout(network: &mut Item, has_subnets: bool, notes: &mut Vec<Diagnostic>, errors: &Errors) {
-    for key in ["cidr", "family"] {
-        if let Some(entry) = network.entry(key).filter(|it| it.line.file == 0 && !(key == "cidr" && has_subnets)) {
-            let (place, text) =
-                (errors.format_position(entry.line), "ignored because the cluster file takes precedence");
-            notes.push(Diagnostic::new(DiagnosticKind::IgnoredInput, place, format!("network.{key}"), text));
-            network.remove(key);
-        }
-    }
-}
-
 fn to_diagnostic(Difference { line, field, text, is_undecided }: Difference, errors: &Errors) -> Diagnostic {
     let kind = if is_undecided { DiagnosticKind::IncompleteObject } else { DiagnosticKind::Drift };
     Diagnostic::new(kind, errors.format_position(line), field, text)
+}
+
+/// Returns the overrides that apply to the YAML, and those that apply to the tables.
+fn split_overrides(overrides: &Overrides<'_>, has_dump: bool) -> [Vec<KeyOverride>; 2] {
+    let (mut in_yaml, mut in_tables) = (Vec::new(), Vec::new());
+    for set in &overrides.eksctl_keys {
+        match as_key_of_tables(set, has_dump) {
+            Some(set) => in_tables.push(set),
+            None => in_yaml.push(set.clone()),
+        }
+    }
+    [in_yaml, in_tables]
+}
+
+fn sets_size(set: &KeyOverride) -> bool {
+    let sizes = [NODES_KEY, "desired", "desiredCapacity", "min", "minSize", "max", "maxSize"];
+    set.segments.last().is_some_and(|key| sizes.contains(&key.as_str()))
+}
+
+/// Reports a missing file at the scenario's `entry` that names it, and otherwise the file's own errors.
+fn report_unread_file(entry: Option<&Entry>, path: &Path, own: InputErrors, errors: &mut Errors) {
+    match entry {
+        Some(entry) if !path.exists() => {
+            errors.add(entry.line, "cluster", format!("the file {} does not exist", quoted(&path.to_string_lossy())));
+        }
+        _ => errors.merge(own),
+    }
+}
+
+/// Makes the key behind an override of the YAML differ in the `deployed` cluster. The override then outranks the dump,
+/// even if it repeats the file's value.
+fn mark_as_edited(deployed: &mut Item, set: &KeyOverride) {
+    const OTHER_FIELDS_BY_KEY: [(&str, &str); 7] = [
+        ("instance_types", "instanceType"),
+        ("allocatable", "maxPodsPerNode"),
+        ("volume_gib", "volumeSize"),
+        ("auto_repair", "nodeRepairConfig"),
+        ("max_unavailable", "updateConfig"),
+        ("rebalance", "asgSuspendProcesses"),
+        ("taints", "taints"),
+    ];
+    let mark = Item { line: Line::from(1), node: Node::Text("--set".to_owned()) };
+    match &set.segments[..] {
+        [_, field, ..] if field == "zonalShiftConfig" => deployed.set("zonal_shift", mark),
+        [_, list, name, field, ..] if set.value != "null" => {
+            let mut keys = OTHER_FIELDS_BY_KEY.iter().chain(&EKSCTL_FIELDS_BY_NODE_GROUP_KEY);
+            let Some((key, _)) = keys.find(|it| it.1 == field) else { return };
+            let Some(Node::List(groups)) = deployed.get_mut("node_groups").map(|it| &mut it.node) else { return };
+            let is_self_managed = |group: &Item| group.get("managed").is_some_and(|it| it.node == Node::Flag(false));
+            let listed =
+                groups.iter_mut().filter(|it| list == "node_groups" || is_self_managed(it) == (list == "nodeGroups"));
+            for (index, group) in listed.enumerate() {
+                if group.text("name") == Some(name) || *name == index.to_string() {
+                    group.set(key, mark.clone());
+                }
+            }
+        }
+        _ => {}
+    }
 }

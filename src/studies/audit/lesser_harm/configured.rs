@@ -13,6 +13,7 @@ use crate::studies::shared::settings::quote_path_segment;
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
 use sim_eks::Model;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::internal::NoteTopic;
 use sim_eks::internal::disruptions_allowed;
 use sim_eks::plan::RouteTarget;
@@ -26,7 +27,7 @@ pub(super) fn findings(survey: &Survey, simulator: &Simulator<'_>) -> Vec<Findin
 
 /// Finds a NAT gateway through which the nodes of another zone reach the internet. An assumed one has its own warning.
 fn shared_nat_gateway(survey: &Survey) -> Option<Finding> {
-    let model = Some(&survey.cluster.model).filter(|model| !NoteTopic::AssumedNat.is_among(&model.notes))?;
+    let model = Some(&survey.cluster.model).filter(|model| !model.has_diagnostic(DiagnosticKind::AssumedNat))?;
     let (network, on_fargate) =
         (&model.cluster.network, model.cluster.fargate_profiles.iter().flat_map(|it| &it.subnets));
     let used = groups_with_nodes(model).flat_map(|(_, group)| &group.subnets).chain(on_fargate);
