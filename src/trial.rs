@@ -348,7 +348,7 @@ impl Task {
 
     /// Returns the number of tests in the whole study that could report a miss by chance.
     fn tests_for_a_miss(&self) -> u32 {
-        self.correction.missed_error_divisor.saturating_mul(self.plan.objectives.len().max(1) as u32)
+        self.correction.missed_error_divisor.saturating_mul(reports::internal::test_count(&self.plan.objectives) as u32)
     }
 
     fn samplers<'a>(&self, sources: &'a [RunSource<'a>]) -> ZoneSamplers<'a> {

@@ -6,8 +6,12 @@ pub use crate::answer::leading_outage::leading_outage;
 pub use crate::diagnosis::run_warnings::{
     assumed_replicas_warning, is_met_on_average, is_same_warning, is_unfinished_change,
 };
-pub use crate::diagnosis::scope::{assumed_maximum, assumed_rate, may_explain, only_name_if_gap, rate_gap};
-pub use crate::diagnosis::verdict::limits::{decide, is_judged_by_placement, is_limit, judged_metric, reported_metric};
+pub use crate::diagnosis::scope::{
+    assumed_maximum, assumed_rate, may_explain, only_name_if_gap, rate_gap, shows_overload, unevaluated_policies,
+};
+pub use crate::diagnosis::verdict::limits::{
+    decide, is_judged_by_placement, is_limit, judged_metric, reported_metric, test_count,
+};
 pub use crate::formats::drill_timeline::{Agreement, ComparedMilestone, MedianAndRange};
 pub use crate::formats::html::replay_to_store;
 pub use crate::formats::terminal::short_answer::brief_without_footer;

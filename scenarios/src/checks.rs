@@ -4,6 +4,7 @@
 //! rules do not decide whether a pod fits a node. They ask the simulated scheduler, and add the source position and a
 //! suggested fix.
 
+pub(crate) mod closed_flows;
 mod fargate;
 mod findings;
 mod karpenter;
@@ -42,7 +43,9 @@ pub(crate) fn run(model: &mut Model, positions: &SourcePositions<'_>, depth: Lin
         std::mem::take(&mut model.diagnostics).into_iter().partition(|note| note.kind == DiagnosticKind::NoWorkloads);
     let mut notes = no_workload;
     notes.extend(workloads::unmatched_override_warnings(model, positions));
+    notes.extend(closed_flows::diagnostics(&sim_eks::internal::closed_flows(model), positions));
     notes.extend(network::warnings(model, positions));
+    notes.extend(network::assumed_autoshift(model));
     if scheduling::has_or_can_provision_nodes(model) {
         let fit = scheduling::NodeGroupFit::of(model);
         notes.extend(node_autoscalers::warnings(model, &fit, positions));

@@ -13,6 +13,7 @@ pub(crate) mod mutating_policies;
 pub mod price_file;
 pub(crate) mod references;
 pub(crate) mod releases;
+pub(crate) mod status;
 pub(crate) mod telemetry;
 pub(crate) mod terraform;
 pub(crate) mod workloads;

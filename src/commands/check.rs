@@ -68,8 +68,9 @@ struct CheckResult {
 pub fn check(arguments: &Check) -> Result<Completion, Failure> {
     let inputs = &arguments.inputs;
     let checked = match &arguments.subject.scenario {
-        Some(input) if is_eksctl_file(Path::new(input)) => check_eksctl_file(input, inputs)
-            .or_else(|error| check_other_file(input, arguments).unwrap_or(Err(error)))?,
+        Some(input) if is_eksctl_file(Path::new(input)) => {
+            check_other_file(input, arguments).unwrap_or_else(|| check_eksctl_file(input, inputs))?
+        }
         input => check_scenario_or_files(
             input.as_deref(),
             inputs.input_files.import(env_lookup(inputs.env))?,
@@ -124,13 +125,16 @@ fn check_eksctl_file(input: &str, inputs: &Inputs) -> Result<CheckResult, Failur
     })
 }
 
-/// Checks a file that is no eksctl file as `-f` does, if it has workloads or a cluster.
+/// Checks a file as `-f` does, if it has workloads, or a cluster that is not eksctl's.
 fn check_other_file(input: &str, Check { inputs, fit, .. }: &Check) -> Option<Result<CheckResult, Failure>> {
     // Opening a pipe would wait for a writer.
     Path::new(input).is_file().then_some(())?;
     let files = InputFiles { filenames: vec![input.into()], ..inputs.input_files.clone() };
-    let imported = files.import(env_lookup(inputs.env)).ok()??;
-    let is_input = imported.eksctl_path().is_none() && (imported.has_workloads() || imported.has_cluster());
+    let imported = match files.import(env_lookup(inputs.env)) {
+        Ok(imported) => imported?,
+        Err(errors) => return Some(Err(errors.into())),
+    };
+    let is_input = imported.has_workloads() || imported.eksctl_path().is_none() && imported.has_cluster();
     is_input.then(|| check_scenario_or_files(None, Some(imported), inputs, *fit))
 }
 

@@ -25,6 +25,7 @@ mod fix_table;
 mod fixes;
 mod follow_up;
 mod harm;
+mod idle_cron_jobs;
 mod incident_table;
 mod lesser_harm;
 mod location;

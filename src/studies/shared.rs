@@ -3,6 +3,7 @@
 
 pub(crate) mod cluster_incidents;
 pub(crate) mod combination;
+pub(crate) mod cron_jobs;
 mod fit;
 pub(crate) mod fixes;
 pub(crate) mod growth;

@@ -147,15 +147,16 @@ fn routes_decide_which_gateway_each_subnet_uses() {
     ] {
         let model = load_from_aws_output(&aws_cli_outputs(targets, gateways), &[]);
         assert_eq!(subnet_egress_labels(&model), expected);
-        let no_route_warning =
-            "subnets: the nodes in subnet-c have no working default route and no VPC endpoint for ECR";
+        let no_route_warning = "node group general: it cannot reach ec2, ecr.api, ecr.dkr, s3 and the API endpoint";
         let no_address_warning = "node group general: uses a public subnet that assigns no public IP addresses, so its \
             nodes cannot join the cluster";
         let warning = expected.contains(&"none").then_some(no_route_warning);
-        let (on_api, others): (Vec<_>, Vec<_>) =
-            warnings(&model).into_iter().partition(|it| it.contains("cannot reach the API server"));
-        assert_eq!(on_api.len(), usize::from(warning.is_some()));
-        assert_eq!(others, Vec::from_iter(warning.or(expected.contains(&"public").then_some(no_address_warning))));
+        let first_sentences =
+            Vec::from_iter(warnings(&model).iter().map(|it| it.split(". ").next().unwrap().to_owned()));
+        assert_eq!(
+            first_sentences,
+            Vec::from_iter(warning.or(expected.contains(&"public").then_some(no_address_warning)))
+        );
         assert_eq!(model.cluster.network.cidr.to_string(), "10.0.0.0/16");
         assert_eq!(model.cluster.network.control_plane_subnets.len(), 2);
     }
@@ -251,7 +252,7 @@ fn set_flag_overrides_the_imported_network() {
 fn restricted_public_endpoint_allows_imported_and_assumed_nat_gateways() {
     let mut documents = aws_cli_outputs(["nat-a"; 3], &["a"]);
     documents[0]["cluster"]["resourcesVpcConfig"]["publicAccessCidrs"] = json!(["192.0.2.1/32"]);
-    let locks_out = |model: Model| warnings(&model).iter().any(|warning| warning.contains("nodes cannot join"));
+    let locks_out = |model: Model| warnings(&model).iter().any(|warning| warning.contains("to publicAccessCidrs"));
     assert!(!locks_out(load_from_aws_output(&documents, &[])));
     assert!(!locks_out(load_from_aws_output(&documents, &["network.nat=HighlyAvailable"])));
     assert!(!locks_out(load_from_aws_output(&documents[..3], &[])));

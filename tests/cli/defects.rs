@@ -1,9 +1,11 @@
 //! What the input shows outranks the model: the status of workloads, contradictions, measured harm and the platform.
 
 mod api;
+mod conditions;
 mod contradictions;
 mod degenerate;
 mod diagnostics;
+mod eks_as_shipped;
 mod harms;
 mod margins_and_causes;
 mod platform;

@@ -61,13 +61,13 @@ fn cluster_warnings_are_printed_by_check_run_and_create() {
     let (code, out, err) = dir.run("check office.yaml");
     assert_eq!((code, err.as_str()), (0, ""));
     for warning in
-        ["line 4: vpc.publicAccessCIDRs: nodes cannot join", "version: Kubernetes 1.32 is in extended support"]
+        ["line 4: node group a: it cannot reach the API endpoint", "version: Kubernetes 1.32 is in extended support"]
     {
         assert!(out.contains(warning), "{out}");
     }
     for command in ["run az-failure --replications 1 --quiet --out out", "create"] {
         let (_, out, err) = dir.run(&format!("{command} --cluster office.yaml"));
-        assert!(out.contains("vpc.publicAccessCIDRs: nodes cannot join"), "{command}: {out}{err}");
+        assert!(out.contains("group a: it cannot reach the API endpoint"), "{command}: {out}{err}");
     }
 }
 

@@ -57,7 +57,8 @@ impl Report {
         let mut answer = ShortAnswer::new(verdict.outcome(), [first]);
         let scope = Scope::of_report(self);
         let is_qualified = scope.qualify(&mut answer);
-        let count = summary::format_objective_count(verdict.deciding().len(), verdict.objectives.len());
+        let listed = verdict.without_absent_harms();
+        let count = summary::format_objective_count(listed.deciding().len(), listed.objectives.len());
         let (outcome, text) = (answer.verdict, answer.conclusion.join(". "));
         let line = match outcome.map(|outcome| outcome.word().to_uppercase()) {
             Some(word) if is_qualified => format!("{word}: {text}"),

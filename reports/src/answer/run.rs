@@ -282,5 +282,9 @@ fn not_covered(report: &Report, focus: &Focus<'_>) -> Vec<String> {
         (unjudged, format!("anything but {}", count_with_noun(report.plan.objectives.len() as u64, "objective"))),
         (uses_examples(&report.plan), "your own cluster (add it with -f)".to_owned()),
     ];
-    gaps.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text).collect()
+    gaps.into_iter()
+        .filter(|(applies, _)| *applies)
+        .map(|(_, text)| text)
+        .chain(crate::diagnosis::scope::unevaluated_policies(report.objects()))
+        .collect()
 }

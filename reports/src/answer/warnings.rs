@@ -41,7 +41,7 @@ pub(crate) fn broken_reference_caveat(report: &Report, outcome: Option<VerdictSt
 /// Returns whether the warnings on a topic are essential to a short answer.
 fn is_pinned(topic: NoteTopic<'_>) -> bool {
     use NoteTopic::{BrokenReference, Fit, Replication, ServiceLimits, Unrendered};
-    matches!(topic, Fit | Unrendered(..) | BrokenReference | ServiceLimits | Replication)
+    matches!(topic, Fit | Unrendered(..) | BrokenReference | ServiceLimits | Replication | NoteTopic::AssumedAutoshift)
 }
 
 /// Returns whether a warning that holds before and after a change can still hide a regression.

@@ -147,12 +147,8 @@ pub fn assumed_maximum(spec: Spec<'_>) -> Option<Defect> {
 /// Returns the gap of a run whose misses come with an overload at a rate that the user did not state.
 pub fn assumed_rate(report: &Report) -> Option<Defect> {
     let gap = rate_gap(&report.plan, report.objects())?;
-    let needs_load = |part: &Part| {
-        let is_cpu = matches!(part.cause, Cause::CpuLimit | Cause::NodeCpu | Cause::CpuCredits);
-        !part.is_ordinary && (is_cpu || part.cause.info().area == Area::Load)
-    };
-    let is_overload =
-        |metric| Diagnosis::find(&report.diagnoses, metric).is_some_and(|it| it.parts.iter().any(needs_load));
+
+    let is_overload = |metric| Diagnosis::find(&report.diagnoses, metric).is_some_and(shows_overload);
     let verdict = verdict(report);
     let mut missed = verdict.objectives.iter().filter(|it| it.outcome == VerdictStatus::Missed);
     (verdict.missed && missed.all(|it| is_overload(&it.objective.measure))).then_some(gap)
@@ -250,4 +246,16 @@ impl Report {
     pub fn outcome(&self) -> Option<VerdictStatus> {
         Scope::of_report(self).limit(verdict(self).outcome())
     }
+}
+
+/// Returns the entry of "Not covered" for the network policies that select simulated pods.
+pub fn unevaluated_policies(objects: &sim_eks::objects::Objects) -> Option<String> {
+    let names = &objects.network_policies;
+    (!names.is_empty()).then(|| format!("network policies ({})", format_names(names)))
+}
+
+/// Returns whether a diagnosis blames the load.
+pub fn shows_overload(diagnosis: &Diagnosis) -> bool {
+    let mut causes = diagnosis.parts.iter().filter(|part| !part.is_ordinary).map(|part| part.cause);
+    causes.any(|it| matches!(it, Cause::CpuLimit | Cause::NodeCpu | Cause::CpuCredits) || it.info().area == Area::Load)
 }

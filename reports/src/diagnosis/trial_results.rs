@@ -31,7 +31,7 @@ impl RunResults {
         timeline.retain(|event| event.weight >= Weight::Turn);
         // Every variant is compared with the base plan on the metric of every objective. Divide the 5 % significance
         // level among all these comparisons (Bonferroni correction).
-        let comparisons = self.plan.variants.len().max(1) * self.plan.objectives.len().max(1);
+        let comparisons = self.plan.variants.len().max(1) * super::verdict::limits::test_count(&self.plan.objectives);
         let differences = sim_study::paired_among(&self.findings, &findings, comparisons as u32);
         self.variants.push(VariantFindings { name: name.to_owned(), findings, differences, timeline, why, reasons });
     }

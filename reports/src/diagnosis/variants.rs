@@ -59,12 +59,12 @@ pub fn names(results: &RunResults) -> Vec<String> {
 pub fn objectives(results: &RunResults) -> Option<Vec<String>> {
     let objectives = &results.plan.objectives;
     let format_met_count = |findings: &Findings| {
-        let verdict = Verdict::evaluate(objectives, findings);
+        let verdict = Verdict::evaluate(objectives, findings).without_absent_harms();
         let inconclusive = match verdict.count(VerdictStatus::Open) {
             0 => String::new(),
             inconclusive => format!(", {inconclusive} open"),
         };
-        format!("{} of {}{inconclusive}", verdict.count(VerdictStatus::Met), objectives.len())
+        format!("{} of {}{inconclusive}", verdict.count(VerdictStatus::Met), verdict.objectives.len())
     };
     let base = std::iter::once(format_met_count(&results.findings));
     let all = base.chain(results.variants.iter().map(|variant| format_met_count(&variant.findings)));

@@ -10,6 +10,7 @@ use crate::results::numbers::{
     format_with_interval, show,
 };
 use limits::{is_limit, judged_metric};
+use sim_eks::internal::HarmKind;
 use sim_kernel::internal::CompactSort;
 pub use sim_study::VerdictStatus;
 use sim_study::internal::{RunStatus, worst_verdict};
@@ -61,6 +62,21 @@ impl Verdict {
             self.objectives.iter().filter(|candidate| Some(candidate.outcome) == outcome).collect();
         deciding.compact_sort_by_key(|judgement| judgement.importance_sort_key());
         deciding
+    }
+
+    /// Leaves out the rare harms that no run has shown, for lists and counts.
+    pub(crate) fn without_absent_harms(&self) -> Verdict {
+        let is_absent = |it: &Judgement| {
+            is_limit(&it.objective)
+                && HarmKind::is_rare(&it.objective.measure)
+                && it.missed_runs.0 == 0
+                && (it.outcome == VerdictStatus::Met
+                    || it.outcome == VerdictStatus::Open
+                        && self.objectives.iter().any(|other| {
+                            other.outcome != VerdictStatus::Met && !HarmKind::is_rare(&other.objective.measure)
+                        }))
+        };
+        Verdict::from_judgements(self.objectives.iter().filter(|it| !is_absent(it)).cloned().collect())
     }
 
     /// Returns the number of objectives with `outcome`.

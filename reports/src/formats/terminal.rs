@@ -184,7 +184,7 @@ impl TerminalBuffer {
     }
 
     fn write_objectives(&mut self, results: &RunResults) {
-        let verdict = verdict(results);
+        let verdict = verdict(results).without_absent_harms();
         let all = verdict.objectives.len();
         if all == 0 {
             self.write_newline();

@@ -1,20 +1,19 @@
-//! Network lints: nodes that cannot join, autoscalers that cannot reach AWS, and subnets that run out of IP addresses.
+//! Network lints: subnets that run out of IP addresses, images that cannot be pulled, and zonal autoshift.
 //!
 //! The eksctl reader also calls these rules, because only that reader knows the line numbers in the eksctl file.
 
 use super::scheduling::NodeGroupFit;
 use super::truncate_warnings;
 use crate::resolve::scenario::SourcePositions;
-use crate::resolve::scenario::network::routing::{can_reach_aws_service, default_route};
+use crate::resolve::scenario::network::routing::default_route;
 use sim_eks::Model;
+use sim_eks::internal::NoteTopic;
 use sim_eks::internal::{
     AddressLimit, AddressPool, PoolSettings, pods_without_address_at_start, workloads_needing_internet,
 };
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::parameters::VpcCniParameters;
-use sim_eks::plan::{
-    AutoscalerKind, AwsService, Family, FargateProfile, Network, NodeGroup, Offering, RouteTarget, Subnet,
-};
+use sim_eks::plan::{Family, Network, NodeGroup, Offering};
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
 use sim_kernel::internal::SortedSet;
@@ -23,20 +22,12 @@ use sim_kernel::internal::SortedSet;
 pub(crate) struct NetworkSetup<'a> {
     pub vpc: &'a Network,
     pub node_groups: &'a [NodeGroup],
-    pub fargate_profiles: &'a [FargateProfile],
+
     pub cni: &'a VpcCniParameters,
-    pub has_cluster_autoscaler: bool,
 }
 
-/// A network misconfiguration. The caller adds the source position and the suggested fix, because both differ between
-/// scenario files and eksctl files.
+/// A network misconfiguration. The caller adds the source position, which differs between scenario files and eksctl files.
 pub(crate) enum NetworkProblem {
-    /// The CIDR blocks in `publicAccessCidrs` exclude the nodes, so the nodes cannot reach the API server.
-    NodesNotInPublicAccessCidrs,
-    /// The endpoint is only public, and a subnet with nodes has no route to the internet.
-    NoRouteToApi,
-    /// The Cluster Autoscaler has no route to the Auto Scaling API.
-    AutoscalingApiUnreachable,
     /// Prefix delegation is enabled, but the node group with this index does not use a Nitro instance type.
     PrefixDelegationUnsupported(usize),
     /// The subnets of the node group with this index have too few IP addresses for the group's maximum size. The string
@@ -47,24 +38,14 @@ pub(crate) enum NetworkProblem {
 impl NetworkProblem {
     pub fn kind(&self) -> DiagnosticKind {
         match self {
-            Self::NodesNotInPublicAccessCidrs | Self::NoRouteToApi | Self::AutoscalingApiUnreachable => {
-                DiagnosticKind::ClosedPath
-            }
             Self::PrefixDelegationUnsupported(_) => DiagnosticKind::IgnoredInput,
             Self::TooFewAddresses(..) => DiagnosticKind::AddressShortage,
         }
     }
 
-    /// Returns a description of the problem. The description does not suggest a fix.
+    /// Returns a description of the problem.
     pub fn description(&self) -> &str {
         match self {
-            NetworkProblem::NodesNotInPublicAccessCidrs => {
-                "nodes cannot join the cluster: private endpoint access is disabled, and these CIDR blocks do not include the nodes' addresses"
-            }
-            NetworkProblem::NoRouteToApi => {
-                "nodes cannot reach the API server: its endpoint is only public, and their subnet has no route to the internet"
-            }
-            NetworkProblem::AutoscalingApiUnreachable => "the Cluster Autoscaler cannot reach the Auto Scaling API",
             NetworkProblem::PrefixDelegationUnsupported(_) => {
                 "prefix delegation has no effect because the group has no Nitro instance type, so its nodes use secondary IP addresses"
             }
@@ -76,20 +57,7 @@ impl NetworkProblem {
 impl NetworkSetup<'_> {
     /// Runs all network rules and returns the problems that they find.
     pub fn problems(&self) -> Vec<NetworkProblem> {
-        let group_subnets =
-            || self.node_groups.iter().filter(|group| group.max > 0).flat_map(|group| &group.subnets).copied();
-        let profile_subnets = self.fargate_profiles.iter().flat_map(|profile| &profile.subnets).copied();
         let mut problems = Vec::new();
-        if is_any_subnet_blocked_from_api(self.vpc, group_subnets().chain(profile_subnets)) {
-            problems.push(NetworkProblem::NodesNotInPublicAccessCidrs);
-        }
-        let mut subnets = group_subnets().chain(self.fargate_profiles.iter().flat_map(|it| &it.subnets).copied());
-        if !self.vpc.access.private && subnets.any(|subnet| default_route(&self.vpc.subnets[subnet]).is_none()) {
-            problems.push(NetworkProblem::NoRouteToApi);
-        }
-        if self.has_cluster_autoscaler && !can_reach_aws_service(self.vpc, group_subnets(), AwsService::Autoscaling) {
-            problems.push(NetworkProblem::AutoscalingApiUnreachable);
-        }
         for (index, group) in self.node_groups.iter().enumerate() {
             if self.cni.prefix_delegation && !group.preferred().is_nitro() {
                 problems.push(NetworkProblem::PrefixDelegationUnsupported(index));
@@ -108,40 +76,25 @@ pub(super) fn warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Di
     // Skip the node groups that represent Karpenter NodePools. Such groups come last in the list and have no maximum
     // size.
     let fixed = cluster.node_groups.iter().take_while(|group| group.pool.is_none()).count();
-    let mut autoscalers = model.autoscaler.iter().chain(&model.objects.node_autoscaling.second);
+
     let setup = NetworkSetup {
         vpc: &cluster.network,
         node_groups: &cluster.node_groups[..fixed],
-        fargate_profiles: &cluster.fargate_profiles,
+
         cni: &model.parameters.vpc_cni,
-        has_cluster_autoscaler: autoscalers.any(|each| matches!(each.kind, AutoscalerKind::ClusterAutoscaler { .. })),
     };
     let to_warning = |problem: NetworkProblem| {
-        let ((place, field), remedy) = match problem {
-            NetworkProblem::NodesNotInPublicAccessCidrs => (
-                positions.locate_network_key("public_access_cidrs")?,
-                "; set access to \"public-and-private\", or add \"nat-gateways\" if all nodes are in private subnets",
-            ),
-            NetworkProblem::NoRouteToApi => (
-                positions.locate_network_key("access")?,
-                "; set access to \"public-and-private\", or add a NAT gateway",
-            ),
-            NetworkProblem::AutoscalingApiUnreachable => (
-                positions.locate_top_level_key("autoscaler"),
-                ": the VPC has no NAT gateway and no autoscaling endpoint; add \"autoscaling\" to vpc_endpoints",
-            ),
+        let (place, field) = match problem {
             NetworkProblem::PrefixDelegationUnsupported(group) => {
-                (positions.locate_node_group_key(group, &["instance_types", "instance_type"])?, "")
+                positions.locate_node_group_key(group, &["instance_types", "instance_type"])?
             }
             // A scenario that sets `free_address_count` models an address shortage on purpose.
             NetworkProblem::TooFewAddresses(..) if positions.locate_network_key("free_addresses").is_some() => {
                 return None;
             }
-            NetworkProblem::TooFewAddresses(group, _) => {
-                (positions.locate_node_group_key(group, &["max", "desired"])?, "")
-            }
+            NetworkProblem::TooFewAddresses(group, _) => positions.locate_node_group_key(group, &["max", "desired"])?,
         };
-        Some(Diagnostic::new(problem.kind(), place, field, format!("{}{remedy}", problem.description())))
+        Some(Diagnostic::new(problem.kind(), place, field, problem.description()))
     };
     setup.problems().into_iter().filter_map(to_warning).chain(initial_address_shortage_warning(model)).collect()
 }
@@ -232,26 +185,6 @@ pub(super) fn unused_coredns_warning(model: &Model, positions: &SourcePositions<
     ))
 }
 
-/// Whether the hosts in any of `subnets` cannot reach the API server because of `publicAccessCidrs`. This can happen
-/// only if the private endpoint is disabled.
-///
-/// EC2 assigns arbitrary public IP addresses. A host that connects from its own public IP address is therefore allowed
-/// only by `0.0.0.0/0`.
-fn is_any_subnet_blocked_from_api(vpc: &Network, subnets: impl IntoIterator<Item = usize>) -> bool {
-    let access = &vpc.access;
-    if !access.public || access.private || access.admits_all() {
-        return false;
-    }
-    let is_admitted = |subnet: &Subnet| match default_route(subnet) {
-        Some(RouteTarget::Nat(nat)) => {
-            access.public_cidrs.iter().any(|cidr| cidr.contains(&vpc.nat_gateways[nat].address))
-        }
-        Some(_) => false,
-        None => true, // without an egress route, the CIDR blocks are not the cause
-    };
-    !subnets.into_iter().all(|subnet| is_admitted(&vpc.subnets[subnet]))
-}
-
 /// Finds the node groups whose subnets have too few IP addresses for the group's maximum size. Returns the index of
 /// each such group with a warning text.
 ///
@@ -289,4 +222,12 @@ fn addresses_per_node_with_one_pod(node: &Offering, cni: &VpcCniParameters) -> u
     let settings = PoolSettings::of(node, cni);
     let (pool, _) = AddressPool::settled(1, &settings, |_| true);
     u64::from(pool.addresses_of_subnet(&settings))
+}
+
+/// Zonal shift only registers the cluster with ARC. Source: the EKS user guide, "Enable EKS Zonal Shift".
+pub(super) fn assumed_autoshift(model: &Model) -> Option<Diagnostic> {
+    let field = NoteTopic::AUTOSHIFT_FIELD;
+    let text = "assumed to be on, but it needs its own setting in ARC. State it with --set zonal_shift.autoshift=true or false, or run ekssim snapshot";
+    let is_assumed = model.cluster.zonal_shift && !model.objects.has_example_cluster && !model.is_stated(field);
+    is_assumed.then(|| Diagnostic::new(DiagnosticKind::Assumption, "", field, text))
 }

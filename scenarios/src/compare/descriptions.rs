@@ -125,7 +125,7 @@ fn is_side_effect(edit: &Edit) -> bool {
     matches!(
         edit.path_segments()[..],
         ["observed_nodes", ..]
-            | ["network", "unknown"]
+            | ["network", "unknown" | "assumed_members" | "ports", ..]
             | ["network", _, _, "node_groups" | "node_pools" | "fargate_profiles"]
             | ["cluster", "node_groups", _, "allocatable", ..]
             | ["cluster", "node_groups", _, "labels", "eks.amazonaws.com/nodegroup"]

@@ -44,7 +44,8 @@ pub(super) enum EditTopic {
 pub(super) fn topics_of_edit(edit: &Edit) -> Vec<EditTopic> {
     let topic = match edit.path_segments()[..] {
         [EKSCTL_KEY] | ["cluster"] => EditTopic::ClusterFileKind,
-        ["network", "subnets" | "security_groups", _, "node_groups" | "node_pools" | "fargate_profiles"] => {
+        ["network", "subnets" | "security_groups", _, "node_groups" | "node_pools" | "fargate_profiles"]
+        | ["network", "assumed_members"] => {
             let users = edit.added_or_removed_strings().into_iter().map(|name| EditTopic::NodeSource(name.to_owned()));
             return users
                 .chain(edit.added_or_removed_strings().is_empty().then_some(EditTopic::NetworkLayout))
@@ -67,6 +68,7 @@ pub(super) fn topics_of_edit(edit: &Edit) -> Vec<EditTopic> {
         ["network", "access" | "public_access_cidrs"]
         | [EKSCTL_KEY, "vpc", "clusterEndpoints" | "publicAccessCIDRs", ..]
         | [EKSCTL_KEY, "privateCluster", ..] => EditTopic::ApiEndpoint,
+        ["network", "ports", id, ..] => EditTopic::NamedObject(id.to_owned()),
         ["network", "security_groups", ..] => EditTopic::SecurityGroups,
         ["network", "vpc_endpoints"] => EditTopic::VpcEndpoints,
         ["network", ..] | ["cluster", "zones" | "region"] | [EKSCTL_KEY, "vpc" | "availabilityZones", ..] => {

@@ -132,7 +132,7 @@ fn unsimulated_reason(resource: &ResourceChange, effect: SimulatedAs) -> Option<
             "and the time without it is not simulated"
         }
         action if action != Action::Create && type_contains(&["_security_group"]) => {
-            "and security groups are simulated only on the paths of the Kubernetes API, not for requests or DNS"
+            "and security groups are not simulated for load balancers, databases or unknown calls"
         }
         _ if effect == SimulatedAs::Nothing => "which makes no difference to the simulated cluster",
         _ => return None,

@@ -125,6 +125,7 @@ pub(crate) struct Importer {
     resource_ids: ResourceIds,
     references: references::ReferenceIndex,
     releases: releases::Releases,
+    statuses: crate::read::status::Statuses,
     /// Whether the input is one side of a comparison. If so, broken routes are reported by the comparison, not by the
     /// importer.
     is_compared: bool,
@@ -202,6 +203,7 @@ impl Importer {
     pub(crate) fn import_object(&mut self, file: u32, object: &Node) -> bool {
         self.resource_ids.record_object(object);
         self.references.record_object(file, object);
+        self.statuses.record(file, object);
         let is_cluster_object = self.cluster.import_object(file, object, &mut self.diagnostics);
         self.workloads.import_object(file, object, &mut self.diagnostics) || is_cluster_object
     }
@@ -233,6 +235,7 @@ impl Importer {
     pub(crate) fn finish(mut self, files: Vec<PathBuf>, variables: Option<Variables>) -> Result<Imported, InputErrors> {
         let addresses = self.import_terraform();
         self.releases.warn_of_unrendered(&files, &mut self.diagnostics);
+        self.statuses.report(self.workloads.time_of_dump(), &mut self.diagnostics);
         let mut table = Table::new(Line { file: 1, number: 1 });
         let (databases, subnet_references) = self.cluster.finish(&mut table, &mut self.diagnostics);
         let (hosts, pod_sets, routes) = self.workloads.finish(&mut table, &mut self.diagnostics);
@@ -245,6 +248,11 @@ impl Importer {
         references.all.extend(subnet_references);
         references::warn_of_broken_references(&references, &mut self.diagnostics);
         let mut tables = Item::from(table);
+        if let Some(network) = tables.get_mut("network").filter(|it| it.get("security_groups").is_some()) {
+            let mut ports = Table::new(network.line);
+            ports.set_table_list("ports", network.line, self.references.port_tables(&pod_sets, &routes, network.line));
+            *network = network.overridden_by(&ports.into());
+        }
         let mut links = databases.into_tables(&hosts, &tables, &mut self.diagnostics);
         if let Some(line) = broken_entries.first().map(Table::line).filter(|_| !self.is_compared) {
             links.set_table_list("unknown_entries", line, broken_entries);

@@ -32,6 +32,7 @@ mod vpc;
 
 pub(crate) use creation_options::VPC_CNI_VARIABLES;
 
+use crate::checks::closed_flows;
 use crate::known::catalogue::{self, VERSIONS, VERSIONS_OF_EKS};
 use crate::resolve::scenario::eksctl_tables::{Translation, resolve_alone};
 use crate::tables::set_overrides::KeyOverride;
@@ -42,6 +43,7 @@ use crate::text::problem::{InputError, InputErrors, did_you_mean};
 use crate::text::source;
 use crate::text::yaml::{Node, parse_documents, truncate_for_message};
 use findings::Findings;
+use sim_eks::internal::closed_flows_of_nodes;
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{Cluster, CreationOptions, KubernetesVersion, Note};
 use std::path::Path;
@@ -100,7 +102,10 @@ pub fn check_file(path: &Path, variables: Option<Variables>) -> Result<(ClusterF
 
 fn parse_with_diagnostics(file: &Path, text: &str) -> Result<(ClusterFile, Vec<Diagnostic>), InputErrors> {
     let (cluster, Translation { tables, options, mut notes }) = translate(file, text, &[])?;
-    notes.extend(resolve_alone(file, &tables)?.1);
+    let (_, of_tables) = resolve_alone(file, &tables, |cluster, facts, positions| {
+        closed_flows::diagnostics(&closed_flows_of_nodes(cluster, facts), positions)
+    })?;
+    notes.extend(of_tables);
     Ok((ClusterFile { cluster, wishes: options, notes: notes.iter().map(Diagnostic::to_note).collect() }, notes))
 }
 
@@ -176,7 +181,7 @@ pub(crate) fn translate(
         .set_subtable("network", network.into_table())
         .set_subtable("scoring_strategy", scoring);
     let tables = Item::from(tables);
-    let (mut cluster, _) = resolve_alone(file, &tables)?;
+    let (mut cluster, _) = resolve_alone(file, &tables, |_, _, _| Vec::new())?;
     for (kind, text) in catalogue::price(&mut cluster.node_groups, &cluster.region).diagnostics(&cluster.region) {
         findings.add_note(kind, 0, "metadata.region", text);
     }

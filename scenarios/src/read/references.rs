@@ -14,6 +14,7 @@ mod contradictions;
 mod declarations;
 mod listings;
 mod pod_security;
+mod ports;
 mod reporting;
 mod services;
 mod validation;
@@ -67,6 +68,8 @@ impl ReferenceIndex {
             // Several charts may declare one Namespace, whose labels are then merged.
             let earlier = self.declarations.get(&name).and_then(|it| it.enforced_level.clone());
             declaration.enforced_level = declaration.enforced_level.or(earlier);
+            declaration.enforced_minor =
+                declaration.enforced_minor.or(self.declarations.get(&name).and_then(|it| it.enforced_minor));
             self.declarations.insert(name, declaration);
         }
         self.bound_target_groups.extend(text_in(object, &["spec", "targetGroupARN"]).map(str::to_owned));

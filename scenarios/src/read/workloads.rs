@@ -16,6 +16,7 @@ mod jobs;
 mod lifecycle;
 mod limit_ranges;
 mod namespaces;
+mod network_policies;
 mod node_autoscaler;
 mod node_constraints;
 mod node_pressure;
@@ -70,6 +71,7 @@ use quotas::Quotas;
 use registry::{
     CreationSortKey, Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, WorkloadSource, controller_reference,
 };
+pub(crate) use timestamps::epoch_seconds;
 pub use traffic::trim_istio_config;
 pub(crate) use traffic::{RouteSummary, RouteTarget, Routes};
 use update_strategy::WorkloadRefRollouts;
@@ -84,6 +86,7 @@ pub(crate) struct WorkloadImporter {
     autoscalers: PodAutoscalers,
     disruption_budgets: DisruptionBudgets,
     quotas: Quotas,
+    network_policies: network_policies::NetworkPolicies,
     workload_ref_rollouts: WorkloadRefRollouts,
     priority_classes: PriorityClasses,
     templates: PodTemplateContext,
@@ -128,6 +131,7 @@ impl WorkloadImporter {
         let object = FieldCursor::new(file, object);
         let kind = object.text("kind").unwrap_or_default();
         self.traffic.released_objects.record(kind, object);
+        self.network_policies.record(kind, object);
         if self.templates.import(kind, object, diagnostics) || self.flow_schemas.import_object(object) {
             return true;
         }
@@ -182,6 +186,11 @@ impl WorkloadImporter {
         let clock = &mut self.templates.clock;
         (clock.latest, clock.is_current) = (clock.latest.max(time), clock.is_current || time.is_some());
         self.templates.node_pressure.record_memory(FieldCursor::new(file, object));
+    }
+
+    /// Returns the time of the dump, in seconds since 1970, if its nodes or metrics show it.
+    pub fn time_of_dump(&self) -> Option<i64> {
+        if self.templates.clock.is_current { self.templates.clock.latest } else { None }
     }
 
     /// Records whether an eksctl file enables EKS Auto Mode, and the zones of its subnets.
@@ -306,6 +315,7 @@ impl WorkloadImporter {
             diagnostics,
         );
         let pod_sets = pod_sets::with_scenario_names(pod_sets, &self.registry);
+        self.network_policies.report(&pod_sets, diagnostics);
         affinity::write(&mut self.registry, &self.templates.namespaces, diagnostics);
         let routes = self.traffic.routes();
         self.traffic.released_objects.link(&routes);

@@ -138,7 +138,8 @@ fn autoscaled(model: &Model, index: usize, hpa: &HorizontalPodAutoscaler, reques
     let by_cpu = target.filter(|target| *target > idle && load > 0.0).map(|target| load / (target - idle));
     let has_other_metric = hpa.metrics.iter().any(|metric| matches!(metric, Metric::Other(_)));
     let wanted = by_cpu.map_or(today, |by_cpu| if has_other_metric { by_cpu.max(today) } else { by_cpu });
-    WorkloadGrowth::Autoscaled { wanted, bounds: [hpa.min_replicas, hpa.max_replicas] }
+    let bounds = if model.has_failed_hpa(index) { [planned.replicas; 2] } else { [hpa.min_replicas, hpa.max_replicas] };
+    WorkloadGrowth::Autoscaled { wanted, bounds }
 }
 
 /// Returns the millicores of a workload's `load` that no simulated request replaces.

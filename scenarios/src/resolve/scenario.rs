@@ -496,7 +496,11 @@ fn resolve(
     model.objects.instances = instances::resolve(file);
     model.objects.scoring_strategy = scoring_strategy::resolve(file);
     model.objects.has_overlay_network = file.table("network").and_then(|it| it.flag("overlay")) == Some(&true);
-    model.objects.cron_jobs_without_retries = jobs::cron_jobs_without_retries(file);
+    model.objects.vpc = network::facts::resolve(file, &model.cluster, errors);
+    model.objects.vpc.assumes_autoscaler = source.is_built_in()
+        && overrides.replaces_cluster
+        && file.table("autoscaler").is_some_and(|it| it.line_of("kind").file == 0);
+    jobs::list_cron_jobs(file, &mut model.objects);
     model.objects.exact = file.flag("exact").is_some_and(|exact| *exact);
     model.objects.kubelet_versions = cluster::kubelet_versions(file, &model.cluster, errors);
     if autoscaler_kind == Some("cluster-autoscaler") || file.has("second_autoscaler") {

@@ -6,7 +6,7 @@
 
 pub(crate) mod additions;
 pub(super) mod derived_keys;
-mod implicit_entries;
+pub(crate) mod implicit_entries;
 mod path;
 
 use super::format::{Key, SCENARIO, TableSchema, ValueType};

@@ -126,7 +126,7 @@ fn nodes_that_cannot_join_get_a_warning() {
         let group = "cluster = { node_groups = [{ name = \"a\", desired = 2, private = true }] }\n";
         warning_locations("locked-out", &format!("{group}[network]\n{more}\n"))
     };
-    assert_eq!(warnings_for("public_access_cidrs = [\"198.51.100.7\"]"), ["4 network.public_access_cidrs"]);
+    assert_eq!(warnings_for("public_access_cidrs = [\"198.51.100.7\"]"), ["4 node group a"]);
     assert!(warnings_for("public_access_cidrs = [\"198.51.100.7\", \"nat-gateways\"]").is_empty());
     assert!(warnings_for("public_access_cidrs = [\"198.51.100.7\"]\naccess = \"public-and-private\"").is_empty());
 }
@@ -142,7 +142,7 @@ fn cluster_autoscaler_without_a_route_to_aws_gets_a_warning() {
             &format!("autoscaler = {{ kind = \"cluster-autoscaler\" }}\n{group}{network}{endpoints}"),
         )
     };
-    assert_eq!(warnings_for(""), ["2 autoscaler"]);
+    assert_eq!(warnings_for(""), ["6 kube-system/cluster-autoscaler"]);
     assert!(warnings_for(", \"autoscaling\"").is_empty());
 }
 

@@ -103,13 +103,13 @@ fn misconfigured_cluster_gets_a_warning() {
     let base = "duration = \"30m\"\n[cluster]\n[[cluster.node_groups]]\nname = \"general\"\ndesired = 3\n";
     let web = "[[deployments]]\nname = \"web\"\nreplicas = 3\n";
     let cases = [
-        ("private = true\n[network]\npublic_access_cidrs = [\"192.0.2.0/24\"]\n", "nodes cannot join"),
+        ("private = true\n[network]\npublic_access_cidrs = [\"192.0.2.0/24\"]\n", "cannot reach the API endpoint"),
         ("private = true\n[network]\npublic_access_cidrs = [\"nat-gateways\"]\n", ""),
         ("max = 300\n[network]\ncidr = \"10.0.0.0/24\"\n", "including the VPC CNI warm pool"),
         ("max = 4\n[network]\ncidr = \"10.0.0.0/20\"\n", ""),
         (
             "private = true\nmax = 4\n[network]\nnat = \"Disable\"\naccess = \"private\"\n[autoscaler]\nkind = \"cluster-autoscaler\"\n",
-            "cannot reach the Auto Scaling API",
+            "cannot reach autoscaling",
         ),
         (
             "private = true\nmax = 4\n[network]\nnat = \"Disable\"\naccess = \"private\"\nvpc_endpoints = [\"autoscaling\", \"ec2\", \"ecr.api\", \"ecr.dkr\", \"s3\", \"sts\"]\n[autoscaler]\nkind = \"cluster-autoscaler\"\n",

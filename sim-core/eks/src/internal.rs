@@ -17,11 +17,13 @@ pub use crate::engine::faults::selector::node_with_most_pods;
 pub use crate::engine::kubelet::image_store::{ImageStore, PullSettings};
 pub use crate::engine::kubelet::initial_images::workloads_needing_internet;
 pub use crate::engine::metrics::costs::{cross_zone_gb, cross_zone_share};
+pub use crate::engine::network::closed_flows::{ClosedFlow, closed_flows, closed_flows_of_nodes};
 pub use crate::engine::network::coredns::{OfferedLoad, Replica, serve};
 pub use crate::engine::network::handlers::coredns::{dns_settings, offered};
 pub use crate::engine::network::initial_addresses::{
     AddressLimit, is_subnet_size_assumed, pods_without_address_at_start,
 };
+pub use crate::engine::network::needed_flows::{Necessity, Purpose};
 pub use crate::engine::network::regions::Distances;
 pub use crate::engine::network::vpc_cni::{AddressPool, PoolSettings, max_pods, pods_recommended};
 pub use crate::engine::network::zones::{NetworkLocation, Zones};
@@ -37,7 +39,7 @@ pub use crate::plan::workload_names::workloads_with_full_name;
 pub use crate::record::down_reason_kind::DownReasonKind;
 pub use crate::record::event_kind::Consequence;
 pub use crate::record::harm::HarmKind;
-pub use crate::record::trace::{BlockReason, Hop};
+pub use crate::record::trace::{BlockReason, DNS_PORT, Hop};
 pub use crate::recorder::history::{History, Occurrence, Transition, record_history};
 pub use crate::run::placement::{ServingPod, instances, serving_pods, serving_pods_with_ordinals};
 pub use crate::run::settling::settled_sizes;

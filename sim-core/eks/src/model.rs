@@ -89,6 +89,14 @@ impl Model {
         self.diagnostics.iter().any(|it| it.kind == kind)
     }
 
+    /// Returns whether a status says that the pod autoscaler of a workload cannot act.
+    #[doc(hidden)]
+    pub fn has_failed_hpa(&self, workload: usize) -> bool {
+        let mut failed =
+            self.diagnostics.iter().filter(|it| it.kind == DiagnosticKind::FailedScaler).flat_map(Diagnostic::each);
+        failed.any(|it| it.object == self.workload_full_name(workload))
+    }
+
     /// Returns whether the input sets or measures a parameter, even to its default.
     #[doc(hidden)]
     pub fn is_stated(&self, path: &str) -> bool {

@@ -38,6 +38,7 @@ mod subnet_disruption;
 pub(crate) mod target_group_defaults;
 mod traffic;
 mod volume;
+mod vpc;
 mod webhook;
 
 pub use api_load::*;
@@ -69,6 +70,7 @@ use std::collections::BTreeMap;
 pub use subnet_disruption::*;
 pub use traffic::*;
 pub use volume::*;
+pub use vpc::*;
 pub use webhook::*;
 
 /// The Kubernetes objects of a cluster that cannot be expressed as fields of a [`crate::Plan`].
@@ -162,6 +164,15 @@ pub struct Objects {
     /// Whether pods take their addresses from an overlay network, and not from the VPC.
     #[serde(skip_serializing_if = "is_default")]
     pub has_overlay_network: bool,
+    /// What the plan's network does not hold.
+    #[serde(skip_serializing_if = "is_default")]
+    pub vpc: VpcFacts,
+    /// The network policies that select simulated pods, as `namespace/name`. They are not evaluated.
+    #[serde(skip_serializing_if = "is_default")]
+    pub network_policies: Vec<String>,
+    /// The active CronJobs, as `namespace/name`, even if they are not due during the run.
+    #[serde(skip_serializing_if = "is_default")]
+    pub cron_jobs: Vec<String>,
     /// The CronJobs whose `backoffLimit` is 0, as `namespace/name`, even if they are not due during the run.
     #[serde(skip_serializing_if = "is_default")]
     pub cron_jobs_without_retries: Vec<String>,
@@ -225,6 +236,10 @@ impl Objects {
         objects.assumed_clients.clear();
         objects.has_example_cluster = false;
         objects.defects.clear();
+        objects.network_policies.clear();
+        objects.cron_jobs.clear();
+        objects.vpc.routed_ports.clear();
+        objects.vpc.called_ports.clear();
         objects.has_assumed_rate = false;
         objects.restated_defaults.clear();
         objects.scalability = Scalability::default();

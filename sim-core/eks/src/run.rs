@@ -329,6 +329,7 @@ impl Run {
             unfinished_rollouts: world.cluster.unfinished_rollouts().collect(),
             rejected_releases: world.api.webhooks.rejected_releases().to_vec(),
             stranded_pods: world.stranded_pods(now),
+            clients_without_access: world.network_view().clients_without_access(),
         };
         let record = Record {
             replication: self.replication,

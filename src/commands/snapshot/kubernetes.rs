@@ -11,7 +11,7 @@ use scenarios::internal::{Redactor, redact_config_map};
 ///
 /// Services must be collected before pods and workloads. Redaction keeps an address in a pod's configuration only if
 /// the address refers to a Service that has already been collected.
-const BUILT_IN_RESOURCES: [&str; 25] = [
+const BUILT_IN_RESOURCES: [&str; 26] = [
     "services",
     "nodes",
     "namespaces",
@@ -33,11 +33,15 @@ const BUILT_IN_RESOURCES: [&str; 25] = [
     "serviceaccounts",
     "ingresses.networking.k8s.io",
     "ingressclasses.networking.k8s.io",
+    OPTIONAL_RESOURCE,
     "limitranges",
     "resourcequotas",
     "mutatingwebhookconfigurations.admissionregistration.k8s.io",
     "validatingwebhookconfigurations.admissionregistration.k8s.io",
 ];
+
+/// An older ClusterRole lacks this type, which decides no verdict.
+const OPTIONAL_RESOURCE: &str = "networkpolicies.networking.k8s.io";
 
 /// The custom resource types that the importer reads. A cluster has them only if their CustomResourceDefinitions are
 /// installed.
@@ -162,6 +166,9 @@ pub fn collect(arguments: &Snapshot, collector: &mut Collector) -> Result<(), Fa
             }
             // The credentials were valid for the first call, so the login must have expired since.
             Err(CallError::NoCredentials) => collector.record_failure(resource, &call, CallError::LoginExpired)?,
+            Err(problem) if resource == OPTIONAL_RESOURCE => {
+                collector.record_not_measured(short_name(resource).to_owned(), &problem.reason(call.program), &call)
+            }
             Err(problem) => collector.record_failure(short_name(resource), &call, problem)?,
         }
     }

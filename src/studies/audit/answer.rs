@@ -137,7 +137,7 @@ pub(super) fn describe_harm(weakness: &Weakness, survey: &Survey, states_limit: 
     let main = weakness.main();
     let service = &main.impact.service;
     let subject = if is_public(service, survey) { format!("{service} (public)") } else { service.clone() };
-    if main.run.case == 0 && weakness.id.kind.is(Role::Defect) {
+    if main.run.case == 0 && (weakness.id.kind.is(Role::Defect) || main.impact.harm == Harm::Defect) {
         return format!(
             "{subject} {} before any incident",
             if main.impact.harm == Harm::Outage || weakness.id.kind == reports::diagnosis::Cause::NotReady {
@@ -319,7 +319,9 @@ pub(super) fn conclusion(
 fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> Vec<String> {
     let deciding = || weaknesses.iter().filter(|weakness| weakness.decides);
     let findings = || deciding().flat_map(|weakness| weakness.primary_findings());
-    let is_defect = |it: &&Weakness| it.id.kind.is(Role::Defect) && it.main().run.case == 0;
+    let is_defect = |it: &&Weakness| {
+        (it.id.kind.is(Role::Defect) || it.main().impact.harm == Harm::Defect) && it.main().run.case == 0
+    };
     let defects = deciding().filter(is_defect).count();
     let broken = (defects > 0).then(|| format!("The cluster has {} before any incident", counted(defects, "defect")));
     if deciding().all(|it| is_defect(&it)) {

@@ -12,6 +12,7 @@ use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
 use reports::internal::causes::{Role, Trait};
 use reports::internal::{assumed_maximum, may_explain, only_name_if_gap};
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_eks::spec::Spec;
 
@@ -45,7 +46,7 @@ pub(super) fn add_findings(survey: &mut Survey, original: Option<&Survey>) {
         }
         let object = Subject::Workload(defect.object.clone());
         let source = Some(defect.source.clone()).filter(|source| !source.is_empty());
-        let own = RootCause { source, ..RootCause::new(defect.kind.into(), object, &defect.text) };
+        let own = RootCause { source, ..RootCause::new(cause_of(&defect), object, &defect.text) };
         let restarts = explain_by_restarts(&defect, survey);
         if defect.kind == DefectKind::NotReady {
             rename_simulated_harm(&defect, restarts.as_ref().unwrap_or(&own), survey);
@@ -89,6 +90,10 @@ fn thin_margins(survey: &Survey) -> Vec<Defect> {
         }
     }
     defects
+}
+
+fn cause_of(defect: &Defect) -> Cause {
+    if defect.is_of(DiagnosticKind::ClosedPort) { Cause::SecurityGroup } else { defect.kind.into() }
 }
 
 fn is_down_at_rest(defect: &Defect, survey: &Survey) -> bool {

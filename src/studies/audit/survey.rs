@@ -287,6 +287,7 @@ impl Survey {
             survey.follow_up(simulator)?;
         }
         margins::add_findings(&mut survey, simulator)?;
+        survey.findings.extend(super::idle_cron_jobs::findings(&survey, simulator));
         survey.dropped = [dropped_requests::findings(&survey), lost_data::findings(&survey)].concat();
         survey.dropped.extend(lesser_harm::findings(&survey, simulator));
         if cluster.is_stand_in {

@@ -307,8 +307,13 @@ pub(super) fn main_gaps(Cluster { model, margins, .. }: &Cluster) -> Vec<String>
     let overload = (!model.has_traffic()).then(|| "overload (no traffic is stated)".to_owned());
     let margins =
         unjudged_resources(model, margins).map(|it| format!("margins of {it} (ekssim snapshot measures them)"));
-    let others = ["slow or partial failures", "bad releases"];
-    overload.into_iter().chain(margins).chain(others.map(str::to_owned)).collect()
+    let others = ["slow or partial failures", "invalid or bad releases"];
+    reports::internal::unevaluated_policies(&model.objects)
+        .into_iter()
+        .chain(overload)
+        .chain(margins)
+        .chain(others.map(str::to_owned))
+        .collect()
 }
 
 /// Returns what the audit did not test.
@@ -340,7 +345,14 @@ pub(super) fn not_covered(survey: &Survey) -> Vec<String> {
     );
     let rarest = 1.0 - libm::pow(MISS_PROBABILITY, 1.0 / f64::from(survey.screened_placements.max(1)));
     gaps.push(format!("harm in fewer than {:.0} % of placements, which may go unseen", (100.0 * rarest).ceil()));
+    if !model.objects.network_policies.is_empty() {
+        gaps.push(format!("the rules of the network policies {}", model.objects.network_policies.join(", ")));
+    }
     let conditional = [
+        (
+            true,
+            "whether the manifests are valid and the application works today (kubectl apply --dry-run=server checks the first)",
+        ),
         (!model.has_traffic(), "overload, because no traffic is stated or measured"),
         (model.objects.measured.workloads.is_empty(), "peak load, because none is measured"),
         (!model.objects.dependencies.is_empty(), "a cut of the databases' own subnets"),

@@ -5,7 +5,8 @@ use super::incident_comparison::IncidentResult;
 use super::incidents::Incident;
 use super::renames::former_names;
 use super::statistics::MIN_RUNS_FOR_INTERVAL;
-use crate::studies::shared::remedies::api_access::declared_clients;
+use sim_eks::internal::DiagnosticKind;
+
 use reports::internal::answer::{Entry, Label};
 use reports::show_value;
 use scenarios::UnsimulatedChange;
@@ -49,7 +50,7 @@ impl Diff<'_> {
         let [Ok(before), Ok(after)] = &self.incidents.first()?.models else { return None };
         let closes = before.cluster.network.access.public && !after.cluster.network.access.public;
         let text = "the public endpoint closes, which locks out any administrator or CI on the internet. Describe them as [[clients]] in a scenario file, and pass it with -f";
-        (closes && declared_clients(after).next().is_none()).then(|| text.to_owned())
+        (closes && after.has_diagnostic(DiagnosticKind::AssumedClients)).then(|| text.to_owned())
     }
 
     fn reason_not_compared(&self, incident: &Incident) -> Option<String> {

@@ -2,6 +2,7 @@
 
 use crate::studies::shared::Source;
 use crate::studies::shared::cluster_incidents::SCENARIO;
+use crate::studies::shared::cron_jobs;
 use scenarios::{Comparison, Extras, Imported};
 use sim_eks::objects::{Defect, DefectKind, Severity};
 
@@ -9,11 +10,20 @@ use sim_eks::objects::{Defect, DefectKind, Severity};
 pub(super) fn of_change(comparison: &Comparison, source: Source<'_>) -> Vec<Defect> {
     let load = |files: Option<&Imported>| {
         let source = Source { extras: Extras { imported: Some(files?), ..source.extras }, ..source };
-        let model = source.model_variation(SCENARIO, &[]).ok()?;
-        Some((model.cluster.version.minor, model.objects.defects))
+        let mut model = source.model_variation(SCENARIO, &[]).ok()?;
+        let sets = Vec::from_iter(model.objects.cron_jobs.iter().map(|name| cron_jobs::make_due(name)));
+        if !sets.is_empty()
+            && files?.has_cluster()
+            && let Ok(all_due) = source.model_variation(SCENARIO, &sets)
+        {
+            for (name, (_, text)) in cron_jobs::without_node(&all_due) {
+                model.objects.defects.push(Defect::new(DefectKind::PendingPods, name, Severity::Missed, text));
+            }
+        }
+        Some((model.cluster.name.clone(), model.cluster.version.minor, model.objects.defects))
     };
-    let Some((version, mut defects)) = load(comparison.after()) else { return Vec::new() };
-    let (earlier_version, earlier) = load(comparison.before()).unwrap_or_default();
+    let Some((name, version, mut defects)) = load(comparison.after()) else { return Vec::new() };
+    let (earlier_name, earlier_version, earlier) = load(comparison.before()).unwrap_or_default();
     let is_old =
         |new: &Defect| earlier.iter().any(|old| is_same(old, new) && old.severity <= new.severity.max(Severity::Open));
     // The comparison has its own entry for each reference that breaks.
@@ -25,6 +35,12 @@ pub(super) fn of_change(comparison: &Comparison, source: Source<'_>) -> Vec<Defe
         Vec::from_iter(earlier.iter().filter(|it| it.reason == Defect::INSIGHT && version > earlier_version).cloned());
     defects.retain(|defect| !insights.contains(defect));
     defects.extend(insights.clone());
+    if version > earlier_version + 1 && name == earlier_name && comparison.before().is_some_and(Imported::has_cluster) {
+        let text = format!(
+            "EKS upgrades one minor version at a time, so it refuses to go from 1.{earlier_version} to 1.{version}"
+        );
+        defects.push(Defect::new(DefectKind::BlockedUpgrade, "version", Severity::Missed, text));
+    }
     for defect in &mut defects {
         if insights.contains(defect) {
             defect.severity = Severity::Missed;

@@ -9,7 +9,8 @@ use super::reach::Reach;
 use super::renames::former_names;
 use super::runs::{RunsByZone, ZoneRuns, is_suite_scenario};
 use crate::studies::shared::cluster_incidents::Event;
-use crate::studies::shared::remedies::api_access::declared_clients;
+use sim_eks::internal::DiagnosticKind;
+
 use sim_eks::Model;
 use sim_eks::internal::{HarmKind, is_unknown_address};
 use sim_eks::plan::Client;
@@ -287,11 +288,13 @@ fn services_in_both_models([before, after]: [&Model; 2]) -> impl Iterator<Item =
 /// Returns the metrics for API server access by administrators, CI and nodes.
 fn api_access_metrics(models: [&Model; 2]) -> Vec<Metric> {
     let access = &models[1].cluster.network.access;
+    let are_declared = !models[1].has_diagnostic(DiagnosticKind::AssumedClients);
     // Whether an allow list holds an unknown address is unknown too.
-    let is_judged =
-        |client: &&Client| !access.public || access.admits_all() || !is_unknown_address(client.place.address());
+    let is_judged = |client: &&Client| {
+        !access.public && are_declared || access.admits_all() || !is_unknown_address(client.place.address())
+    };
     let clients = names_in_both_models(models, |model| {
-        declared_clients(model).filter(is_judged).map(|client| client.name.clone()).collect()
+        model.clients.iter().filter(is_judged).map(|client| client.name.clone()).collect()
     });
     let names = clients.iter().map(|name| format!("client.{name}.availability"));
     let names = names.chain(["api.availability.kubelet", "api.availability.workload"].map(str::to_owned));
@@ -335,7 +338,8 @@ fn is_comparable(harm: HarmKind, before: &Model, after: &Model) -> bool {
         // The two sides would try different upgrades. The one that the change makes is a transition.
         HarmKind::RefusedOperation => before.cluster.version == after.cluster.version,
         // The first batch work of a cluster makes nothing worse.
-        HarmKind::FailedJob | HarmKind::LostBarePod => harm.is_judged(before),
+        HarmKind::FailedJob => before.deployments.iter().any(|it| it.control.job.is_some()),
+        HarmKind::LostBarePod => Spec::of(before).workloads().any(|it| it.has_bare_pods() && it.runs_to_completion()),
         _ => true,
     }
 }

@@ -148,7 +148,8 @@ fn how_to_settle(kind: Kind, model: &Model) -> Option<String> {
         Kind::Platform(limit @ PlatformLimit { quota: None, .. }) => {
             format!("Kubernetes is tested up to {} {}. Ask AWS about more, or split the cluster", limit.default?, limit.unit)
         }
-        Kind::Hpa(workload) if !model.objects.measured.workloads.contains_key(&model.workload_full_name(workload)) && !model.has_traffic() => {
+        Kind::Hpa(workload) if model.has_failed_hpa(workload) => "Repair the autoscaler first. kubectl describe hpa says why it fails".to_owned(),
+Kind::Hpa(workload) if !model.objects.measured.workloads.contains_key(&model.workload_full_name(workload)) && !model.has_traffic() => {
             "Unless its status says otherwise, an HPA is taken to be at its target today. ekssim snapshot measures the load".to_owned()
         }
         Kind::AddOnMemory(_) => "An add-on's memory is assumed to grow in line with the objects that it watches".to_owned(),

@@ -143,7 +143,9 @@ pub(crate) fn operation_impacts(
         let workload = named.or(updated).or(served.filter(|_| harm == Harm::LostRequests));
         let service = workload.filter(|it| *it < model.deployments.len()).and_then(|it| graph.services_of(it).first());
         let service = match (service, name, part.map(|part| &part.subject)) {
-            (_, Some(name), _) if harm == Harm::LostWork => name.clone(),
+            (_, Some(name), _) if harm == Harm::LostWork || harm == Harm::StrandedPods && named.is_none() => {
+                name.clone()
+            }
             (Some(service), ..) => graph.services()[*service].name.clone(),
             (_, Some(name), _) if !matches!(harm, Harm::BlockedOperation | Harm::LostRequests) => name.clone(),
             (.., Some(Subject::NodeGroup(group))) if harm == Harm::RefusedOperation => format!("node group {group}"),

@@ -3,7 +3,7 @@
 //!
 //! To add a remedy, name a new [`RemedyId`] in its cause's row, and write its [`RemedyKind`] in the file of its topic.
 
-pub(crate) mod api_access;
+mod api_access;
 mod autoscalers;
 mod batch_work;
 mod capacity;

@@ -161,6 +161,7 @@ pub(super) struct SearchResult<'s> {
     pub candidate: Option<&'s SizeCandidate>,
     /// The simulation results of `choice`, if it meets every objective.
     pub passing_trial: Option<Trial>,
+    pub is_overloaded: bool,
 }
 
 impl SizeSearch {
@@ -180,6 +181,7 @@ impl SizeSearch {
         let comparisons = searcher.run_comparisons()?;
         let empty = StudyResult { title: self.title.clone(), ..study.empty_result("size") };
         let trials = searcher.chosen.iter().map(|(_, trial)| trial);
+        let is_overloaded = trials.clone().flat_map(|it| &it.diagnoses).any(reports::internal::shows_overload);
         let warnings: Vec<_> = trials.flat_map(Trial::warnings).collect();
         let study_result = output::build_result(&searcher, &comparisons, empty).with_run_warnings(&warnings);
         let entry = searcher
@@ -191,6 +193,7 @@ impl SizeSearch {
             entry.and_then(|entry| self.candidates.iter().find(|candidate| std::ptr::eq(*candidate, entry.candidate)));
         let is_met = searcher.are_objectives_met();
         Ok(SearchResult {
+            is_overloaded,
             study_result,
             candidate,
             passing_trial: searcher.chosen.filter(|_| is_met).map(|(_, trial)| trial),

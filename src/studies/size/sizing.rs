@@ -221,7 +221,8 @@ impl StudyDefinition for Sizing<'_> {
     }
 
     fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
-        let SearchResult { study_result: mut result, candidate, passing_trial } = self.search.run(options)?;
+        let SearchResult { study_result: mut result, candidate, passing_trial, is_overloaded } =
+            self.search.run(options)?;
         let has_size = passing_trial.is_some();
         self.peak_load.iter().for_each(|peak| peak.add_to(&mut result));
         if let Some((candidate, trial)) = candidate.zip(passing_trial).filter(|_| !self.has_growth) {
@@ -235,7 +236,7 @@ impl StudyDefinition for Sizing<'_> {
         let mut defects = Vec::new();
         if let Some(model) = &self.search.current_model {
             defects.clone_from(&model.objects.defects);
-            if !has_size {
+            if !has_size && is_overloaded {
                 defects.extend(reports::internal::rate_gap(model, &model.objects));
             }
         }

@@ -4,31 +4,31 @@ use crate::support::{TestDir, data};
 use serde_json::Value;
 use sim_eks::internal::{DiagnosticKind, Effect};
 
-const BASE: &str = "-f cluster.yaml -f web.yaml";
+pub(super) const BASE: &str = "-f cluster.yaml -f web.yaml";
 const GROUP: &str = "nodegroup: {nodegroupName: general, scalingConfig: {minSize: 3, desiredSize: 6, maxSize: 6}}";
 
-fn input(name: &str) -> String {
+pub(super) fn input(name: &str) -> String {
     std::fs::read_to_string(data(&format!("diagnostics/{name}.yaml"))).unwrap_or_else(|_| panic!("no input {name}"))
 }
 
-fn healthy_cluster() -> TestDir {
+pub(super) fn healthy_cluster() -> TestDir {
     let dir = TestDir::new();
     dir.write("cluster.yaml", &input("cluster"));
     dir.write("web.yaml", &input("web"));
     dir
 }
 
-fn stored(dir: &TestDir, command: &str, file: &str) -> Value {
+pub(super) fn stored(dir: &TestDir, command: &str, file: &str) -> Value {
     let (code, _, errors) = dir.run(&format!("{command} --quiet --out out"));
     assert!([0, 99].contains(&code), "{command}: {errors}");
     serde_json::from_str(&dir.read(&format!("out/{file}"))).unwrap()
 }
 
-fn verdict(dir: &TestDir, command: &str) -> Value {
+pub(super) fn verdict(dir: &TestDir, command: &str) -> Value {
     stored(dir, command, "result.json")["verdict"].take()
 }
 
-fn run(arguments: &str) -> String {
+pub(super) fn run(arguments: &str) -> String {
     format!("run steady-state --replications 2 --sensitivity off {arguments}")
 }
 
@@ -178,7 +178,7 @@ fn closing_the_public_endpoint_misses_only_for_a_declared_client() {
     let (dir, diff) = (healthy_cluster(), "diff cluster.yaml private.yaml -f web.yaml --replications 3");
     dir.write("private.yaml", &input("cluster").replace("publicAccess: true", "publicAccess: false"));
     assert_eq!(verdict(&dir, diff), "open");
-    dir.write("clients.toml", "[[clients]]\nname = \"laptop\"\nclass = \"admin\"\nrate = \"1/s\"\n");
+    dir.write("clients.toml", "[[clients]]\nname = \"laptop\"\nclass = \"admin\"\n");
     assert_eq!(verdict(&dir, &format!("{diff} -f clients.toml")), "missed");
 }
 

@@ -66,7 +66,7 @@ fn check_warns_of_nodes_without_a_route_to_the_api() {
         edited(dir, "desired = 3", "desired = 3, private = true")
             .run("check -f cluster.toml")
             .1
-            .contains("cannot reach the API server")
+            .contains("enable private endpoint access")
     };
     assert_eq!(["public", "public-and-private"].map(warns), [true, false]);
 }

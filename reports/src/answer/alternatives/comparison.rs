@@ -72,7 +72,7 @@ pub fn pairs(results: &RunResults) -> Detail {
     let objectives = &results.plan.objectives;
     let findings = std::iter::once(&results.findings).chain(results.variants.iter().map(|variant| &variant.findings));
     let all: Vec<_> = variants::names(results).into_iter().zip(findings).collect();
-    let comparisons = all.len() * (all.len() - 1) / 2 * objectives.len();
+    let comparisons = all.len() * (all.len() - 1) / 2 * crate::diagnosis::verdict::limits::test_count(objectives);
     let mut rows = Vec::new();
     for (index, (first, base)) in all.iter().enumerate() {
         rows.extend(all[index + 1..].iter().map(|(second, other)| Row {

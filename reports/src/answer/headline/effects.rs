@@ -205,16 +205,17 @@ fn variant_sentence(report: &Report, variant: &VariantFindings, reported: &[&str
     values.extend(
         replaced.map(|event| format!("in one run, at {}: {}", summary::format_clock_time(event.first), event.text)),
     );
+    let listed = verdict.without_absent_harms();
     let verdict_text = match verdict.outcome() {
         None => "was run too".to_owned(),
         Some(VerdictStatus::Met) => "meets every objective".to_owned(),
         Some(VerdictStatus::Missed) => {
-            format!("misses {}", summary::format_objective_count(missed.len(), objectives.len()))
+            format!("misses {}", summary::format_objective_count(missed.len(), listed.objectives.len()))
         }
         Some(other) => {
             format!(
                 "leaves {} {}",
-                summary::format_objective_count(verdict.count(other), objectives.len()),
+                summary::format_objective_count(listed.count(other), listed.objectives.len()),
                 other.word()
             )
         }

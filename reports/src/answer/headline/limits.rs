@@ -158,15 +158,18 @@ pub(super) fn over_limit_sentence(limits: &LimitResults, is_met: bool) -> Option
     })
 }
 
-/// Returns a caveat that names the API clients locked out by a change, unless an objective already covers lockouts.
+/// Returns a caveat that names the API clients locked out by a change, unless an objective covers them.
 pub(super) fn lockout_caveat(report: &Report) -> Option<Entry> {
     let is_judged = report.plan.objectives.iter().any(|objective| objective.measure == LOCKED_OUT_CLIENTS);
-    if is_judged || report.spec().steps().all(|step| step.is_fault()) {
+    if report.spec().steps().all(|step| step.is_fault()) {
         return None;
     }
     let (record, _) = crate::diagnosis::explaining_run::run_explaining_verdict(report)?;
     let locked_out = record.places.iter().filter(|client| client.way_at_start.open && !client.way_at_end.open);
-    let names: Vec<&String> = locked_out.map(|client| &client.name).collect();
+    let names: Vec<&String> = locked_out
+        .map(|client| &client.name)
+        .filter(|name| !is_judged || report.objects().assumed_clients.contains(name))
+        .collect();
     (!names.is_empty()).then(|| {
         Label::Caveat.entry(format!(
             "the lockout of {} is no miss, because only clients that you declare in [[clients]] count",

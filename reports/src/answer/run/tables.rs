@@ -62,11 +62,13 @@ fn variants_table(report: &Report, focus: &Focus<'_>) -> Table {
 /// Returns a sentence for each objective that is stated nowhere else, the unmet ones first.
 fn objectives_table(report: &Report, verdict: &Verdict, focus: &Focus<'_>) -> Table {
     let has_limits = report.blast_radius.limits.is_some();
+    let listed = verdict.without_absent_harms();
     let is_stated = |judgement: &&Judgement| {
         let is_implied =
             is_limit(&judgement.objective) || has_limits && judgement.objective.measure == "api.availability.admin";
         focus.stated_objective().is_some_and(|stated| std::ptr::eq(stated, *judgement))
             || is_implied && judgement.outcome == VerdictStatus::Met
+            || !listed.objectives.iter().any(|it| it.objective == judgement.objective)
     };
     let row = |judgement: &Judgement| {
         let weight = match (judgement.outcome, verdict.outcome()) {

@@ -670,6 +670,13 @@ causes! {
         remedies: &[ProbeForStartup],
         fields: &["readinessProbe"],
     }
+    ToleratesCordon("tolerates-cordon", Rollouts, Root) {
+        meaning: "Pods tolerate every taint, so they can return to the node that an update drains, until it fails. That \
+            depends on chance, is not simulated, and does not decide.",
+        fix: "Tolerate only the taints that the pods need.",
+        remedies: &[],
+        fields: &["tolerations"],
+    }
     LaunchInFailedZone("launch-in-failed-zone", Scheduling, Root) {
         meaning: "Karpenter keeps asking a failed zone for nodes, because the pods' topology spread prefers that zone.",
         fix: "Enable zonal autoshift for the cluster, and zonal shift in Karpenter.",
@@ -872,7 +879,7 @@ causes! {
             repaired object.",
         fix: "Correct what the message names. If the object is unused, accept it.",
         remedies: &[],
-        by_hand: "correct the manifest",
+        by_hand: "correct that, or accept it",
     }
     NotJudged("not-judged", Defects, Defect) {
         meaning: "The input makes harm likely that the simulation leaves out, or something that is not in the input \

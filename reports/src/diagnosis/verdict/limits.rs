@@ -63,3 +63,8 @@ pub fn decide(
     let judged = Objective { measure: judged_metric(&objective.measure, findings).to_owned(), ..objective.clone() };
     Decision { objective: objective.clone(), ..Decision::among(analysis, &judged, findings, met, missed) }
 }
+
+/// Returns the number of tests among which an error rate is divided. The rare harms count with the service limits.
+pub fn test_count(objectives: &[Objective]) -> usize {
+    objectives.iter().filter(|it| !(is_limit(it) && HarmKind::is_rare(&it.measure))).count().max(1)
+}

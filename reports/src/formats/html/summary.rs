@@ -71,7 +71,7 @@ pub fn summary_section(report: &Report) -> SummarySection {
         relative_time_heading: if report.schedule().is_empty() { "Since the start" } else { "Since the first fault or change" },
         services: [true, false].map(|is_summary| report.blast_radius.text_table(is_summary)),
         monthly_cost: month(findings).map(|usd| Cell::usd(usd).text),
-        objectives: verdict.objectives.iter().map(|judgement| objective_row(judgement, results)).collect(),
+        objectives: verdict.without_absent_harms().objectives.iter().map(|judgement| objective_row(judgement, results)).collect(),
         traffic: crate::answer::traffic::request_table(results, TABLE_ROWS_MAX),
         cpu: crate::diagnosis::cpu::worst_cpu_record(report).filter(|cpu| !cpu.nodes.is_empty()).map_or_else(Vec::new, |cpu| {
             vec![crate::diagnosis::cpu::node_cpu_table(cpu, TABLE_ROWS_MAX), crate::diagnosis::cpu::pod_cpu_table(cpu, TABLE_ROWS_MAX)]

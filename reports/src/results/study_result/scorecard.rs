@@ -34,7 +34,12 @@ impl StudyResult {
             return Cow::Owned(StudyResult { heading, columns, rows, details: Vec::new(), ..self.clone() });
         }
         if !self.is_scorecard() {
-            return Cow::Borrowed(self);
+            let mut shown = self.clone();
+            hide_absent_harms(&mut shown.columns, &mut shown.rows);
+            for detail in &mut shown.details {
+                hide_absent_harms(&mut detail.columns, &mut detail.rows);
+            }
+            return Cow::Owned(shown);
         }
         let mut shown = self.clone();
         for row in shown.rows.iter_mut().filter(|row| row.is_monthly_cost()) {
@@ -106,4 +111,20 @@ impl Row {
 /// Returns a cell's metric and target, such as `success rate >= 99%`.
 pub(crate) fn describe_target(cell: &Cell) -> Option<String> {
     Some(format!("{} {}", Column::of_measure(cell.measure.as_ref()?).heading, cell.wanted.as_ref()?))
+}
+
+/// Removes the column of each rare harm that no row has.
+fn hide_absent_harms(columns: &mut Vec<Column>, rows: &mut [Row]) {
+    for index in (0..columns.len()).rev() {
+        let cells =
+            Vec::from_iter(rows.iter().filter_map(|row| row.cells.get(index)).filter(|it| it.outcome.is_some()));
+        let is_absent = !cells.is_empty()
+            && cells.iter().all(|it| it.outcome != Some(VerdictStatus::Missed) && it.value == Some(0.0));
+        if is_absent && sim_eks::internal::HarmKind::is_rare(&columns[index].name) {
+            columns.remove(index);
+            for row in rows.iter_mut().filter(|row| index < row.cells.len()) {
+                row.cells.remove(index);
+            }
+        }
+    }
 }

@@ -9,6 +9,7 @@ mod rds;
 mod workload_links;
 
 use super::Object;
+use crate::read::status::{self, Failure};
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use sim_eks::internal::DiagnosticKind;
@@ -41,6 +42,7 @@ struct DependencyCandidate {
     vpc: Option<String>,
     /// Whether this database or cache is imported only if a workload's configuration refers to one of `hosts`.
     is_imported_only_if_called: bool,
+    failure: Option<Failure>,
 }
 
 /// The top-level keys of the supported responses.
@@ -94,7 +96,13 @@ impl DependencyCandidate {
             hosts,
             vpc,
             is_imported_only_if_called: false,
+            failure: None,
         }
+    }
+
+    fn read_status(&mut self, item: Object<'_>, field: &str) {
+        self.failure = status::of_database(item.node, field);
+        self.is_imported_only_if_called = self.failure.as_ref().is_some_and(|it| it.kind == DiagnosticKind::NotServing);
     }
 
     /// Creates a separate [`DependencyCandidate`] for one instance of this replicated database or cache. That candidate
@@ -105,6 +113,7 @@ impl DependencyCandidate {
             primary_zone: zone,
             hosts,
             vpc: self.vpc.clone(),
+            failure: self.failure.clone(),
             is_imported_only_if_called: true,
             ..DependencyCandidate::new(self.line, name, kind)
         }
@@ -129,9 +138,4 @@ fn read_host_names(item: Object<'_>, paths: &[&[&str]]) -> Vec<String> {
 /// Returns the known zones, sorted and without duplicates.
 fn distinct_zones(zones: impl IntoIterator<Item = Option<String>>) -> Vec<String> {
     zones.into_iter().flatten().collect::<SortedSet<_>>().into_iter().collect()
-}
-
-/// Whether a status means that the resource is stopped, deleted or failed.
-fn is_out_of_service(status: Option<&str>) -> bool {
-    matches!(status, Some("stopped" | "stopping" | "deleting" | "deleted" | "failed" | "create-failed"))
 }

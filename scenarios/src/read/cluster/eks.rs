@@ -3,6 +3,7 @@
 use super::fargate::Fargate;
 use super::vpc_cni::VpcCni;
 use super::{Object, coredns, format_taint};
+use crate::read::status;
 use crate::tables::diagnostics::FoundDefect;
 use crate::tables::diagnostics::{Diagnostics, Impact};
 use crate::tables::format::scoring_strategy::{RESOURCE_WEIGHT_KEYS, STRATEGY_TYPES};
@@ -25,6 +26,8 @@ pub(super) struct EksResponses {
     pub subnets: SortedMap<String, DescribedSubnet>,
     pub vpc_cni: VpcCni,
     pub coredns: Option<Table>,
+    /// Whether zonal autoshift is on, by the name of each cluster that ARC lists.
+    autoshift: SortedMap<String, bool>,
 }
 
 /// A cluster as AWS describes it.
@@ -117,10 +120,26 @@ impl EksResponses {
             }
         } else if response.get(&["insights"]).is_some() {
             response.items(&["insights"]).for_each(|insight| report_failed_insight(insight, diagnostics));
+        } else if response.get(&["managedResources"]).is_some() {
+            for resource in response.items(&["managedResources"]) {
+                if let Some((_, name)) = resource.text(&["arn"]).and_then(|arn| arn.split_once(":cluster/")) {
+                    self.autoshift.insert(name.to_owned(), resource.text(&["zonalAutoshiftStatus"]) == Some("ENABLED"));
+                }
+            }
         } else {
             return warn_if_list_response(response, diagnostics);
         }
         true
+    }
+
+    /// Returns the parameter for zonal autoshift, if ARC lists this cluster or, where its name is unknown, only one.
+    pub fn autoshift_setting(&self) -> Option<(String, String)> {
+        let is_on = match self.cluster.as_ref().and_then(|it| it.name.as_ref()) {
+            Some(name) => self.autoshift.get(name),
+            None if self.autoshift.len() == 1 => self.autoshift.values().next(),
+            None => None,
+        };
+        Some(("zonal_shift.autoshift".to_owned(), is_on?.to_string()))
     }
 
     /// Returns the IDs of the subnets that the cluster and its node groups use.
@@ -158,7 +177,7 @@ fn report_failed_insight(insight: Object<'_>, diagnostics: &mut Diagnostics) {
         return;
     }
     let (line, text) = (insight.line(), format!("EKS reports an error in \"{name}\""));
-    if category == "MISCONFIGURATION" {
+    if !["UPGRADE_READINESS", "unknown"].contains(&category) {
         let text = format!("{text}, which is not simulated");
         return diagnostics.warn(DiagnosticKind::ReportedProblem, line, "cluster insight", text);
     }
@@ -300,10 +319,11 @@ fn read_node_group(group: Object<'_>, diagnostics: &mut Diagnostics) -> Describe
         );
     }
     let distribution = |key| group.unsigned_integer(&["instancesDistribution", key]);
+    let max = if status::cannot_launch(group.node) { desired } else { size("maxSize").unwrap_or(desired) };
     let has_launch_template = ["id", "name"].iter().any(|key| group.text(&["launchTemplate", key]).is_some());
     DescribedNodeGroup {
         line: group.line(),
-        min_desired_max: [size("minSize").unwrap_or(desired), desired, size("maxSize").unwrap_or(desired)],
+        min_desired_max: [size("minSize").unwrap_or(desired), desired, max],
         instance_types: group.text_list(&["instanceTypes"]),
         spot: group.text(&["capacityType"]) == Some("SPOT"),
         labels: group.text_map(&["labels"]).map(|(key, value)| (key.to_owned(), value)).collect(),
@@ -336,11 +356,16 @@ impl DescribedNodeGroup {
     pub fn of_auto_scaling_group(group: Object<'_>, mut tags: Vec<(String, String)>) -> DescribedNodeGroup {
         let size = |key| group.unsigned_integer(&[key]).unwrap_or(0);
         let subnets = group.text(&["VPCZoneIdentifier"]).unwrap_or_default().split(',').map(str::trim);
+        let max = if status::cannot_launch(group.node) {
+            size("DesiredCapacity").min(size("MaxSize"))
+        } else {
+            size("MaxSize")
+        };
         let mut suspended = group.items(&["SuspendedProcesses"]).map(|it| it.text(&["ProcessName"]));
         tags.retain(|(key, _)| key.starts_with("k8s.io/") || key.starts_with("kubernetes.io/"));
         DescribedNodeGroup {
             line: group.line(),
-            min_desired_max: ["MinSize", "DesiredCapacity", "MaxSize"].map(size),
+            min_desired_max: [size("MinSize"), size("DesiredCapacity"), max],
             subnets: subnets.filter(|id| !id.is_empty()).map(str::to_owned).collect(),
             zones: group.text_list(&["AvailabilityZones"]),
             has_launch_template: true,

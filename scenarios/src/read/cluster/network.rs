@@ -170,7 +170,7 @@ impl Network {
     /// internet gateway does not translate private addresses, so such nodes have no egress. Source: the EKS user guide,
     /// managed node groups.
     pub fn node_sources_without_public_addresses(&self, eks: &EksResponses) -> Vec<(String, Line)> {
-        if self.resources.has_ecr_endpoint() || eks.cluster.as_ref().is_some_and(|cluster| cluster.is_ipv6) {
+        if eks.cluster.as_ref().is_some_and(|cluster| cluster.is_ipv6) {
             return Vec::new();
         }
         let lacks_egress = |id: &String| {
@@ -180,6 +180,12 @@ impl Network {
         let mut found = self.subnet_usage.sources_with_default_addressing(eks);
         found.retain(|(source, ..)| {
             self.subnet_usage.configured_subnets(source, eks, &self.resources).into_iter().any(lacks_egress)
+        });
+        // EKS refuses such a managed group even if endpoints would let it work (Ec2SubnetInvalidConfiguration).
+        let is_managed = |name: &String| eks.node_groups[name].is_managed;
+        found.retain(|(source, ..)| {
+            !self.resources.has_ecr_endpoint()
+                || matches!(source, subnet_usage::NodeSource::NodeGroup(name) if is_managed(name))
         });
         found.into_iter().map(|(_, name, line)| (name, line)).collect()
     }
@@ -260,7 +266,8 @@ impl Network {
             line,
             layout.tables(self, eks, &gateways, &eks.vpc_cni.to_parameters(), diagnostics),
         );
-        table.set_table_list("security_groups", line, security_groups::security_group_tables(self, eks, diagnostics));
+        let groups = security_groups::security_group_tables(self, eks, &mut table, diagnostics);
+        table.set_table_list("security_groups", line, groups);
         if zones.is_some() {
             let parts = [is_assumed.then_some("nat"), cluster.is_none().then_some("access")];
             table.set_text_list("unknown", line, parts.into_iter().flatten().map(str::to_owned));

@@ -6,6 +6,7 @@ mod node_class;
 use super::nodes::{DO_NOT_DISRUPT_ANNOTATION, Node, NodeOrigin, Nodes, common_labels, common_taints};
 use super::observed_nodes::GroupMembers;
 use super::{Object, format_taint};
+use crate::read::status;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
@@ -25,6 +26,8 @@ const CAPACITY_TYPE_LABEL: &str = "karpenter.sh/capacity-type";
 pub(super) struct Pools {
     pools: SortedMap<String, Pool>,
     node_classes: SortedMap<String, NodeClass>,
+    /// The failed conditions, by whether the object is a NodePool and by its name. They outlast a later manifest.
+    failures: SortedMap<(bool, String), (Line, String)>,
     /// Whether the NodePools belong to EKS Auto Mode rather than to a self-managed Karpenter.
     pub auto_mode: bool,
 }
@@ -66,6 +69,11 @@ impl Pools {
             }
             _ => return false,
         }
+        self.failures.extend(
+            status::of_object(object.node)
+                .filter(|it| it.kind == DiagnosticKind::FailedScaler)
+                .map(|it| ((kind == "NodePool", name()), (object.line(), it.state))),
+        );
         true
     }
 
@@ -117,9 +125,28 @@ impl Pools {
     }
 
     /// Writes the scenario's `node_pools`, and the `autoscaler` that launches their nodes.
-    pub fn write_tables(mut self, scenario: &mut Table) {
+    pub fn write_tables(mut self, scenario: &mut Table, diagnostics: &mut Diagnostics) {
         let mut tables = Vec::new();
         for (name, mut pool) in std::mem::take(&mut self.pools) {
+            let of_class = pool.node_class.clone().and_then(|class| self.failures.get(&(false, class)));
+            // Missing subnets have their own warning.
+            if let Some((line, state)) = of_class.or(self.failures.get(&(true, name.clone())))
+                && (!pool.table.has("has_subnets") || self.is_auto_mode_built_in(&name))
+            {
+                let kind = if self.is_auto_mode_built_in(&name) {
+                    DiagnosticKind::UnhealthyStatus
+                } else {
+                    DiagnosticKind::FailedScaler
+                };
+                let owner = if of_class.is_some() { "the status of its node class" } else { "its status" };
+                diagnostics.warn(
+                    kind,
+                    *line,
+                    format!("NodePool {name}"),
+                    format!("{owner} is {state}, so it adds no nodes"),
+                );
+                pool.table.set_flag("ready", *line, false);
+            }
             if let Some(class) = pool.node_class.and_then(|class| self.node_classes.get(&class)) {
                 class.write_pool_settings(&mut pool.table);
             }
@@ -188,7 +215,7 @@ fn read_pool(name: &str, line: Line, spec: Object<'_>, diagnostics: &mut Diagnos
         line,
         spec.items(&["template", "spec", "startupTaints"]).filter_map(startup_taint_table),
     );
-    disruption::import_settings(spec, &mut table);
+    disruption::import_settings(spec, &subject, &mut table, diagnostics);
     let class = spec.text(&["template", "spec", "nodeClassRef", "name"]).map(str::to_owned);
     Pool { table, labels, taints, node_class: class }
 }
@@ -241,6 +268,9 @@ fn format_requirements(spec: Object<'_>, diagnostics: &mut Diagnostics) -> Vec<S
     for requirement in spec.items(&["template", "spec", "requirements"]) {
         let key = canonical_label(requirement.text(&["key"]).unwrap_or_default());
         let operator = requirement.enum_value(&["operator"], &REQUIREMENT_OPERATORS).unwrap_or_default();
+        if operator.is_empty() && requirement.text(&["operator"]).is_some_and(|it| !it.is_empty()) {
+            continue;
+        }
         let mut values = requirement.text_list(&["values"]);
         if key == CAPACITY_TYPE_LABEL && operator == "In" && values.iter().any(|value| value == "reserved") {
             diagnostics

@@ -57,8 +57,10 @@ pub(super) fn write_cluster_tables(
     platform.write_overlay(&mut network_table, diagnostics);
     scenario.set_subtable("network", network_table);
     let parameters = described.into_iter().flat_map(|cluster| cluster.model_parameters.clone());
-    let parameters =
-        parameters.chain(eks.vpc_cni.non_default_settings()).chain(platform.dns_cache_setting(diagnostics));
+    let parameters = parameters
+        .chain(eks.vpc_cni.non_default_settings())
+        .chain(eks.autoshift_setting())
+        .chain(platform.dns_cache_setting(diagnostics));
     scenario.set_text_map("parameters", line, parameters);
     if let Some(cluster) = described {
         scenario.set_subtable("scoring_strategy", cluster.scoring_strategy.clone());
@@ -72,7 +74,7 @@ pub(super) fn write_cluster_tables(
         .chain(network.route_references(&eks))
         .collect();
     pools.mark_pools_without_subnets(without_subnets);
-    pools.write_tables(scenario);
+    pools.write_tables(scenario, diagnostics);
     scenario.set_table_list("observed_nodes", line, observed);
     (dependencies.finish(vpc, diagnostics), references)
 }

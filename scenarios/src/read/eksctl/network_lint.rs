@@ -5,7 +5,8 @@ use super::findings::Findings;
 use super::raw_node_group::raw_node_groups;
 use super::vpc::nested_field;
 use crate::checks::network::{NetworkProblem, NetworkSetup};
-use crate::text::yaml::{Entry, Node};
+use crate::text::yaml::Entry;
+use crate::text::yaml::Node;
 use sim_eks::Parameters;
 use sim_eks::plan::Cluster;
 
@@ -15,17 +16,19 @@ pub(super) fn check(root: &Node, cluster: &Cluster, findings: &mut Findings<'_>)
     for (path, value) in vpc_cni_parameters(root) {
         parameters.set(&path, &value).expect("the values were already validated");
     }
-    let has_cluster_autoscaler = find_cluster_autoscaler_policy(root).is_some();
-    let setup = NetworkSetup {
-        vpc: &cluster.network,
-        node_groups: &cluster.node_groups,
-        fargate_profiles: &cluster.fargate_profiles,
-        cni: &parameters.vpc_cni,
-        has_cluster_autoscaler,
-    };
+
+    let setup = NetworkSetup { vpc: &cluster.network, node_groups: &cluster.node_groups, cni: &parameters.vpc_cni };
+    // A permission does not show that the autoscaler runs, so it is not among the needed flows.
+    if let Some((entry, field)) = find_cluster_autoscaler_policy(root)
+        && super::is_feature_enabled(root, "privateCluster")
+        && !cluster.network.vpc_endpoints.contains(&sim_eks::plan::AwsService::Autoscaling)
+    {
+        let text = "the Cluster Autoscaler cannot reach the Auto Scaling API; add autoscaling to privateCluster.additionalEndpointServices";
+        findings.add_note(sim_eks::internal::DiagnosticKind::ClosedPath, entry.line, field, text);
+    }
     for problem in setup.problems() {
         if let Some((line, field)) = locate_problem(root, &problem) {
-            findings.add_note(problem.kind(), line, field, format!("{}{}", problem.description(), fix_hint(&problem)));
+            findings.add_note(problem.kind(), line, field, problem.description());
         }
     }
 }
@@ -33,14 +36,6 @@ pub(super) fn check(root: &Node, cluster: &Cluster, findings: &mut Findings<'_>)
 /// Returns the line and field that cause a problem.
 fn locate_problem(root: &Node, problem: &NetworkProblem) -> Option<(usize, String)> {
     let (index, fields): (usize, &[&str]) = match problem {
-        NetworkProblem::NodesNotInPublicAccessCidrs => {
-            return nested_field(root, "vpc", "publicAccessCIDRs")
-                .map(|entry| (entry.line, "vpc.publicAccessCIDRs".to_owned()));
-        }
-        NetworkProblem::NoRouteToApi => return root.get("vpc").map(|entry| (entry.line, "vpc.nat".to_owned())),
-        NetworkProblem::AutoscalingApiUnreachable => {
-            return find_cluster_autoscaler_policy(root).map(|(entry, field)| (entry.line, field));
-        }
         NetworkProblem::PrefixDelegationUnsupported(index) => (*index, &["instanceType", "instanceTypes"]),
         NetworkProblem::TooFewAddresses(index, _) => (*index, &["maxSize", "desiredCapacity", "minSize"]),
     };
@@ -49,15 +44,6 @@ fn locate_problem(root: &Node, problem: &NetworkProblem) -> Option<(usize, Strin
     let configured = fields.iter().find_map(|field| group.get(field));
     let (line, field) = configured.map_or((group.node.line, fields[0]), |entry| (entry.line, entry.key.as_str()));
     Some((line, group.path(field)))
-}
-
-fn fix_hint(problem: &NetworkProblem) -> &'static str {
-    match problem {
-        NetworkProblem::NodesNotInPublicAccessCidrs => "; set clusterEndpoints.privateAccess to true",
-        NetworkProblem::NoRouteToApi => "; set clusterEndpoints.privateAccess to true, or add a NAT gateway",
-        NetworkProblem::AutoscalingApiUnreachable => "; add autoscaling to privateCluster.additionalEndpointServices",
-        NetworkProblem::PrefixDelegationUnsupported(_) | NetworkProblem::TooFewAddresses(..) => "",
-    }
 }
 
 /// Finds the field that grants IAM permissions to a Cluster Autoscaler.

@@ -357,12 +357,6 @@ fn add_vpc_endpoints(root: &Node, existing: &[ExistingSubnet], table: &mut Table
         let line = nested_field(root, "privateCluster", "skipEndpointCreation").map_or(0, |entry| entry.line);
         if existing.is_empty() {
             table.set("vpc_endpoints", line.into(), tree::Node::List(Vec::new()));
-            findings.add_note(
-                DiagnosticKind::ClosedPath,
-                line,
-                field,
-                format!("the new VPC has no VPC endpoints, but the nodes need {needed}"),
-            );
         } else {
             findings.note_applied_default(
                 line,

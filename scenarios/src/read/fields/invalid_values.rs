@@ -4,6 +4,7 @@ use super::kind_of;
 use crate::tables::diagnostics::{Diagnostics, Message};
 use crate::tables::tree::Line;
 use crate::text::yaml::{Node, ReadStatus, Redaction, Value};
+use sim_eks::internal::DiagnosticKind;
 use std::fmt::Write;
 
 /// One step of the path to a value.
@@ -17,7 +18,19 @@ enum PathSegment<'a> {
 /// name.
 pub(crate) fn report_invalid_values(file: u32, object: &Node, quoting: Redaction, diagnostics: &mut Diagnostics) {
     let line = Line { file, ..Line::from(object.line) };
-    collect_invalid_values(object, line, quoting, &mut Vec::new(), &mut diagnostics.errors);
+    let mut rejected = Vec::new();
+    collect_invalid_values(object, line, quoting, &mut Vec::new(), &mut rejected);
+    for (may_be_new, Message { line, subject, text }) in rejected {
+        match name_if_foreign(object) {
+            Some(name) if may_be_new => diagnostics.warn(
+                DiagnosticKind::UnknownValue,
+                line,
+                format!("{name} {subject}"),
+                format!("{text}. It may be newer than this release, and is ignored"),
+            ),
+            _ => diagnostics.errors.push(Message { line, subject, text }),
+        }
+    }
     if is_unnamed_workload(object) {
         diagnostics.errors.push(Message {
             line,
@@ -25,6 +38,26 @@ pub(crate) fn report_invalid_values(file: u32, object: &Node, quoting: Redaction
             text: "missing required field".to_owned(),
         });
     }
+}
+
+/// Returns the name of a custom resource or of a response of EKS. Their projects add values at any time.
+fn name_if_foreign(object: &Node) -> Option<String> {
+    let Some(kind) = kind_of(object) else { return object.peek("cluster").map(|_| "EKS".to_owned()) };
+    let (group, _) = object.peek("apiVersion")?.text()?.split_once('/')?;
+    let is_custom = group.contains('.') && (!group.ends_with(".k8s.io") || group == "gateway.networking.k8s.io");
+    let names = ["namespace", "name"].into_iter().filter_map(|key| object.peek("metadata")?.peek(key)?.text());
+    is_custom.then(|| format!("{kind} {}", Vec::from_iter(names).join("/")))
+}
+
+/// Returns whether a value is a word or an expression. A wrong number, an unrendered template and a mistake in a
+/// container are errors in any resource.
+fn may_be_new(value: &Node, path: &[PathSegment<'_>]) -> bool {
+    let is_of_kubernetes =
+        path.iter().any(|it| matches!(it, PathSegment::Key("containers" | "initContainers" | "metadata")));
+    !is_of_kubernetes
+        && value
+            .text()
+            .is_some_and(|text| text.parse::<f64>().is_err() && !text.contains("{{") && !text.starts_with('$'))
 }
 
 /// Whether an object is a workload without a name. Two unnamed workloads would silently overwrite each other.
@@ -39,10 +72,13 @@ fn collect_invalid_values<'a>(
     line: Line,
     quoting: Redaction,
     path: &mut Vec<PathSegment<'a>>,
-    errors: &mut Vec<Message>,
+    errors: &mut Vec<(bool, Message)>,
 ) {
     if let Some(problem) = node.problem() {
-        errors.push(Message { line, subject: format_path(path), text: problem.message(quoting) });
+        errors.push((
+            may_be_new(node, path),
+            Message { line, subject: format_path(path), text: problem.message(quoting) },
+        ));
         return;
     }
     let mut visit = |step, child: &'a Node, number: usize| {

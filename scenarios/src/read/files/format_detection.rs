@@ -148,7 +148,7 @@ fn is_json(text: &str) -> bool {
 }
 
 /// The top-level keys of supported AWS CLI responses.
-const AWS_RESPONSE_KEYS: [&str; 28] = [
+const AWS_RESPONSE_KEYS: [&str; 29] = [
     "cluster",
     "nodegroup",
     "fargateProfile",
@@ -176,6 +176,7 @@ const AWS_RESPONSE_KEYS: [&str; 28] = [
     "Quotas",
     "AutoScalingGroups",
     "insights",
+    "managedResources",
     "FileSystems",
 ];
 

@@ -97,6 +97,14 @@ impl<'a> ObjectSink<'a> {
             if self.accepts_any_object && list.peek("apiVersion").is_none() {
                 return items_without_kind.into_iter().try_for_each(|node| self.process_object(node));
             }
+            // The output of `aws arc-zonal-shift list-managed-resources`.
+            if items_without_kind.iter().any(|item| item.peek("zonalAutoshiftStatus").is_some()) {
+                let (line, node) = (list.line, Node::new(list.line, Value::List(items_without_kind)));
+                return self.process_object(Node::new(
+                    line,
+                    Value::Map(vec![Entry { key: "managedResources".to_owned(), line, node }]),
+                ));
+            }
             let last = list.entries().iter().map(|entry| entry.line).max().unwrap_or(list.line);
             let why = "the list has no kind; kubectl writes it last, so the file may be truncated";
             return Err(InputError::new(self.path, last, "kind", why));

@@ -103,7 +103,7 @@ pub(super) fn report_rejections(name: &ObjectName, index: &ReferenceIndex, diagn
     // A snapshot drops the security contexts.
     let is_complete = !index.listings.has_snapshot() && !index.has_mutating_admission;
     let violation = namespace.filter(|_| *creates_pods).and_then(|it| it.enforced_level.as_ref()).and_then(|level| {
-        let setting = violations.at_level(level, is_complete)?;
+        let setting = violations.at_level(level, namespace?.enforced_minor, is_complete)?;
         let predicate =
             format!("gets no pods, because its Namespace enforces the {level} level, which forbids {setting}");
         Some(Rejection { predicate, since_version: 0 })

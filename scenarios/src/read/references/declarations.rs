@@ -83,6 +83,8 @@ pub(super) struct Declaration {
     pub violations: Violations,
     /// The level of the Pod Security Standards that a Namespace enforces.
     pub enforced_level: Option<String>,
+    /// The minor version to which that level is pinned.
+    pub enforced_minor: Option<u32>,
 }
 
 #[derive(Debug)]
@@ -229,6 +231,10 @@ impl Reader<'_> {
             "Namespace" => {
                 let level = string_map(object, "metadata.labels").into_iter().find(|(key, _)| *key == ENFORCE_LABEL);
                 self.declaration.enforced_level = level.map(|(_, level)| level.to_owned());
+                let version = string_map(object, "metadata.labels")
+                    .into_iter()
+                    .find(|(key, _)| key.strip_prefix(ENFORCE_LABEL) == Some("-version"));
+                self.declaration.enforced_minor = version.and_then(|(_, it)| it.strip_prefix("v1.")?.parse().ok());
             }
             "Service" => self.read_service(),
             "PodDisruptionBudget" => self.read_selector("spec.selector.matchLabels"),

@@ -81,6 +81,7 @@ const MANAGED_RESOURCE_ATTRIBUTES: &[(&str, &str)] = &[
     ),
     ("aws_vpc_endpoint_route_table_association", "vpc_endpoint_id route_table_id"),
     ("aws_vpc_endpoint_subnet_association", "vpc_endpoint_id subnet_id"),
+    ("aws_vpc_endpoint_security_group_association", "vpc_endpoint_id security_group_id"),
     (
         "aws_security_group aws_default_security_group",
         "vpc_id ingress.protocol ingress.from_port:i ingress.to_port:i ingress.cidr_blocks:l ingress.ipv6_cidr_blocks:l \

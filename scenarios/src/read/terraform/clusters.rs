@@ -208,7 +208,9 @@ fn translate_cluster(
     if cluster.flag("compute_config.enabled") == Some(true) && cluster.texts("compute_config.node_pools").len() < 2 {
         let text = "the simulation has both built-in NodePools of EKS Auto Mode, general-purpose and system, although \
                     the cluster does not enable both";
-        output.warn(DiagnosticKind::Approximation, cluster, "compute_config.node_pools", text);
+        let lacks_general = !cluster.texts("compute_config.node_pools").contains(&"general-purpose");
+        let kind = if lacks_general { DiagnosticKind::UnsimulatedHarm } else { DiagnosticKind::Approximation };
+        output.warn(kind, cluster, "compute_config.node_pools", text);
     }
 }
 

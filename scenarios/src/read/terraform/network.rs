@@ -141,6 +141,12 @@ fn translate_vpc_endpoints(inventory: &Inventory, output: &mut TranslationOutput
     let tables =
         group_by_attribute(inventory, "aws_vpc_endpoint_route_table_association", "vpc_endpoint_id", "route_table_id");
     let subnets = group_by_attribute(inventory, "aws_vpc_endpoint_subnet_association", "vpc_endpoint_id", "subnet_id");
+    let associated_groups = group_by_attribute(
+        inventory,
+        "aws_vpc_endpoint_security_group_association",
+        "vpc_endpoint_id",
+        "security_group_id",
+    );
     for endpoint in inventory.entries_of_types("aws_vpc_endpoint") {
         let Some(service) = endpoint.text("service_name") else {
             output.warn(
@@ -155,6 +161,7 @@ fn translate_vpc_endpoints(inventory: &Inventory, output: &mut TranslationOutput
             let associated = associated.get(endpoint.id()).into_iter().flatten().map(|id| (*id).to_owned());
             endpoint.texts(path).into_iter().map(str::to_owned).chain(associated).collect()
         };
+        let groups = all("security_group_ids", &associated_groups);
         let item = json!({
             "VpcEndpointId": endpoint.id(),
             "VpcId": endpoint.text("vpc_id"),
@@ -163,6 +170,7 @@ fn translate_vpc_endpoints(inventory: &Inventory, output: &mut TranslationOutput
             "PrivateDnsEnabled": endpoint.flag("private_dns_enabled") == Some(true),
             "RouteTableIds": all("route_table_ids", &tables),
             "SubnetIds": all("subnet_ids", &subnets),
+            "Groups": Vec::from_iter(groups.iter().map(|id| json!({ "GroupId": id }))),
         });
         output.add_aws_list_item(endpoint, "VpcEndpoints", item);
     }

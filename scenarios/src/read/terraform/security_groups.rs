@@ -49,7 +49,15 @@ pub(super) fn translate(
     if output.observed.takes_precedence && output.observed.names_of_kind("SecurityGroups").next().is_some() {
         return;
     }
-    match collect_rules(inventory, source, primary, node_security_groups) {
+    let mut with_endpoints = node_security_groups.to_vec();
+    for user in inventory.entries_of_types("aws_vpc_endpoint aws_vpc_endpoint_security_group_association") {
+        let ids = user.texts("security_group_ids").into_iter().chain(user.text("security_group_id"));
+        with_endpoints
+            .extend(ids.filter(|id| inventory.find_by_id(SECURITY_GROUP_TYPES, id).is_some()).map(str::to_owned));
+    }
+    match collect_rules(inventory, source, primary, &with_endpoints)
+        .or_else(|_| collect_rules(inventory, source, primary, node_security_groups))
+    {
         Ok(groups) => {
             for (id, rules) in groups {
                 let permissions = |is_egress: bool| -> Vec<Value> {

@@ -8,12 +8,14 @@ use super::buffered_diagnostics::{BufferedDiagnostics, display_name};
 use super::field_cursor::FieldCursor;
 use super::registry::{Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, controller_reference};
 use super::resources::to_scenario_units;
+use crate::read::status;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use crate::text::quantity::{show_cpu, show_memory};
 pub(super) use behavior::read_integer_in_range;
 use metrics::{HpaMetric, MetricValue, ResourceMetric};
+use sim_eks::internal::Diagnostic;
 use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::MetricResource;
 use sim_kernel::internal::{CompactSort, SortedMap};
@@ -38,8 +40,11 @@ impl PodAutoscalers {
     pub fn import_object(&mut self, kind: &str, namespace: String, name: String, object: FieldCursor<'_>) {
         let remarks = BufferedDiagnostics::new(display_name(kind, &namespace, &name));
         let read = if kind == "ScaledObject" { keda::read } else { ImportedAutoscaler::read };
-        let scaler = read(&namespace, object, remarks);
-        self.0.insert((namespace, kind.to_owned(), name), scaler);
+        let mut scaler = read(&namespace, object, remarks);
+        let key = (namespace, kind.to_owned(), name);
+        // A manifest says nothing about the status, so that of the dump holds in either order.
+        scaler.failed_state = scaler.failed_state.or(self.0.get(&key).and_then(|it| it.failed_state.clone()));
+        self.0.insert(key, scaler);
     }
 
     /// Writes each autoscaler's settings to the table of its target workload.
@@ -59,6 +64,7 @@ impl PodAutoscalers {
             scaler.diagnostics.flush_to(diagnostics);
         }
         for (target, mut scalers) in by_target {
+            let failed_state = scalers.iter().find_map(|it| it.failed_state.clone());
             // A cluster dump contains both a ScaledObject and the HPA that KEDA creates for it. Use the HPA, because
             // its status has the current metrics. If the ScaledObject is paused, use the ScaledObject instead.
             if scalers.iter().any(|scaler| scaler.is_owned_by_keda) {
@@ -77,6 +83,15 @@ impl PodAutoscalers {
                 );
                 scaler.diagnostics.warn(DiagnosticKind::NoPodScaling, scaler.line, text);
                 scaler.metrics = vec![HpaMetric::Unsimulated("External", "ambiguous selector".to_owned())];
+            }
+            if let Some(state) = failed_state
+                && scaler.paused_replicas.is_none()
+            {
+                let name = format!("{}/{}", target.namespace, registry.name_in_scenario(&target));
+                let text = format!("its status is {state}, so it adds no pods to {name}");
+                let failure = Diagnostic::new(DiagnosticKind::FailedScaler, "", &scaler.diagnostics.display_name, text);
+                diagnostics.warnings.push((scaler.line, failure.about(name)));
+                scaler.metrics = vec![HpaMetric::Unsimulated("External", "no metrics".to_owned())];
             }
             if let Some(workload) = registry.workloads.get_mut(&target) {
                 scaler.apply_to_workload(workload);
@@ -103,6 +118,8 @@ struct ImportedAutoscaler {
     /// `Some` if a KEDA annotation pauses autoscaling. The inner value is the replica count in
     /// `autoscaling.keda.sh/paused-replicas`, if that annotation is set.
     paused_replicas: Option<Option<u64>>,
+    /// The condition that keeps the autoscaler from acting.
+    failed_state: Option<String>,
     line: Line,
     diagnostics: BufferedDiagnostics,
 }
@@ -145,6 +162,7 @@ impl ImportedAutoscaler {
             is_scaled_object: false,
             is_owned_by_keda: controller_reference(object).is_some_and(|(kind, _)| kind == "ScaledObject"),
             paused_replicas: None,
+            failed_state: status::of_object(object.node).map(|it| it.state),
             line: object.at("spec").unwrap_or(object).line(),
             diagnostics: remarks,
         }

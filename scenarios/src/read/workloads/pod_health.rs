@@ -144,6 +144,9 @@ impl UnreadyPod {
             None if is_running => Stage::Failed,
             None => Stage::Undated,
         };
+        let has_unready_sidecar = pod
+            .items("status.initContainerStatuses")
+            .any(|it| it.at("state.running").is_some() && it.flag("ready") == Some(false));
         let waiting = containers().find_map(|it| it.at("state.waiting"));
         let has_gates = ready.and_then(|it| it.text("reason")) == Some("ReadinessGatesNotReady");
         match phase {
@@ -151,7 +154,7 @@ impl UnreadyPod {
             Some("Pending") => unready(Reason::read(waiting, "Pending"), stage),
             _ if !is_running => unready(Reason::read(pod.get("status"), "Unknown"), Stage::Failed),
             // The node controller changes only the pod's condition, and gives its reason in an event.
-            _ if are_containers_ready && containers().next().is_some() && !has_gates => {
+            _ if are_containers_ready && containers().next().is_some() && !has_gates && !has_unready_sidecar => {
                 unready(Reason::read(ready, "NodeNotReady"), Stage::Failed)
             }
             _ => unready(Reason::read(ready, "ContainersNotReady"), stage),
@@ -206,5 +209,10 @@ fn start_is_due_at(pod: FieldCursor<'_>) -> Option<i64> {
             + attempts * count("startupProbe.periodSeconds", 10)
             + count("readinessProbe.initialDelaySeconds", 0)
     };
-    Some(began_at + START_ALLOWANCE_S + pod.items("spec.containers").map(probes_s).max().unwrap_or(0) as i64)
+    Some(
+        began_at
+            + START_ALLOWANCE_S
+            + pod.items("spec.containers").chain(pod.items("spec.initContainers")).map(probes_s).max().unwrap_or(0)
+                as i64,
+    )
 }

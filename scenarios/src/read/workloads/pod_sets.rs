@@ -20,6 +20,8 @@ pub(crate) struct PodSet {
     pub has_ready_pod: bool,
     /// The names of the containers' ports, including those of injected sidecars that the dump shows.
     pub port_names: Vec<String>,
+    /// The numbers of those ports, in the same order.
+    pub port_numbers: Vec<u64>,
     pub addresses: Vec<WorkloadAddress>,
     /// The owner, such as `RayCluster llm`, if it also has pods of another template.
     pub owner_with_roles: Option<String>,
@@ -47,6 +49,7 @@ pub(super) fn summarize(registry: &WorkloadRegistry) -> SortedMap<WorkloadKey, P
             has_ready_pod: !workload.pod.is_changed_by_later_manifest
                 && workload.pod.observed_pods.iter().any(|pod| pod.unready.is_none()),
             port_names: workload.pod.containers.all.iter().flat_map(|it| &it.ports).map(|it| it.name.clone()).collect(),
+            port_numbers: workload.pod.containers.all.iter().flat_map(|it| it.port_numbers()).collect(),
             addresses: workload.pod.traffic_settings.backend_addresses.clone(),
             owner_with_roles: workload.pod.owner_with_roles.clone(),
         };

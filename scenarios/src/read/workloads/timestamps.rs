@@ -8,7 +8,7 @@ pub(super) fn seconds_between(from: &str, to: &str) -> Option<u64> {
 }
 
 /// Returns the seconds since 1970.
-pub(super) fn epoch_seconds(text: &str) -> Option<i64> {
+pub(crate) fn epoch_seconds(text: &str) -> Option<i64> {
     let (day, seconds) = parse_timestamp(text)?;
     Some(day.days_since("1970-01-01".parse().ok()?) * 86_400 + seconds)
 }

@@ -4,7 +4,7 @@
 pub(crate) mod expanders;
 
 use super::cluster::string_map_of;
-use super::network::routing::can_reach_aws_service;
+use super::network::routing::default_route;
 use super::workload::{read_settings, read_tolerations};
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
@@ -12,7 +12,7 @@ use sim_eks::Model;
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::AutoscalerPods;
 use sim_eks::plan::{
-    AutoscalerKind, AwsService, Cluster, CreationOptions, NodeAutoscaler, NodeRequirement, Operator, PlannedWorkload,
+    AutoscalerKind, Cluster, CreationOptions, NodeAutoscaler, NodeRequirement, Operator, PlannedWorkload,
     SYSTEM_CLUSTER_CRITICAL, Toleration,
 };
 use sim_eks::quantity::Resources;
@@ -255,7 +255,7 @@ fn read_min_max_limit(fields: &Fields, key: &str, errors: &mut Errors) -> Option
     total
 }
 
-/// Warns if Karpenter runs without internet access and a VPC endpoint that Karpenter needs is missing.
+/// Warns if Karpenter runs without internet access and cannot read its interruption queue.
 pub(super) fn warn_about_missing_endpoints(model: &mut Model) {
     if !model
         .autoscaler
@@ -264,27 +264,13 @@ pub(super) fn warn_about_missing_endpoints(model: &mut Model) {
     {
         return;
     }
-    let subnets = || model.cluster.node_groups.iter().flat_map(|group| group.subnets.iter().copied());
-    let mut without_endpoints = model.cluster.network.clone();
-    without_endpoints.vpc_endpoints.clear();
-    if can_reach_aws_service(&without_endpoints, subnets(), AwsService::Eks) {
-        return;
-    }
+    let mut subnets = model.cluster.node_groups.iter().flat_map(|group| &group.subnets);
+    let has_internet = subnets.any(|subnet| default_route(&model.cluster.network.subnets[*subnet]).is_some());
     let settings = &model.objects.node_autoscaling.karpenter;
-    let has_eks = model.cluster.network.vpc_endpoints.contains(&AwsService::Eks);
-    let needs = [
-        (!has_eks && !settings.knows_cluster_endpoint, "eks (required to start)"),
-        (!settings.has_ssm_endpoint && model.karpenter_resolves_amis(), "ssm (required to resolve AMIs)"),
-        (
-            !settings.has_sqs_endpoint && !settings.lacks_interruption_queue,
-            "sqs (required for Spot interruption notices)",
-        ),
-    ];
-    let missing: Vec<&str> = needs.into_iter().filter(|(is_missing, _)| *is_missing).map(|(_, name)| name).collect();
-    if !missing.is_empty() {
-        let text = format!("Karpenter has no internet access and lacks these VPC endpoints: {}", missing.join(", "));
-        let field = "network.vpc_endpoints".to_owned();
-        model.diagnostics.push(Diagnostic::new(DiagnosticKind::ClosedPath, "", field, text));
+    if !has_internet && !settings.has_sqs_endpoint && !settings.lacks_interruption_queue {
+        let text =
+            "Karpenter has no internet access and no VPC endpoint for sqs, so it gets no Spot interruption notices";
+        model.diagnostics.push(Diagnostic::new(DiagnosticKind::ClosedPath, "", "network.vpc_endpoints", text));
     }
 }
 

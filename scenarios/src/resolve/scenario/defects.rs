@@ -123,6 +123,15 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     let (harms, has_window) = (api.and_then(|it| it.tables("harm")), api.is_some_and(|it| it.has("window")));
     let measured = harms.into_iter().flatten().filter_map(|harm| of_api_harm(harm, has_window, threshold));
     let mut defects: Vec<Defect> = stated.chain(measured).collect();
+    for name in (0..model.deployments.len())
+        .filter(|it| model.selects_unknown_zone_id(*it))
+        .map(|it| model.workload_full_name(it))
+    {
+        let text = format!(
+            "{name} selects zone IDs, which differ between accounts. Add the output of kubectl get nodes -o yaml"
+        );
+        defects.push(Defect::new(DefectKind::ModelGap, name, Severity::Open, text));
+    }
     if defects.is_empty() && model.objects.pods.is_empty() {
         return;
     }
@@ -137,6 +146,8 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
 /// Writes the released notes and defects from the diagnostics, and marks the defects that the team accepts.
 pub(super) fn write_from_diagnostics(file: &Fields, model: &mut Model) {
     model.plan.notes = model.diagnostics.iter().map(Diagnostic::to_note).collect();
+    let policies = model.diagnostics.iter().filter(|it| it.kind == DiagnosticKind::NetworkPolicy);
+    model.objects.network_policies = policies.flat_map(Diagnostic::each).map(|it| it.object.clone()).collect();
     let mut defects = std::mem::take(&mut model.objects.defects);
     defects.extend(model.diagnostics.iter().flat_map(Diagnostic::each).filter_map(Diagnostic::to_defect));
     for defect in defects.iter_mut().filter(|it| it.is_of_diagnostic()) {
@@ -150,6 +161,7 @@ pub(super) fn write_from_diagnostics(file: &Fields, model: &mut Model) {
     for defect in &mut defects {
         let restarts = KINDS_OF_RESTARTS.into_iter().filter(|_| REASONS_OF_RESTARTS.contains(&defect.reason.as_str()));
         let others = restarts.chain([FORMER_KIND]).filter(|_| defect.kind == DefectKind::NotReady);
+        let others = others.chain(defect.is_of(DiagnosticKind::ClosedPort).then_some("security-group"));
         let mut names = std::iter::once(defect.name()).chain(others.map(|kind| format!("{kind}:{}", defect.object)));
         defect.accepted = names.find_map(|name| Some((*accepted.get(&name)?).clone()));
     }

@@ -2,6 +2,7 @@
 
 mod vpc;
 
+use super::SourcePositions;
 use super::{Hooks, Overrides, ScenarioSource, cluster, network};
 use crate::tables::fields::{Errors, validate_table};
 use crate::tables::format;
@@ -11,6 +12,7 @@ use crate::tables::tree::{Item, Line, Node, map_source_lines};
 use crate::tables::trust::{Difference, Merge, resize};
 use crate::text::problem::{InputErrors, quoted, truncated_input};
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::VpcFacts;
 use sim_eks::plan::{Cluster, CreationOptions};
 use std::path::Path;
 
@@ -37,8 +39,12 @@ pub(crate) struct Translation {
     pub notes: Vec<Diagnostic>,
 }
 
-/// Resolves the tables of an eksctl file on their own. Also returns the diagnostics of that.
-pub(crate) fn resolve_alone(path: &Path, tables: &Item) -> Result<(Cluster, Vec<Diagnostic>), InputErrors> {
+/// Resolves the tables of an eksctl file on their own. Also returns the diagnostics of that, and those of `check`.
+pub(crate) fn resolve_alone(
+    path: &Path,
+    tables: &Item,
+    check: impl Fn(&Cluster, &VpcFacts, &SourcePositions<'_>) -> Vec<Diagnostic>,
+) -> Result<(Cluster, Vec<Diagnostic>), InputErrors> {
     let (mut errors, mut tables, mut notes) = (Errors::new(&[path.to_owned()]), tables.clone(), Vec::new());
     tables.set_node("duration", Node::Text("1h".to_owned()));
     let file = errors.add_eksctl_file(path);
@@ -50,6 +56,10 @@ pub(crate) fn resolve_alone(path: &Path, tables: &Item) -> Result<(Cluster, Vec<
     if let Some(cluster) = &mut read {
         network::apply_network_table(&file, &mut [], cluster, &mut notes, &mut errors);
         network::complete_after_node_pools(&file, cluster, &mut notes, &mut errors);
+        if errors.is_empty() {
+            let facts = network::facts::resolve(&file, cluster, &mut errors);
+            notes.extend(check(cluster, &facts, &SourcePositions::new(&file, &errors)));
+        }
     }
     Ok((errors.into_result(read)?.expect("resolving fails only after reporting an error"), notes))
 }

@@ -49,12 +49,17 @@ pub(crate) fn read_jobs(
     notes.extend(note_for_cron_jobs_not_due(&not_due, &clock));
 }
 
-/// Returns the active CronJobs whose `backoffLimit` is 0, as `namespace/name`.
-pub(super) fn cron_jobs_without_retries(file: &Fields) -> Vec<String> {
-    let all = file.tables("jobs").into_iter().flatten();
-    all.filter(|it| it.has("schedule") && it.count("backoff_limit") == Some(&0) && it.flag("suspend") != Some(&true))
-        .filter_map(|it| Some(format!("{}/{}", it.text("namespace")?, it.text("name")?)))
-        .collect()
+/// Stores the names of the active CronJobs.
+pub(super) fn list_cron_jobs(file: &Fields, objects: &mut sim_eks::objects::Objects) {
+    for job in
+        file.tables("jobs").into_iter().flatten().filter(|it| it.has("schedule") && it.flag("suspend") != Some(&true))
+    {
+        let (Some(namespace), Some(name)) = (job.text("namespace"), job.text("name")) else { continue };
+        objects.cron_jobs.push(format!("{namespace}/{name}"));
+        if job.count("backoff_limit") == Some(&0) {
+            objects.cron_jobs_without_retries.push(format!("{namespace}/{name}"));
+        }
+    }
 }
 
 /// Reads a CronJob's schedule.

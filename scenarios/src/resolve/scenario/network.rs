@@ -1,6 +1,7 @@
 //! Reads a scenario's network: overrides of the cluster's VPC, client locations and security group rules.
 
 pub(super) mod creation;
+pub(crate) mod facts;
 pub(crate) mod routing;
 pub(crate) mod subnets;
 pub(crate) mod unknown_settings;
@@ -67,12 +68,13 @@ fn list_contains(fields: &Fields, key: &str, name: &str) -> bool {
 /// The importer splits a node group into several groups if its nodes differ. The original name stays in the node
 /// labels, so this function also compares those labels.
 fn references_node_group(fields: &Fields, group: &NodeGroup) -> bool {
-    if group.pool.is_some() {
-        return list_contains(fields, "node_pools", &group.name);
-    }
+    is_node_group_listed(fields, if group.pool.is_some() { "node_pools" } else { "node_groups" }, group)
+}
+
+fn is_node_group_listed(fields: &Fields, key: &str, group: &NodeGroup) -> bool {
     let labels = ["eks.amazonaws.com/nodegroup", "alpha.eksctl.io/nodegroup-name"];
     let mut names = labels.iter().filter_map(|label| group.labels.get(*label)).chain([&group.name]);
-    names.any(|name| list_contains(fields, "node_groups", name))
+    names.any(|name| list_contains(fields, key, name))
 }
 
 fn warn_about_key(

@@ -31,6 +31,15 @@ impl<'a> SourcePositions<'a> {
         self.locate_key(self.file, key)
     }
 
+    /// Returns the position of the entry `name` of a list in `[network]`, or else that of the key or the table.
+    pub fn network_position(&self, key: &str, name: &str) -> String {
+        let Some(network) = self.file.table("network") else { return String::new() };
+        let entries = if name.is_empty() { None } else { network.tables(key) };
+        let entry = entries.into_iter().flatten().find(|it| it.text("name").is_some_and(|own| own == name));
+        let fallback = if key == "subnets" { "nat" } else { key };
+        self.errors.format_position(entry.map_or(network.line_of(fallback), |it| it.line))
+    }
+
     /// Locates a key of `[network]`, if it is set.
     pub fn locate_network_key(&self, key: &str) -> Option<KeyLocation> {
         self.file

@@ -7,15 +7,17 @@ use super::cluster::{parse_taint_effect, string_map_of};
 use super::network;
 use super::pod_lifecycle;
 use super::scheduling;
+use crate::tables::fields::validate_table;
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
+use crate::tables::set_overrides::implicit_entries::COREDNS_TOML;
+use crate::tables::tree;
 use crate::text::problem::quoted;
 use crate::text::quantity::show_memory;
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{
     Amount, Client, ClientLocation, Cluster, DaemonSet, DisruptionBudget, ExternalClient, HpaSettings, NodeGroup,
-    PlannedWorkload, PodMemory, PodStart, PodTerm, SYSTEM_CLUSTER_CRITICAL, SYSTEM_NODE_CRITICAL,
-    SchedulingConstraints, Selection, TaintEffect, Toleration, Topology, WorkloadCall, WorkloadClient, WorkloadKind,
-    WorkloadSettings,
+    PlannedWorkload, PodMemory, PodStart, SYSTEM_CLUSTER_CRITICAL, SYSTEM_NODE_CRITICAL, Selection, TaintEffect,
+    Toleration, WorkloadCall, WorkloadClient, WorkloadKind, WorkloadSettings,
 };
 use sim_eks::quantity::{Resources, counted, show_duration};
 use sim_kernel::internal::SortedSet;
@@ -35,10 +37,8 @@ const CHURN_MAX: f64 = 10_000.0;
 /// The largest value that a user's PriorityClass may have. Source: Kubernetes documentation, pod priority.
 const PRIORITY_MAX: i32 = 1_000_000_000;
 
-/// The name of the CoreDNS add-on. The add-on's manifest specifies two replicas, requests of 100m and 70Mi, and the
-/// priority class `system-cluster-critical`.
+/// The name of the CoreDNS add-on.
 const COREDNS: &str = "coredns";
-const COREDNS_REQUESTS: Resources = Resources { milli_cpu: 100, memory_mib: 70 };
 
 /// Reads or generates the Deployments.
 pub(crate) fn read_or_generate_deployments(
@@ -423,32 +423,17 @@ pub(super) fn pods_fitting_on_node(group: &NodeGroup, cluster: &Cluster, request
     cpu.min(memory).min(slots)
 }
 
-/// Builds the CoreDNS Deployment. `index` is its position among the plan's workloads. The pods have a preferred
-/// anti-affinity by hostname. Source: eksctl's copy of the add-on's manifest,
-/// pkg/addons/default/assets/coredns-1.35.json.
+/// Builds the CoreDNS Deployment. `index` is its position among the plan's workloads.
 fn default_coredns(index: usize) -> PlannedWorkload {
-    let anti_affinity = PodTerm { to: index, topology: Topology::Host, anti: true, weight: Some(100) };
-    let tolerate = |key: &str, effect| Toleration { key: Some(key.to_owned()), value: None, effect };
-    PlannedWorkload {
-        namespace: "kube-system".to_owned(),
-        name: COREDNS.to_owned(),
-        replicas: 2,
-        requests: COREDNS_REQUESTS,
-        node_selector: BTreeMap::new(),
-        tolerations: vec![
-            tolerate("CriticalAddonsOnly", None),
-            tolerate("node-role.kubernetes.io/control-plane", Some(TaintEffect::NoSchedule)),
-        ],
-        spread_zones: false,
-        // One of the two pods may be unavailable during a rolling update or a drain (since v1.9.3-eksbuild.6).
-        control: WorkloadSettings {
-            priority: SYSTEM_CLUSTER_CRITICAL,
-            placing: SchedulingConstraints { pod_terms: vec![anti_affinity], ..SchedulingConstraints::default() },
-            max_unavailable: Some(1),
-            budget: Some(DisruptionBudget::MaxUnavailable(Amount::Pods(1))),
-            ..WorkloadSettings::default()
-        },
-    }
+    let tables = tree::parse(&format!("deployments = [{COREDNS_TOML}]")).ok().expect("the add-on is valid TOML");
+    let errors = &mut Errors::new(&[Default::default()]);
+    let file = validate_table(&tables, &crate::tables::format::SCENARIO, "", errors);
+    let listed = file.tables("deployments").into_iter().flatten();
+    let mut all = Vec::from_iter(listed.filter_map(|it| read_deployment(it, &mut SortedSet::new(), errors)));
+    scheduling::resolve_pod_affinity(&file, &mut all, errors);
+    let mut add_on = all.remove(0);
+    add_on.control.placing.pod_terms[0].to = index;
+    add_on
 }
 
 /// Reads a load test's pod churn, such as `20/s` or `60/m`, as pods per second.
@@ -569,7 +554,12 @@ pub(crate) fn read_external_clients(file: &Fields, notes: &mut Vec<Diagnostic>, 
     let is_user_defined = |fields: &Fields| fields.flag("measured") != Some(&true);
     let Some(listed) = file.tables("clients").filter(|all| all.is_empty() || all.iter().any(is_user_defined)) else {
         if !file.is_invalid("clients") {
-            note_default(notes, "clients", "one administrator and one CI system".to_owned());
+            notes.push(Diagnostic::new(
+                DiagnosticKind::AssumedClients,
+                "",
+                "clients",
+                "one administrator and one CI system",
+            ));
         }
         return [("admin", ExternalClient::Admin), ("ci", ExternalClient::Ci)]
             .map(|(name, class)| Client {

@@ -109,6 +109,18 @@ pub(super) static NETWORK: TableSchema = TableSchema {
             "The NAT gateways of the listed subnets. If nat is set, it replaces them.",
         ),
         key(
+            "assumed_members",
+            Texts,
+            Derived("none"),
+            "The node groups and NodePools whose security groups are assumed. A closed flow of theirs gives OPEN.",
+        ),
+        key(
+            "ports",
+            Tables(&PORTS),
+            Derived("none"),
+            "The container ports that the security groups must allow between nodes.",
+        ),
+        key(
             "unknown",
             Texts,
             Derived("none"),
@@ -217,6 +229,18 @@ pub(super) static SECURITY_GROUP: TableSchema = TableSchema {
             "Outbound rules, which replace the existing rules: \"443 to 0.0.0.0/0\", \"all to eks-cluster-sg\".",
         ),
         key(
+            "vpc_endpoints",
+            Texts,
+            Derived("none"),
+            "The services whose interface endpoints use this security group. An endpoint that no group lists admits the whole VPC.",
+        ),
+        key(
+            "incomplete",
+            Flag,
+            Default("false"),
+            "Whether the group may have further rules. A flow that it closes then gives OPEN.",
+        ),
+        key(
             "replaces",
             OneOf(&["eks-cluster-sg", "ControlPlaneSecurityGroup"]),
             Derived("none"),
@@ -240,5 +264,19 @@ pub(super) static SECURITY_GROUP: TableSchema = TableSchema {
             Derived("none"),
             "The NodePools that use this security group. They get only the security groups that list them.",
         ),
+    ],
+};
+
+static PORTS: TableSchema = TableSchema {
+    description: "The container ports of a workload.",
+    keys: &[
+        key("name", Text, Required, "The workload, as NAMESPACE/NAME."),
+        key(
+            "routed",
+            Texts,
+            Derived("none"),
+            "The ports to which ingress controllers and gateways send requests, such as \"80\".",
+        ),
+        key("called", Texts, Derived("none"), "The ports that other workloads call."),
     ],
 };

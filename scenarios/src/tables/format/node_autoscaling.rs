@@ -388,6 +388,12 @@ pub(super) static NODE_POOL: TableSchema = TableSchema {
         key("gpu_limit", Count(0, 1_000_000), Derived("no limit"), "The maximum total of GPUs."),
         key("private", Flag, Derived("same as the first node group"), "Whether the nodes are in private subnets."),
         key(
+            "ready",
+            Flag,
+            Default("true"),
+            "Whether the pool and its node class are Ready. Otherwise it launches no nodes.",
+        ),
+        key(
             "has_subnets",
             Flag,
             Derived("true"),

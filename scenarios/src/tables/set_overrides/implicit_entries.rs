@@ -4,12 +4,13 @@
 use super::{child_mut, has_entry_name, insert_value, parse_toml, set_source_line_recursively};
 use crate::tables::tree::{Item, Line, Node};
 
-/// The default CoreDNS Deployment as a TOML table. A test checks that this table matches the CoreDNS Deployment that a
-/// scenario gets by default.
-const COREDNS_TOML: &str = concat!(
+/// The CoreDNS add-on. Source: eksctl's copy of its manifest, pkg/addons/default/assets/coredns-1.35.json. One pod may be
+/// unavailable in a rolling update or a drain since v1.9.3-eksbuild.6.
+pub(crate) const COREDNS_TOML: &str = concat!(
     r#"{ name = "coredns", namespace = "kube-system", replicas = 2, cpu = "100m", memory = "70Mi", "#,
     r#"priority = "system-cluster-critical", max_unavailable = "1", pdb_max_unavailable = "1", "#,
     r#"tolerations = ["CriticalAddonsOnly", "node-role.kubernetes.io/control-plane:NoSchedule"], "#,
+    r#"labels = { k8s-app = "kube-dns", "eks.amazonaws.com/component" = "coredns" }, "#,
     r#"preferred_pod_anti_affinity = ["100: kube-system/coredns host"] }"#
 );
 

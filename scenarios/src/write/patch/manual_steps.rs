@@ -26,7 +26,9 @@ pub(super) fn manual_step(change: &str, setting: &SetArgument<'_>, model: &Model
         ["node_group", "rebalance"] => Some(az_rebalance_step("each node group", value, model)),
         ["changes", _, key @ ("access" | "public_access_cidrs")] => cluster_step(key, setting, model),
         ["load_balancers", name, key] => load_balancer_step(name, key, setting, model),
-        ["cluster" | "network" | "control_plane" | "vpc_cni", key, ..] => cluster_step(key, setting, model),
+        ["cluster" | "network" | "control_plane" | "vpc_cni" | "zonal_shift", key, ..] => {
+            cluster_step(key, setting, model)
+        }
         ["deployments", name, "topology_spread", index, ..] => {
             let has_name = |at: &usize| model.workload_full_name(*at) == name || model.workload_name(*at) == name;
             (0..model.deployments.len()).find(has_name).and_then(|workload| spread_step(workload, index, model))
@@ -182,10 +184,12 @@ fn cluster_step(key: &str, setting: &SetArgument<'_>, model: &Model) -> Option<I
     };
     Some(match key {
         "zonal_shift" => (
-            "Enable zonal shift for the cluster, and zonal autoshift in ARC.".to_owned(),
+            "Enable zonal shift for the cluster.".to_owned(),
             update("--zonal-shift-config", &format!("enabled={value}")),
         ),
-        "tier" => (
+        "autoshift" => ("Turn on zonal autoshift in ARC. It first needs a practice run with an alarm: aws arc-zonal-shift create-practice-run-configuration.".to_owned(),
+to_command_line(&["aws", "arc-zonal-shift", "update-zonal-autoshift-configuration", "--region", region, "--resource-identifier", "CLUSTER_ARN", "--zonal-autoshift-status", "ENABLED"])),
+"tier" => (
             format!("Move the control plane to the tier {value}."),
             update("--control-plane-scaling-config", &format!("tier={}", api_tier_name(value))),
         ),

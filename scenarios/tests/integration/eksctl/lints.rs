@@ -16,7 +16,7 @@ fn nodes_outside_public_access_cidrs_get_a_warning() {
             "vpc:\n  publicAccessCIDRs: {ranges}\n{more}\nmanagedNodeGroups: [{{name: a, privateNetworking: true}}]\n"
         ))
     };
-    assert_eq!(with_access("[198.51.100.7/32]", ""), ["6 vpc.publicAccessCIDRs"]);
+    assert_eq!(with_access("[198.51.100.7/32]", ""), ["6 node group a"]);
     assert!(with_access("[198.51.100.7/32]", "  clusterEndpoints: {privateAccess: true}").is_empty());
     assert!(with_access("[198.51.100.7/32, 0.0.0.0/0]", "").is_empty());
     let no_nodes = "vpc: {publicAccessCIDRs: [198.51.100.7/32]}\n";

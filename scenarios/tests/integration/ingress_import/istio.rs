@@ -1,8 +1,6 @@
 //! Istio's gateways, sidecars and policies.
 
-use super::{
-    deployment_with_service, gateway_api_object, import, labelled_workload, object, service, try_import, workload,
-};
+use super::{deployment_with_service, gateway_api_object, import, labelled_workload, object, service, workload};
 
 const NAMESPACE_WITH_INJECTION: &str =
     "{apiVersion: v1, kind: Namespace, metadata: {name: default, labels: {istio-injection: enabled}}}";
@@ -45,9 +43,7 @@ fn virtual_service_becomes_a_route_of_the_gateway() {
     imported.assert_table_contains("deployments", "edge", &["!sidecar"]);
     assert!(imported.tables("mesh_policies").is_empty());
 
-    let errors =
-        try_import(&[&routes.replace("2.5s", "soon"), &deployment_with_service("web")]).err().expect("an error");
-    assert!(errors.to_string().contains("objects.yaml:2: spec.http[0].timeout: expected a duration"), "{errors}");
+    import(&[&routes.replace("2.5s", "soon"), &deployment_with_service("web")]).assert_warning("expected a duration");
 }
 
 #[test]

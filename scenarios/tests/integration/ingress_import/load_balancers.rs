@@ -1,8 +1,6 @@
 //! AWS load balancers.
 
-use super::{
-    deployment_with_service, gateway_api_object, import, ingress, ingress_class, object, service, try_import, workload,
-};
+use super::{deployment_with_service, gateway_api_object, import, ingress, ingress_class, object, service, workload};
 
 const NLB_PATTERN: &str = "type = \"nlb\"";
 const CLASSIC_ELB_PATTERN: &str = "type = \"classic\"";
@@ -184,10 +182,8 @@ fn target_group_binding_implies_a_load_balancer_and_readiness_gate() {
         imported.assert_table_contains("load_balancers", "web-2", &[CLASSIC_ELB_PATTERN]);
         imported.assert_warning("its load balancer is not in the input");
     }
-    let errors = try_import(&[&deployment_with_service("web"), &binding("elbv2.k8s.aws", "targetType: pod")])
-        .err()
-        .expect("an error");
-    assert!(errors.to_string().contains("objects.yaml:6: spec.targetType"), "{errors}");
+    import(&[&deployment_with_service("web"), &binding("elbv2.k8s.aws", "targetType: pod")])
+        .assert_warning("may be newer than this release");
 }
 
 #[test]

@@ -240,14 +240,14 @@ impl ClusterState {
         let model = Model::from(plan.clone());
         let key = RunKey::new(0, 0);
         let subnets = &mut Interfaces::new(&plan.cluster.network);
-        ClusterState::from_model(&model, key, &mut Karpenter::new(key), &Vpc::new(plan), subnets, can_join)
+        ClusterState::from_model(&model, key, &mut Karpenter::new(key), &Vpc::of(&model), subnets, can_join)
     }
 
     /// Creates one possible steady state of a model, for use by lint rules. The seed is fixed, and all nodes are
     /// assumed to reach the API server.
     pub(crate) fn example_steady_state(model: &Model) -> Self {
         let (key, subnets) = (RunKey::new(1, 0), &mut Interfaces::new(&model.cluster.network));
-        ClusterState::from_model(model, key, &mut Karpenter::new(key), &Vpc::new(model), subnets, |_, _| true)
+        ClusterState::from_model(model, key, &mut Karpenter::new(key), &Vpc::of(model), subnets, |_, _| true)
     }
 
     /// Creates the steady state of one replication of a model. IP addresses are allocated from `subnets`. See

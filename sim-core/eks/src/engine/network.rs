@@ -29,10 +29,12 @@
 //! - Metrics: `sample_reachability` and `sample_dns_metrics`.
 
 pub(crate) mod api_endpoint_dns;
+pub(crate) mod closed_flows;
 pub(crate) mod coredns;
 pub(crate) mod handlers;
 pub(crate) mod initial_addresses;
 pub(crate) mod interfaces;
+pub(crate) mod needed_flows;
 pub(crate) mod path_failure;
 mod paths;
 pub(crate) mod pod_link_quality;

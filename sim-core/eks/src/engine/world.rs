@@ -90,7 +90,7 @@ pub struct World {
 impl World {
     /// Creates the initial state of a run and schedules its first events.
     pub(crate) fn new(model: Arc<Model>, placement: &Placement, key: RunKey, calendar: &mut Calendar) -> Self {
-        let (parameters, mut vpc) = (&model.parameters, Vpc::new(&model));
+        let (parameters, mut vpc) = (&model.parameters, Vpc::of(&model));
         vpc.prefer_disrupted_subnets_for_interfaces(Spec::of(&model));
         let (externals, runaways) = clients::state::create_external_clients(&model, &vpc);
         let client_latencies: Vec<&Distribution> =

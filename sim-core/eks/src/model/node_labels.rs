@@ -19,9 +19,9 @@ impl Model {
         self.objects.node_autoscaling.pools.get(&self.cluster.node_groups.get(group.index())?.name)
     }
 
-    /// Returns whether a NodePool is not Ready, because its node class selects no subnet.
-    pub(crate) fn pool_lacks_subnets(&self, group: GroupId) -> bool {
-        self.pool_settings(group).is_some_and(|settings| settings.lacks_subnets)
+    /// Returns whether a NodePool launches nothing, because it or its node class is not Ready.
+    pub(crate) fn pool_cannot_launch(&self, group: GroupId) -> bool {
+        self.pool_settings(group).is_some_and(|settings| settings.lacks_subnets || settings.is_not_ready)
     }
 
     /// Returns the gaps in the Cluster Autoscaler's knowledge of a node group, such as missing tags. Returns `None` if
@@ -33,6 +33,15 @@ impl Model {
     /// Returns whether the Cluster Autoscaler's auto-discovery finds a node group.
     pub(crate) fn is_group_discovered(&self, group: usize) -> bool {
         self.autoscaler_discovery_of(group).is_none_or(|discovery| !discovery.is_undiscovered)
+    }
+
+    /// Returns whether a workload selects nodes by their zone ID, although no node shows the account's IDs.
+    #[doc(hidden)]
+    pub fn selects_unknown_zone_id(&self, workload: usize) -> bool {
+        let spec = crate::spec::Spec::of(self).workload(workload);
+        let selects = spec.node_selector().contains_key(ZONE_ID_LABEL)
+            || spec.node_requirements().iter().any(|it| it.key == ZONE_ID_LABEL);
+        selects && self.objects.nodes.iter().all(|node| !node.labels.contains_key(ZONE_ID_LABEL))
     }
 
     /// Returns the node count of a static NodePool, or `None` for any other group.
@@ -73,7 +82,9 @@ impl Model {
             "topology.kubernetes.io/region" => Some(cluster.region.as_str().into()),
             ZONE_ID_LABEL => {
                 let mut in_zone = self.objects.nodes.iter().filter(|node| node.zone == *zone);
-                in_zone.find_map(|node| node.labels.get(ZONE_ID_LABEL)).map(Cow::from)
+                let observed = in_zone.find_map(|node| node.labels.get(ZONE_ID_LABEL));
+                // Nodes have the label since 1.30 (its EKS release notes). The zone's name stands for an unknown ID.
+                observed.or((is_pool || cluster.version.minor >= 30).then_some(zone)).map(Cow::from)
             }
             "eks.amazonaws.com/nodegroup" if group.managed => Some(group.name.as_str().into()),
             "eks.amazonaws.com/capacityType" if group.managed => Some(offering.capacity_type().into()),

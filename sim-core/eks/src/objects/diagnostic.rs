@@ -96,6 +96,7 @@ impl Diagnostic {
             // The scope of a verdict has a released list of its own for these.
             Effect::Unjudged if self.kind == DiagnosticKind::Unrendered => return None,
             Effect::Unjudged => (DefectKind::NotJudged, Severity::Open),
+            Effect::Risk if self.kind == DiagnosticKind::FailedScaler => (DefectKind::CannotWork, Severity::Named),
             Effect::Risk | Effect::Note => return None,
         };
         let defect =
@@ -109,6 +110,12 @@ impl Defect {
     #[doc(hidden)]
     pub fn is_of_diagnostic(&self) -> bool {
         matches!(self.kind, DefectKind::CannotWork | DefectKind::NotJudged)
+    }
+
+    /// Returns whether this was written from a diagnostic of `kind`.
+    #[doc(hidden)]
+    pub fn is_of(&self, kind: DiagnosticKind) -> bool {
+        self.is_of_diagnostic() && self.reason == kind.name()
     }
 
     /// Returns whether this and a note of a stored record were written from the same diagnostic.

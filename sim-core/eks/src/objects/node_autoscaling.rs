@@ -201,6 +201,9 @@ pub struct NodePoolSettings {
     /// Whether the EC2NodeClass selects no subnet. The NodePool is then not Ready, and launches no nodes.
     #[serde(skip_serializing_if = "is_default")]
     pub lacks_subnets: bool,
+    /// Whether the status of the pool or its node class says that it launches nothing.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_not_ready: bool,
     /// The limit on the total memory of the pool's nodes (`limits.memory`), in MiB.
     #[serde(skip_serializing_if = "is_default")]
     pub memory_limit_mib: Option<u64>,

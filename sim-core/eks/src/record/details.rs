@@ -100,6 +100,9 @@ pub struct Details {
     /// The workloads, as `namespace/name`, whose pods keep node maintenance from ever finishing.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub drain_blockers: Vec<String>,
+    /// The clients that a route, a rule or a stale DNS record keeps from the API at the end, whatever a fault does.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub clients_without_access: Vec<String>,
     /// The index of each workload whose rollout was in progress at the end of the run, with the start of the rollout.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unfinished_rollouts: Vec<(usize, SimTime)>,

@@ -71,6 +71,11 @@ impl HarmKind {
         HarmKind::ALL.into_iter().find(|harm| harm.metric() == metric)
     }
 
+    /// Returns whether a metric counts a harm other than an outage. Every run is judged on these, and nearly all are 0.
+    pub fn is_rare(metric: &str) -> bool {
+        HarmKind::of_metric(metric).is_some_and(|harm| harm != HarmKind::Outage)
+    }
+
     /// Returns the harm that an event is.
     pub fn of_event(event: &TimelineEvent) -> Option<HarmKind> {
         match Consequence::of(event.event_kind()?) {

@@ -34,4 +34,6 @@ pub enum StrandingReason {
     },
     /// The nodes in the zone of the pod's volume have no free capacity for the pod.
     FullZone(ZoneId),
+    /// The pod of a Job fits no node, and none is launched for it.
+    NoNode,
 }

@@ -127,10 +127,10 @@ impl BlockReason {
                 "use a host in the VPC, or connect this network to the VPC (VPN, Direct Connect or peering)".to_owned()
             }
             BlockReason::NoRuleInbound { groups, source, port } => {
-                format!("add an inbound rule to {groups}: TCP {port} from {source}")
+                format!("add an inbound rule to {groups}: {} from {source}", show_port(*port))
             }
             BlockReason::NoRuleOutbound { groups, to, port } => {
-                format!("add an outbound rule to {groups}: TCP {port} to {to}")
+                format!("add an outbound rule to {groups}: {} to {to}", show_port(*port))
             }
             BlockReason::Dead { what } => format!("wait for {what} to recover"),
         }
@@ -151,12 +151,19 @@ impl fmt::Display for BlockReason {
             BlockReason::NoRoute { subnet, to } => write!(f, "{subnet} has no route to {to}"),
             BlockReason::NotRoutable { from } => write!(f, "private IP addresses are not routable from {from}"),
             BlockReason::NoRuleInbound { groups, source, port } => {
-                write!(f, "no inbound rule of {groups} allows TCP {port} from {source}")
+                write!(f, "no inbound rule of {groups} allows {} from {source}", show_port(*port))
             }
             BlockReason::NoRuleOutbound { groups, to, port } => {
-                write!(f, "no outbound rule of {groups} allows TCP {port} to {to}")
+                write!(f, "no outbound rule of {groups} allows {} to {to}", show_port(*port))
             }
             BlockReason::Dead { what } => write!(f, "{what} is unreachable"),
         }
     }
+}
+
+/// The port of DNS. It stands for UDP, which lookups use, and any other port for TCP.
+pub const DNS_PORT: u16 = 53;
+
+fn show_port(port: u16) -> String {
+    format!("{} {port}", if port == DNS_PORT { "UDP and TCP" } else { "TCP" })
 }

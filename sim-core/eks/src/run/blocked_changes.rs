@@ -21,7 +21,11 @@ pub(super) fn add_metrics(model: &Model, record: &mut DetailedRecord, end: SimTi
             HarmKind::DeadlockedRollout => deadlocked_rollouts(model, record, end) + details.rejected_releases.len(),
             HarmKind::StrandedPods => details.stranded_pods.iter().map(|stranded| stranded.pods as usize).sum(),
             HarmKind::BlockedDrain => details.drain_blockers.len(),
-            HarmKind::LockedOutClient => record.places.iter().filter(|client| is_locked_out(model, client)).count(),
+            HarmKind::LockedOutClient => record
+                .places
+                .iter()
+                .filter(|it| details.clients_without_access.contains(&it.name) && is_locked_out(model, it))
+                .count(),
             HarmKind::FailedNodeGroupUpdate
             | HarmKind::FailedLookups
             | HarmKind::FailedJob

@@ -41,6 +41,8 @@ pub enum NoteTopic<'n> {
     Version,
     /// No file describes the NAT gateways.
     AssumedNat,
+    /// No file says whether zonal autoshift is on.
+    AssumedAutoshift,
     /// Something about the traffic is guessed.
     AssumedTraffic(TrafficGuess),
     /// Addresses in the workloads' settings lead to nothing in the input.
@@ -85,6 +87,8 @@ impl<'n> NoteTopic<'n> {
     pub const BROKEN_REFERENCE_FIELD: &'static str = "broken reference";
     /// The `field` of [`NoteTopic::AssumedNat`].
     pub const NAT_FIELD: &'static str = "network.nat";
+    /// The `field` of [`NoteTopic::AssumedAutoshift`], which is the name of the parameter.
+    pub const AUTOSHIFT_FIELD: &'static str = "zonal_shift.autoshift";
     /// The start of the `field` of [`NoteTopic::Fit`].
     pub const FIT_FIELD_PREFIX: &'static str = "measured.";
 
@@ -111,6 +115,7 @@ impl<'n> NoteTopic<'n> {
             "answers_after" => Self::StartupTime,
             "version" if note.place.is_empty() => Self::SupportPeriod,
             Self::NAT_FIELD | "network" if is_warning => Self::AssumedNat,
+            Self::AUTOSHIFT_FIELD => Self::AssumedAutoshift,
             "traffic" => Self::AssumedTraffic(TrafficGuess::Load),
             "entry" => Self::AssumedTraffic(TrafficGuess::Entry),
             "calls" => Self::AssumedTraffic(TrafficGuess::Calls),

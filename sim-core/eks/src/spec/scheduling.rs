@@ -200,8 +200,9 @@ impl<'m> WorkloadSpec<'m> {
     /// `pkg/addons/default/assets/coredns-1.35.json`.
     pub(crate) fn coredns_default_spread(&self) -> Option<SpreadSpec<'m>> {
         let deployment = self.planned_workload()?;
+        // A manifest has labels, and a file and line.
         let is_built_in = (&*deployment.namespace, &*deployment.name) == ("kube-system", "coredns")
-            && self.labels().is_empty()
+            && (self.labels().is_empty() || !self.object().source.contains(':'))
             && self.pod_template().scheduling.topology_spread.is_empty();
         let (pods, source) = (PodMatcher::Workload(self.index), SpreadSource::CoreDnsDefault);
         is_built_in.then_some(SpreadSpec {

@@ -8,6 +8,7 @@ use crate::studies::shared::cluster_incidents::{Kind, Scope};
 use crate::studies::shared::fixes::derivation::{RunHarm, Symptom, Testbed, Witness};
 use crate::studies::shared::impact::Impact;
 use reports::diagnosis::Cause;
+use reports::internal::audit::Harm;
 use scenarios::internal::{ReplicaSafety, keeps_data};
 use sim_eks::Model;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
@@ -122,4 +123,5 @@ fn is_fixable(finding: &Finding, survey: &Survey) -> bool {
     (finding.decides() || finding.counts && !finding.is_isolated)
         && !is_lone_store
         && !finding.impact.cause.id.kind.is_observed()
+        && finding.impact.harm != Harm::Defect
 }

@@ -6,15 +6,14 @@ use crate::studies::audit::findings::Finding;
 use crate::studies::audit::schedule::PlannedRun;
 use crate::studies::audit::survey::{Cluster, Simulator, Survey};
 use crate::studies::shared::cluster_incidents::{Event, groups_with_nodes, rollout_of, running_workloads};
+use crate::studies::shared::cron_jobs::make_due;
 use crate::studies::shared::impact::{Impact, source_of};
 use crate::studies::shared::remedies::Evictor;
 use crate::studies::shared::root_cause::RootCause;
-use crate::studies::shared::settings::quote_path_segment;
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
 use sim_eks::Model;
 use sim_eks::internal::DiagnosticKind;
-use sim_eks::internal::NoteTopic;
 use sim_eks::internal::disruptions_allowed;
 use sim_eks::plan::RouteTarget;
 use sim_eks::spec::Spec;
@@ -22,7 +21,13 @@ use sim_kernel::internal::SortedSet;
 
 pub(super) fn findings(survey: &Survey, simulator: &Simulator<'_>) -> Vec<Finding> {
     let without_probe = running_workloads(&survey.cluster.model).filter_map(|it| missing_readiness_probe(survey, it));
-    shared_nat_gateway(survey).into_iter().chain(evictable_work(survey, simulator)).chain(without_probe).collect()
+    let returning = running_workloads(&survey.cluster.model).filter_map(|it| tolerated_cordon(survey, it));
+    shared_nat_gateway(survey)
+        .into_iter()
+        .chain(evictable_work(survey, simulator))
+        .chain(without_probe)
+        .chain(returning)
+        .collect()
 }
 
 /// Finds a NAT gateway through which the nodes of another zone reach the internet. An assumed one has its own warning.
@@ -58,8 +63,7 @@ fn evictable_work(survey: &Survey, simulator: &Simulator<'_>) -> Vec<Finding> {
     let cluster = &survey.cluster;
     // A CronJob has pods in the model only if it is due during the run.
     let cron_jobs = cluster.model.objects.cron_jobs_without_retries.iter();
-    let sets: Vec<String> =
-        cron_jobs.map(|name| format!("jobs.{}.schedule=*/15 * * * *", quote_path_segment(name))).collect();
+    let sets: Vec<String> = cron_jobs.map(|name| make_due(name)).collect();
     let with_all = (!sets.is_empty()).then(|| cluster.with_incident(&simulator.source, &sets).ok()).flatten();
     let fitting = with_all.as_ref().map(sim_eks::fitting_groups);
     let (model, fitting) = with_all.as_ref().zip(fitting.as_ref()).unwrap_or((&cluster.model, &cluster.fitting_groups));
@@ -115,4 +119,32 @@ fn missing_readiness_probe(survey: &Survey, workload: usize) -> Option<Finding> 
     let mut run = PlannedRun::first_of(Event::Rollout, &survey.cluster);
     run.sets.insert(0, rollout_of(model, workload));
     Some(named(survey, Impact::without_downtime(service.name.clone(), Harm::EarlyRequests, cause), run, 1.0, None))
+}
+
+/// Finds a workload whose evicted pods may return to the node that an update drains. Source: the EKS user guide,
+/// "Understand each phase of node updates", on PodEvictionFailure. The simulated scheduler never chooses that node.
+fn tolerated_cordon(survey: &Survey, workload: usize) -> Option<Finding> {
+    let Cluster { model, fitting_groups, .. } = &survey.cluster;
+    let (planned, spec) = (&model.deployments[workload], Spec::of(model).workload(workload));
+    let tolerates = planned
+        .tolerations
+        .iter()
+        .any(|it| it.key.is_none() && it.effect.is_none_or(|effect| effect == sim_eks::plan::TaintEffect::NoSchedule));
+    let is_managed = fitting_groups[workload].iter().any(|group| model.cluster.node_groups[*group].managed);
+    if !tolerates
+        || !is_managed
+        || spec.serves_daemon_set()
+        || spec.has_bare_pods()
+        || model.cluster.fargate_profile_of(planned).is_some()
+    {
+        return None;
+    }
+    let name = model.workload_full_name(workload);
+    let text = format!(
+        "{name} tolerates every taint, so its pods can return to a cordoned node until a node upgrade fails with PodEvictionFailure"
+    );
+    let cause = RootCause::new(Cause::ToleratesCordon, Subject::Workload(name.clone()), text);
+    let cause = RootCause { source: source_of(model, &name, Some(workload)), ..cause };
+    let run = PlannedRun::first_of(Event::NodeUpgrade, &survey.cluster);
+    Some(named(survey, Impact::without_downtime(name, Harm::BlockedOperation, cause), run, 1.0, None))
 }

@@ -39,6 +39,9 @@ pub(super) fn for_limit(cluster: &GrowingCluster, limit: &Limit, usage: &Usage, 
     let need = usage.needed.max(by_runs).max(usage.capacity);
     let amount = (need * MARGIN).ceil().max(usage.capacity + 1.0) as u64;
     let (text, set) = match kind {
+        // A higher maximum does nothing for a scaler or a group that cannot act.
+        Kind::Hpa(workload) if model.has_failed_hpa(workload) => return None,
+        Kind::NodeGroup(group) if is_unhealthy(model, group) => return None,
         Kind::NodeGroup(first) => return enlarge_pool(cluster, first, need, amount),
         Kind::Subnet => return Some(vec![save_or_add_addresses(model, amount)?]),
         Kind::Platform(limit) => return Some(vec![raise_quota(limit, amount)?]),
@@ -183,4 +186,12 @@ fn enlarge_pods(model: &Model, load: &Margin, ratio: f64) -> Option<(String, Str
         _ => return None,
     };
     Some((text, workload_setting(model, workload, &setting)))
+}
+
+fn is_unhealthy(model: &Model, group: usize) -> bool {
+    let mut unhealthy =
+        model.diagnostics.iter().filter(|it| it.kind == sim_eks::internal::DiagnosticKind::UnhealthyStatus);
+    let objects =
+        ["node group", "Auto Scaling group"].map(|noun| format!("{noun} {}", model.cluster.class_name(group)));
+    unhealthy.any(|it| objects.contains(&it.object))
 }

@@ -51,7 +51,7 @@ pub(super) const PRIVATE_ACCESS: RemedyKind = RemedyKind {
     },
 };
 
-pub(crate) fn declared_clients(model: &Model) -> impl Iterator<Item = &Client> {
+fn declared_clients(model: &Model) -> impl Iterator<Item = &Client> {
     model.clients.iter().filter(move |client| !Spec::of(model).is_assumed_client(client) && !is_stand_in_client(client))
 }
 

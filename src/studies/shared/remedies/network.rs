@@ -53,18 +53,15 @@ pub(super) const ZONAL_AUTOSHIFT: RemedyKind = RemedyKind {
     compute_edits: |target| {
         let model = target.model;
         let is_impaired = impairs_zone_network(model);
-        vec![Edit::for_cluster((is_impaired && !model.cluster.zonal_shift).then_some("cluster.zonal_shift=true"))]
+        vec![Edit::for_cluster(if is_impaired { autoshift_settings(model) } else { Vec::new() })]
     },
 };
 
 pub(super) const ZONAL_SHIFT_IN_KARPENTER: RemedyKind = RemedyKind {
     title: "enable zonal autoshift, and zonal shift in Karpenter 1.12 or later",
     compute_edits: |target| {
-        let settings = [
-            (target.model.cluster.zonal_shift, "cluster.zonal_shift=true"),
-            (target.model.parameters.karpenter.zonal_shift, "karpenter.zonal_shift=true"),
-        ];
-        vec![Edit::for_cluster(settings.into_iter().filter(|(is_set, _)| !is_set).map(|(_, set)| set))]
+        let of_karpenter = (!target.model.parameters.karpenter.zonal_shift).then_some("karpenter.zonal_shift=true");
+        vec![Edit::for_cluster(autoshift_settings(target.model).into_iter().chain(of_karpenter))]
     },
     ..ZONAL_AUTOSHIFT
 };
@@ -280,4 +277,12 @@ fn faster_reconnection_settings(dependency: &Dependency) -> Vec<&'static str> {
     let timeout = (dependency.client_dead_after > Dependency::CLIENT_DEAD_AFTER).then_some("client_dead_after=10s");
     let cache = (dependency.client_dns_cache.as_secs_f64() > 0.0).then_some("client_dns_cache=0s");
     timeout.into_iter().chain(cache).collect()
+}
+
+fn autoshift_settings(model: &Model) -> Vec<&'static str> {
+    match (model.cluster.zonal_shift, model.parameters.zonal_shift.autoshift) {
+        (true, true) => Vec::new(),
+        (true, false) => vec!["zonal_shift.autoshift=true"],
+        (false, _) => vec!["cluster.zonal_shift=true", "zonal_shift.autoshift=true"],
+    }
 }

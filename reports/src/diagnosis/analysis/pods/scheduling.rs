@@ -250,6 +250,9 @@ fn explain_unscalable_node_group(run: &IndexedRun<'_>, workload: usize, group: u
     if settings.pools.get(name).is_some_and(|pool| pool.lacks_subnets) {
         return Some(format!("NodePool {name} launches nothing, because its node class selects no subnet"));
     }
+    if settings.pools.get(name).is_some_and(|pool| pool.is_not_ready) {
+        return Some(format!("NodePool {name} launches nothing, because it or its node class is not Ready"));
+    }
     let discovery = settings.groups.get(name)?;
     if discovery.is_undiscovered {
         return Some(format!(

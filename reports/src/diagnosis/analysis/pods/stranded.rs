@@ -41,6 +41,7 @@ fn cause_of(run: &IndexedRun<'_>, stranded: &StrandedPods) -> Part {
             let detail = format!("in one run, the volume is in {}", run.zone_name(zone));
             run.workload_part(workload, Stage::Scheduling, Cause::NoSpareCapacity, text).with_detail(detail)
         }
+        StrandingReason::NoNode => return cause_of_job(run, workload),
         _ => unmanaged::low_priority_cause(run, workload),
     };
     let kind =
@@ -65,4 +66,30 @@ fn explain_empty_zone(run: &IndexedRun<'_>, zone: ZoneId, node_group: usize) -> 
         () => format!("node group {name} does not keep a node in each of its zones"),
     };
     (name.clone(), reason)
+}
+
+/// Explains why a Job never gets a node. The Jobs of a CronJob share its name, so that they have one cause.
+fn cause_of_job(run: &IndexedRun<'_>, workload: usize) -> Part {
+    let name = run.spec().workload(workload).declared_name();
+    let waits = run
+        .all_pod_waits()
+        .into_iter()
+        .filter(|it| run.spec().workload(it.workload).declared_name() == name)
+        .min_by_key(|it| it.workload);
+    let span = waits.and_then(|all| PhaseSpan::all_of_wait(all, all.waits.first()?).last());
+    let diagnosed =
+        span.and_then(|span| super::phases::diagnose_phase(run, &span).into_iter().find(|it| !it.is_ordinary));
+    let mut part = diagnosed.unwrap_or_else(|| {
+        run.workload_part(
+            workload,
+            Stage::Scheduling,
+            Cause::NoSpareCapacity,
+            format!("no node can run the pods of {name}"),
+        )
+    });
+    if matches!(part.subject, Subject::Workload(_)) {
+        part.subject = Subject::Workload(name.clone());
+    }
+    (part.workload, part.amount) = (Some(name), 1.0);
+    part
 }

@@ -3,9 +3,7 @@
 //!
 //! Source: the ElastiCache API reference, data types ReplicationGroup, NodeGroup, CacheCluster and ServerlessCache.
 
-use super::{
-    DependencyCandidate, Object, distinct_zones, is_out_of_service, non_blank_text, read_host_names, read_zone,
-};
+use super::{DependencyCandidate, Object, distinct_zones, non_blank_text, read_host_names, read_zone};
 use crate::tables::diagnostics::Diagnostics;
 use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::DependencyKind;
@@ -36,7 +34,7 @@ impl ElastiCache {
         let name = non_blank_text(item, &["ReplicationGroupId"])?;
         let mut base = DependencyCandidate::new(item.line(), &name, DependencyKind::Elasticache);
         base.hosts = read_host_names(item, &[&["ConfigurationEndpoint", "Address"]]);
-        base.is_imported_only_if_called = is_out_of_service(item.text(&["Status"]));
+        base.read_status(item, "Status");
         let has_automatic_failover = item.text(&["AutomaticFailover"]) == Some("enabled");
         let shards: Vec<Object<'_>> = item.items(&["NodeGroups"]).collect();
         let mut all = Vec::new();
@@ -55,7 +53,7 @@ impl ElastiCache {
         let mut base = DependencyCandidate::new(item.line(), &name, DependencyKind::Elasticache);
         base.primary_zone = read_zone(item, "PreferredAvailabilityZone");
         base.hosts = read_host_names(item, &[&["ConfigurationEndpoint", "Address"]]);
-        base.is_imported_only_if_called = is_out_of_service(item.text(&["CacheClusterStatus"]));
+        base.read_status(item, "CacheClusterStatus");
         // The response lists the nodes only if the command was run with `--show-cache-node-info`.
         let listed: Vec<Object<'_>> = item.items(&["CacheNodes"]).collect();
         let count =

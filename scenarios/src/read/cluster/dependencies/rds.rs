@@ -2,9 +2,7 @@
 //!
 //! Source: the RDS API reference, data types DBInstance, DBCluster and DBClusterMember.
 
-use super::{
-    DependencyCandidate, Object, distinct_zones, is_out_of_service, non_blank_text, read_host_names, read_zone,
-};
+use super::{DependencyCandidate, Object, distinct_zones, non_blank_text, read_host_names, read_zone};
 use sim_eks::objects::DependencyKind;
 use sim_kernel::internal::{CompactSort, SortedMap};
 
@@ -49,7 +47,7 @@ impl Rds {
         );
         candidate.hosts = read_host_names(item, &[&["Endpoint", "Address"], &["ListenerEndpoint", "Address"]]);
         candidate.vpc = non_blank_text(item, &["DBSubnetGroup", "VpcId"]);
-        candidate.is_imported_only_if_called = is_out_of_service(item.text(&["DBInstanceStatus"]));
+        candidate.read_status(item, "DBInstanceStatus");
         let cluster = non_blank_text(item, &["DBClusterIdentifier"]).map(|cluster| (cluster, kind_of_cluster(item)));
         self.instances.insert(name, DbInstance { candidate, cluster });
         Some(())
@@ -71,7 +69,8 @@ impl Rds {
         };
         let mut members: Vec<_> = item.items(&["DBClusterMembers"]).filter_map(member).collect();
         members.compact_sort();
-        candidate.is_imported_only_if_called = is_out_of_service(item.text(&["Status"])) || members.is_empty();
+        candidate.read_status(item, "Status");
+        candidate.is_imported_only_if_called |= members.is_empty();
         let has_writer = members.first().is_some_and(|(is_reader, ..)| !is_reader);
         let (members, is_multi_az) = (members.into_iter().map(|(.., name)| name).collect(), item.boolean(&["MultiAZ"]));
         self.clusters

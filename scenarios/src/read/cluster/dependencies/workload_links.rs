@@ -67,6 +67,16 @@ impl DependencyCandidates {
         }
         let called: SortedSet<usize> =
             hosts.iter().filter_map(|used| by_host.get(used.host.as_str())).flatten().copied().collect();
+        for DependencyCandidate { line, name, failure, .. } in called.iter().map(|index| &self.all[*index]) {
+            if let Some(failure) = failure {
+                diagnostics.warn(
+                    failure.kind,
+                    *line,
+                    format!("database {name}"),
+                    format!("its status is {}, and a workload has its address", failure.state),
+                );
+            }
+        }
         let names = self.select_and_name_dependencies(&called, scenario, diagnostics);
         let is_cache =
             |index: &&usize| matches!(self.all[**index].kind, DependencyKind::Elasticache | DependencyKind::Regional);

@@ -107,7 +107,7 @@ impl NatGateways {
                 guesses.into_iter().collect::<Vec<_>>().join(". "),
             );
         }
-        warn_of_isolated_subnets(network, used, diagnostics);
+
         let is_unknown = |id: &&String| network.default_routes[*id] == DefaultRoute::Unknown;
         gateways.are_all_routes_known =
             !subnets.is_empty() && !resources.route_tables.is_empty() && !used.iter().any(is_unknown);
@@ -195,22 +195,6 @@ impl NatGateways {
             table
         };
         network.set_table_list("nat_gateways", line, self.by_name.iter().map(table));
-    }
-}
-
-/// Warns about node subnets that have neither a working default route nor a VPC endpoint for ECR. This happens, for
-/// example, after a NAT gateway is deleted.
-fn warn_of_isolated_subnets(network: &Network, used: &SortedSet<&String>, diagnostics: &mut Diagnostics) {
-    if network.resources.has_ecr_endpoint() {
-        return;
-    }
-    let isolated: Vec<&String> =
-        used.iter().copied().filter(|id| network.default_routes[*id] == DefaultRoute::Blackhole).collect();
-    if let Some(first) = isolated.first() {
-        let line = network.resources.subnets[*first].line;
-        let text =
-            format!("the nodes in {} have no working default route and no VPC endpoint for ECR", join_names(&isolated));
-        diagnostics.warn(DiagnosticKind::ClosedPath, line, "subnets", text);
     }
 }
 

@@ -8,6 +8,7 @@ use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Node};
 use sim_eks::internal::DiagnosticKind;
 use sim_eks::plan::AwsService;
+use sim_kernel::internal::SortedMap;
 use sim_kernel::internal::SortedSet;
 
 /// Writes the scenario key `vpc_endpoints`. It lists each AWS service that every private subnet in `node_subnets` can reach
@@ -52,4 +53,23 @@ pub(super) fn write_vpc_endpoints(
         diagnostics.warn(DiagnosticKind::UnsimulatedHarm, line, "VPC endpoints", text);
     }
     network.set("vpc_endpoints", line, Node::List(services));
+}
+
+/// Returns the services behind each security group. A service is left out if one of its endpoints has a group that is
+/// not in the input, or has none, as a gateway endpoint does.
+pub(super) fn services_by_security_group(resources: &Resources) -> SortedMap<&String, Vec<String>> {
+    let mut services: SortedMap<&String, Vec<String>> = SortedMap::new();
+    for service in AwsService::ALL.map(AwsService::name) {
+        let all = resources.endpoints.iter().flat_map(SortedMap::values);
+        let usable = Vec::from_iter(all.filter(|it| it.service == service && it.is_usable));
+        let groups: SortedSet<&String> = usable.iter().flat_map(|it| &it.security_groups).collect();
+        if usable.iter().all(|it| !it.security_groups.is_empty())
+            && groups.iter().all(|id| resources.security_groups.contains_key(*id))
+        {
+            for id in groups {
+                services.entry(id).or_default().push(service.to_owned());
+            }
+        }
+    }
+    services
 }

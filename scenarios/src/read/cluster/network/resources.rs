@@ -76,6 +76,7 @@ pub(super) struct VpcEndpoint {
     pub route_tables: Option<Vec<String>>,
     /// The subnets of an interface endpoint.
     pub subnets: Vec<String>,
+    pub security_groups: Vec<String>,
 }
 
 /// The top-level keys of the supported responses.
@@ -269,6 +270,7 @@ impl VpcEndpoint {
             is_usable: is_available && (is_gateway || item.boolean(&["PrivateDnsEnabled"]) != Some(false)),
             route_tables: is_gateway.then(|| item.text_list(&["RouteTableIds"])),
             subnets: item.text_list(&["SubnetIds"]),
+            security_groups: item.items(&["Groups"]).filter_map(|it| non_empty_string(it, "GroupId")).collect(),
         }
     }
 }

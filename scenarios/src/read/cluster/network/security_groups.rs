@@ -21,14 +21,14 @@ pub(super) struct SecurityGroup {
     outbound: Option<Vec<Rule>>,
 }
 
-/// A security group rule for TCP with a single source or destination. Only TCP is simulated.
-#[derive(Debug)]
+/// A security group rule for TCP with a single source or destination. Port 53 stands for UDP.
+#[derive(Clone, Debug)]
 struct Rule {
     port_range: (u64, u64),
     peer: Peer,
 }
 
-#[derive(Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 enum Peer {
     Cidr(IpNet),
     Group(String),
@@ -40,7 +40,7 @@ const ALL_PORTS: (u64, u64) = (0, 65_535);
 
 impl SecurityGroup {
     pub fn read(item: Object<'_>) -> SecurityGroup {
-        let rules = |key: &str| item.items(&[key]).flat_map(rules_of_permission).collect();
+        let rules = |key: &str| read_rules(item, key);
         SecurityGroup {
             line: item.line(),
             vpc: non_empty_string(item, "VpcId"),
@@ -54,12 +54,40 @@ impl SecurityGroup {
     }
 }
 
-fn rules_of_permission(permission: Object<'_>) -> Vec<Rule> {
+/// Reads the rules for TCP, with those for UDP in their place on the port of DNS.
+fn read_rules(group: Object<'_>, key: &str) -> Vec<Rule> {
+    const DNS: u64 = sim_eks::internal::DNS_PORT as u64;
+    let has_dns = |rule: &Rule| (rule.port_range.0..=rule.port_range.1).contains(&DNS);
+    let of_udp =
+        Vec::from_iter(group.items(&[key]).flat_map(|it| rules_of_permission(it, ["udp", "17"])).filter(has_dns));
+    let mut rules = Vec::new();
+    for rule in group.items(&[key]).flat_map(|it| rules_of_permission(it, ["tcp", "6"])) {
+        if has_dns(&rule) && of_udp.iter().all(|it| it.peer != rule.peer) {
+            let around = [(rule.port_range.0, DNS - 1), (DNS + 1, rule.port_range.1)];
+            rules.extend(
+                around
+                    .into_iter()
+                    .filter(|(from, to)| from <= to)
+                    .map(|port_range| Rule { port_range, ..rule.clone() }),
+            );
+        } else {
+            rules.push(rule);
+        }
+    }
+    for rule in of_udp {
+        if !rules.iter().any(|it| has_dns(it) && it.peer == rule.peer) {
+            rules.push(Rule { port_range: (DNS, DNS), ..rule });
+        }
+    }
+    rules
+}
+
+fn rules_of_permission(permission: Object<'_>, protocol_names: [&str; 2]) -> Vec<Rule> {
     let port = |key: &str| permission.unsigned_integer(&[key]).map(|port| port.min(ALL_PORTS.1));
     let protocol = permission.get(&["IpProtocol"]).map(|protocol| protocol.node.as_string());
     let ports = match protocol.as_deref() {
         Some("-1") => ALL_PORTS,
-        Some("tcp" | "6") => port("FromPort").zip(port("ToPort")).unwrap_or(ALL_PORTS),
+        Some(name) if protocol_names.contains(&name) => port("FromPort").zip(port("ToPort")).unwrap_or(ALL_PORTS),
         _ => return Vec::new(),
     };
     let ranges = |list: &'static str, key: &'static str| {
@@ -99,10 +127,11 @@ impl Rule {
     }
 }
 
-/// Returns the `network.security_groups` tables.
+/// Returns the `network.security_groups` tables, and writes `assumed_members` to the `network` table.
 pub(super) fn security_group_tables(
     network: &Network,
     eks: &EksResponses,
+    network_table: &mut Table,
     diagnostics: &mut Diagnostics,
 ) -> Vec<Table> {
     let groups = &network.resources.security_groups;
@@ -117,9 +146,13 @@ pub(super) fn security_group_tables(
         return Vec::new();
     };
     let additional: Vec<&String> = cluster.additional_security_groups.iter().filter(|id| *id != primary).collect();
-    let attached = node_sources_by_security_group(network, eks, primary, &additional, diagnostics);
-    let mut referenced: Vec<&String> =
-        [primary].into_iter().chain(additional.iter().copied()).chain(attached.keys().copied()).collect();
+    let attached = node_sources_by_security_group(network, eks, primary, &additional, network_table, diagnostics);
+    let of_endpoints = super::endpoints::services_by_security_group(&network.resources);
+    let mut referenced: Vec<&String> = [primary]
+        .into_iter()
+        .chain(additional.iter().copied())
+        .chain(attached.keys().chain(of_endpoints.keys()).copied())
+        .collect();
     let (mut tables, mut seen) = (Vec::new(), SortedSet::new());
     while let Some(id) = referenced.iter().copied().find(|id| !seen.contains(id)) {
         seen.insert(id);
@@ -136,6 +169,10 @@ pub(super) fn security_group_tables(
         }
         for (key, name) in attached.get(id).into_iter().flatten().map(NodeSource::scenario_key_and_name) {
             table.append_to_text_list(key, line, name);
+        }
+        table.set_text_list("vpc_endpoints", line, of_endpoints.get(&id).into_iter().flatten().cloned());
+        if group.is_none_or(|it| it.inbound.iter().any(|rule| rule.peer == Peer::PrefixList)) {
+            table.set_flag("incomplete", line, true);
         }
         if let Some(group) = group {
             write_rules(group, &mut table, diagnostics);
@@ -180,6 +217,7 @@ fn node_sources_by_security_group<'n>(
     eks: &'n EksResponses,
     primary: &'n String,
     additional: &[&'n String],
+    network_table: &mut Table,
     diagnostics: &mut Diagnostics,
 ) -> SortedMap<&'n String, Vec<NodeSource>> {
     let groups = &network.resources.security_groups;
@@ -212,6 +250,7 @@ fn node_sources_by_security_group<'n>(
         source_groups.into_iter().for_each(|id| attached.entry(id).or_default().push(source.clone()));
     }
     if !guessed.is_empty() {
+        network_table.set_text_list("assumed_members", groups[primary].line, guessed.clone());
         let text = format!(
             "the security groups of {} are unknown, so {} were assumed, which can reach the API server",
             join_names(guessed),

@@ -37,12 +37,7 @@ impl NodeClass {
                 "its userData reserves resources, which is ignored, so real nodes may fit fewer pods than simulated";
             diagnostics.warn(DiagnosticKind::PendingPods, line, format!("{kind} {name}"), text);
         }
-        if let Some(condition) = failed_condition(class) {
-            let text = format!(
-                "its status has {condition}=False, so it launches no nodes, but the simulation assumes that it is Ready"
-            );
-            diagnostics.warn(DiagnosticKind::UnsimulatedHarm, line, format!("{kind} {name}"), text);
-        }
+
         let terms = || class.items(&["spec", "amiSelectorTerms"]);
         NodeClass {
             line,
@@ -65,13 +60,6 @@ impl NodeClass {
             pool.set_flag("custom_ami", self.line, true);
         }
     }
-}
-
-/// Returns the type of a status condition that keeps a node class from being Ready, such as `SecurityGroupsReady`.
-/// `SubnetsReady` is left out, because missing subnets are simulated.
-fn failed_condition(class: Object<'_>) -> Option<&str> {
-    let failed = class.items(&["status", "conditions"]).filter(|it| it.text(&["status"]) == Some("False"));
-    failed.filter_map(|it| it.text(&["type"])).find(|name| !["Ready", "SubnetsReady"].contains(name))
 }
 
 /// Returns the size of the volume that the kubelet uses. That is the block device marked `rootVolume`, or else

@@ -47,7 +47,13 @@ fn read_trigger(trigger: FieldCursor<'_>) -> Option<HpaMetric> {
     let Some(amount) =
         amount.filter(|amount| !matches!(amount, MetricValue::Utilization(0) | MetricValue::AverageValue(0)))
     else {
-        trigger.reject("a trigger with a metricType and a metadata.value above 0");
+        // A value that is already rejected has its own message.
+        if ["metricType", "metadata.type", "metadata.value"]
+            .iter()
+            .all(|path| trigger.at(path).is_none_or(|it| it.node.problem().is_none()))
+        {
+            trigger.reject("a trigger with a metricType and a metadata.value above 0");
+        }
         return None;
     };
     let container = trigger.text("metadata.containerName").filter(|name| !name.is_empty()).map(str::to_owned);

@@ -39,7 +39,7 @@ const ISTIO_API_GROUPS: &[&str] = &["networking.istio.io"];
 const LOAD_BALANCER_API_GROUPS: &[&str] = &["elbv2.k8s.aws", "eks.amazonaws.com"];
 
 /// The kinds that describe entry points, with their API groups.
-const KINDS: [(&str, &[&str]); 16] = [
+const KINDS: [(&str, &[&str]); 17] = [
     ("Ingress", &["networking.k8s.io", "extensions"]),
     ("IngressClass", &["networking.k8s.io"]),
     ("IngressClassParams", LOAD_BALANCER_API_GROUPS),
@@ -51,6 +51,7 @@ const KINDS: [(&str, &[&str]); 16] = [
     ("TCPRoute", GATEWAY_API_GROUPS),
     ("TLSRoute", GATEWAY_API_GROUPS),
     ("UDPRoute", GATEWAY_API_GROUPS),
+    ("ReferenceGrant", GATEWAY_API_GROUPS),
     ("LoadBalancerConfiguration", &["gateway.k8s.aws"]),
     ("TargetGroupConfiguration", &["gateway.k8s.aws"]),
     ("EnvoyProxy", &["gateway.envoyproxy.io"]),
@@ -84,7 +85,9 @@ impl EntryPoints {
             "Gateway" if object.text("apiVersion").is_some_and(|version| version.starts_with(ISTIO_API_GROUPS[0])) => {
                 self.istio.import(kind, name, object);
             }
-            _ if kind.starts_with("Gateway") || kind.ends_with("Route") => self.gateway_api.import(kind, name, object),
+            _ if kind.starts_with("Gateway") || kind.ends_with("Route") || kind == "ReferenceGrant" => {
+                self.gateway_api.import(kind, name, object)
+            }
             _ => self.aws.import(kind, name, object),
         }
         true

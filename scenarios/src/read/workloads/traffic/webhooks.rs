@@ -324,7 +324,7 @@ impl TrafficImporter {
                 webhook.name
             );
             return if webhook.fails_closed {
-                buffered.warn(DiagnosticKind::Assumption, line, text)
+                buffered.warn(DiagnosticKind::BlockingWebhook, line, text)
             } else {
                 buffered.note_assumption(line, text)
             };

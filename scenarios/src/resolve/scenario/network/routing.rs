@@ -1,16 +1,6 @@
-//! Reachability of the internet and of AWS services from a subnet.
+//! Reachability of the internet from a subnet.
 
-use sim_eks::plan::{AwsService, Network, RouteTarget, Subnet};
-
-/// Whether pods in any of these subnets reach an AWS service, through a VPC endpoint or the internet.
-pub(crate) fn can_reach_aws_service(
-    vpc: &Network,
-    subnets: impl IntoIterator<Item = usize>,
-    service: AwsService,
-) -> bool {
-    vpc.vpc_endpoints.contains(&service)
-        || subnets.into_iter().any(|subnet| default_route(&vpc.subnets[subnet]).is_some())
-}
+use sim_eks::plan::{RouteTarget, Subnet};
 
 /// Returns the target of a subnet's default IPv4 route.
 pub(crate) fn default_route(subnet: &Subnet) -> Option<RouteTarget> {

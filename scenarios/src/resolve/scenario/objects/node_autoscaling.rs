@@ -65,6 +65,7 @@ pub(super) fn resolve(file: &Fields, _workloads: &[WorkloadTable<'_>], model: &m
         let Some(name) = fields.text("name") else { continue };
         let Some(index) = model.cluster.node_groups.iter().position(|group| group.name == *name) else { continue };
         let mut settings = NodePoolSettings::default();
+        settings.is_not_ready = fields.flag("ready") == Some(&false);
         settings.lacks_subnets = fields.flag("has_subnets") == Some(&false);
         settings.memory_limit_mib = fields.count("memory_limit").copied();
         settings.node_limit = fields.count("node_limit").copied();

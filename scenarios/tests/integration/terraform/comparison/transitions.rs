@@ -113,7 +113,11 @@ fn endpoint_access_change_starts_from_the_old_mode() {
             assert!(model.cluster.network.access.public && model.steps.len() == 1);
             assert_eq!(single_transition(comparison).title, "the API endpoint becomes private only");
             assert!(
-                single_transition(comparison).sets(TransitionVariant::Planned).concat().contains("api.availability.ci")
+                !single_transition(comparison)
+                    .sets(TransitionVariant::Planned)
+                    .concat()
+                    .contains("api.availability.ci"),
+                "no client is declared"
             );
         },
     );

@@ -5,6 +5,7 @@
 //! A [`SiteId`] identifies a set of hosts with the same routes and security groups, such as the nodes of a node group
 //! in one zone.
 
+use super::needed_flows::{NeededFlow, Purpose};
 use crate::engine::network::api_endpoint_dns::{Address, AddressOwner, Addresses};
 use crate::engine::network::path_failure::PathFailure;
 use crate::engine::network::view::NetworkView;
@@ -13,12 +14,10 @@ use crate::engine::network::zones::Origin;
 use crate::fault;
 use crate::ids::ApiServerId;
 use crate::plan::{AwsService, Family, Network, ZoneId};
+use crate::record::trace::DNS_PORT;
 use crate::record::trace::{BlockReason, Hop, NO_NAMES, Trace};
 use crate::record::{EndpointPath, Flow, InterfaceRecord, NetworkSnapshot, NodeGroupInZone, Path};
 use sim_kernel::{SimDuration, SimTime};
-
-/// The port on which pod-to-pod connectivity is checked. DNS is chosen because every pod needs it.
-const DNS_PORT: u16 = 53;
 
 /// The maximum number of (node group, zone) pairs for which a network snapshot lists paths.
 const MAX_NODE_HOST_SETS: usize = 24;
@@ -286,15 +285,7 @@ impl NetworkView<'_> {
         let others: Vec<SiteId> = self.node_host_sets().filter(|site| *site != from).collect();
         let is_blocked = |site: &SiteId| self.vpc.trace(from, Target::Host(*site, DNS_PORT)).closed.is_some();
         let closed: Vec<SiteId> = others.iter().copied().filter(is_blocked).collect();
-        let path_to = |to: SiteId| {
-            let path = self.path_between_hosts(Flow::Pods, from, to, DNS_PORT, "DNS");
-            Path {
-                from: pod_label_from_node_label(&path.from),
-                to: pod_label_from_node_label(&path.to),
-                nodes: self.node_group_of_hosts(from),
-                ..path
-            }
-        };
+        let path_to = |to| self.path_between_pods(from, to, DNS_PORT, "DNS");
         if !closed.is_empty() {
             return Some(closed.into_iter().take(MAX_PATHS).map(path_to).collect());
         }
@@ -304,6 +295,33 @@ impl NetworkView<'_> {
         let other = Hop { name: "other nodes".to_owned(), address: String::new(), zone: None };
         let hops = path.way.into_iter().take(1).chain([other]).collect();
         Some(vec![Path { to: format!("pods on other nodes: DNS, port {DNS_PORT}"), way: hops, ..path }])
+    }
+
+    /// Returns the path of a needed flow. Those to the API are among the paths of every node.
+    pub(super) fn path_of(&self, flow: &NeededFlow) -> Option<Path> {
+        let path = match (&flow.purpose, flow.to) {
+            (_, Target::Service(service)) => self.path_to_aws(flow.from, service),
+            (Purpose::Aws(name), to) => {
+                self.build_path(Flow::Aws, flow.from, &format!("AWS {name}"), self.vpc.trace(flow.from, to), None)
+            }
+            (Purpose::Webhook(name), Target::Host(to, port)) => {
+                self.path_between_hosts(Flow::Webhook, flow.from, to, port, &format!("webhook {name}"))
+            }
+            (Purpose::Call(name), Target::Host(to, port)) => self.path_between_pods(flow.from, to, port, name),
+            (_, Target::Host(to, port)) => self.path_between_pods(flow.from, to, port, "DNS"),
+            _ => return None,
+        };
+        Some(path)
+    }
+
+    fn path_between_pods(&self, from: SiteId, to: SiteId, port: u16, label: &str) -> Path {
+        let path = self.path_between_hosts(Flow::Pods, from, to, port, label);
+        Path {
+            from: pod_label_from_node_label(&path.from),
+            to: pod_label_from_node_label(&path.to),
+            nodes: self.node_group_of_hosts(from),
+            ..path
+        }
     }
 
     pub(super) fn paths_from_bastions(&self) -> Vec<Path> {
@@ -403,6 +421,18 @@ impl NetworkView<'_> {
                 EndpointPath::from_path(&self.client_paths_to_endpoint(self.vpc.client(client_index))[0])
             })
             .collect()
+    }
+
+    /// Returns the names of the clients that would not reach the API even if every fault ended.
+    pub(crate) fn clients_without_access(&self) -> Vec<String> {
+        let mut names = Vec::new();
+        for (index, client) in self.model.clients.iter().enumerate() {
+            let site = self.vpc.client(index);
+            if !self.vpc.reaches_endpoint(site) || self.stale_dns_records(site).iter().any(Option::is_some) {
+                names.push(client.name.clone());
+            }
+        }
+        names
     }
 
     /// Returns the indices of the clients that use the private endpoint.

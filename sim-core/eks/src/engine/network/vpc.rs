@@ -12,10 +12,13 @@ mod routing;
 
 use crate::cause::Cause;
 use crate::engine::network::api_endpoint_dns::{Address, AddressOwner};
+use crate::model::Model;
+use crate::objects::VpcFacts;
 use crate::parameters::NetworkParameters;
 use crate::plan::{
     AwsService, ClientLocation, Cluster, Connection, EndpointAccess, Family, Network, Plan, Rule, ZoneId,
 };
+use crate::plan::{Client, Webhook};
 use ipnet::IpNet;
 pub use nat::NatGateways;
 pub(crate) use network_acls::{NetworkAcl, SubnetRef};
@@ -93,6 +96,8 @@ pub enum Target {
     Host(SiteId, u16),
     /// An AWS service.
     Service(AwsService),
+    /// Any public IPv4 address, on port 443.
+    Internet,
 }
 
 /// The destinations that the hosts of a [`Site`] may reach, according to routes and security rules.
@@ -138,6 +143,7 @@ pub struct Vpc {
     acls: Vec<NetworkAcl>,
     /// The number of active faults on each service's VPC endpoint.
     vpc_endpoint_faults: Vec<u32>,
+    endpoint_groups: Vec<(AwsService, usize)>,
     /// The API endpoint's access mode that the DNS records reflect. During an update of the access mode, the DNS
     /// records switch to the new mode before the update ends.
     access_in_dns: EndpointAccess,
@@ -167,28 +173,32 @@ struct AccessUpdate {
 
 impl Vpc {
     /// Creates the VPC at the start of a run.
-    pub fn new(plan: &Plan) -> Self {
-        let network = plan.cluster.network.clone();
+    pub fn of(model: &Model) -> Self {
+        Self::with_hosts(&model.cluster, &model.clients, &model.webhooks, &model.objects.vpc)
+    }
+
+    pub(super) fn with_hosts(cluster: &Cluster, clients: &[Client], webhooks: &[Webhook], facts: &VpcFacts) -> Self {
+        let network = cluster.network.clone();
         let mut sites = vec![Site { name: "control plane".to_owned(), at: SiteLocation::Interfaces }];
         let mut groups = Vec::new();
-        for group in &plan.cluster.node_groups {
+        for group in &cluster.node_groups {
             groups.push(sites.len() as u16);
             for (zone, subnet) in group.zones.iter().zip(&group.subnets) {
-                let name = format!("nodes of {} in {}", group.name, zone_name(&plan.cluster, *zone));
+                let name = format!("nodes of {} in {}", group.name, zone_name(cluster, *zone));
                 let at = SiteLocation::Subnet { subnet: *subnet, address: None, groups: group.security_groups.clone() };
                 sites.push(Site { name, at });
             }
         }
-        for profile in &plan.cluster.fargate_profiles {
+        for profile in &cluster.fargate_profiles {
             groups.push(sites.len() as u16);
             for (zone, subnet) in profile.zones.iter().zip(&profile.subnets) {
-                let name = format!("nodes of Fargate profile {} in {}", profile.name, zone_name(&plan.cluster, *zone));
+                let name = format!("nodes of Fargate profile {} in {}", profile.name, zone_name(cluster, *zone));
                 let at = SiteLocation::Subnet { subnet: *subnet, address: None, groups: vec![Network::CLUSTER_GROUP] };
                 sites.push(Site { name, at });
             }
         }
-        let clients = sites.len() as u16;
-        for client in &plan.clients {
+        let first_client_host_set = sites.len() as u16;
+        for client in clients {
             let at = match &client.place {
                 ClientLocation::Internet(address) => SiteLocation::Internet(*address),
                 ClientLocation::Connected { network, address } => {
@@ -204,17 +214,17 @@ impl Vpc {
         let mut vpc = Vpc {
             nat_gateways: NatGateways::new(network.nat_gateways.len()),
             acls: Vec::new(),
+            endpoint_groups: facts.endpoint_groups.clone(),
             vpc_endpoint_faults: vec![0; AwsService::ALL.len()],
             access_by_host_set: Vec::new(),
             network,
             sites,
             first_host_set_by_group: groups,
-            first_client_host_set: clients,
+            first_client_host_set,
             access_in_dns: published_access,
             access_update: None,
             access_update_count: 0,
-            webhook_access: plan
-                .webhooks
+            webhook_access: webhooks
                 .iter()
                 .map(|webhook| WebhookAccess { port: webhook.port, is_reachable_by_host_set: Vec::new() })
                 .collect(),
@@ -250,8 +260,13 @@ impl Vpc {
 
     /// Returns the name of the node group whose nodes form `site`, or `None` if the hosts are not nodes.
     pub fn group_of<'p>(&self, plan: &'p Plan, site: SiteId) -> Option<&'p str> {
-        let group = self.first_host_set_by_group.partition_point(|first| *first <= site.0).checked_sub(1)?;
-        (site.0 < self.first_client_host_set).then(|| plan.cluster.class_name(group))
+        Some(plan.cluster.class_name(self.class_of(site)?))
+    }
+
+    /// Returns the index of the node group or Fargate profile whose nodes form `site`.
+    pub(super) fn class_of(&self, site: SiteId) -> Option<usize> {
+        let class = self.first_host_set_by_group.partition_point(|first| *first <= site.0).checked_sub(1)?;
+        (site.0 < self.first_client_host_set).then_some(class)
     }
 
     /// Returns the [`Site`] of the external client with this index in [`Plan::clients`].
@@ -313,13 +328,38 @@ impl Vpc {
         let (zones, _) = plan.cluster.places_of(group);
         let Some(nth) = zones.iter().position(|known| *known == zone) else { return false };
         let site = self.nodes(group, nth);
-        let access = self.ways(site);
-        let reaches_endpoint = match self.view(site) {
-            DnsView::Public => access.public,
-            DnsView::Private => access.private,
+        self.reaches_endpoint(site)
+            && services_to_join(&plan.cluster, group).all(|service| self.ways(site).reaches(service, true))
+    }
+
+    /// Returns whether routes and security rules let the hosts of `site` reach the API endpoint by its name.
+    pub(crate) fn reaches_endpoint(&self, site: SiteId) -> bool {
+        match self.view(site) {
+            DnsView::Public => self.ways(site).public,
+            DnsView::Private => self.ways(site).private,
             DnsView::Nothing => false,
-        };
-        reaches_endpoint && AwsService::OF_NODES.iter().all(|service| access.reaches(*service, true))
+        }
+    }
+
+    /// Returns the security groups of the hosts of `site`.
+    pub(super) fn security_groups_of(&self, site: SiteId) -> &[usize] {
+        match &self.site(site).at {
+            SiteLocation::Internet(_) | SiteLocation::Connected { .. } => &[],
+            SiteLocation::Interfaces => &self.network.control_plane_groups,
+            SiteLocation::Subnet { groups, .. } => groups,
+        }
+    }
+
+    /// Returns the known security groups of a destination.
+    pub(super) fn security_groups_at(&self, target: Target) -> Vec<usize> {
+        match target {
+            Target::PublicEndpoint | Target::Internet => Vec::new(),
+            Target::Interface => self.network.control_plane_groups.clone(),
+            Target::Host(site, _) => self.security_groups_of(site).to_vec(),
+            Target::Service(service) => {
+                self.endpoint_groups.iter().filter(|it| it.0 == service).map(|it| it.1).collect()
+            }
+        }
     }
 
     /// Returns the destinations that the nodes of a node group or Fargate profile in `zone` may reach.
@@ -530,4 +570,11 @@ impl Vpc {
 
 fn zone_name(cluster: &Cluster, zone: ZoneId) -> &str {
     cluster.zones.get(zone.index()).map_or("?", |zone| zone.name.as_str())
+}
+
+/// Returns the services without which the nodes of a node group or Fargate profile start no pod. Fargate runs neither
+/// the bootstrap of an AMI nor `aws-node`, which are what calls EC2.
+pub(super) fn services_to_join(cluster: &Cluster, class: usize) -> impl Iterator<Item = AwsService> + use<> {
+    let is_fargate = class >= cluster.node_groups.len();
+    AwsService::OF_NODES.into_iter().filter(move |service| !is_fargate || *service != AwsService::Ec2)
 }

@@ -9,7 +9,7 @@ use crate::plan::AwsService;
 
 impl Scaler {
     /// Returns the AWS services that the autoscaler calls whenever it adds a node.
-    pub(super) fn aws_services(self) -> [AwsService; 2] {
+    pub(crate) fn aws_services(self) -> [AwsService; 2] {
         match self {
             Scaler::ClusterAutoscaler => [AwsService::Sts, AwsService::Autoscaling],
             Scaler::Karpenter => [AwsService::Sts, AwsService::Ec2],

@@ -47,7 +47,7 @@ kinds! {
     NoTargets("no-targets", Broken)
     /// An Istio route leads to a subset that no pod is in.
     EmptySubset("empty-subset", Broken)
-    /// A Gateway does not accept a route.
+    /// A Gateway does not accept a route, or a controller an IngressGroup.
     RouteNotAccepted("route-not-accepted", Broken)
     /// No volume can be provisioned for a pod's claim.
     UnboundClaim("unbound-claim", Broken)
@@ -57,8 +57,20 @@ kinds! {
     ControllerCannotStart("controller-cannot-start", Broken)
     /// Nodes in a public subnet get no public address.
     NodesCannotJoin("nodes-cannot-join", Broken)
+    /// No rule of a security group allows a flow that the cluster needs.
+    ClosedPort("closed-port", Broken)
+    /// A flow that the cluster needs has no route, no VPC endpoint, or no entry in `publicAccessCidrs`.
+    NoRoute("no-route", Broken)
+    /// The status of a route, a Gateway or a called database says that it does not serve.
+    NotServing("not-serving", Broken)
     /// A route or call cannot work, unless an object or a default that is not in the input lets it.
     DoubtfulRoute("doubtful-route", Unjudged)
+    /// A flow is closed, but the need for it or a security group is assumed.
+    DoubtfulFlow("doubtful-flow", Unjudged)
+    /// A status is not one of the healthy ones, and the simulation leaves out some of what follows.
+    UnhealthyStatus("unhealthy-status", Unjudged)
+    /// A resource of another project has a value that this release does not know.
+    UnknownValue("unknown-value", Unjudged)
     /// An object cannot work as it is, but a patch or another object may complete it.
     IncompleteObject("incomplete-object", Unjudged)
     /// eksctl, AWS or a controller rejects a setting, and the simulation runs without or despite it.
@@ -95,6 +107,8 @@ kinds! {
     NoNewNodes("no-new-nodes", Risk)
     /// A pod autoscaler cannot act on a metric.
     NoPodScaling("no-pod-scaling", Risk)
+    /// The pod autoscaler of a workload, or a NodePool, cannot act. It does not act in the simulation either.
+    FailedScaler("failed-scaler", Risk)
     /// Subnets or nodes may run out of IP addresses.
     AddressShortage("address-shortage", Risk)
     /// A route, an endpoint or a target type keeps traffic from its destination.
@@ -153,6 +167,10 @@ kinds! {
     UnreadField("unread-field", Note)
     /// A warning in a file that does not give its kind.
     Stored("stored", Note)
+    /// A network policy selects simulated pods, and is not evaluated.
+    NetworkPolicy("network-policy", Note)
+    /// No file declares the clients of the API.
+    AssumedClients("assumed-clients", Note)
     /// A default applies.
     AppliedDefault("applied-default", Note)
     /// A setting is unlikely to change the result.
@@ -168,8 +186,8 @@ impl DiagnosticKind {
     /// Returns the released kind of note.
     pub fn note_kind(self) -> NoteKind {
         match self {
-            Self::AppliedDefault | Self::CommonWeakness => NoteKind::Filled,
-            Self::NotModeled => NoteKind::NotModelled,
+            Self::AppliedDefault | Self::CommonWeakness | Self::AssumedClients => NoteKind::Filled,
+            Self::NotModeled | Self::NetworkPolicy => NoteKind::NotModelled,
             _ => NoteKind::Warning,
         }
     }

@@ -1,6 +1,9 @@
 //! Imports the GatewayClasses, Gateways and routes of the Gateway API, and finds the controller that serves each route.
 
+mod attachment;
+
 use super::super::{NamespacedName, qualified_name};
+use super::aws::BalancerController;
 use super::request_paths::{Backend, Proxy, RequestPaths, RoutingRule, UnknownEntry};
 use super::routes::{RouteSummary, RouteTarget};
 use super::settings::{PROXY_TIMEOUT_MAX, RETRIES_MAX, ScenarioKeys, Settings, annotations_with_prefix};
@@ -9,7 +12,6 @@ use crate::read::workloads::buffered_diagnostics::display_name;
 use crate::read::workloads::field_cursor::FieldCursor;
 use crate::read::workloads::selectors::Labels;
 use crate::tables::tree::Line;
-use sim_eks::internal::DiagnosticKind;
 use sim_kernel::SimDuration;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
@@ -28,6 +30,7 @@ pub(super) struct Objects {
     classes: SortedMap<String, GatewayClass>,
     pub gateways: SortedMap<NamespacedName, Gateway>,
     routes: SortedMap<(NamespacedName, String), Route>,
+    grants: SortedMap<NamespacedName, attachment::Grant>,
 }
 
 #[derive(Debug)]
@@ -49,7 +52,7 @@ pub(super) struct Gateway {
     pub address: Option<String>,
     /// The DNS name of its load balancer, from the status.
     pub hostname: Option<String>,
-    allows_cross_namespace_routes: bool,
+    listeners: attachment::Listeners,
 }
 
 #[derive(Debug)]
@@ -65,6 +68,7 @@ pub(super) struct Route {
     pub rules: Vec<(Vec<Backend>, ScenarioKeys)>,
     /// The backends that are no Services.
     other_targets: Vec<RouteTarget>,
+    parents: attachment::Parents,
 }
 
 impl Objects {
@@ -75,6 +79,7 @@ impl Objects {
                 let parameters = object.at("spec.parametersRef").and_then(|it| resolve_reference(it, &name.0));
                 self.classes.insert(name.1, GatewayClass { controller, parameters_ref: parameters });
             }
+            "ReferenceGrant" => _ = self.grants.insert(name, attachment::Grant::read(object)),
             "Gateway" => _ = self.gateways.insert(name.clone(), Gateway::read(name, object)),
             _ => _ = self.routes.insert((name.clone(), kind.to_owned()), Route::read(kind, name, object)),
         }
@@ -127,6 +132,8 @@ impl Objects {
 
     pub fn add_request_paths(&self, controllers: &Controllers<'_>, cluster: &Cluster<'_>, paths: &mut RequestPaths) {
         for route in self.routes.values() {
+            self.check_attachment(route, cluster, &mut paths.notes);
+            self.check_grants(route, &mut paths.notes);
             if let Some(kind) = &route.non_gateway_parent_kind {
                 paths.notes.add_unmodelled_setting(&format!("{} with a {kind} as its parent", route.kind), route.line);
             }
@@ -158,20 +165,21 @@ impl Objects {
         cluster: &Cluster<'_>,
         paths: &mut RequestPaths,
     ) {
-        if route.name.0 != gateway.name.0 && !gateway.allows_cross_namespace_routes {
-            let text = format!(
-                "the Gateway {} only accepts routes from its own namespace (allowedRoutes); this route is simulated \
-                 anyway",
-                qualified_name(&gateway.name)
-            );
-            // A rendered chart may leave the namespace to the installation.
-            let is_unplaced = route.name.0 == "default" || gateway.name.0 == "default";
-            let kind = if is_unplaced { DiagnosticKind::DoubtfulRoute } else { DiagnosticKind::RouteNotAccepted };
-            paths.notes.warn(kind, route.line, route.display_name(), &text);
-        }
         let controller = self.controller_name(gateway);
-        if let Some(kind) = ["alb", "nlb"].into_iter().find(|kind| controller == format!("gateway.k8s.aws/{kind}")) {
-            return controllers.aws.add_gateway_route(kind, self.class_parameters(gateway), gateway, route, paths);
+        for (owner, prefix) in [
+            (BalancerController::SelfManaged, "gateway.k8s.aws/"),
+            (BalancerController::AutoMode, "eks.amazonaws.com/gateway-"),
+        ] {
+            if let Some(kind @ ("alb" | "nlb")) = controller.strip_prefix(prefix) {
+                return controllers.aws.add_gateway_route(
+                    owner,
+                    kind,
+                    self.class_parameters(gateway),
+                    gateway,
+                    route,
+                    paths,
+                );
+            }
         }
         let description = format!("Gateway class {}", gateway.class);
         if LATTICE_NAMES.contains(&controller) {
@@ -218,9 +226,6 @@ fn resolve_reference(reference: FieldCursor<'_>, namespace: &str) -> Option<(Nam
 
 impl Gateway {
     fn read(name: NamespacedName, object: FieldCursor<'_>) -> Gateway {
-        let from =
-            |listener: FieldCursor<'_>| listener.one_of("allowedRoutes.namespaces.from", &["All", "Selector", "Same"]);
-        let admitted: Vec<&str> = object.items("spec.listeners").filter_map(from).collect();
         let is_host = |address: &FieldCursor<'_>| address.text("type") == Some("Hostname");
         let address = object.items("spec.addresses").find(is_host).and_then(|address| address.text("value"));
         // Istio copies `spec.infrastructure.annotations` to the objects that it creates. If that field is absent, Istio
@@ -238,7 +243,7 @@ impl Gateway {
             annotations,
             address: address.map(str::to_owned),
             hostname: object.items("status.addresses").find(is_host).and_then(|it| it.text("value")).map(str::to_owned),
-            allows_cross_namespace_routes: admitted.iter().any(|from| *from != "Same"),
+            listeners: attachment::Listeners::read(object),
             name,
         }
     }
@@ -316,6 +321,7 @@ impl Route {
             non_gateway_parent_kind: other_parent,
             rules,
             other_targets,
+            parents: attachment::Parents::read(object, &name.0),
             name,
         }
     }

@@ -130,6 +130,8 @@ struct RouteKey {
 pub(super) struct RequestPaths {
     pub notes: Diagnostics,
     pub account: Account,
+    /// The value of each exclusive annotation in each IngressGroup.
+    pub group_settings: SortedMap<(String, &'static str), String>,
     /// The unresolved proxies and entry points, by name.
     defects: SortedMap<String, (Line, Defect)>,
     /// The calls that a proxy on the way to a Service stands for.

@@ -172,16 +172,15 @@ impl World {
     /// - The update would change nothing. The caller signals this case by passing a message in `no_change`.
     /// - The cluster subnets have too few free IP addresses for the network interfaces of the new API servers.
     pub(crate) fn reject_update_if_blocked(&mut self, now: SimTime, no_change: Option<&str>) -> bool {
-        let (free, needed) = (self.free_control_plane_addresses(), self.model.parameters.endpoint.addresses_for_update);
         let is_rolling = self.api.fleet.roll().is_some();
         let reason = match (is_rolling || self.vpc.update().is_some(), no_change) {
             (true, _) if self.vpc.update().is_none() => "another update is still replacing the API servers".to_owned(),
             (true, _) => "an endpoint access update is in progress".to_owned(),
             (false, Some(no_change_reason)) => no_change_reason.to_owned(),
-            (false, None) if free < needed => {
-                format!("the cluster subnets have {free} free IP addresses, but {needed} are required")
-            }
-            (false, None) => return false,
+            (false, None) => match self.address_shortage_for_update() {
+                Some(shortage) => shortage,
+                None => return false,
+            },
         };
         let subject = u64::from(self.api.fleet.rolls()) + 1;
         let is_busy = is_rolling || self.vpc.update().is_some();

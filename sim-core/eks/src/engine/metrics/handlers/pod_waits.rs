@@ -198,7 +198,7 @@ impl World {
     pub(super) fn has_autoscaler_for(&self, group: usize, workload: WorkloadId) -> bool {
         let (view, id) = (self.cluster_view(), GroupId(group as u16));
         if view.is_node_pool(id) {
-            return Scaler::Karpenter.config(&self.model).is_some() && !self.model.pool_lacks_subnets(id);
+            return Scaler::Karpenter.config(&self.model).is_some() && !self.model.pool_cannot_launch(id);
         }
         Scaler::ClusterAutoscaler.config(&self.model).is_some()
             && self.cluster_autoscaler.considers_group_for_workload(view, group, workload)

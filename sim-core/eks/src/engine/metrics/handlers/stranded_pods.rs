@@ -2,7 +2,8 @@
 //! Nothing here affects the simulation.
 //!
 //! Only pods that cannot go elsewhere count: those of a DaemonSet, and those with a zonal volume. Nothing moves other
-//! pods out of their way. A pod does not count while a fault lasts, or while a node may still come for it.
+//! pods out of their way. So does the pod of a Job that can never run, because no downtime shows it.
+//! A pod does not count while a fault lasts, or while a node may still come for it.
 
 use crate::engine::cluster::node::{Instance, Node};
 use crate::engine::cluster::pod::{Containers, Owner, PodObjectState};
@@ -18,6 +19,7 @@ use sim_kernel::internal::SortedMap;
 impl World {
     /// Returns the pods that are stranded at `end`, ordered by workload.
     pub(crate) fn stranded_pods(&self, end: SimTime) -> Vec<StrandedPods> {
+        let mut hopeless_jobs: SortedMap<usize, bool> = SortedMap::new();
         let mut counts: SortedMap<(usize, StrandingReason), u32> = SortedMap::new();
         for (id, pod) in (0..).map(PodId).zip(self.cluster.pods.iter()) {
             let is_blocked = pod.is_unschedulable
@@ -33,6 +35,11 @@ impl World {
                 }
                 (Owner::Set, Some(zone)) if self.has_recovered(zone, end) => {
                     self.lasting_shortage_in(zone, pod.deployment).map(|reason| (pod.deployment.index(), reason))
+                }
+                (Owner::Job, _) => {
+                    let job = pod.deployment.index();
+                    let is_hopeless = *hopeless_jobs.entry(job).or_insert_with(|| self.never_gets_node(pod.deployment));
+                    is_hopeless.then_some((job, StrandingReason::NoNode))
                 }
                 _ => None,
             };
@@ -62,6 +69,16 @@ impl World {
                 self.metrics.timeline.record(end, Weight::Step, cause, EventKind::DaemonsetBlocked, set, text);
             }
         }
+    }
+
+    /// Returns whether every group that fits a workload has never had a node, and has no autoscaler that would add one.
+    fn never_gets_node(&self, workload: WorkloadId) -> bool {
+        let may_run = |group: usize| {
+            self.has_autoscaler_for(group, workload) && self.model.cluster.node_groups[group].max > 0
+                || self.cluster.nodes.iter().any(|it| it.group.index() == group)
+        };
+        self.cluster.fargate.profile_of(workload).is_none()
+            && !self.node_groups_fitting_workload(workload).into_iter().any(|(group, _)| may_run(group))
     }
 
     /// Returns whether a zone works, and every fault and change has been over for long enough to request a node.

@@ -1,5 +1,6 @@
 //! Creates the read-only [`NetworkView`] of the simulation, and lists all network paths of the cluster.
 
+use crate::engine::network::needed_flows::needed_flows;
 use crate::engine::network::view::NetworkView;
 use crate::engine::network::vpc::SiteId;
 use crate::engine::world::World;
@@ -33,6 +34,14 @@ impl World {
         paths.extend(self.paths_to_webhooks());
         paths.extend(view.node_host_sets().filter_map(|site| view.paths_to_other_nodes(site)).flatten());
         paths.extend(view.paths_from_bastions());
+        for flow in needed_flows(&self.model, &self.vpc) {
+            if self.vpc.trace(flow.from, flow.to).closed.is_some()
+                && let Some(path) = view.path_of(&flow)
+                && !paths.contains(&path)
+            {
+                paths.push(path);
+            }
+        }
         paths
     }
 

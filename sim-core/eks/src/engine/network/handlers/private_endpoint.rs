@@ -33,6 +33,10 @@ const DNS_UPDATE_DELAY_STREAM: StreamId = StreamId::new("interface/naming");
 const ENDPOINT_LEASE_AGE_STREAM: StreamId = StreamId::new("interface/lease");
 const ENDPOINT_PROPAGATION_STREAM: StreamId = StreamId::new("interface/endpoint");
 
+/// The free addresses that an update needs in one subnet of each zone. EKS's errors ask for this, or for 5 in every subnet
+/// (aws/containers-roadmap, issue 1693). The lower demand is assumed.
+const ZONE_ADDRESSES_FOR_UPDATE: u64 = 2;
+
 impl World {
     /// Creates an interface for a new API server, if a control plane subnet has a free address.
     pub(crate) fn attach_api_server_eni(&mut self, now: SimTime, server: ApiServerId, zone: ZoneId, cause: Cause) {
@@ -52,10 +56,29 @@ impl World {
         }
     }
 
-    /// Returns the number of free addresses in the control plane subnets.
-    pub(crate) fn free_control_plane_addresses(&self) -> u64 {
-        let subnets = &self.vpc.network().control_plane_subnets;
-        subnets.iter().map(|subnet| u64::from(self.network.interfaces.free_in(*subnet))).sum()
+    /// Says why the control plane's subnets have too few free addresses for an update, if they have.
+    pub(crate) fn address_shortage_for_update(&self) -> Option<String> {
+        let (network, needed) = (self.vpc.network(), &self.model.parameters.endpoint);
+        let (mut total, mut by_zone) = (0, vec![0; self.model.cluster.zones.len()]);
+        for &subnet in &network.control_plane_subnets {
+            // The simulated nodes may hold fewer addresses than the real ones.
+            let observed = self.model.objects.vpc.free_addresses.iter().find(|it| it.0 == subnet);
+            let free = u64::from(self.network.interfaces.free_in(subnet).min(observed.map_or(u32::MAX, |it| it.1)));
+            let most = &mut by_zone[network.subnets[subnet].zone.index()];
+            (total, *most) = (total + free, free.max(*most));
+        }
+        if total < needed.addresses_for_update {
+            return Some(format!(
+                "the cluster subnets have {total} free IP addresses, but {} are required",
+                needed.addresses_for_update
+            ));
+        }
+        let least = ZONE_ADDRESSES_FOR_UPDATE.min(needed.addresses_for_update);
+        let zone = network.control_plane_zones().into_iter().find(|zone| by_zone[zone.index()] < least)?;
+        Some(format!(
+            "no cluster subnet in {} has the {least} free IP addresses that are required",
+            self.model.zone_name(zone)
+        ))
     }
 
     /// Records a VPC change in the timeline, and returns the recorded event. Connections that are blocked later cite

@@ -30,7 +30,7 @@ impl Vpc {
         const DUAL_STACK: &[Family] = &[Family::IPv6, Family::IPv4];
         let is_client = from.0 >= self.first_client_host_set;
         match (self.network.family, to, &self.site(from).at) {
-            (Family::IPv4, ..) | (_, Target::Service(_), _) => IPV4_ONLY,
+            (Family::IPv4, ..) | (_, Target::Service(_) | Target::Internet, _) => IPV4_ONLY,
             (_, Target::Host(..), _) => {
                 if is_client {
                     IPV4_ONLY
@@ -57,14 +57,20 @@ impl Vpc {
             Target::Interface => self.trace_to_host(from, SiteId::CONTROL_PLANE, Network::API_PORT, &mut trace).err(),
             Target::Host(site, port) => self.trace_to_host(from, site, port, &mut trace).err(),
             Target::Service(service) => self.trace_to_aws_service(from, service, &mut trace).err(),
+            Target::Internet => self.trace_to_internet(from, &mut trace).err(),
         };
         trace
     }
 
-    fn trace_to_public_endpoint(&self, from: SiteId, trace: &mut Trace) -> Result<(), BlockReason> {
+    fn trace_to_internet(&self, from: SiteId, trace: &mut Trace) -> Result<InternetRoute, BlockReason> {
         let egress = self.route_to_internet(from, trace.family)?;
-        self.check_outbound_rules(from, trace.family, &[any_address_cidr(trace.family)])?;
+        self.check_outbound_rules(from, trace.family, &[any_address_cidr(trace.family)], &[])?;
         add_egress_hops(&self.network, &egress, trace);
+        Ok(egress)
+    }
+
+    fn trace_to_public_endpoint(&self, from: SiteId, trace: &mut Trace) -> Result<(), BlockReason> {
+        let egress = self.trace_to_internet(from, trace)?;
         trace.hops.push(hop("NLB, public address", "", None));
         let access = &self.network.access;
         if !access.public {
@@ -84,14 +90,20 @@ impl Vpc {
 
     /// Returns whether a host's security groups allow outbound HTTPS to any IPv4 address.
     pub(super) fn allows_internet_egress(&self, from: SiteId) -> bool {
-        self.check_outbound_rules(from, Family::IPv4, &[any_address_cidr(Family::IPv4)]).is_ok()
+        self.check_outbound_rules(from, Family::IPv4, &[any_address_cidr(Family::IPv4)], &[]).is_ok()
     }
 
-    /// Checks that a host's security groups allow outbound HTTPS to the IP ranges `to`.
-    fn check_outbound_rules(&self, from: SiteId, family: Family, to: &[IpNet]) -> Result<(), BlockReason> {
+    /// Checks that a host's security groups allow outbound HTTPS to the IP ranges `to`, or to one of `groups`.
+    fn check_outbound_rules(
+        &self,
+        from: SiteId,
+        family: Family,
+        to: &[IpNet],
+        groups: &[usize],
+    ) -> Result<(), BlockReason> {
         let source = self.connection_end_of(from, family);
         let passes = || {
-            let other = FlowEnd { ranges: to, groups: &[] };
+            let other = FlowEnd { ranges: to, groups };
             packet_filter::outbound(&self.network, source, other, Network::API_PORT).is_some()
         };
         if source.groups.is_empty() || passes() {
@@ -107,20 +119,27 @@ impl Vpc {
             return Err(BlockReason::NoAddress { why: NO_NAMES.to_owned() });
         }
         if is_inside && self.network.vpc_endpoints.contains(&service) {
-            self.check_outbound_rules(from, trace.family, &[IpNet::V4(self.network.cidr)])?;
+            let (ranges, groups) =
+                (&[IpNet::V4(self.network.cidr)], &self.security_groups_at(Target::Service(service)));
+            self.check_outbound_rules(from, trace.family, ranges, groups)?;
             trace.hops.push(hop(&format!("VPC endpoint for {}", service.name()), "", None));
+            let (source, endpoint) = (self.connection_end_of(from, trace.family), FlowEnd { ranges, groups });
+            if !groups.is_empty()
+                && packet_filter::inbound(&self.network, source, endpoint, Network::API_PORT).is_none()
+            {
+                return Err(self.missing_inbound_rule_reason(source, endpoint, Network::API_PORT));
+            }
             if !self.has_endpoint(service) {
                 return Err(BlockReason::Dead { what: format!("the VPC endpoint for {}", service.name()) });
             }
             trace.add_deciding_rule(format!("VPC endpoint for {}", service.name()));
             return Ok(());
         }
-        let egress = self.route_to_internet(from, trace.family).map_err(|reason| match reason {
+        self.trace_to_internet(from, trace).map_err(|reason| match reason {
             BlockReason::NoRoute { subnet, .. } => BlockReason::NoRoute { subnet, to: service.name().to_owned() },
             other => other,
         })?;
-        self.check_outbound_rules(from, trace.family, &[any_address_cidr(trace.family)])?;
-        add_egress_hops(&self.network, &egress, trace);
+
         trace.hops.push(hop(&format!("AWS {}", service.name()), "", None));
         Ok(())
     }
@@ -254,12 +273,7 @@ impl Vpc {
     }
 
     fn connection_end_of(&self, site: SiteId, family: Family) -> FlowEnd<'_> {
-        let groups: &[usize] = match &self.site(site).at {
-            SiteLocation::Internet(_) | SiteLocation::Connected { .. } => &[],
-            SiteLocation::Interfaces => &self.network.control_plane_groups,
-            SiteLocation::Subnet { groups, .. } => groups,
-        };
-        FlowEnd { ranges: &self.address_ranges[site.index()][family as usize], groups }
+        FlowEnd { ranges: &self.address_ranges[site.index()][family as usize], groups: self.security_groups_of(site) }
     }
 
     /// Returns the address ranges of the hosts of `site`. For the control plane's interfaces, these are the ranges of

@@ -77,7 +77,7 @@ impl NodePool {
         let (model, placement) = (view.model, &view.cluster.placement);
         let (config, first) = (&model.cluster.node_groups[group.index()], model.cluster.first_offering(group.index()));
         // A NodePool that is not Ready launches nothing and adds no topology domains (`Provisioner.NewScheduler`).
-        let offerings = if model.pool_lacks_subnets(group) { &[][..] } else { &config.offerings };
+        let offerings = if model.pool_cannot_launch(group) { &[][..] } else { &config.offerings };
         let mut types = StringInterner::default();
         let options = launch_options(placement, (first, offerings), &config.zones, prices, &mut types);
         let position = |option: &LaunchOption| option.offering.index() - first.index();

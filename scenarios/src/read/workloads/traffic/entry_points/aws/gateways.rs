@@ -173,6 +173,7 @@ impl Controllers<'_> {
     /// Adds a target group for each Service of a route. `class_parameters` names the GatewayClass's LoadBalancerConfiguration.
     pub fn add_gateway_route(
         &self,
+        owner: BalancerController,
         kind: &str,
         class_parameters: Option<&(NamespacedName, Line)>,
         gateway: &Gateway,
@@ -201,8 +202,7 @@ impl Controllers<'_> {
             }
             let declared = merged.settings.get("target-type").map(|(word, _)| word.as_str());
             let is_target_type_known = declared.is_some();
-            let has_ip_targets =
-                self.has_ip_targets(BalancerController::SelfManaged, BalancerOrigin::Gateway, service, declared);
+            let has_ip_targets = self.has_ip_targets(owner, BalancerOrigin::Gateway, service, declared);
             let is_local =
                 !has_ip_targets && self.objects.services.get(service).is_some_and(|it| it.has_local_traffic_policy);
             let defaults = INGRESS_HEALTH_CHECK_ANNOTATIONS.into_iter().zip(if is_local {
@@ -226,8 +226,7 @@ impl Controllers<'_> {
             }
             let name =
                 if services.len() > 1 { format!("{}-{}", route.name.1, service.1) } else { route.name.1.clone() };
-            let (owner, origin, object_name) =
-                (BalancerController::SelfManaged, BalancerOrigin::Gateway, object_name.as_str());
+            let (origin, object_name) = (BalancerOrigin::Gateway, object_name.as_str());
             self.add_target_group(
                 TargetGroup {
                     controller: owner,

@@ -81,6 +81,9 @@ impl Controllers<'_> {
         let overrides = self.ingress_class_overrides(class, paths);
         let annotations = expand_attribute_lists(settings_with_prefix(&ingress.annotations, ALB_ANNOTATION_PREFIX));
         let services: SortedSet<&NamespacedName> = ingress.paths.iter().map(|path| &path.service).collect();
+        if let Some(overrides) = &overrides {
+            check_exclusive_annotations(&annotations, overrides, paths);
+        }
         if ingress.has_weighted_action {
             report_unmodelled_target_group_weights(line, &mut paths.notes);
         }
@@ -137,5 +140,25 @@ impl Controllers<'_> {
             paths.notes.add_caveat(&format!("IngressClassParams {name}"), *line, text);
         }
         found.cloned()
+    }
+}
+
+/// Reports an IngressGroup whose members disagree about their load balancer. Source: the controller's guide, "Exclusive".
+fn check_exclusive_annotations(annotations: &Settings, overrides: &Settings, paths: &mut RequestPaths) {
+    let Some((group, _)) = overrides.get("group.name").or(annotations.get("group.name")) else { return };
+    for name in ["scheme", "ip-address-type", "load-balancer-name"] {
+        let Some((value, line)) = overrides.get(name).or(annotations.get(name)).filter(|it| is_valid_name(&it.0))
+        else {
+            continue;
+        };
+        if paths.group_settings.entry((group.clone(), name)).or_insert(value.clone()) != value {
+            let text = format!("its Ingresses differ in the annotation {name}, so the controller updates none of them");
+            paths.notes.warn(
+                sim_eks::internal::DiagnosticKind::RouteNotAccepted,
+                *line,
+                format!("IngressGroup {group}"),
+                text,
+            );
+        }
     }
 }

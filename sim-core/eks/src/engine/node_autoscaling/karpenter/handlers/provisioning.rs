@@ -108,7 +108,7 @@ impl World {
         (entity, cause): (u64, Cause),
         calendar: &mut Calendar,
     ) -> CreateFleetResult {
-        if self.model.pool_lacks_subnets(self.karpenter.pools[claim.pool].group) {
+        if self.model.pool_cannot_launch(self.karpenter.pools[claim.pool].group) {
             return CreateFleetResult::InsufficientCapacity;
         }
         if self.cluster.run_instances_limiter.take(now).is_err() {

@@ -1,0 +1,37 @@
+# EKS User Guide, "Deploy private clusters with limited internet access" (private-clusters.html).
+# The workload is like that of "Deploy a sample application on Linux".
+apiVersion: eksctl.io/v1alpha5
+kind: ClusterConfig
+metadata: {name: private, region: us-east-1}
+privateCluster: {enabled: true}
+managedNodeGroups:
+  - {name: general, instanceType: m5.large, desiredCapacity: 2, privateNetworking: true}
+---
+apiVersion: v1
+kind: Namespace
+metadata: {name: sample}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web, namespace: sample}
+spec:
+  replicas: 3
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      nodeSelector: {kubernetes.io/os: linux}
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+              - matchExpressions: [{key: kubernetes.io/arch, operator: In, values: [amd64, arm64]}]
+      containers:
+        - name: web
+          image: 111122223333.dkr.ecr.us-east-1.amazonaws.com/nginx:1.23
+          ports: [{name: http, containerPort: 80}]
+---
+apiVersion: v1
+kind: Service
+metadata: {name: web, namespace: sample}
+spec: {selector: {app: web}, ports: [{port: 80, targetPort: 80}]}
