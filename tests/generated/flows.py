@@ -156,6 +156,13 @@ def check(program: Path, seed: int) -> list[str]:
                 place.write("aws.yaml", k8s.to_yaml(aws_output(rest, mode, has_fargate)))
                 found += [f"after the printed fix, {it}" for it in place.expect(audit, "met")]
             problems += [f"without {removed}: {it}" for it in found]
+        if has_fargate:
+            # Without the launch template, nothing shows whether the nodes have the cluster security group.
+            rest = [it for it in parts if it[2:] != ("udp", "53", "sg-eks")]
+            output = aws_output([*rest, ("inbound", "sg-node", "tcp", "10250", "sg-api")], mode, has_fargate)
+            del output[1]["nodegroup"]["securityGroups"]
+            place.write("aws.yaml", k8s.to_yaml(output))
+            problems += place.expect(audit, "open")
     return problems
 
 

@@ -59,6 +59,8 @@ impl Fixes {
     fn is_cause_gone(&self, weakness: &Weakness, after: &Survey) -> bool {
         let (impact, network) = (&weakness.main().impact, &after.cluster.model.cluster.network);
         match impact.cause.id.kind {
+            // A defect needs no run, so its absence is certain.
+            _ if impact.harm == reports::internal::audit::Harm::Defect => true,
             Cause::SingleNatGateway => network.regional_nat || network.nat_gateways.len() > 1,
             Cause::SingleReplica => after.cluster.replicas_of(&impact.root) > 1,
             Cause::NodesInOneZone => Confinement::of(&impact.root, &after.cluster).is_none(),

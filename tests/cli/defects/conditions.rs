@@ -191,3 +191,17 @@ fn scope_names_the_network_policies_that_select_a_pod() {
         }
     }
 }
+
+#[test]
+fn pod_whose_sidecar_is_starting_is_not_down() {
+    let dir = healthy_cluster();
+    let pod = "{apiVersion: v1, kind: Pod, metadata: {name: web-5d8f7c9b6d-abcde, namespace: shop, creationTimestamp: '2026-01-01T00:00:00Z', \
+        labels: {app: web, pod-template-hash: 5d8f7c9b6d}, ownerReferences: [{kind: ReplicaSet, name: web-5d8f7c9b6d, controller: true}]}, \
+        spec: {containers: [{name: web}]}, status: {phase: Running, conditions: [{type: Ready, status: 'False'}], \
+        containerStatuses: [{name: web, ready: true}], \
+        initContainerStatuses: [{name: proxy, ready: STATE, state: {running: {startedAt: '2026-01-01T00:03:00Z'}}}]}}";
+    for (state, is_down) in [("false", false), ("true", true)] {
+        let found = reasons(&dir, &with(&dir, &pod.replace("STATE", state)));
+        assert_eq!(found.contains(&"NodeNotReady".to_owned()), is_down, "{found:?}");
+    }
+}

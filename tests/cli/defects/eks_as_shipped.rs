@@ -122,3 +122,21 @@ fn managed_group_needs_public_addresses_even_with_endpoints() {
     dir.write("it.yaml", &(input("broken/nodes-cannot-join").replace("<<false|true>>", "false") + endpoint));
     assert_eq!(reasons(&dir, &format!("{BASE} -f it.yaml")), ["nodes-cannot-join"]);
 }
+
+#[test]
+fn running_nodes_may_have_a_way_that_the_input_lacks() {
+    let dir = healthy_cluster();
+    let labels = "node.kubernetes.io/instance-type: m6i.xlarge, topology.kubernetes.io/zone: us-east-1a, eks.amazonaws.com/nodegroup: general";
+    let node = format!("---\n{{apiVersion: v1, kind: Node, metadata: {{name: a, labels: {{{labels}}}}}}}\n");
+    dir.write("it.yaml", &(input("broken/no-route").replace("<<blackhole|active>>", "blackhole") + &node));
+    assert_eq!(reasons(&dir, &format!("{BASE} -f it.yaml")), ["doubtful-flow"]);
+}
+
+#[test]
+fn fix_that_opens_a_flow_removes_its_defect() {
+    let dir = healthy_cluster();
+    let arguments = "--set network.nat=Disable --set network.vpc_endpoints=ecr.api,ecr.dkr,s3 --replications 2";
+    let (_, screen, _) = dir.run(&format!("audit {BASE} {arguments} --brief --out out"));
+    assert!(screen.contains("a second audit finds no miss"), "{screen}");
+    assert!(!screen.contains("still there"), "{screen}");
+}

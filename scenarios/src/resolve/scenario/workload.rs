@@ -425,7 +425,7 @@ pub(super) fn pods_fitting_on_node(group: &NodeGroup, cluster: &Cluster, request
 
 /// Builds the CoreDNS Deployment. `index` is its position among the plan's workloads.
 fn default_coredns(index: usize) -> PlannedWorkload {
-    let tables = tree::parse(&format!("deployments = [{COREDNS_TOML}]")).ok().expect("the add-on is valid TOML");
+    let tables = tree::parse(&format!("deployments = [{COREDNS_TOML}]")).expect("the add-on is valid TOML");
     let errors = &mut Errors::new(&[Default::default()]);
     let file = validate_table(&tables, &crate::tables::format::SCENARIO, "", errors);
     let listed = file.tables("deployments").into_iter().flatten();

@@ -360,7 +360,7 @@ fn partly_simulated_change_is_listed_as_unsimulated() {
     for (plan, address, reason) in [
         (base.clone().delete(database), database, "is deleted, and only the references to it"),
         (base.clone().replace(database, ["delete", "create"]), database, "is replaced, and the time without it"),
-        (base.clone().delete(rule), rule, "is deleted, and security groups are simulated only"),
+        (base.clone().delete(rule), rule, "is deleted, and security groups are not simulated for"),
         (base.delete(route), route, "is deleted, and such resources are not simulated"),
     ] {
         let comparison = compare_plan(&plan, &[]);

@@ -36,6 +36,13 @@ pub fn closed_flows(model: &Model) -> Vec<ClosedFlow> {
             }
         }
     }
+    // What runs in a dump has some way out, which the input may not show.
+    for flow in closed.iter_mut().filter(|it| matches!(it.purpose, Purpose::Api | Purpose::Aws(_))) {
+        if !model.objects.nodes.is_empty() {
+            flow.necessity =
+                flow.necessity.max(Necessity::Assumed("the running nodes use no proxy or shared endpoint"));
+        }
+    }
     if let Some(other) = without_assumed_cluster_group(model) {
         let mut doubtful = trace_all(needed_flows(model, &other), &other, facts);
         doubtful.retain(|flow| !closed.iter().any(|it| (&it.user, &it.purpose) == (&flow.user, &flow.purpose)));
