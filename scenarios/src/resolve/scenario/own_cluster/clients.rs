@@ -75,6 +75,8 @@ fn allowed_location(network: &mut Network) -> ClientLocation {
     let name = ASSUMED_NETWORK.to_owned();
     let rule = Rule::port(Network::API_PORT, Peer::Cidr(ASSUMED_RANGE.into()));
     let group = network.add_group(name.clone(), vec![rule]);
+    // An assumed group must not open the way to webhooks.
+    network.security_groups[group].outbound.clear();
     network.control_plane_groups.push(group);
     let index = network.connect(ConnectedNetwork { name, kind: Connection::Peering, cidr: ASSUMED_RANGE });
     let address = ASSUMED_RANGE.hosts().next().expect("a /24 has hosts");

@@ -67,13 +67,13 @@ fn trace_all(flows: Vec<NeededFlow>, vpc: &Vpc, facts: &VpcFacts) -> Vec<ClosedF
     for NeededFlow { user, purpose, mut necessity, from, to } in flows {
         let Some(mut reason) = vpc.trace(from, to).closed else { continue };
         let ends = [vpc.security_groups_of(from), &vpc.security_groups_at(to)];
-        // The last group is the most specific one, and is not shared with the control plane if another is not.
+        // The first group is the cluster security group if an end has it, and so never one that is only assumed.
         let [near, far] =
-            ends.map(|groups| groups.iter().max().map(|it| vpc.network().security_groups[*it].name.clone()));
+            ends.map(|groups| groups.iter().min().map(|it| vpc.network().security_groups[*it].name.clone()));
         let mut filtering: &[usize] = &[];
         match &mut reason {
-            BlockReason::NoRuleInbound { source, .. } => {
-                (*source, filtering) = (near.unwrap_or(source.clone()), ends[1])
+            BlockReason::NoRuleInbound { groups, source, .. } => {
+                (*groups, *source, filtering) = (far.unwrap_or_default(), near.unwrap_or(source.clone()), ends[1])
             }
             BlockReason::NoRuleOutbound { groups, to, .. } => {
                 (*groups, *to, filtering) = (near.unwrap_or_default(), far.unwrap_or(to.clone()), ends[0])
