@@ -9,3 +9,4 @@ mod methods;
 #[doc(hidden)]
 pub(crate) mod module_paths;
 pub(crate) mod shortage;
+pub(crate) mod vpc;

@@ -506,9 +506,10 @@ pub mod stations {
             pub use crate::record::trace::{BlockReason as Closure, Hop, NO_NAMES, Trace};
         }
         pub mod vpc {
+            pub use crate::compat::vpc::Target;
             pub use crate::engine::network::vpc::NatGateways;
             pub use crate::engine::network::vpc::{
-                DnsView, Site, SiteAccess as Ways, SiteId, SiteLocation as SiteAt, Target, Vpc,
+                DnsView, Site, SiteAccess as Ways, SiteId, SiteLocation as SiteAt, Vpc,
             };
         }
         pub mod zones {

@@ -65,7 +65,7 @@ pub fn closed_flows_of_nodes(cluster: &Cluster, facts: &VpcFacts) -> Vec<ClosedF
 fn trace_all(flows: Vec<NeededFlow>, vpc: &Vpc, facts: &VpcFacts) -> Vec<ClosedFlow> {
     let mut closed = Vec::new();
     for NeededFlow { user, purpose, mut necessity, from, to } in flows {
-        let Some(mut reason) = vpc.trace(from, to).closed else { continue };
+        let Some(mut reason) = vpc.trace_connection(from, to).closed else { continue };
         let ends = [vpc.security_groups_of(from), &vpc.security_groups_at(to)];
         // The first group is the cluster security group if an end has it, and so never one that is only assumed.
         let [near, far] =
@@ -119,6 +119,6 @@ fn without_assumed_cluster_group(model: &Model) -> Option<Vpc> {
     }
     let vpc = Vpc::with_hosts(&cluster, &[], &[], facts);
     let site = vpc.nodes(first, 0);
-    let kubelet = vpc.trace(SiteId::CONTROL_PLANE, Target::Host(site, Network::KUBELET_PORT));
+    let kubelet = vpc.trace_connection(SiteId::CONTROL_PLANE, Target::Host(site, Network::KUBELET_PORT));
     (kubelet.closed.is_none() && vpc.lets_join(model, first, cluster.node_groups[first].zones[0])).then_some(vpc)
 }

@@ -160,7 +160,7 @@ impl<'a> Flows<'a> {
         for &from in sources {
             for &to in destinations {
                 if !self.open.contains(&(from, to, port)) {
-                    if self.vpc.trace(from, Target::Host(to, port)).closed.is_none() {
+                    if self.vpc.trace_connection(from, Target::Host(to, port)).closed.is_none() {
                         self.open.insert((from, to, port));
                     }
                     self.add(user, purpose.clone(), necessity, from, Target::Host(to, port));

@@ -104,7 +104,7 @@ impl NetworkView<'_> {
                 DnsView::Nothing => NO_NAMES.to_owned(),
                 _ => "it has no DNS records".to_owned(),
             };
-            let trace = self.vpc.trace(site, Target::Interface);
+            let trace = self.vpc.trace_connection(site, Target::Interface);
             let trace = Trace { closed: Some(BlockReason::NoAddress { why: reason }), ..trace };
             return self.build_path(Flow::Endpoint, site, to, trace, None);
         }
@@ -124,7 +124,7 @@ impl NetworkView<'_> {
         let reachable: Vec<Address> = addresses.iter().filter(|address| self.can_connect(origin, *address)).collect();
         let shown = reachable.first().copied().or_else(|| addresses.nth(0));
         let Some(address) = shown else {
-            let trace = self.vpc.trace(site, Target::Interface);
+            let trace = self.vpc.trace_connection(site, Target::Interface);
             let reason = "it has no endpoints".to_owned();
             let trace = Trace { closed: Some(BlockReason::NoAddress { why: reason }), ..trace };
             return self.build_path(flow, site, to, trace, None);
@@ -147,7 +147,7 @@ impl NetworkView<'_> {
             AddressOwner::Balancer(_) => Target::PublicEndpoint,
             AddressOwner::Interface(_) => Target::Interface,
         };
-        let mut trace = self.vpc.trace(origin.site, target);
+        let mut trace = self.vpc.trace_connection(origin.site, target);
         let zone = self.network.zone_of_address(address);
         if let Some(last) =
             trace.hops.last_mut().filter(|hop| hop.name.contains("interface") || hop.name.contains("NLB"))
@@ -233,7 +233,7 @@ impl NetworkView<'_> {
     }
 
     pub(super) fn path_to_aws(&self, site: SiteId, service: AwsService) -> Path {
-        let mut trace = self.vpc.trace(site, Target::Service(service));
+        let mut trace = self.vpc.trace_connection(site, Target::Service(service));
         if trace.decided_by.is_empty() {
             trace.decided_by = "its own internet access".to_owned();
         }
@@ -283,7 +283,8 @@ impl NetworkView<'_> {
     pub(super) fn paths_to_other_nodes(&self, from: SiteId) -> Option<Vec<Path>> {
         const MAX_PATHS: usize = 4;
         let others: Vec<SiteId> = self.node_host_sets().filter(|site| *site != from).collect();
-        let is_blocked = |site: &SiteId| self.vpc.trace(from, Target::Host(*site, DNS_PORT)).closed.is_some();
+        let is_blocked =
+            |site: &SiteId| self.vpc.trace_connection(from, Target::Host(*site, DNS_PORT)).closed.is_some();
         let closed: Vec<SiteId> = others.iter().copied().filter(is_blocked).collect();
         let path_to = |to| self.path_between_pods(from, to, DNS_PORT, "DNS");
         if !closed.is_empty() {
@@ -301,9 +302,13 @@ impl NetworkView<'_> {
     pub(super) fn path_of(&self, flow: &NeededFlow) -> Option<Path> {
         let path = match (&flow.purpose, flow.to) {
             (_, Target::Service(service)) => self.path_to_aws(flow.from, service),
-            (Purpose::Aws(name), to) => {
-                self.build_path(Flow::Aws, flow.from, &format!("AWS {name}"), self.vpc.trace(flow.from, to), None)
-            }
+            (Purpose::Aws(name), to) => self.build_path(
+                Flow::Aws,
+                flow.from,
+                &format!("AWS {name}"),
+                self.vpc.trace_connection(flow.from, to),
+                None,
+            ),
             (Purpose::Webhook(name), Target::Host(to, port)) => {
                 self.path_between_hosts(Flow::Webhook, flow.from, to, port, &format!("webhook {name}"))
             }
@@ -334,7 +339,7 @@ impl NetworkView<'_> {
     /// Returns the path from the hosts of `from` to a port on the hosts of `to`. If `from` is the control plane, the
     /// path starts at the API servers' network interfaces.
     pub(super) fn path_between_hosts(&self, flow: Flow, from: SiteId, to: SiteId, port: u16, label: &str) -> Path {
-        let mut trace = self.vpc.trace(from, Target::Host(to, port));
+        let mut trace = self.vpc.trace_connection(from, Target::Host(to, port));
         let is_from_servers = from == SiteId::CONTROL_PLANE;
         let slots: Vec<usize> = (0..self.api.servers.len() as u16)
             .map(ApiServerId)

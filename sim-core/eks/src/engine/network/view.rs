@@ -218,7 +218,7 @@ impl<'a> NetworkView<'a> {
         if self.aws_service_outage(service).is_some() || self.vpc.has_endpoint(service) {
             return None;
         }
-        let trace = self.vpc.trace(site, Target::Service(service));
+        let trace = self.vpc.trace_connection(site, Target::Service(service));
         let nat = trace.nat.filter(|_| trace.closed.is_none())? as u8;
         self.is_nat_unreachable(site, nat).then(|| self.vpc.zone_of_nat(nat))
     }

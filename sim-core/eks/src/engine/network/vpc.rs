@@ -87,7 +87,7 @@ pub enum DnsView {
 
 /// The destination of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Target {
+pub(crate) enum Target {
     /// A public address of the API endpoint.
     PublicEndpoint,
     /// A network interface of the control plane, on port 443.
@@ -173,11 +173,11 @@ struct AccessUpdate {
 
 impl Vpc {
     /// Creates the VPC at the start of a run.
-    pub fn of(model: &Model) -> Self {
+    pub(crate) fn of(model: &Model) -> Self {
         Self::with_hosts(&model.cluster, &model.clients, &model.webhooks, &model.objects.vpc)
     }
 
-    pub(super) fn with_hosts(cluster: &Cluster, clients: &[Client], webhooks: &[Webhook], facts: &VpcFacts) -> Self {
+    pub(crate) fn with_hosts(cluster: &Cluster, clients: &[Client], webhooks: &[Webhook], facts: &VpcFacts) -> Self {
         let network = cluster.network.clone();
         let mut sites = vec![Site { name: "control plane".to_owned(), at: SiteLocation::Interfaces }];
         let mut groups = Vec::new();
@@ -537,7 +537,7 @@ impl Vpc {
         for webhook in 0..self.webhook_access.len() {
             let port = self.webhook_access[webhook].port;
             let is_reachable =
-                |site| self.trace(SiteId::CONTROL_PLANE, Target::Host(SiteId(site), port)).closed.is_none();
+                |site| self.trace_connection(SiteId::CONTROL_PLANE, Target::Host(SiteId(site), port)).closed.is_none();
             self.webhook_access[webhook].is_reachable_by_host_set =
                 (1..self.first_client_host_set).map(is_reachable).collect();
         }
@@ -547,8 +547,8 @@ impl Vpc {
         if site == SiteId::CONTROL_PLANE {
             return SiteAccess { public: true, private: true, allowed_services: u16::MAX, ..SiteAccess::default() };
         }
-        let public = self.trace(site, Target::PublicEndpoint);
-        let private = self.trace(site, Target::Interface);
+        let public = self.trace_connection(site, Target::PublicEndpoint);
+        let private = self.trace_connection(site, Target::Interface);
         let egress = self.route_to_internet(site, Family::IPv4).ok();
         let mut access = SiteAccess {
             public: public.closed.is_none(),
@@ -559,7 +559,7 @@ impl Vpc {
             ..SiteAccess::default()
         };
         for service in AwsService::ALL {
-            let trace = self.trace(site, Target::Service(service));
+            let trace = self.trace_connection(site, Target::Service(service));
             let bit = 1 << service as u16;
             access.allowed_services |= if trace.closed.is_none() { bit } else { 0 };
             access.services_via_internet |= if self.has_endpoint(service) { 0 } else { bit };

@@ -78,7 +78,9 @@ impl World {
     /// Returns the reason why an API server cannot open a connection to a kubelet, or `None` if the server can connect.
     fn describe_kubelet_dial_failure(&self, server: ApiServerId, node: NodeId) -> Option<String> {
         let site = self.network_origin_of(node).site;
-        if let Some(closed) = self.vpc.trace(SiteId::CONTROL_PLANE, Target::Host(site, Network::KUBELET_PORT)).closed {
+        if let Some(closed) =
+            self.vpc.trace_connection(SiteId::CONTROL_PLANE, Target::Host(site, Network::KUBELET_PORT)).closed
+        {
             return Some(closed.to_string());
         }
         self.describe_kubelet_path_failure(server, node)

@@ -35,7 +35,7 @@ impl World {
         paths.extend(view.node_host_sets().filter_map(|site| view.paths_to_other_nodes(site)).flatten());
         paths.extend(view.paths_from_bastions());
         for flow in needed_flows(&self.model, &self.vpc) {
-            if self.vpc.trace(flow.from, flow.to).closed.is_some()
+            if self.vpc.trace_connection(flow.from, flow.to).closed.is_some()
                 && let Some(path) = view.path_of(&flow)
                 && !paths.contains(&path)
             {

@@ -16,7 +16,7 @@ use std::net::IpAddr;
 impl Vpc {
     /// Traces a connection through routes and security rules, ignoring faults. Returns the trace for the first IP
     /// family in which the connection is allowed. If all families are blocked, returns the trace for the last family.
-    pub fn trace(&self, from: SiteId, to: Target) -> Trace {
+    pub(crate) fn trace_connection(&self, from: SiteId, to: Target) -> Trace {
         let (last, others) = self.ip_families_to_try(from, to).split_last().expect("a host has an address");
         let allowed =
             others.iter().map(|family| self.trace_with_family(*family, from, to)).find(|trace| trace.closed.is_none());
