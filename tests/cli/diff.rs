@@ -92,13 +92,14 @@ fn assert_has_regression(result: &Value, parts: &[&str]) {
 
 #[test]
 fn common_regressions_are_found_and_named() {
+    let with_laptop = format!("{CLUSTER}[[clients]]\nname = \"laptop\"\nclass = \"admin\"\n");
     let with_autoscaler = format!("{CLUSTER}{AUTOSCALER}");
     let cases = [
         (CLUSTER, ("replicas = 3", "replicas = 1"), "zone-lost", ["downtime, cart", "replicas"]),
         (CLUSTER, ("\"1\"", "\"0\""), "node-upgrade", ["blocks drains, default/cart", "cart"]),
         (CLUSTER, ("private = true", "private = true\nzones = [\"a\"]"), "zone-lost", ["success rate", "zones"]),
         (CLUSTER, ("private = true", "private = true\nspot = true"), "spot-wave", ["Spot Instances", "general"]),
-        (CLUSTER, ("\"public\"", "\"private\""), "spot-wave", ["normal operation | API availability, ", "access"]),
+        (&with_laptop, ("\"public\"", "\"private\""), "spot-wave", ["normal operation | API availability, ", "access"]),
         (CLUSTER, ("\"200m\"", "\"3\""), "spot-wave", ["normal operation | unschedulable pods, default/cart", "cpu"]),
         (&with_autoscaler, ("max = 9", "max = 3"), "", ["the workloads triple | pods pending", "max"]),
     ];
