@@ -140,3 +140,24 @@ fn fix_that_opens_a_flow_removes_its_defect() {
     assert!(screen.contains("a second audit finds no miss"), "{screen}");
     assert!(!screen.contains("still there"), "{screen}");
 }
+
+#[test]
+fn closed_flow_of_a_default_node_pool_is_not_a_miss() {
+    let dir = healthy_cluster();
+    let network = r#"
+        [autoscaler]
+        kind = "karpenter"
+
+        [[network.security_groups]]
+        name = "nodes"
+        node_groups = ["general"]
+        inbound = ["all from nodes", "10250 from eks-cluster-sg"]
+
+        [[network.security_groups]]
+        name = "eks-cluster-sg"
+        inbound = ["all from eks-cluster-sg", "443 from nodes"]
+    "#;
+    dir.write("it.toml", network);
+    let found = reasons(&dir, &format!("{BASE} -f it.toml"));
+    assert!(!found.is_empty() && found.iter().all(|reason| reason == "doubtful-flow"), "{found:?}");
+}
