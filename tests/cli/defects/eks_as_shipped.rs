@@ -142,7 +142,7 @@ fn fix_that_opens_a_flow_removes_its_defect() {
 }
 
 #[test]
-fn closed_flow_of_a_default_node_pool_is_not_a_miss() {
+fn default_node_pool_has_the_security_groups_of_the_first_nodes() {
     let dir = healthy_cluster();
     let network = r#"
         [autoscaler]
@@ -159,5 +159,8 @@ fn closed_flow_of_a_default_node_pool_is_not_a_miss() {
     "#;
     dir.write("it.toml", network);
     let found = reasons(&dir, &format!("{BASE} -f it.toml"));
-    assert!(!found.is_empty() && found.iter().all(|reason| reason == "doubtful-flow"), "{found:?}");
+    assert!(found.is_empty(), "{found:?}");
+    dir.write("it.toml", &network.replace(", \"443 from nodes\"", ""));
+    let found = reasons(&dir, &format!("{BASE} -f it.toml"));
+    assert!(found.iter().any(|reason| reason == "doubtful-flow"), "{found:?}");
 }

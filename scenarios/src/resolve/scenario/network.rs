@@ -155,6 +155,19 @@ pub(crate) fn complete_after_node_pools(
             group.security_groups = attached;
         }
     }
+    // Karpenter selects security groups by tag, and its guides tag those of the first nodes.
+    let is_karpenter = file.table("autoscaler").and_then(|it| it.text("kind")).is_some_and(|it| it == "karpenter");
+    if let Some(first) = cluster.node_groups.iter().find(|it| it.pool.is_none()).map(|it| it.security_groups.clone())
+        && is_karpenter
+        && !file.has("node_pools")
+        && !tables.is_empty()
+    {
+        for group in cluster.node_groups.iter_mut().filter(|it| it.pool.is_some()) {
+            if !tables.iter().any(|table| references_node_group(table, group)) {
+                group.security_groups.clone_from(&first);
+            }
+        }
+    }
     let control_plane_tables = tables.iter().filter(|table| table.flag("control_plane") == Some(&true));
     let attached: Vec<usize> =
         control_plane_tables.filter_map(index).filter(|at| !vpc.control_plane_groups.contains(at)).collect();

@@ -38,7 +38,7 @@ pub(crate) fn resolve(file: &Fields, cluster: &Cluster, errors: &mut Errors) -> 
     for (index, group) in cluster.node_groups.iter().enumerate() {
         // A default NodePool has no node class in the input, so its security groups are a guess.
         let is_default_pool = group.pool.is_some() && !file.has("node_pools");
-        let is_guess = is_default_pool && !described.is_empty() && group.security_groups == [Network::CLUSTER_GROUP];
+        let is_guess = is_default_pool && !described.is_empty();
         if is_guess || is_node_group_listed(network, "assumed_members", group) {
             facts.assumed_members.push(index);
         }
