@@ -6,7 +6,7 @@ inputs:
     description: audit or diff
     default: audit
   files:
-    description: The files and directories for -f, one per line. Both sides of a diff share them
+    description: Your files and directories, one per line. Directories are read recursively. Both sides of a diff share them
   before:
     description: For diff, the files and directories before the change, one per line
   after:
@@ -14,7 +14,7 @@ inputs:
   plan:
     description: For diff, a Terraform plan as JSON, instead of before and after
   arguments:
-    description: Further arguments, one per line, such as --max-cost-increase=10%
+    description: Further arguments, one per line, such as --env=production or --max-cost-increase=10%
   fail-on-open:
     description: Whether an OPEN or UNKNOWN verdict fails the step, true or false
     default: "false"

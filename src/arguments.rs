@@ -3,6 +3,7 @@
 mod command_list;
 mod common;
 mod diff;
+mod environment;
 mod help;
 mod inputs;
 mod output_options;
@@ -13,9 +14,10 @@ mod studies;
 
 pub use common::{CommonArgs, Format, MergedShards};
 pub use diff::Diff;
+pub use environment::with_environment_option;
 pub use inputs::{EXACT_OVERRIDE, InputFiles, Inputs, ScenarioArgs};
 pub use output_options::OutputOptions;
-pub use paths::{InputPaths, ScenarioOrPaths};
+pub use paths::{InputPaths, ScenarioOrPaths, is_input_path};
 pub use snapshot::{Snapshot, parse_aws_name};
 pub use studies::{Audit, Availability, Benchmark, Calibrate, Headroom, Merge, Size, Sweep};
 
@@ -54,7 +56,7 @@ impl Arguments {
             true => command_list::with_all_commands(Arguments::command()),
             false => command_list::with_main_commands(short_help::shortened(Arguments::command())),
         };
-        let matches = program.try_get_matches();
+        let matches = program.try_get_matches_from(with_environment_option(std::env::args_os().collect()));
         let arguments = matches.and_then(|mut matches| Arguments::from_arg_matches_mut(&mut matches));
         arguments.unwrap_or_else(|error| with_input_hint(error).exit())
     }
@@ -255,7 +257,7 @@ pub struct Import {
     #[command(flatten)]
     pub input_files: InputFiles,
 
-    /// Substitute environment variables ($NAME, ${NAME}) in the eksctl file, like envsubst
+    /// Without a name, substitute environment variables ($NAME, ${NAME}) in the eksctl file, like envsubst
     #[arg(long)]
     #[arg(help_heading = help::INPUT)]
     pub env: bool,
@@ -440,7 +442,7 @@ pub struct Create {
     #[command(flatten)]
     pub input_files: InputFiles,
 
-    /// Substitute environment variables ($NAME, ${NAME}) in the eksctl file, like envsubst
+    /// Without a name, substitute environment variables ($NAME, ${NAME}) in the eksctl file, like envsubst
     #[arg(long)]
     #[arg(help_heading = help::INPUT)]
     pub env: bool,

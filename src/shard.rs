@@ -61,6 +61,11 @@ impl PlannedRuns {
         PlannedRuns { tasks }
     }
 
+    /// Returns the runs of several studies together.
+    pub(crate) fn concat(all: impl IntoIterator<Item = PlannedRuns>) -> PlannedRuns {
+        PlannedRuns { tasks: all.into_iter().flat_map(|runs| runs.tasks).collect() }
+    }
+
     /// Returns a hash that identifies the planned runs and the program version.
     pub fn hash(&self) -> String {
         let describe = |task: &Task| {

@@ -31,6 +31,8 @@ pub use benchmark::Benchmark;
 pub use calibrate::Calibration;
 #[doc(hidden)]
 pub use calibrate::drill::DrillComparison;
+#[doc(hidden)]
+pub use diff::EnvironmentDiffs;
 pub use diff::{CostLimit, Diff, DiffScenarios, Limits};
 pub use headroom::{GrowthFix, GrowthLimit, Headroom, HeadroomReport};
 pub use reports::StudyResult;

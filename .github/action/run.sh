@@ -28,6 +28,7 @@ add_lines "$INPUT_PLAN"
 add_lines "$INPUT_BEFORE" --before
 add_lines "$INPUT_AFTER" --after
 add_lines "$INPUT_FILES" -f
+arguments+=(-R)
 add_lines "$INPUT_ARGUMENTS"
 case $INPUT_FAIL_ON_OPEN in
 true) arguments+=(--fail-on-open) ;;

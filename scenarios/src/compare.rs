@@ -17,6 +17,7 @@ mod descriptions;
 mod edited_parts;
 mod edits;
 mod eksctl;
+mod environments;
 mod grouping;
 mod inputs;
 mod scenario_trees;
@@ -28,13 +29,15 @@ mod unused_objects;
 
 use crate::load::import::Filenames;
 use crate::load::import::input_files::InputFiles;
+use crate::read::repository::{Arguments, Renderer, Repository};
 use crate::read::terraform::{self, ResourceChange};
 use crate::tables::imported::Imported;
-use crate::text::problem::InputErrors;
+use crate::text::problem::{InputError, InputErrors};
 pub use broken_references::BrokenReference;
 use broken_references::settings_files_valid_only_for;
 pub use edited_parts::{EditEffect, EditedObject};
 use edits::Edit;
+pub use environments::EnvironmentComparisons;
 use inputs::ParsedFiles;
 use scenario_trees::ScenarioTrees;
 pub use scenario_trees::image_repository;
@@ -106,7 +109,14 @@ impl Comparison {
     /// Like [`Comparison::of_plan`], with all options for reading files.
     #[doc(hidden)]
     pub fn of_plan_with(plan: &Path, shared: &InputFiles<'_>) -> Result<Comparison, InputErrors> {
-        let (common, [after]) = inputs::read(shared, [&[plan.to_owned()]])?;
+        let (paths, renderer) = ([plan.to_owned()], Renderer::new(shared.folders.no_render));
+        environments::check_stdin(&[&paths, shared.names.paths])?;
+        let common =
+            Repository::read(Arguments { others: &paths, ..shared.arguments() }, &renderer)?.select_as_asked()?;
+        let mut of_plan = Arguments { paths: &paths, ..shared.arguments() };
+        of_plan.options.environment = None;
+        let of_plan = Repository::read(of_plan, &renderer)?.select_as_asked()?;
+        let (common, [after]) = ParsedFiles::read(common, shared, 0)?.with_sides([of_plan], shared)?;
         let before = after.prior_state()?;
         Comparison::new(common, [before, after], &shared.names)
     }
@@ -114,7 +124,7 @@ impl Comparison {
     /// Compares two sets of files of any kind that `-f` accepts. The `shared` files are added to both sets.
     ///
     /// # Errors
-    /// Returns all input errors.
+    /// Returns all input errors, or an error if the change touches several environments.
     pub fn of_inputs(before: &[PathBuf], after: &[PathBuf], shared: &Filenames<'_>) -> Result<Comparison, InputErrors> {
         Comparison::of_inputs_with(before, after, &shared.into())
     }
@@ -126,8 +136,13 @@ impl Comparison {
         after: &[PathBuf],
         shared: &InputFiles<'_>,
     ) -> Result<Comparison, InputErrors> {
-        let (common, inputs) = inputs::read(shared, [before, after])?;
-        Comparison::new(common, inputs, &shared.names)
+        let mut touched = EnvironmentComparisons::new(before, after, shared)?.touched;
+        if touched.len() > 1 {
+            let names = Vec::from_iter(touched.into_iter().map(|(name, _)| name)).join(", ");
+            let problem = format!("the change touches several environments ({names}); pass the paths of one");
+            return Err(InputError::new(after.first().map_or(Path::new(""), PathBuf::as_path), 0, "", problem).into());
+        }
+        Ok(touched.remove(0).1)
     }
 
     fn new(
@@ -139,6 +154,9 @@ impl Comparison {
         let resources = terraform::diff_resources(&mut old.terraform_documents, &mut new.terraform_documents);
         let sides = ComparisonInputs::new(common, inputs, &resources, shared.variables);
         let [before, mut after] = sides.import()?;
+        if let [Some(_), Some(errors)] = [&before, &after].map(|side| side.as_ref()?.settings_errors.as_ref()) {
+            return Err(errors.clone());
+        }
         let undone =
             before.as_ref().zip(after.as_mut()).map(|(before, after)| undone_edits::find_and_revert(before, after));
         let mut comparison =

@@ -83,7 +83,7 @@ pub use load::{
 /// The items that only the other crates of `ekssim` use. They can change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::compare::{BrokenReference, EditEffect, EditedObject, image_repository};
+    pub use crate::compare::{BrokenReference, EditEffect, EditedObject, EnvironmentComparisons, image_repository};
     pub use crate::known::add_ons::{Watched, coredns, is_add_on, watched_by};
     pub use crate::known::audience::{has_application, is_application, is_user_facing};
     pub use crate::known::library::find_built_in;
@@ -92,6 +92,7 @@ pub mod internal {
     pub use crate::load::import::experiment::import_experiment;
     pub use crate::load::import::input_files::InputFiles;
     pub use crate::read::fis::{ExperimentClock, experiment_clock, is_experiment_file};
+    pub use crate::read::repository::{FolderOptions, has_environment};
     pub use crate::read::telemetry::api::{scraped_server, trim_scrape};
     pub use crate::resolve::growth::{
         ASSUMED_RESPONSE_TIME_S, GrowingWorkloads, RequestLoad, WorkloadGrowth, parse_factor, serves_daemon_set,

@@ -1,10 +1,10 @@
 //! The readers, each of which translates one kind of input to scenario tables and diagnostics.
 
 pub(crate) mod cluster;
+pub(crate) mod definitions;
 #[doc(hidden)]
 pub mod drill;
 pub mod eksctl;
-pub(crate) mod environments;
 pub(crate) mod fields;
 pub(crate) mod files;
 pub(crate) mod fis;
@@ -13,6 +13,7 @@ pub(crate) mod mutating_policies;
 pub mod price_file;
 pub(crate) mod references;
 pub(crate) mod releases;
+pub(crate) mod repository;
 pub(crate) mod status;
 pub(crate) mod telemetry;
 pub(crate) mod terraform;

@@ -69,7 +69,7 @@ fn adapt_common_option(option: Arg) -> Arg {
         "max_replications" => option.help("Maximum number of runs of each side for an inconclusive row [default: 72]"),
         "replications" => option.help("Exact number of runs of each side [default: 18, more for an inconclusive row]"),
         "filenames" => option.help("Files that both sides share, such as your manifests or a snapshot (repeatable)"),
-        "recursive" => option.help("Read directories recursively"),
+        "recursive" => option.help("Read the directories of -f recursively, as those of both sides always are"),
         _ => option,
     }
 }

@@ -3,6 +3,7 @@
 use super::{help, parse_percent};
 use clap::{Args, ValueHint};
 use scenarios::environment::Variables;
+use scenarios::internal::FolderOptions;
 use scenarios::{Filenames, Imported, InputErrors};
 use sim_eks::prices::SavingsPlans;
 use sim_eks::quantity::parse_duration;
@@ -30,7 +31,7 @@ pub struct Inputs {
     #[arg(help_heading = help::INPUT)]
     pub cluster: Option<PathBuf>,
 
-    /// Substitute environment variables ($NAME, ${NAME}) in the eksctl file, like envsubst
+    /// Without a name, substitute environment variables ($NAME, ${NAME}) in the eksctl file, like envsubst
     #[arg(long)]
     #[arg(help_heading = help::INPUT)]
     pub env: bool,
@@ -166,7 +167,7 @@ pub struct InputFiles {
     pub filenames: Vec<PathBuf>,
 
     /// Read the directories in -f recursively
-    #[arg(long, short = 'R')]
+    #[arg(long, short = 'R', overrides_with = "recursive")]
     #[arg(help_heading = help::INPUT)]
     pub recursive: bool,
 
@@ -174,6 +175,21 @@ pub struct InputFiles {
     #[arg(long, short = 'n', value_name = "NAME", value_parser = parse_namespace)]
     #[arg(help_heading = help::INPUT)]
     pub namespace: Option<String>,
+
+    /// The environment to read, if a directory has several. You can write --env NAME
+    #[arg(long, value_name = "NAME", hide_short_help = true)]
+    #[arg(help_heading = help::INPUT)]
+    pub environment: Option<String>,
+
+    /// Leave out the paths that match this pattern, as a line of .ekssimignore does (repeatable)
+    #[arg(long = "exclude", value_name = "PATTERN", hide_short_help = true)]
+    #[arg(help_heading = help::INPUT)]
+    pub excluded: Vec<String>,
+
+    /// Do not run helm or kubectl on the charts and kustomizations of a directory
+    #[arg(long, hide_short_help = true)]
+    #[arg(help_heading = help::INPUT)]
+    pub no_render: bool,
 
     /// How many of the first `filenames` a suggested command names without `-f`. They imply `recursive`.
     #[arg(skip)]
@@ -197,7 +213,13 @@ impl InputFiles {
     /// Returns the files with all options for reading them.
     pub fn with_variables(&self, variables: Option<Variables>) -> scenarios::internal::InputFiles<'_> {
         let names = Filenames { paths: &self.filenames, recursive: self.recursive, variables };
-        scenarios::internal::InputFiles { names, namespace: self.namespace.as_deref() }
+        let folders = FolderOptions {
+            environment: self.environment.as_deref(),
+            excluded: &self.excluded,
+            no_render: self.no_render,
+            command: &super::environment::COMMAND_WITHOUT_NAME,
+        };
+        scenarios::internal::InputFiles { names, namespace: self.namespace.as_deref(), folders }
     }
 }
 

@@ -33,7 +33,7 @@ impl ScenarioOrPaths {
 }
 
 /// Returns whether a word in the place of a scenario is a path that cannot be one.
-fn is_input_path(word: &str) -> bool {
+pub fn is_input_path(word: &str) -> bool {
     let path = Path::new(word);
     let is_toml = path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml"));
     let is_input = || word == "-" || path.is_dir() || path.is_file() && !is_experiment_file(path);
@@ -52,7 +52,7 @@ impl Command {
             | Command::Headroom(Headroom { paths, common, .. })
             | Command::Run(Run { paths, common, .. }) => (std::mem::take(&mut paths.input_paths), &mut common.inputs),
             Command::Advise(Advise { subject, common, .. }) => (subject.take_paths(), &mut common.inputs),
-            // `check` has a mode of its own for an eksctl file.
+            // `check` also has a mode for a file with nothing but an eksctl ClusterConfig.
             Command::Check(Check { subject: ScenarioOrPaths { scenario: Some(only), paths }, inputs, .. })
                 if Path::new(only).is_file()
                     && paths.input_paths.is_empty()

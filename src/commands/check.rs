@@ -3,7 +3,7 @@
 
 use super::execution::failure_from_study_error;
 use super::model_loader::ModelLoader;
-use crate::arguments::{Check, CheckFormat, InputFiles, Inputs, ScenarioArgs, env_lookup};
+use crate::arguments::{Check, CheckFormat, InputFiles, Inputs, ScenarioArgs, env_lookup, is_input_path};
 use crate::exit::{Completion, Failure};
 use crate::signals::Signals;
 use crate::terminal;
@@ -71,6 +71,10 @@ pub fn check(arguments: &Check) -> Result<Completion, Failure> {
         Some(input) if is_eksctl_file(Path::new(input)) => {
             check_other_file(input, arguments).unwrap_or_else(|| check_eksctl_file(input, inputs))?
         }
+        Some(input) if is_input_path(input) => {
+            let files = InputFiles { filenames: vec![input.into()], ..inputs.input_files.clone() };
+            check_scenario_or_files(None, files.import(env_lookup(inputs.env))?, inputs, arguments.fit)?
+        }
         input => check_scenario_or_files(
             input.as_deref(),
             inputs.input_files.import(env_lookup(inputs.env))?,
@@ -89,7 +93,7 @@ pub fn check(arguments: &Check) -> Result<Completion, Failure> {
         CheckFormat::Text => format_text(&checked, arguments.verbose),
         CheckFormat::Json => to_json(&checked),
     })?;
-    // A skipped file may belong to another tool, so it does not fail the check.
+    // A skipped file, such as a scenario, does not fail the check, unless it has input.
     let is_strict = |note: &Note| note.kind == NoteKind::Warning && note.place != SKIPPED_FILE_PLACE;
     let has_warnings = checked.notes.iter().any(is_strict);
     // With `--strict`, a warning gives the same exit code as a missed objective, so a CI pipeline needs only one check.
@@ -125,7 +129,7 @@ fn check_eksctl_file(input: &str, inputs: &Inputs) -> Result<CheckResult, Failur
     })
 }
 
-/// Checks a file as `-f` does, if it has workloads, or a cluster that is not eksctl's.
+/// Checks a file as `-f` does, unless it has nothing but an eksctl ClusterConfig.
 fn check_other_file(input: &str, Check { inputs, fit, .. }: &Check) -> Option<Result<CheckResult, Failure>> {
     // Opening a pipe would wait for a writer.
     Path::new(input).is_file().then_some(())?;
@@ -134,7 +138,7 @@ fn check_other_file(input: &str, Check { inputs, fit, .. }: &Check) -> Option<Re
         Ok(imported) => imported?,
         Err(errors) => return Some(Err(errors.into())),
     };
-    let is_input = imported.has_workloads() || imported.eksctl_path().is_none() && imported.has_cluster();
+    let is_input = imported.eksctl_path().is_none() || !imported.objects().is_empty();
     is_input.then(|| check_scenario_or_files(None, Some(imported), inputs, *fit))
 }
 
@@ -174,6 +178,10 @@ fn check_scenario_or_files(
     let unlisted =
         unlisted.map(|it| Note { kind: NoteKind::Warning, field: it.name(), place: it.source, text: it.text });
     model.notes.splice(..0, unlisted.chain(quotas).chain(poor_fit.map(warning)));
+    if let Some(others) = imported.and_then(Imported::other_files) {
+        model.notes.push(others.to_note());
+        model.diagnostics.push(others.clone());
+    }
     let is_pool = |name: &str| model.cluster.node_groups.iter().any(|group| group.name == name && group.pool.is_some());
     let pool_nodes = model.objects.nodes.iter().filter(|node| is_pool(&node.group)).count();
     let mut summary = cluster_summary(&model.cluster, pool_nodes);

@@ -5,7 +5,8 @@ use super::model_loader::ModelLoader;
 use super::next_step::Request;
 use crate::arguments::{Diff, env_lookup};
 use crate::exit::{Completion, Failure};
-use ekssim::studies::{self, DiffScenarios, FitCheck, Limits, StudyDefinition};
+use ekssim::studies::{self, DiffScenarios, EnvironmentDiffs, FitCheck, Limits, StudyDefinition};
+use scenarios::internal::EnvironmentComparisons;
 use scenarios::{Comparison, Suite};
 use std::path::{Path, PathBuf};
 
@@ -21,21 +22,28 @@ pub fn diff(arguments: &Diff) -> Result<Completion, Failure> {
     let scenarios = select_scenarios(arguments)?;
     let scenario_args = arguments.common.with_scenario("");
     let shared = scenario_args.inputs.input_files.with_variables(env_lookup(scenario_args.inputs.env));
-    let mut comparison = match &arguments.sides[..] {
-        [plan] => Comparison::of_plan_with(plan, &shared)?,
-        [before, after] => {
-            Comparison::of_inputs_with(std::slice::from_ref(before), std::slice::from_ref(after), &shared)?
+    let (mut comparisons, untouched) = match &arguments.sides[..] {
+        [plan] => (vec![(String::new(), Comparison::of_plan_with(plan, &shared)?)], Vec::new()),
+        sides => {
+            let (before, after) =
+                if sides.is_empty() { (&arguments.before[..], &arguments.after[..]) } else { sides.split_at(1) };
+            let all = EnvironmentComparisons::new(before, after, &shared)?;
+            (all.touched, all.untouched)
         }
-        _ => Comparison::of_inputs_with(&arguments.before, &arguments.after, &shared)?,
     };
-    comparison.accept(&arguments.accept);
+    comparisons.iter_mut().for_each(|(_, comparison)| comparison.accept(&arguments.accept));
     let mut limits = Limits::default();
     limits.fails_on_deletion = arguments.fail_on_deletion;
     (limits.threshold, limits.cost) = (arguments.threshold.unwrap_or(limits.threshold), arguments.max_cost_increase);
     // Compare the user's measurements with the old configuration, because they were taken before the change.
-    let loader = ModelLoader::with_imported(&scenario_args, comparison.before().cloned())?;
-    let diff = studies::Diff::new(&comparison, loader.source(), &scenarios, limits)?;
-    let fit = if diff.needs_runs() { loader.load_fit_check() } else { FitCheck::default() };
+    let load = |(_, it): &(String, Comparison)| ModelLoader::with_imported(&scenario_args, it.before().cloned());
+    let loaders = comparisons.iter().map(load).collect::<Result<Vec<_>, _>>()?;
+    let mut diffs = Vec::new();
+    for ((name, comparison), loader) in comparisons.iter().zip(&loaders) {
+        diffs.push((name.clone(), studies::Diff::new(comparison, loader.source(), &scenarios, limits)?));
+    }
+    let fit = if diffs[0].1.needs_runs() { loaders[0].load_fit_check() } else { FitCheck::default() };
+    let diff = EnvironmentDiffs::new(diffs, untouched);
     let sides = [&arguments.sides[..], &arguments.before, &arguments.after].concat();
     let request = Request { sides: &sides, ..Request::default() };
     execute_custom_study(

@@ -1,6 +1,6 @@
 //! `ekssim merge`: combines the runs of a study's shards into the result that a single process would produce.
 
-use crate::arguments::{Arguments, Merge, MergedShards};
+use crate::arguments::{Arguments, Merge, MergedShards, with_environment_option};
 use crate::exit::{Completion, Failure};
 use crate::{dispatch, shell};
 use clap::Parser;
@@ -27,6 +27,7 @@ pub fn merge(arguments: &Merge) -> Result<Completion, Failure> {
     let header = validate_shards(&found).map_err(Failure::Usage)?.clone();
     let not_a_study = || Failure::Usage(format!("{}: the recorded command is not a study", found[0].0.display()));
     let words = std::iter::once("ekssim").chain(header.arguments.iter().map(String::as_str));
+    let words = with_environment_option(words.map(Into::into).collect());
     let mut command = Arguments::try_parse_from(words).map_err(|_| not_a_study())?.command;
     let common = command.common_args_mut().ok_or_else(not_a_study)?;
     (common.out, common.printing, common.quiet) = (arguments.out.clone(), arguments.output_options, arguments.quiet);

@@ -172,7 +172,7 @@ impl<'a> PatchWriter<'a> {
             }
         }
         filenames.extend(patches.files.iter().any(|(name, _)| name == COPY).then(|| PathBuf::from("-")));
-        inputs.input_files = InputFiles { filenames, recursive: false, positional_count: 0, ..inputs.input_files };
+        inputs.input_files = InputFiles { filenames, namespace: inputs.input_files.namespace, ..InputFiles::default() };
         let sets = || changes.iter().flat_map(|(_, sets)| sets.iter());
         let path = |set: &str| set.split('=').next().unwrap_or_default().trim().to_owned();
         inputs.sets.retain(|existing| sets().all(|set| path(set) != path(existing)));

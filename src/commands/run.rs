@@ -202,6 +202,10 @@ pub(super) fn format_command(subcommand: &[&str], inputs: &Inputs) -> String {
         words.push("-R");
     }
     words.extend(inputs.input_files.namespace.iter().flat_map(|name| ["--namespace", name]));
+    let environment = inputs.input_files.environment.as_ref().map(|name| format!("--env={name}"));
+    words.extend(environment.as_deref());
+    words.extend(inputs.input_files.excluded.iter().flat_map(|pattern| ["--exclude", pattern]));
+    words.extend(inputs.input_files.no_render.then_some("--no-render"));
     if let Some(cluster) = &cluster {
         words.extend(["--cluster", cluster]);
     }

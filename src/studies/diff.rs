@@ -26,6 +26,7 @@
 //! | `acceptance`, `trade_offs` | the regressions that pass |
 //! | `attribution`, `delta_debugging` | the search for the responsible changes |
 //! | `removals`, `defects` | the broken references, unchecked deletions and new defects |
+//! | `environments` | one result for the environments that a change touches |
 //! | `output`, `headline`, `table_lines`, `caveats`, `new_warnings` | the result |
 
 mod acceptance;
@@ -36,6 +37,7 @@ mod cost;
 mod defects;
 mod delta_debugging;
 mod derived_incidents;
+mod environments;
 mod existing_volumes;
 mod first_look;
 mod headline;
@@ -61,6 +63,8 @@ mod table_lines;
 mod trade_offs;
 mod transitions;
 
+#[doc(hidden)]
+pub use environments::EnvironmentDiffs;
 pub use limits::{CostLimit, Limits};
 
 use super::shared::{Runner, Source};

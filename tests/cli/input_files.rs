@@ -172,24 +172,14 @@ fn directory_is_read_like_the_list_of_its_files() {
 fn skipped_file_is_reported_without_failing_the_command() {
     let expected = manifest_dir(&[]).run("check --strict -f in").0;
     for (name, text, reason) in [
-        ("Cargo.toml", "[package]\nname = \"a\"\n[dependencies]\nserde = \"1\"\n", "the unknown key package"),
-        ("deps.toml", "[dependencies]\nserde = \"1\"\n", "line 1 is invalid for this input"),
-        ("typo.toml", "[[deploymnts]]\nname = \"web\"\n", "did you mean deployments"),
-        ("typo.toml", "[[deployments]]\nname = \"web\"\nreplcas = 7\n", "line 3 is invalid for this input"),
-        ("calls.toml", "[[calls]]\nname = \"a\"\nfrom = \"web\"\nto = \"gone\"\n", "is invalid for this input"),
-        ("titled.toml", "title = \"a\"\n[[deployments]]\nname = \"web\"\n", "the scenario key title"),
         ("cluster.toml", "cluster = \"other.yaml\"\n", "it defines a cluster"),
         ("question.toml", "duration = \"1m\"\n", "a scenario is for ekssim run"),
-        ("broken.toml", "a = \n", "line 1 is invalid TOML"),
         ("top.txt", "Mon 09:15:00\nNAME CPU(cores) MEMORY(bytes)\nerror\n", "more than the output of kubectl top"),
-        ("api.YAML", WEB, "looks like input"),
-        ("dump", WEB, "looks like input"),
-        ("main.tf", "", "terraform show -json"),
-        ("team/api.yaml", WEB, "Add -R"),
+        ("main.tf", "resource \"aws_eks_cluster\" \"a\" {}\n", "terraform show -json"),
     ] {
         let (code, out, err) = manifest_dir(&[(name, text)]).run("check --strict -f in");
         let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
-        let named = format!("in/{}: not read", name.trim_end_matches("api.yaml"));
+        let named = format!("in/{name}: not read");
         assert!(code == expected && words.contains(&named) && words.contains(reason), "{name}: {out}{err}");
     }
 }
@@ -197,7 +187,7 @@ fn skipped_file_is_reported_without_failing_the_command() {
 #[test]
 fn run_names_skipped_files_but_not_its_scenario_or_earlier_output() {
     let dir = manifest_dir(&[
-        ("pyproject.toml", "[project]\nname = \"a\"\n"),
+        ("other.toml", "cluster = \"other.yaml\"\n"),
         (
             "question.toml",
             "duration = \"1m\"\nreplications = 1\n[cluster]\nregion = \"eu-west-1\"\nnode_groups = [{ name = \"a\", desired = 2 }]\n",
@@ -206,7 +196,7 @@ fn run_names_skipped_files_but_not_its_scenario_or_earlier_output() {
     ]);
     for options in ["", "--out results", ""] {
         let (code, out, err) = dir.run(&format!("run in/question.toml -R -f . {options}"));
-        assert!(code == 0 && out.contains("in/pyproject.toml: not read"), "{out}{err}");
+        assert!(code == 0 && out.contains("in/other.toml: not read"), "{out}{err}");
         assert_eq!(out.matches("not read").count(), 1, "{out}");
     }
 }

@@ -1,89 +1,80 @@
-//! Tests `-f .` in repositories whose manifests must be rendered first.
+//! Tests how every command reads a directory. `tests/rendering/` does so with the real Helm and kubectl.
 
-use crate::support::TestDir;
+mod changes;
+mod environments;
+mod files;
+#[cfg(unix)]
+mod rendering;
 
-const WEB: &str = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\nspec:\n  template:\n    spec:\n      \
-    containers: [{name: web, image: web}]\n";
-const UNRELATED: [(&str, &str); 4] = [
-    ("package.json", r#"{"name": "shop", "scripts": {}}"#),
-    ("renovate.json", r#"{"extends": ["config:base"]}"#),
-    (".github/workflows/ci.yaml", "on: push\njobs: {}\n"),
-    ("node_modules/a/package.json", "{"),
-];
+use crate::support::{TestDir, capture_output};
+use serde_json::Value;
 
-fn repository(files: &[(&str, &str)]) -> TestDir {
-    let dir = TestDir::new();
-    for (path, text) in UNRELATED.iter().chain(files) {
-        std::fs::create_dir_all(dir.path().join(path).parent().expect("a parent")).expect("a directory");
-        dir.write(path, text);
+const CLUSTER: &str = "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {name: shop, region: eu-west-1}\n\
+    vpc: {nat: {gateway: HighlyAvailable}}\nmanagedNodeGroups: [{name: general, instanceType: m6i.large, desiredCapacity: 3}]\n";
+const AUDIT: &str = "audit --no-fixes --replications 2";
+const DIFF: &str = "diff --scenario zone-outage --replications 6";
+
+/// Returns a Deployment in the namespace `shop`, with its Service. With three replicas, it passes an audit.
+fn workload(name: &str, replicas: u32) -> String {
+    format!(
+        "apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: {name}, namespace: shop}}\nspec:\n  replicas: {replicas}\n  \
+         selector: {{matchLabels: {{app: {name}}}}}\n  template:\n    metadata: {{labels: {{app: {name}}}}}\n    spec:\n      \
+         containers: [{{name: app, image: example/{name}:1, resources: {{requests: {{cpu: 100m}}}}}}]\n---\n\
+         {{apiVersion: v1, kind: Service, metadata: {{name: {name}, namespace: shop}}, spec: {{selector: {{app: {name}}}, ports: [{{port: 80}}]}}}}\n"
+    )
+}
+
+struct Repository(TestDir);
+
+impl Repository {
+    fn of(files: &[(&str, &str)]) -> Repository {
+        let repository = Repository(TestDir::new());
+        repository.write_in("", files);
+        repository
     }
-    dir
-}
 
-/// Returns the commands of the inventory, which must be the only error, with and without `-R`.
-fn commands_in_inventory(dir: &TestDir) -> Vec<String> {
-    let [(code, _, flat), (_, _, recursive)] = ["audit -f .", "audit -f . -R"].map(|command| dir.run(command));
-    assert_eq!((code, flat.matches("error:").count(), &flat), (2, 1, &recursive));
-    let commands: Vec<String> = flat.lines().filter_map(|line| line.strip_prefix("    ")).map(str::to_owned).collect();
-    let (snapshot, rendering) = commands.split_at(2);
-    assert_eq!(snapshot, ["ekssim snapshot -o prod/", "ekssim audit -f prod/"]);
-    rendering.to_vec()
-}
+    fn write_in(&self, directory: &str, files: &[(&str, &str)]) {
+        for (path, text) in files {
+            let path = self.0.path().join(directory).join(path);
+            std::fs::create_dir_all(path.parent().expect("a parent")).expect("a directory");
+            std::fs::write(path, text).expect("a file");
+        }
+    }
 
-#[test]
-fn kustomize_repository_lists_its_overlays_and_its_cluster() {
-    let dir = repository(&[
-        ("catalog-info.yaml", "apiVersion: backstage.io/v1alpha1\nkind: Component\nmetadata: {name: shop}\n"),
-        ("base/web/kustomization.yaml", "resources: [web.yaml]\n"),
-        ("base/web/web.yaml", WEB),
-        ("base/unused/kustomization.yaml", "resources: []\n"),
-        ("overlays/dev/kustomization.yaml", "resources: [../../base/web]\n"),
-        ("overlays/prod/kustomization.yaml", "resources: [../../base/web]\n"),
-        ("infra/main.tf", "provider \"aws\" {}\nresource \"aws_eks_cluster\" \"this\" {}\n"),
-    ]);
-    let expected =
-        ["kustomize build overlays/prod", "kustomize build overlays/dev", "terraform -chdir=infra show -json"];
-    assert_eq!(commands_in_inventory(&dir), expected);
-}
+    /// Runs a command that finds only the tools in `.tools`.
+    fn run(&self, line: &str) -> (i32, String, String) {
+        let mut command = self.0.ekssim(line);
+        command.env("PATH", self.0.path().join(".tools"));
+        capture_output(command)
+    }
 
-#[test]
-fn flux_repository_lists_what_flux_deploys_and_not_flux_itself() {
-    let apps = "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {name: apps}\nspec: {path: ./apps}\n";
-    let dir = repository(&[
-        ("clusters/prod/flux-system/kustomization.yaml", "resources: []\n"),
-        ("clusters/prod/apps.yaml", apps),
-        ("apps/kustomization.yaml", "resources: [web.yaml]\n"),
-        ("apps/web.yaml", WEB),
-    ]);
-    assert_eq!(commands_in_inventory(&dir), ["kustomize build apps"]);
-}
+    fn json(&self, line: &str) -> Value {
+        let (_, out, err) = self.run(&format!("{line} --format json"));
+        serde_json::from_str(&out).unwrap_or_else(|_| panic!("{line}: {err}"))
+    }
 
-#[test]
-fn charts_are_listed_with_their_values_files() {
-    let dir = repository(&[
-        ("platform/helmfile.yaml", "releases: []\n"),
-        ("platform/charts/dns/Chart.yaml", "apiVersion: v2\nname: dns\n"),
-        ("chart/Chart.yaml", "apiVersion: v2\nname: shop\n"),
-        ("chart/values.yaml", "replicas: 1\n"),
-        ("chart/values-prod.yaml", "replicas: 3\n"),
-    ]);
-    let expected =
-        ["helmfile -f platform/helmfile.yaml template", "helm template shop ./chart -f chart/values-prod.yaml"];
-    assert_eq!(commands_in_inventory(&dir), expected);
-}
+    fn verdict(&self, line: &str) -> Value {
+        self.json(line)["verdict"].take()
+    }
 
-#[test]
-fn plain_manifests_are_read_and_unrelated_files_counted() {
-    let (code, out, err) = repository(&[("k8s/web.yaml", WEB)]).run("check -f . -R");
-    assert_eq!(code, 0, "{err}");
-    assert!(out.contains("1 Deployment") && out.contains("not read, like 1 more"), "{out}");
-}
+    /// Returns the kinds of the diagnostics that keep a verdict from being MET.
+    fn unjudged(&self, arguments: &str) -> Vec<String> {
+        let checked = self.json(&format!("check {arguments}"));
+        let all = checked["diagnostics"].as_array().expect("a list").iter();
+        all.filter(|it| it["effect"] == "unjudged").map(|it| it["kind"].as_str().expect("a name").to_owned()).collect()
+    }
 
-#[test]
-fn manifests_in_flow_style_are_read_and_a_hidden_directory_is_named() {
-    let flow = "---\n{\n  apiVersion: apps/v1, kind: Deployment, metadata: {name: api},\n  \
-        spec: {template: {spec: {containers: [{name: api, image: api}]}}}\n}\n";
-    let (code, out, err) = repository(&[("k8s/api.yaml", flow), (".deploy/web.yaml", WEB)]).run("check -f . -R");
-    assert_eq!(code, 0, "{err}");
-    assert!(out.contains("1 Deployment") && out.contains(".deploy") && !out.contains(".github"), "{out}");
+    /// Returns the names in the list of environments that `check .` prints.
+    fn environments(&self) -> Vec<String> {
+        let (_, _, errors) = self.run("check .");
+        let names = errors.lines().filter_map(|line| line.split_once("--env")?.1[1..].split(' ').next());
+        names.map(str::to_owned).collect()
+    }
+
+    /// Returns each `replicas` line of the imported scenario.
+    fn replicas(&self, arguments: &str) -> Vec<String> {
+        let (code, out, err) = self.run(&format!("import -R -f {arguments}"));
+        assert_eq!(code, 0, "{err}");
+        out.lines().filter_map(|line| line.strip_prefix("replicas = ")).map(str::to_owned).collect()
+    }
 }

@@ -61,7 +61,8 @@ impl Report {
         paths::table(report).into_iter().for_each(|table| answer.add_table(table));
         services::add_outages(&mut answer, report, &verdict);
         tables::add_tables(&mut answer, report, &verdict, &focus);
-        let is_caveat = |entry: &Entry| matches!(entry.label, Some(Label::Warning | Label::InputToVerify));
+        let is_caveat =
+            |entry: &Entry| matches!(entry.label, Some(Label::Warning | Label::InputToVerify | Label::Input));
         let (caveats, explanations): (Vec<Entry>, _) = report.explanations().into_iter().partition(is_caveat);
         add_explanations(&mut answer, explanations, report, &focus);
         add_fix(&mut answer, report, &verdict);

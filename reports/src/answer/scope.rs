@@ -1,13 +1,15 @@
 //! Says in an answer what its scope lacks.
 
-use super::{Answer, defects};
+use super::{Answer, Entry, defects};
 use crate::diagnosis::scope::{Gap, Scope};
 use crate::results::sentence_format::capitalized;
-use crate::results::short_answer::{NextStep, ShortAnswer, format_names};
+use crate::results::short_answer::{NextStep, ShortAnswer, Topic, format_names};
+use crate::results::study_result::label::Label;
 use crate::results::summary::count_with_noun;
 use crate::results::{Sentence, StudyResult, VerdictStatus};
 use serde::Deserialize;
 use sim_eks::Plan;
+use sim_eks::internal::NoteTopic;
 use sim_eks::objects::Severity;
 
 /// The key of the scope in `result.json`.
@@ -15,6 +17,12 @@ const JSON_KEY: &str = "scope";
 
 /// The conclusion if only assumed replica counts miss a limit.
 pub const DEPENDS_ON_REPLICAS: &str = "The verdict depends on replica counts that are not in the input";
+
+/// Returns the entry that says which part of a directory a plan was read from.
+pub(super) fn input_entry(plan: &Plan) -> Option<Entry> {
+    let note = plan.notes.iter().find(|note| NoteTopic::of(note) == NoteTopic::ChosenInput)?;
+    Some(Label::Input.entry(capitalized(&note.text)).in_full(&note.text))
+}
 
 impl Scope {
     /// Replaces a verdict that the scope overrules, and puts the reason before the conclusion. Returns whether it did.
@@ -112,7 +120,18 @@ impl StudyResult {
     #[must_use]
     pub fn with_scope(mut self, plan: Option<&Plan>) -> StudyResult {
         self.extend_scope(|scope| scope.add_plans(plan.as_slice()));
+        self.name_input(plan);
         self
+    }
+
+    pub(super) fn name_input(&mut self, plan: Option<&Plan>) {
+        if let Some(entry) = plan.and_then(input_entry) {
+            self.edit_answer(|answer| {
+                if !answer.screen.remarks.iter().any(|remark| remark.topic == Topic::Input) {
+                    answer.add(entry);
+                }
+            });
+        }
     }
 
     /// Returns whether the stored scope lists anything as missing.

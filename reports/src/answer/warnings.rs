@@ -54,10 +54,6 @@ fn is_skipped_path(note: &Note) -> bool {
     note.place == "-f" && NoteTopic::of(note) == NoteTopic::Field
 }
 
-fn is_skipped_directory(note: &Note) -> bool {
-    is_skipped_path(note) && note.field.ends_with('/')
-}
-
 /// A warning about the input, with the number of plans in a study that produce it.
 struct InputWarning<'p> {
     note: &'p Note,
@@ -101,7 +97,7 @@ fn distinct_warnings<'p>(plans: &[&'p Plan], is_study: bool) -> Vec<InputWarning
     warnings.compact_sort_by_key(|warning| {
         let (rank, guess) = match NoteTopic::of(warning.note) {
             NoteTopic::NoWorkloads | NoteTopic::ExampleInput => (0, None),
-            topic if is_pinned(topic) || is_skipped_directory(warning.note) => (1, None),
+            topic if is_pinned(topic) => (1, None),
             NoteTopic::AssumedNat => (2, None),
             NoteTopic::AssumedTraffic(guess) => (3, Some(guess)),
             NoteTopic::Version | NoteTopic::SupportPeriod => (5, None),
@@ -158,7 +154,7 @@ fn input_warning_entries(
     for (note, text) in warnings {
         let topic = NoteTopic::of(note);
         let weight = match is_missed {
-            _ if is_pinned(topic) || is_skipped_directory(note) => Weight::Essential,
+            _ if is_pinned(topic) => Weight::Essential,
             _ if !plays_a_part(note) => Weight::Background,
             // A miss under an invented load may be none at the real one. Only a pinned warning matters more.
             true if topic == NoteTopic::AssumedTraffic(TrafficGuess::Load) && !has_pinned => Weight::Essential,
@@ -241,6 +237,7 @@ impl Report {
             Some(NoteTopic::SingleReplicas) if shows_single_replicas => entry.only_in_account(),
             _ => entry,
         });
+        let on_input = on_input.chain(super::scope::input_entry(&self.plan));
         run_warning_entries(&on_runs, Weight::Essential).into_iter().chain(on_input).collect()
     }
 }
@@ -256,6 +253,7 @@ impl StudyResult {
             scope.add_plans(plans);
             texts.retain(|(note, _)| !scope.defects.iter().any(|defect| defect.restates(note)));
         });
+        self.name_input(plans.first().copied());
         // A diff reports the warnings that are new on its own, so these were there before the change.
         let is_of_change = self.study == "diff";
         self.edit_answer(|answer| {

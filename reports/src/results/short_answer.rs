@@ -182,6 +182,8 @@ pub struct Remark {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Topic {
+    /// The environment, the limits file and the rendered sources.
+    Input,
     /// The scenario, and what it targets.
     Tested,
     /// An object that is still needed after a change, but is gone.

@@ -3,6 +3,7 @@
 
 use crate::load::import::input_files::InputFiles;
 use crate::read::files::{InputItem, STDIN_NAME};
+use crate::read::repository::Selection;
 use crate::read::terraform::PlanOrState;
 use crate::tables::diagnostics::Diagnostics;
 use crate::text::problem::{InputError, InputErrors};
@@ -26,31 +27,28 @@ pub(super) struct ParsedFiles {
     pub diagnostics: Diagnostics,
 }
 
-/// Reads the `shared` files, which apply both before and after the change, and each set of files in `sides`.
-pub(super) fn read<const N: usize>(
-    shared: &InputFiles<'_>,
-    sides: [&[PathBuf]; N],
-) -> Result<(ParsedFiles, [ParsedFiles; N]), InputErrors> {
-    let is_stdin = |path: &PathBuf| path.to_str().is_some_and(|path| path == "-" || path.starts_with("-#"));
-    if sides.iter().chain([&shared.names.paths]).filter(|paths| paths.iter().any(is_stdin)).count() > 1 {
-        let problem = "the standard input can be read only once; pass the other input as a file";
-        return Err(InputError::new(Path::new(STDIN_NAME), 0, "", problem).into());
-    }
-    let mut errors = Vec::new();
-    let mut read = |paths: &[PathBuf], offset: usize| {
-        ParsedFiles::read(paths, shared, offset as u32).map_err(|found| errors.extend(found.0)).unwrap_or_default()
-    };
-    let mut common = read(shared.names.paths, 0);
-    let sides = sides.map(|paths| read(paths, common.files.len()));
-    if !errors.is_empty() {
-        return Err(InputErrors::new(errors));
-    }
-    common.exclude_files(sides.iter().flat_map(|side| &side.files));
-    Ok((common, sides))
-}
-
 impl ParsedFiles {
-    fn read(paths: &[PathBuf], options: &InputFiles<'_>, offset: u32) -> Result<ParsedFiles, InputErrors> {
+    /// Reads each of `sides`, and returns them with these files, which apply both before and after the change.
+    pub fn with_sides<const N: usize>(
+        mut self,
+        sides: [Selection; N],
+        options: &InputFiles<'_>,
+    ) -> Result<(ParsedFiles, [ParsedFiles; N]), InputErrors> {
+        let mut errors = Vec::new();
+        let read = |side| {
+            ParsedFiles::read(side, options, self.files.len() as u32)
+                .map_err(|it| errors.extend(it.0))
+                .unwrap_or_default()
+        };
+        let sides = sides.map(read);
+        if !errors.is_empty() {
+            return Err(InputErrors::new(errors));
+        }
+        self.exclude_files(sides.iter().flat_map(|side| &side.files));
+        Ok((self, sides))
+    }
+
+    pub fn read(selection: Selection, options: &InputFiles<'_>, offset: u32) -> Result<ParsedFiles, InputErrors> {
         let mut input = ParsedFiles::default();
         let ParsedFiles { objects, terraform_documents: documents, other_items: others, diagnostics, .. } = &mut input;
         let mut take = |file: u32, item| match item {
@@ -58,15 +56,24 @@ impl ParsedFiles {
             InputItem::Terraform(document) => documents.push((file + offset, *document)),
             other => others.push((file + offset, other)),
         };
-        input.files = options.read(paths, diagnostics, &mut take)?;
+        input.files = options.read(selection, diagnostics, &mut take)?;
         let Diagnostics {
-            applied_defaults, warnings, errors, unmodelled_features: not_modelled, first_empty_file, ..
+            applied_defaults,
+            warnings,
+            errors,
+            unmodelled_features: not_modelled,
+            first_empty_file,
+            defects,
+            folder,
+            ..
         } = &mut input.diagnostics;
         let remark_lines = applied_defaults.iter_mut().chain(errors).map(|remark| &mut remark.line);
         let lines = remark_lines
             .chain(warnings.iter_mut().map(|(line, _)| line))
+            .chain(defects.iter_mut().map(|it| &mut it.line))
             .chain(not_modelled.values_mut().map(|(_, line)| line));
-        lines.map(|line| &mut line.file).chain(first_empty_file).for_each(|file| *file += offset);
+        let rendered = folder.rendered_files.iter_mut().map(|(file, _)| file);
+        lines.map(|line| &mut line.file).chain(first_empty_file).chain(rendered).for_each(|file| *file += offset);
         Ok(input)
     }
 
@@ -79,8 +86,6 @@ impl ParsedFiles {
         self.objects.retain(|(file, _)| !is_side_file[*file as usize - 1]);
         self.terraform_documents.retain(|(file, _)| !is_side_file[*file as usize - 1]);
         self.other_items.retain(|(file, _)| !is_side_file[*file as usize - 1]);
-        let is_read = |path: PathBuf| side_paths.iter().any(|side| side.starts_with(&path));
-        self.diagnostics.skipped_files.retain(|file| !file.path.canonicalize().is_ok_and(is_read));
     }
 
     /// Returns the prior state of the Terraform plans in these files. Fails if the files contain anything but plans.

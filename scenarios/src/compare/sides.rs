@@ -19,6 +19,7 @@ use crate::read::terraform::{
     object_identities,
 };
 use crate::tables::imported::Imported;
+use crate::tables::tree::{self, Item};
 use crate::text::environment::Variables;
 use crate::text::problem::InputErrors;
 use crate::text::yaml::Node;
@@ -142,6 +143,13 @@ impl<'a> ComparisonInputs<'a> {
         let deployed = sides[BEFORE].as_ref().and_then(|side| Some(side.eksctl_source()?.text.clone()));
         for file in sides.iter_mut().flatten().flat_map(|side| &mut side.eksctl_file) {
             file.deployed_text.clone_from(&deployed);
+        }
+        // A side without workloads would get a scenario's examples.
+        if sides.iter().flatten().any(Imported::has_workloads) {
+            for side in sides.iter_mut().flatten().filter(|side| !side.has_workloads()) {
+                side.tables.set("deployments", Item { line: side.tables.line, node: tree::Node::List(Vec::new()) });
+                side.missing_workloads_error = None;
+            }
         }
         let is_empty =
             |side: &Imported| !side.has_cluster() && side.tables.entries().iter().all(|it| it.key == "notes");

@@ -9,6 +9,7 @@ use super::sides::{AFTER, BEFORE, ComparisonInputs, is_equivalent};
 use super::unused_objects::RemainingObjects;
 use super::{Comparison, UnsimulatedChange};
 use crate::load::import::Importer;
+use crate::read::definitions::{Definition, Identity};
 use crate::read::fields;
 use crate::read::references::{is_cluster_scoped, nodes_at, text_at};
 use crate::read::releases::is_live;
@@ -17,9 +18,10 @@ use crate::resolve::scenario::network::NAT_GATEWAYS_KEYWORD;
 use crate::tables::diagnostics::{Diagnostics, Impact};
 use crate::tables::tree::Node as Toml;
 use crate::text::quantity::parse_milli_units;
-use crate::text::yaml::Node;
+use crate::text::yaml::{Node, Value};
 use ipnet::IpNet;
-use sim_kernel::internal::SortedSet;
+use sim_kernel::Digest;
+use sim_kernel::internal::{SortedMap, SortedSet};
 use std::net::IpAddr;
 
 /// The kinds whose objects change between two snapshots without user action.
@@ -143,7 +145,11 @@ fn unsimulated_reason(resource: &ResourceChange, effect: SimulatedAs) -> Option<
 /// files that both share.
 pub(super) fn kubernetes_object_changes(sides: &ComparisonInputs<'_>) -> Vec<UnsimulatedChange> {
     let [before, after] = [BEFORE, AFTER].map(|side| sides.objects_by_identity(side));
-    let (remaining, mut changes) = (RemainingObjects::of(sides), Vec::new());
+    let (remaining, mut changes) = (RemainingObjects::of(sides), hidden_changes(sides));
+    let is_rendered = |kind: &String, object: &Node| {
+        let name = (kind.clone(), text_at(object, "metadata.name").unwrap_or_default().to_owned());
+        sides.inputs.iter().all(|side| side.diagnostics.folder.resolved_releases.contains(&name))
+    };
     for identity @ (kind, name) in before.keys().chain(after.keys()).collect::<SortedSet<_>>() {
         let [old, new] = [&before, &after].map(|side| side.get(identity).map(|(_, object)| object));
         let Some(either) =
@@ -154,6 +160,7 @@ pub(super) fn kubernetes_object_changes(sides: &ComparisonInputs<'_>) -> Vec<Uns
         let annotation = old.zip(new).and_then(|(old, new)| changed_access_annotation(old, new));
         let verb = match old.zip(new) {
             Some((old, new)) if has_same_content(old, new) && annotation.is_none() => continue,
+            Some((old, new)) if is_rendered(kind, old) && differs_only_in_rendering(old, new) => continue,
             Some(_) => ChangeVerb::Changed,
             None if old.is_some() => ChangeVerb::Deleted,
             None => ChangeVerb::Created,
@@ -186,6 +193,44 @@ pub(super) fn kubernetes_object_changes(sides: &ComparisonInputs<'_>) -> Vec<Uns
         changes.push(UnsimulatedChange { is_unused, ..change_with_verb(&format!("{kind} {name}"), verb, &reason) });
     }
     changes
+}
+
+/// Returns the edits of definitions that a later definition of the same object replaces.
+fn hidden_changes(sides: &ComparisonInputs<'_>) -> Vec<UnsimulatedChange> {
+    let [before, after] = sides.inputs.each_ref().map(|side| {
+        let mut all: SortedMap<Identity, Vec<Digest>> = SortedMap::new();
+        for definition in side.objects.iter().filter_map(|(_, object)| Definition::of_object(object, None)) {
+            all.entry(definition.identity).or_default().push(definition.digest);
+        }
+        all
+    });
+    let mut changes = Vec::new();
+    for (identity @ [kind, namespace, name], new) in after.iter().filter(|(_, new)| new.len() > 1) {
+        let old = before.get(identity).map_or(&[][..], Vec::as_slice);
+        if new.iter().any(|digest| Some(digest) != new.last() && !old.contains(digest)) {
+            let subject = format!("{kind} {}", format!("{namespace}/{name}").trim_start_matches('/'));
+            changes.push(unsimulated_change(&subject, "changed, but a later definition replaces the changed one"));
+        }
+    }
+    changes
+}
+
+/// Returns whether two versions of an Argo CD or Flux object differ only in what the rendered objects show.
+fn differs_only_in_rendering(old: &Node, new: &Node) -> bool {
+    fn strip(node: &mut Node) {
+        const KEYS: &str = "helm kustomize values valuesFiles patches images components postBuild interval timeout";
+        match &mut node.value {
+            Value::Map(entries) => {
+                entries.retain(|entry| !KEYS.split(' ').any(|key| key == entry.key));
+                entries.iter_mut().for_each(|entry| strip(&mut entry.node));
+            }
+            Value::List(items) => items.iter_mut().for_each(strip),
+            Value::Scalar { .. } => {}
+        }
+    }
+    let mut both = [old.clone(), new.clone()];
+    both.iter_mut().for_each(strip);
+    has_same_content(&both[0], &both[1])
 }
 
 /// Endpoints that a controller maintains come and go, but those that a team has written are the Service's only backends.

@@ -54,6 +54,8 @@ pub(crate) fn validate_at_rest(imported: &Imported) -> Result<(), InputErrors> {
 
 fn load_at_rest_with_depth(request: &Request<'_>, extras: Extras<'_>, depth: LintDepth) -> Result<Model, InputErrors> {
     let has_cluster = request.cluster.is_some() || extras.imported.is_some_and(Imported::has_cluster);
-    let text = if has_cluster { IDLE_SCENARIO.to_owned() } else { format!("{IDLE_SCENARIO}{EXAMPLE_CLUSTER}") };
+    let has_limits = extras.imported.is_some_and(|it| it.tables().get("service_limits").is_some());
+    let limits = if has_limits { "service_limits = true\n" } else { "" };
+    let text = format!("{IDLE_SCENARIO}{limits}{}", if has_cluster { "" } else { EXAMPLE_CLUSTER });
     load_source(&ScenarioSource::internal("at-rest", &text), request, extras, depth)
 }

@@ -42,7 +42,7 @@ use crate::text::environment::{Variables, filled_in};
 use crate::text::problem::{InputError, InputErrors};
 use crate::text::yaml::{Node, Redaction};
 pub use input_files::InputFiles;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, NoteTopic};
 use sim_eks::plan::Note;
 use sim_kernel::internal::CompactSort;
 use std::collections::BTreeMap;
@@ -138,7 +138,7 @@ pub(crate) struct Importer {
 struct UnparsedFile {
     file_number: u32,
     text: String,
-    /// Whether the file is skipped if it is invalid.
+    /// Whether the file was only found in a directory.
     is_optional: bool,
 }
 
@@ -233,7 +233,11 @@ impl Importer {
     }
 
     pub(crate) fn finish(mut self, files: Vec<PathBuf>, variables: Option<Variables>) -> Result<Imported, InputErrors> {
-        let addresses = self.import_terraform();
+        let mut addresses = self.import_terraform();
+        addresses
+            .rendered_files
+            .extend(self.diagnostics.folder.rendered_files.iter().map(|(file, it)| (*file, it.name.clone())));
+        optional_settings::check_syntax(&self.scenario_files, &files)?;
         self.releases.warn_of_unrendered(&files, &mut self.diagnostics);
         self.statuses.report(self.workloads.time_of_dump(), &mut self.diagnostics);
         let mut table = Table::new(Line { file: 1, number: 1 });
@@ -278,12 +282,25 @@ impl Importer {
         let merge = |scenario_files: &[UnparsedFile], diagnostics: &mut Diagnostics| {
             merge_scenario_files(&tables, cluster.as_ref(), scenario_files, &files, variables, diagnostics)
         };
+        let folder = &mut self.diagnostics.folder;
+        let has_unread = folder.unread().next().is_some() || !folder.unrendered.is_empty();
         let invalid = optional_settings::remove_invalid(&mut self.scenario_files, &files, &|scenario_files| {
             let (tables, eksctl_file) = merge(scenario_files, &mut Diagnostics::default())?;
             Ok(as_import(tables, eksctl_file))
         });
-        let unused_files = invalid.iter().map(|file| file.path.clone()).collect();
-        self.diagnostics.skipped_files.splice(..0, invalid);
+        for (path, errors) in invalid.iter().filter(|_| has_unread) {
+            let text = format!(
+                "not read, because line {} is invalid for this input. For details, pass it with -f",
+                errors.0[0].line
+            );
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            folder.diagnostics.push(Diagnostic::new(DiagnosticKind::UnreadFile, "", name, text));
+        }
+        let settings_errors = invalid.first().filter(|_| !has_unread).map(|(_, errors)| errors.clone());
+        if let Some(errors) = settings_errors.as_ref().filter(|_| !self.is_compared) {
+            return Err(errors.clone());
+        }
+        let unused_files = invalid.into_iter().map(|(path, _)| path).collect();
         let (mut tables, cluster) = merge(&self.scenario_files, &mut self.diagnostics)?;
         let scenario_files = self.scenario_files.iter().map(|scenario_file| scenario_file.file_number).collect();
         tables = self.telemetry.add_derived_settings(tables, scenario_files, &mut self.diagnostics);
@@ -325,6 +342,7 @@ impl Importer {
         });
         let account =
             std::mem::take(&mut self.diagnostics.account).into_entries(|line| format_place(line, &files, &addresses));
+        let other_files = self.diagnostics.folder.other_files.take();
         let (notes, note_tables) = notes_from_diagnostics(self.diagnostics, &files, &addresses);
         let mut notes_table = Table::new(Line { file: 1, number: 1 });
         notes_table.set_table_list("notes", Line { file: 1, number: 1 }, note_tables);
@@ -333,6 +351,8 @@ impl Importer {
         Ok(Imported {
             memo: Default::default(),
             unused_files,
+            settings_errors,
+            other_files,
             notes,
             objects: self.object_counts,
             missing_workloads_error: no_workload,
@@ -373,8 +393,7 @@ fn merge_scenario_files(
             });
         }
         for (key, [old, new]) in user_input::replaced_service_limits(&tables, &scenario) {
-            let name =
-                |item: &Item| files[item.line.file.max(1) as usize - 1].file_name().unwrap_or_default().display();
+            let name = |item: &Item| files[item.line.file.max(1) as usize - 1].display();
             let [old_place, new_place] = [old, new].map(|item| format!("{}:{}", name(item), item.line.number));
             let text = format!("{key} is set in {old_place} and in {new_place}, and the second applies");
             diagnostics.warn(DiagnosticKind::IgnoredInput, new.line, "service_limits", text);
@@ -388,6 +407,9 @@ fn merge_scenario_files(
 fn invalid_value_errors(invalid: Vec<Message>, files: &[PathBuf], addresses: &TerraformAddresses) -> InputErrors {
     let error = |Message { line, subject, text }| match addresses.get(line) {
         Some(address) => error_at(files, Line { number: 0, ..line }, &format!("{address}: {subject}"), text),
+        None if addresses.rendered_files.contains_key(&line.file) => {
+            error_at(files, line, &subject, text).in_rendered_output()
+        }
         None => error_at(files, line, &subject, text),
     };
     let mut errors = InputErrors::new(invalid.into_iter().map(error).collect());
@@ -424,7 +446,7 @@ fn single_eksctl_file(
 
 /// Formats a position with the name of its file, such as `web.yaml:12`.
 pub(crate) fn format_place(line: Line, files: &[PathBuf], addresses: &TerraformAddresses) -> String {
-    let file = &files[line.file.max(1) as usize - 1];
+    let Some(file) = files.get(line.file.max(1) as usize - 1) else { return String::new() };
     addresses.format_position(&file.file_name().unwrap_or(file.as_os_str()).to_string_lossy(), line)
 }
 
@@ -441,10 +463,11 @@ fn notes_from_diagnostics(
         }
     }
     let place = |line: Line| format_place(line, files, addresses);
-    let mut all = Vec::new();
-    for file in diagnostics.skipped_files {
-        all.push(Diagnostic::new(file.kind, import_notes::SKIPPED_FILE_PLACE, file.short_name(), file.text));
-    }
+    let chosen = diagnostics
+        .folder
+        .chosen
+        .map(|it| Diagnostic::new(DiagnosticKind::ChosenInput, "", NoteTopic::INPUT_FIELD, it));
+    let mut all = Vec::from_iter(chosen.into_iter().chain(diagnostics.folder.diagnostics));
     for (line, warning) in diagnostics.warnings {
         all.push(Diagnostic { place: place(line), ..warning });
     }

@@ -1,11 +1,10 @@
-//! Reads the files, directories and standard input that are passed with `-f`. The input may be YAML, JSON or TOML, and
+//! Reads the files, standard input and rendered sources that [`super::repository`] selects. The input may be YAML, JSON or TOML, and
 //! may be gzipped or encoded in UTF-16.
 //!
 //! The format is detected from the content, not the file name. A small file is read whole. A large one, such as a
 //! cluster dump, is streamed object by object, without its bulky fields ([`dropped_fields`]).
 
 mod cluster_info_dump;
-mod directory;
 pub(super) mod documents;
 mod dropped_fields;
 mod fast_yaml;
@@ -14,11 +13,8 @@ mod helm_output;
 mod json;
 mod object_sink;
 mod paths;
-mod repository;
 mod traces;
 mod yaml;
-
-pub(crate) use repository::inventory_of_first_repository;
 
 use super::terraform;
 use crate::read::telemetry::api;
@@ -28,12 +24,14 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::text::problem::{InputError, InputErrors};
 use crate::text::source;
 use crate::text::yaml::Node;
-use cluster_info_dump::{WithoutLogs, is_cluster_info_dump};
+use cluster_info_dump::WithoutLogs;
+pub(crate) use cluster_info_dump::is_cluster_info_dump;
 pub(crate) use dropped_fields::drop_bulky_and_secret_fields;
 use format_detection::FileFormat;
+pub(crate) use format_detection::{AWS_RESPONSE_KEYS, RESPONSE_KEY_BY_ID_FIELD, has_experiment_keys};
+pub(crate) use helm_output::extract_manifests;
 use object_sink::ObjectSink;
-use paths::InputFile;
-pub(crate) use paths::STDIN_NAME;
+pub(crate) use paths::{InputFile, STDIN_NAME};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -44,9 +42,9 @@ const TOTAL_INPUT_BYTES_MAX: u64 = 4 << 30;
 /// The maximum total number of objects.
 const OBJECTS_MAX: usize = 1_000_000;
 /// The maximum size in bytes of a file that is read whole instead of streamed. An eksctl file cannot be streamed.
-const UNSTREAMED_FILE_BYTES_MAX: u64 = 4 << 20;
+pub(crate) const UNSTREAMED_FILE_BYTES_MAX: u64 = 4 << 20;
 /// The maximum size in bytes of a file with `kubectl top` output. This allows about 300,000 rows.
-const KUBECTL_TOP_BYTES_MAX: u64 = 32 << 20;
+pub(crate) const KUBECTL_TOP_BYTES_MAX: u64 = 32 << 20;
 const NOT_UTF8_MESSAGE: &str = "this line is not valid UTF-8; save the file as UTF-8";
 
 /// A unit of input that is passed to the importer.
@@ -57,7 +55,7 @@ pub(crate) enum InputItem {
     Eksctl(String),
     /// A scenario in TOML.
     Scenario(String),
-    /// A settings file in TOML that was found in a directory. It is used only if it is valid for the other input.
+    /// A settings file in TOML that was found in a directory.
     OptionalSettings(String),
     /// A Kubernetes object, or an AWS CLI response.
     Object(Node),
@@ -75,31 +73,29 @@ pub(crate) enum InputItem {
 }
 
 /// Reads all files, and returns their paths. Calls `on_item` for each parsed item, with the item's file number, which is a
-/// 1-based index into the returned paths. A file that is named twice is read once.
+/// 1-based index into the returned paths.
 ///
 /// # Errors
 /// Returns all read errors. The caller must then discard the items that it has received.
 pub(crate) fn read(
-    paths: &[PathBuf],
-    recursive: bool,
+    inputs: &[InputFile],
     diagnostics: &mut Diagnostics,
     on_item: &mut dyn FnMut(u32, InputItem),
 ) -> Result<Vec<PathBuf>, InputErrors> {
-    read_with_stdin(&mut io::stdin().lock(), paths, recursive, diagnostics, on_item)
+    read_with_stdin(&mut io::stdin().lock(), inputs, diagnostics, on_item)
 }
 
 /// Like [`read`], with a replaceable standard input for tests.
 fn read_with_stdin(
     stdin: &mut dyn Read,
-    paths: &[PathBuf],
-    recursive: bool,
+    inputs: &[InputFile],
     diagnostics: &mut Diagnostics,
     on_item: &mut dyn FnMut(u32, InputItem),
 ) -> Result<Vec<PathBuf>, InputErrors> {
-    let (inputs, mut errors) = paths::expand_arguments(paths, recursive, diagnostics);
-    let (mut bytes, mut count) = (0, 0);
+    let (mut bytes, mut count, mut errors) = (0, 0, Vec::new());
     let mut traces = TraceFiles::default();
-    for (file, input) in (1..).zip(&inputs) {
+    for (file, input) in (1..).zip(inputs) {
+        let earlier_errors = errors.len();
         let mut objects = ObjectSink::new(file, &input.path, count, diagnostics, on_item);
         if let Err(error) = read_input(input, stdin, &mut bytes, &mut objects, &mut traces) {
             errors.push(error);
@@ -112,7 +108,10 @@ fn read_with_stdin(
         let is_empty = objects.total_object_count == count;
         count = objects.total_object_count;
         errors.append(&mut objects.errors);
-        if is_empty {
+        if let Some((_, source)) = &input.rendered {
+            errors[earlier_errors..].iter_mut().for_each(|error| *error = error.clone().in_rendered_output());
+            diagnostics.folder.rendered_files.push((file, Arc::clone(source)));
+        } else if is_empty {
             diagnostics.first_empty_file.get_or_insert(file);
         }
         if bytes > TOTAL_INPUT_BYTES_MAX || count > OBJECTS_MAX || traces.exceeds_span_limit() {
@@ -125,7 +124,7 @@ fn read_with_stdin(
     if let Some((file, traces)) = traces.finish(diagnostics)? {
         on_item(file, InputItem::Traces(Arc::new(traces)));
     }
-    Ok(inputs.into_iter().map(|input| input.path).collect())
+    Ok(inputs.iter().map(|input| input.path.clone()).collect())
 }
 
 fn read_input(
@@ -316,8 +315,12 @@ pub(crate) fn parse_objects(text: &str) -> Vec<Node> {
             objects.push(object);
         }
     };
-    let read =
-        read_with_stdin(&mut text.as_bytes(), &[PathBuf::from("-")], false, &mut Diagnostics::default(), &mut on_item);
+    let read = read_with_stdin(
+        &mut text.as_bytes(),
+        &[InputFile::named(0, Path::new("-"))],
+        &mut Diagnostics::default(),
+        &mut on_item,
+    );
     read.unwrap_or_else(|errors| panic!("{errors}\n{text}"));
     objects
 }

@@ -2,12 +2,14 @@
 //!
 //! A release is an object whose manifests a controller renders in the cluster, such as a Flux HelmRelease or an Argo CD
 //! Application. It counts as read if its rendered objects are in the input too, or if it comes from a running cluster
-//! together with that cluster's workloads. An Application of plain manifests counts as read with its whole directory.
+//! together with that cluster's workloads, or if [`super::repository`] has found its sources.
+//! An Application of plain manifests counts as read with its whole directory.
 
-use crate::tables::diagnostics::Diagnostics;
+use super::repository::{Found, walk};
+use crate::tables::diagnostics::{Diagnostics, UnrenderedSource};
 use crate::tables::tree::Line;
 use crate::text::yaml::Node;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::spec::Spec;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use std::path::{Path, PathBuf};
@@ -54,12 +56,20 @@ pub(super) fn render_command(object: &Node) -> Option<&'static str> {
 #[derive(Default)]
 pub(crate) struct Releases {
     releases: Vec<Release>,
-    /// For each release that an object names, the namespaces of those objects. `helm template` may write none.
-    rendered: SortedMap<String, SortedSet<Option<String>>>,
+    /// The objects that name a release.
+    members: Vec<Member>,
     rendered_kustomizations: SortedSet<String>,
     has_live_workloads: bool,
     /// The numbers of the files that have objects in each namespace, or in none.
     files_by_namespace: SortedMap<Option<String>, SortedSet<u32>>,
+}
+
+struct Member {
+    file: u32,
+    release: String,
+    /// `helm template` may write none.
+    namespace: Option<String>,
+    is_from_helm: bool,
 }
 
 pub(crate) struct Release {
@@ -85,7 +95,7 @@ impl Releases {
         let command = render_command(object);
         match command {
             Some(command) => self.releases.push(Release::of(object, command, Line { file, ..Line::from(object.line) })),
-            None => self.record_rendered_object(object),
+            None => self.record_rendered_object(file, object),
         }
         command.is_some()
     }
@@ -94,7 +104,7 @@ impl Releases {
         self.releases.extend(releases);
     }
 
-    fn record_rendered_object(&mut self, object: &Node) {
+    fn record_rendered_object(&mut self, file: u32, object: &Node) {
         let label = |key| text_at(object, &["metadata", "labels", key]);
         let annotation = |key| text_at(object, &["metadata", "annotations", key]);
         let is_workload = text_at(object, &["kind"]).is_some_and(|kind| WORKLOAD_KINDS.contains(&kind));
@@ -108,7 +118,9 @@ impl Releases {
         let own_name = text_at(object, &["metadata", "name"]).filter(|_| is_workload);
         if let Some(name) = labeled.and_then(|name| name.split(':').next()).or(own_name) {
             let namespace = text_at(object, &["metadata", "namespace"]).map(str::to_owned);
-            self.rendered.entry(name.to_owned()).or_default().insert(namespace);
+            let is_from_helm =
+                label("helm.sh/chart").is_some() || label("app.kubernetes.io/managed-by") == Some("Helm");
+            self.members.push(Member { file, release: name.to_owned(), namespace, is_from_helm });
         }
     }
 
@@ -134,14 +146,18 @@ impl Releases {
     }
 
     /// Returns the releases that are not read. The objects of one name and namespace account for one release.
-    fn unread(&self, files: &[PathBuf]) -> Vec<&Release> {
-        let mut unclaimed = self.rendered.clone();
+    fn unread(&self, files: &[PathBuf], resolved: &SortedSet<(String, String)>) -> Vec<&Release> {
+        let mut unclaimed: SortedMap<String, SortedSet<Option<String>>> = SortedMap::new();
+        for member in &self.members {
+            unclaimed.entry(member.release.clone()).or_default().insert(member.namespace.clone());
+        }
         // A chart may leave out the namespace of only some objects.
         unclaimed.values_mut().filter(|namespaces| namespaces.len() > 1).for_each(|it| _ = it.remove(&None));
         let mut seen = SortedSet::new();
         let mut unread: Vec<&Release> =
             self.releases.iter().filter(|it| seen.insert((&it.kind, &it.full_name))).collect();
         unread.retain(|release| match release.kind.as_str() {
+            _ if resolved.contains(&(release.kind.clone(), release.names[0].clone())) => false,
             _ if release.is_live && self.has_live_workloads => false,
             "Kustomization" => !release.names.iter().any(|name| self.rendered_kustomizations.contains(name)),
             _ => true,
@@ -167,8 +183,19 @@ impl Releases {
     }
 
     /// Adds a warning for each release that is not read.
-    pub fn warn_of_unrendered(&self, files: &[PathBuf], diagnostics: &mut Diagnostics) {
-        for Release { kind, full_name, command, line, .. } in self.unread(files) {
+    pub fn warn_of_unrendered(&mut self, files: &[PathBuf], diagnostics: &mut Diagnostics) {
+        let folder = &mut diagnostics.folder;
+        // What ekssim has rendered without a release lacks that release's values.
+        let own_files: SortedSet<u32> = folder.rendered_files.iter().map(|(file, _)| *file).collect();
+        self.members.retain(|member| !own_files.contains(&member.file));
+        let has_objects = |name: &String| self.members.iter().any(|it| it.is_from_helm && it.release == *name);
+        folder.unrendered.retain(|it| !it.release.as_ref().is_some_and(has_objects));
+        for UnrenderedSource { kind, name, text, .. } in &folder.unrendered {
+            let subject = format!("{}{kind} {name}", Spec::UNRENDERED_FIELD_PREFIX);
+            folder.diagnostics.push(Diagnostic::new(DiagnosticKind::Unrendered, "", subject, text));
+        }
+        for Release { kind, full_name, command, line, .. } in self.unread(files, &diagnostics.folder.resolved_releases)
+        {
             let subject = format!("{}{kind} {full_name}", Spec::UNRENDERED_FIELD_PREFIX);
             let text = format!(
                 "its workloads are not in the input; render them with {command}, and pass the output to -f. If they \
@@ -227,17 +254,14 @@ impl Release {
 /// Returns whether `files` hold every manifest of a directory, at any depth. A chart's or a kustomization's own file is
 /// never among them.
 fn is_read_in_full(directory: &Path, files: &[PathBuf]) -> bool {
-    let mut pending = vec![directory.to_owned()];
-    while let Some(path) = pending.pop() {
+    let mut is_read = true;
+    walk(directory, &mut |path, found| {
         let is_manifest =
             path.extension().is_some_and(|it| ["yaml", "yml", "json", "jsonnet"].iter().any(|known| it == *known));
-        match std::fs::read_dir(&path) {
-            Ok(entries) if !path.is_symlink() => pending.extend(entries.flatten().map(|entry| entry.path())),
-            _ if is_manifest && !files.contains(&path) => return false,
-            _ => {}
-        }
-    }
-    true
+        is_read &= matches!(found, Found::Directory) || !is_manifest || files.iter().any(|file| file == path);
+        is_read
+    });
+    is_read
 }
 
 /// Returns whether an object was read from an API server.

@@ -2,12 +2,12 @@
 //! telemetry.
 
 use crate::tables::account::Account;
-use crate::tables::manifests::Manifest;
+use crate::tables::manifests::{Manifest, RenderedSource};
 use crate::tables::tree::Line;
 use sim_eks::internal::{Diagnostic, DiagnosticKind, Effect, ListStyle, short_list};
 use sim_eks::objects::Defect;
 use sim_kernel::internal::{SortedMap, SortedSet};
-use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// The errors, warnings and assumptions of an import.
 #[derive(Clone, Debug, Default)]
@@ -33,8 +33,7 @@ pub(crate) struct Diagnostics {
     pub unknown_dependency_warnings: SortedMap<String, u64>,
     /// The index of the first file that contains no object, such as an empty kubectl list.
     pub first_empty_file: Option<u32>,
-    /// The files and subdirectories that were skipped when a directory was read, although they may contain input.
-    pub skipped_files: Vec<SkippedFile>,
+    pub folder: FolderNotes,
     /// Invalid values, each with its field path. Any entry makes the import fail.
     pub errors: Vec<Message>,
     /// Complete copies of the Kubernetes objects. They are collected only if the caller will generate patches for the
@@ -61,26 +60,49 @@ pub(crate) struct FoundDefect {
     pub since_version: u32,
 }
 
-/// A file or subdirectory that may be input, but was not read.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct SkippedFile {
-    pub kind: DiagnosticKind,
-    pub path: PathBuf,
-    /// The warning, without a final period.
+/// What the reader of directories has chosen, rendered and left out.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct FolderNotes {
+    /// The files that were not read.
+    pub diagnostics: Vec<Diagnostic>,
+    /// The count of the files of other tools. It is no part of a model, which such a file must not change.
+    pub other_files: Option<Diagnostic>,
+    /// The environment, the limits file and the rendered sources, as a phrase.
+    pub chosen: Option<String>,
+    pub unrendered: Vec<UnrenderedSource>,
+    /// The kind and name of each Argo CD or Flux object whose sources are all in the repository.
+    pub resolved_releases: SortedSet<(String, String)>,
+    /// The source of each rendered file, by file number.
+    pub rendered_files: Vec<(u32, Arc<RenderedSource>)>,
+}
+
+/// A chart, kustomization or helmfile that was not rendered, or only in part.
+#[derive(Clone, Debug)]
+pub(crate) struct UnrenderedSource {
+    pub kind: &'static str,
+    pub name: String,
+    /// The Helm release whose objects can stand in for the source.
+    pub release: Option<String>,
+    /// The reason and the remedy.
     pub text: String,
 }
 
-impl SkippedFile {
-    pub fn new(path: PathBuf, text: String) -> SkippedFile {
-        SkippedFile { kind: DiagnosticKind::SkippedFile, path, text }
+impl FolderNotes {
+    /// Returns the warnings about input that was not read.
+    pub fn unread(&self) -> impl Iterator<Item = &Diagnostic> {
+        self.diagnostics.iter().filter(|it| it.kind == DiagnosticKind::UnreadFile)
     }
 
-    /// Returns the last two components of the path, such as `manifests/old.toml` or `manifests/team/`.
-    /// Run records do not store full paths.
-    pub fn short_name(&self) -> String {
-        let name = |path: &Path| path.file_name().map_or(".".into(), |name| name.to_string_lossy().into_owned());
-        let end = if self.path.is_dir() { "/" } else { "" };
-        format!("{}/{}{end}", name(self.path.parent().unwrap_or(Path::new(""))), name(&self.path))
+    pub fn merge(&mut self, others: FolderNotes) {
+        self.diagnostics.extend(others.diagnostics);
+        self.chosen = match (self.chosen.take(), others.chosen) {
+            (Some(shared), Some(own)) => Some(format!("{own}; in -f: {shared}")),
+            (one, other) => one.or(other),
+        };
+        self.other_files = self.other_files.take().or(others.other_files);
+        self.unrendered.extend(others.unrendered);
+        self.resolved_releases.extend(others.resolved_releases);
+        self.rendered_files.extend(others.rendered_files);
     }
 }
 
@@ -171,7 +193,7 @@ impl Diagnostics {
         self.defects.extend(others.defects);
         self.account.merge(others.account);
         self.errors.extend(others.errors);
-        self.skipped_files.extend(others.skipped_files);
+        self.folder.merge(others.folder);
         self.first_empty_file = self.first_empty_file.or(others.first_empty_file);
         self.unmodelled_impacts.extend(others.unmodelled_impacts);
         for (path, ignored) in others.ignored_fields {

@@ -83,7 +83,9 @@ impl Errors {
             Some(address) => (0, format!("{} (in {address})", problem.into())),
             None => (line.number as usize, problem.into()),
         };
-        self.push_within_limit(InputError::new(self.file_of(line), number, field, problem));
+        let error = InputError::new(self.file_of(line), number, field, problem);
+        let is_rendered = self.addresses.rendered_files.contains_key(&line.file);
+        self.push_within_limit(if is_rendered { error.in_rendered_output() } else { error });
     }
 
     /// Adds an error from a source other than the scenario's files, such as `--set`.

@@ -5,8 +5,8 @@ use crate::tables::object_references::References;
 use crate::tables::resource_ids::ResourceIds;
 use crate::tables::terraform_addresses::TerraformAddresses;
 use crate::tables::tree::{Item, Line};
-use crate::text::problem::InputError;
-use sim_eks::internal::Memo;
+use crate::text::problem::{InputError, InputErrors};
+use sim_eks::internal::{Diagnostic, Memo};
 use sim_eks::plan::Note;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -18,10 +18,13 @@ pub struct Imported {
     pub(crate) files: Vec<PathBuf>,
     /// The settings files among `files` that were found in a directory and are invalid.
     pub(crate) unused_files: Vec<PathBuf>,
+    /// The errors of the first of those, unless unread input may explain them.
+    pub(crate) settings_errors: Option<InputErrors>,
     /// The eksctl file, if there is one.
     pub(crate) eksctl_file: Option<EksctlSource>,
     pub(crate) tables: Item,
     pub(crate) notes: Vec<Note>,
+    pub(crate) other_files: Option<Diagnostic>,
     pub(crate) objects: BTreeMap<String, u64>,
     /// The error to report if the input has no workloads. Without this error, a built-in scenario would silently
     /// simulate its own example pods.
@@ -50,9 +53,11 @@ impl Imported {
         Imported {
             files,
             unused_files: Vec::new(),
+            settings_errors: None,
             eksctl_file,
             tables,
             notes: Vec::new(),
+            other_files: None,
             objects: BTreeMap::new(),
             missing_workloads_error: None,
             addresses: TerraformAddresses::default(),
@@ -74,6 +79,12 @@ impl Imported {
         &self.account
     }
 
+    /// Returns the note that counts the files of other tools in the directories.
+    #[doc(hidden)]
+    pub fn other_files(&self) -> Option<&Diagnostic> {
+        self.other_files.as_ref()
+    }
+
     /// Returns whether the files show harm or contradict each other.
     #[doc(hidden)]
     pub fn has_defects(&self) -> bool {
@@ -87,8 +98,11 @@ impl Imported {
 
     /// Returns the `-f` argument for the file at `index` in [`Imported::files`]. If the user selected one cluster in a
     /// Terraform file, the argument has the form `FILE#ADDRESS`. Returns `None` for an invalid settings file that was
-    /// found in a directory.
+    /// found in a directory, and for the source of rendered manifests.
     pub fn argument_of(&self, index: usize) -> Option<PathBuf> {
+        if self.addresses.rendered_files.contains_key(&(index as u32 + 1)) {
+            return None;
+        }
         let mut argument =
             self.files.get(index).filter(|file| !self.unused_files.contains(file))?.clone().into_os_string();
         if let Some(selector) = self.addresses.cluster_selectors.get(&(index as u32 + 1)) {

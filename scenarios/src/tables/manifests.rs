@@ -6,6 +6,8 @@ pub(crate) mod value;
 use crate::tables::tree::Line;
 use crate::text::yaml::Node;
 use sim_kernel::internal::SortedMap;
+use std::path::PathBuf;
+use std::sync::Arc;
 use value::Value;
 
 /// The complete Kubernetes objects in the input files. See [`crate::import_with_manifests`].
@@ -23,6 +25,21 @@ pub(crate) struct Manifest {
     pub(crate) object: Value,
     /// The path in the `# Source:` comment that Helm wrote above the object, such as `shop/templates/web.yaml`.
     pub(crate) helm_template: Option<String>,
+    /// The chart or kustomization from which ekssim rendered the object.
+    pub(crate) rendered_from: Option<Arc<RenderedSource>>,
+}
+
+/// A release of a chart, or a kustomization.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct RenderedSource {
+    /// The path of `file` in its directory argument.
+    pub name: String,
+    /// The file that its owner edits: the kustomization, or the strongest values.
+    pub file: PathBuf,
+    /// The path of the chart or kustomization in its directory argument.
+    pub directory: String,
+    /// The name of the Helm release.
+    pub release: Option<String>,
 }
 
 /// Sets the `helm_template` of the manifests that were read from `text`, which is the file with the number `file`.
@@ -52,7 +69,12 @@ impl Manifest {
         // annotation would also repeat any secret values.
         object.remove(&["metadata", "managedFields"]);
         object.remove(&["metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration"]);
-        Some(Manifest { line: Line { file, ..Line::from(node.line) }, object, helm_template: None })
+        Some(Manifest {
+            line: Line { file, ..Line::from(node.line) },
+            object,
+            helm_template: None,
+            rendered_from: None,
+        })
     }
 }
 

@@ -13,6 +13,8 @@ pub(crate) struct TerraformAddresses {
     /// The part after `#` in each `-f FILE#ADDRESS` argument, by file number. The address selects one cluster in the
     /// file.
     pub cluster_selectors: SortedMap<u32, String>,
+    /// The name of each file that stands for rendered output, whose lines would mean nothing to the user.
+    pub rendered_files: SortedMap<u32, String>,
 }
 
 impl TerraformAddresses {
@@ -29,6 +31,7 @@ impl TerraformAddresses {
         let lines =
             other.by_line.iter().map(|(line, address)| (Line { file: line.file + offset, ..*line }, address.clone()));
         self.by_line.extend(lines);
+        self.rendered_files.extend(other.rendered_files.iter().map(|(file, name)| (file + offset, name.clone())));
         self.cluster_selectors
             .extend(other.cluster_selectors.iter().map(|(file, selector)| (file + offset, selector.clone())));
     }
@@ -36,6 +39,10 @@ impl TerraformAddresses {
     /// Formats a source position: `web.yaml:12`, `plan.json: module.eks.aws_eks_cluster.this[0]`, or only the file
     /// name.
     pub fn format_position(&self, file: &str, line: Line) -> String {
+        if let Some(name) = self.rendered_files.get(&line.file) {
+            // Every overlay has a file of the same name.
+            return if file.len() < name.len() { name } else { file }.to_owned();
+        }
         match self.get(line) {
             Some(address) => format!("{file}: {address}"),
             None if line.number == 0 => file.to_owned(),

@@ -24,9 +24,15 @@ impl InputError {
     pub fn new(file: &Path, line: usize, field: impl Into<String>, problem: impl Into<String>) -> Self {
         InputError { file: file.to_owned(), line, field: field.into(), problem: problem.into() }
     }
+
+    /// Says that the line is one of what the file renders, and not of the file.
+    pub(crate) fn in_rendered_output(self) -> Self {
+        let place = if self.line == 0 { "in".to_owned() } else { format!("in line {} of", self.line) };
+        InputError { line: 0, problem: format!("{} ({place} the rendered output)", self.problem), ..self }
+    }
 }
 
-/// The `field` of the error that lists the sources of a repository. Its `problem` has several lines.
+/// The `field` of the error that lists the environments or the unread sources of a directory. Its `problem` has several lines.
 pub const INVENTORY_FIELD: &str = "repository";
 
 impl fmt::Display for InputError {

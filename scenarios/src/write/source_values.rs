@@ -87,7 +87,7 @@ pub fn place_of_workload(request: &Request<'_>, extras: Extras<'_>, full_name: &
 pub fn place_with_directory(extras: Extras<'_>, place: &str, near: Option<&str>) -> String {
     let (name, position) = place.split_at(place.find(':').unwrap_or(place.len()));
     let files = extras.imported.iter().flat_map(|imported| imported.files());
-    let mut matching = files.filter(|file| file.file_name().is_some_and(|it| it == name));
+    let mut matching = files.filter(|file| file.ends_with(name));
     let directory = near.and_then(|near| Path::new(near.split(':').next()?).parent());
     let file = matching.clone().find(|file| file.parent() == directory).or_else(|| matching.next());
     file.map_or_else(|| place.to_owned(), |file| format!("{}{position}", file.display()))

@@ -200,7 +200,9 @@ impl Instructions<'_> {
             let command = shell::join_quoted(["patch", &path_argument(file), &self.path_in_folder(EKSCTL_DIFF)]);
             items.push(("Change your eksctl file:".to_owned(), vec![command]));
         }
-        if !self.patches.objects.is_empty() {
+        let rendered = Vec::from_iter(self.patches.sources.iter().filter(|it| it.source_file.is_some()));
+        items.extend(rendered.iter().map(|source| (self.edit_of_source(source), Vec::new())));
+        if !self.patches.objects.is_empty() && rendered.is_empty() {
             let text = format!(
                 "{} {} to the components of your kustomization. To see the result:",
                 if self.has_manifests_diff() {
@@ -230,6 +232,24 @@ impl Instructions<'_> {
             ));
         }
         items
+    }
+
+    /// Says how to change a chart's values or a kustomization that ekssim has rendered.
+    fn edit_of_source(&self, source: &SourcePatches) -> String {
+        let (folder, file) = (self.path_in_folder(&source.folder), source.source_file.clone().unwrap_or_default());
+        let (file, objects) = (file.display(), source.objects.join(", "));
+        match (source.is_helm_release, source.has_values) {
+            (false, _) => format!(
+                "For {objects}, copy {folder} into your repository, and add it to the components of {file}. If that file \
+                 renames these objects or sets the same fields, make the changes there instead."
+            ),
+            (true, true) => format!(
+                "For {objects}, copy the keys of {folder}/{HELM_VALUES} that the chart has to the values in {file}. {folder} has all changes."
+            ),
+            (true, false) => {
+                format!("For {objects}, make the changes of {folder} through the values in {file}, or in the chart.")
+            }
+        }
     }
 
     fn instructions_for(&self, source: &SourcePatches) -> Vec<Instruction> {

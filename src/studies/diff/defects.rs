@@ -1,9 +1,11 @@
-//! Finds the defects that a change introduces. Those that the cluster already had are only named.
+//! Finds the defects that a change introduces. Those that the cluster already had are only named,
+//! unless they are unread files, in which a regression may be.
 
 use crate::studies::shared::Source;
 use crate::studies::shared::cluster_incidents::SCENARIO;
 use crate::studies::shared::cron_jobs;
 use scenarios::{Comparison, Extras, Imported};
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{Defect, DefectKind, Severity};
 
 /// Returns the defects after the change, each with the severity that it has for the change.
@@ -44,7 +46,7 @@ pub(super) fn of_change(comparison: &Comparison, source: Source<'_>) -> Vec<Defe
     for defect in &mut defects {
         if insights.contains(defect) {
             defect.severity = Severity::Missed;
-        } else if is_old(defect) {
+        } else if is_old(defect) && !defect.is_of(DiagnosticKind::UnreadFile) {
             (defect.severity, defect.text) = (Severity::Named, format!("{}, as before the change", defect.text));
         }
         if comparison.other_accepted_names().contains(&defect.name()) {

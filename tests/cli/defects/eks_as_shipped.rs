@@ -162,5 +162,5 @@ fn default_node_pool_has_the_security_groups_of_the_first_nodes() {
     assert!(found.is_empty(), "{found:?}");
     dir.write("it.toml", &network.replace(", \"443 from nodes\"", ""));
     let found = reasons(&dir, &format!("{BASE} -f it.toml"));
-    assert!(found.iter().any(|reason| reason == "doubtful-flow"), "{found:?}");
+    assert_eq!(found, ["closed-port"]);
 }

@@ -448,37 +448,6 @@ fn assumed_load_fits_the_limit_of_the_container_that_runs_it() {
     assert!(named.contains("load = \"90m\""), "{named}");
 }
 
-#[test]
-fn inventory_lists_manifests_and_commands_that_work() {
-    let dir = TestDir::new();
-    for (file, text) in [
-        ("charts/web/Chart.yaml", "name: web\ndependencies:\n- name: redis\n  repository: oci://example.com\n"),
-        ("charts/common/Chart.yaml", "name: common\ntype: library\n"),
-        ("services/cart/helm/Chart.yaml", "name: cart\n"),
-        ("routes/all.yaml", "apiVersion: networking.istio.io/v1\nkind: VirtualService\nmetadata: {name: web}\n"),
-        ("k8s/web.yaml", "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\n"),
-        ("k8s/moved.yaml", "# Moved to web.yaml.\n---\n"),
-        ("k8s/values.yaml", "# apiVersion: v1\nextra:\n  apiVersion: v1\n"),
-        ("k8s/stack.json", r#"{"Resources": {"Db": {"Type": "AWS::RDS::DBCluster", "DBClusterIdentifier": "a"}}}"#),
-        ("live/main.tf", "provider \"aws\" {}\nmodule \"eks\" {\n  source = \"../modules/eks\"\n}\n"),
-        ("modules/eks/main.tf", "resource \"aws_eks_cluster\" \"this\" {}\n"),
-    ] {
-        write_below(&dir, file, text);
-    }
-    let (_, _, inventory) = dir.run("audit -f .");
-    for line in [
-        "helm dependency build ./charts/web >&2 && helm template web",
-        "-f k8s\n",
-        "-f routes\n",
-        "helm template cart ./services/cart/helm",
-        "terraform -chdir=live show",
-    ] {
-        assert!(inventory.contains(line), "{line} is missing in\n{inventory}");
-    }
-    assert!(!inventory.contains("modules") && !inventory.contains("common"), "{inventory}");
-    assert_eq!(dir.run("check -f k8s").0, 0);
-}
-
 fn without_namespace(mut object: Value) -> Value {
     object["metadata"].as_object_mut().expect("a map").remove("namespace");
     object
@@ -503,7 +472,7 @@ fn environments_without_a_namespace_are_not_judged_as_one() {
         );
         dir.write(&format!("{name}.json"), &without_namespace(route).to_string());
     }
-    assert_eq!(defects_in(&dir, "-f cluster.yaml -f all --namespace shop"), ["model-gap:shop/web open"]);
+    assert!(dir.run("audit -f cluster.yaml -f all --namespace shop").2.contains("--namespace shop --env stage"));
     assert_eq!(defects_in(&dir, "-f cluster.yaml -f all/prod.json -f all/stage.json"), [""; 0]);
     assert_eq!(
         defects_in(&dir, "-f cluster.yaml -f all/stage.json -f prod.json -f stage.json"),
@@ -545,23 +514,4 @@ fn directory_with_a_common_name_and_no_namespace_is_not_an_application() {
         result_of(&dir, "headroom --set replications=1 -f cluster.yaml -f in.json -f web/k8s")["verdict"],
         "open"
     );
-}
-
-#[test]
-fn inventory_lists_what_flux_deploys_and_what_lies_outside_a_chart() {
-    let dir = TestDir::new();
-    for (file, text) in [
-        ("flux.yaml", "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nspec: {path: ./apps/base}\n"),
-        ("apps/base/web/kustomization.yaml", "resources: []\n"),
-        ("infra/kustomization.yaml", "resources: []\n"),
-        ("chart/Chart.yaml", "name: web\n"),
-        ("chart/ingress.yaml", "apiVersion: networking.k8s.io/v1\nkind: Ingress\n"),
-        ("envs/prod/values.yaml", "ingress: {enabled: true}\n"),
-    ] {
-        write_below(&dir, file, text);
-    }
-    let (_, _, inventory) = dir.run("audit -R -f .");
-    for line in ["kustomize build apps/base/web", "-f chart/ingress.yaml", "envs/prod/values.yaml"] {
-        assert!(inventory.contains(line), "{line} is missing in\n{inventory}");
-    }
 }

@@ -91,8 +91,8 @@ fn ranked_entries(answer: &ShortAnswer) -> Vec<(Weight, usize, Entry)> {
     for (at, remark) in answer.remarks.iter().enumerate() {
         let earlier = *counts.entry((remark.topic, remark.weight)).and_modify(|count| *count += 1).or_default();
         // The first caveats that could overturn a pass rank with the first fix, and so does what the fixes achieve.
-        let is_urgent =
-            matches!(remark.topic, Topic::Tested | Topic::After | Topic::Left) || remark.topic.is_caveat() && !has_miss;
+        let is_urgent = matches!(remark.topic, Topic::Input | Topic::Tested | Topic::After | Topic::Left)
+            || remark.topic.is_caveat() && !has_miss;
         let mut rank = (remark.weight, remark.problem.unwrap_or(if is_urgent { earlier / 2 } else { earlier + 1 }));
         // Beside a miss, the fixes of its problems and their prices matter more than a caveat.
         if remark.topic.is_caveat() && !is_urgent {

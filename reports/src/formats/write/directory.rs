@@ -14,6 +14,8 @@ use std::path::{Path, PathBuf};
 const TEMPORARY_SUFFIX: &str = ".ekssim-partial";
 /// The start of the list's name, and of the temporary directories that earlier releases may have left behind.
 const RESERVED_PREFIX: &str = ".ekssim-";
+/// What Finder, Windows Explorer and Dolphin leave in a directory that is opened.
+const FILE_MANAGER_FILES: [&str; 4] = [".DS_Store", "Thumbs.db", "desktop.ini", ".directory"];
 
 /// The file in which a directory lists what ekssim wrote there.
 pub trait FileList {
@@ -46,7 +48,7 @@ impl FileList for ExclusiveList {
         let (mut files, mut folders) = (Vec::new(), vec![String::new()]);
         while let Some(folder) = folders.pop() {
             for name in entry_names(&directory.join(&folder))? {
-                if name.starts_with(RESERVED_PREFIX) || is_temporary(&name) {
+                if name.starts_with(RESERVED_PREFIX) || is_temporary(&name) || FILE_MANAGER_FILES.contains(&&*name) {
                     continue;
                 }
                 let name = format!("{folder}{name}");

@@ -91,6 +91,8 @@ labels! {
     After("after", After, Essential)
     /// A weakness that the team accepts.
     Accepted("accepted", Accepted, Useful)
+    /// The environment, the limits file and the rendered sources.
+    Input("input", Input, Essential)
 }
 
 impl Label {

@@ -2,8 +2,10 @@
 
 use super::{Filenames, Importer};
 use crate::known::library::Architecture;
+use crate::read::definitions::Definitions;
 use crate::read::files::{self, InputItem};
 use crate::read::references::is_cluster_scoped;
+use crate::read::repository::{Arguments, FolderOptions, Renderer, Repository, Selection};
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::imported::Imported;
 use crate::tables::manifests::Manifests;
@@ -18,11 +20,13 @@ pub struct InputFiles<'a> {
     pub names: Filenames<'a>,
     /// The namespace of the objects that have none.
     pub namespace: Option<&'a str>,
+    /// How directories are read.
+    pub folders: FolderOptions<'a>,
 }
 
 impl<'a> From<&Filenames<'a>> for InputFiles<'a> {
     fn from(names: &Filenames<'a>) -> InputFiles<'a> {
-        InputFiles { names: *names, namespace: None }
+        InputFiles { names: *names, ..InputFiles::default() }
     }
 }
 
@@ -50,7 +54,7 @@ impl InputFiles<'_> {
     pub fn import_into(&self, architecture: &Architecture) -> Result<Imported, InputErrors> {
         let (mut importer, mut diagnostics) = (Importer::default(), Diagnostics::default());
         let mut files =
-            self.read(self.names.paths, &mut diagnostics, &mut |file, item| importer.import_item(file, item))?;
+            self.read(self.select()?, &mut diagnostics, &mut |file, item| importer.import_item(file, item))?;
         files.push(PathBuf::from(format!("{}.toml", architecture.name)));
         importer.import_item(files.len() as u32, InputItem::Scenario(architecture.text.to_owned()));
         importer.diagnostics.merge(diagnostics);
@@ -58,40 +62,53 @@ impl InputFiles<'_> {
     }
 
     fn import_with(&self, mut diagnostics: Diagnostics) -> Result<(Imported, Manifests), InputErrors> {
-        let mut importer = Importer::default();
-        let files =
-            self.read(self.names.paths, &mut diagnostics, &mut |file, item| importer.import_item(file, item))?;
+        let (mut importer, mut selection) = (Importer::default(), self.select()?);
+        let unread_error = selection.unread_error.take();
+        let files = self.read(selection, &mut diagnostics, &mut |file, item| importer.import_item(file, item))?;
         let manifests = Manifests::new(diagnostics.manifests.take().unwrap_or_default());
         importer.diagnostics.merge(diagnostics);
         let mut imported = importer.finish(files, self.names.variables)?;
-        if let Some(error) = &mut imported.missing_workloads_error
-            && let Some(inventory) = files::inventory_of_first_repository(self.names.paths)
-        {
-            *error = inventory;
+        if imported.missing_workloads_error.is_some() && unread_error.is_some() {
+            imported.missing_workloads_error = unread_error;
         }
         Ok((imported, manifests))
+    }
+
+    pub(crate) fn arguments(&self) -> Arguments<'_> {
+        let Filenames { paths, recursive, .. } = self.names;
+        Arguments { paths, is_recursive: recursive, namespace: self.namespace, options: self.folders, others: &[] }
+    }
+
+    fn select(&self) -> Result<Selection, InputErrors> {
+        Repository::read(self.arguments(), &Renderer::new(self.folders.no_render))?.select_as_asked()
     }
 
     /// Like [`files::read`], with these options.
     pub(crate) fn read(
         &self,
-        paths: &[PathBuf],
+        Selection { inputs, notes, .. }: Selection,
         diagnostics: &mut Diagnostics,
         on_item: &mut dyn FnMut(u32, InputItem),
     ) -> Result<Vec<PathBuf>, InputErrors> {
-        let mut definitions = crate::read::environments::Definitions::default();
-        let files = files::read(paths, self.names.recursive, diagnostics, &mut |file, mut item| {
+        let namespace_of = |file: u32| inputs[file as usize - 1].namespace.as_deref().or(self.namespace);
+        let mut definitions = Definitions::default();
+        diagnostics.folder = notes;
+        let files = files::read(&inputs, diagnostics, &mut |file, mut item| {
             if let InputItem::Object(object) = &mut item {
-                definitions.record(file, object);
-                self.namespace.into_iter().for_each(|namespace| set_default_namespace(object, namespace));
+                definitions.record(file, object, namespace_of(file));
+                namespace_of(file).into_iter().for_each(|namespace| set_default_namespace(object, namespace));
             }
             on_item(file, item);
         })?;
-        definitions.report(paths, &files, self.namespace.unwrap_or("default"), diagnostics);
-        for object in diagnostics.manifests.iter_mut().flatten().map(|manifest| &mut manifest.object) {
+        definitions.report(&Vec::from_iter(inputs.iter().map(|input| input.argument)), &files, diagnostics);
+        for manifest in diagnostics.manifests.iter_mut().flatten() {
+            let (file, object) = (manifest.line.file, &mut manifest.object);
             let lacks_one =
                 object.at_path(&["metadata", "namespace"]).text().is_empty() && is_namespaced(object.kind());
-            self.namespace.filter(|_| lacks_one).into_iter().for_each(|it| object.set(&["metadata", "namespace"], it));
+            if let Some(namespace) = namespace_of(file).filter(|_| lacks_one) {
+                object.set(&["metadata", "namespace"], namespace);
+            }
+            manifest.rendered_from = inputs[file as usize - 1].rendered.as_ref().map(|(_, source)| source.clone());
         }
         Ok(files)
     }

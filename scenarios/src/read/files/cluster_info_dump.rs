@@ -8,7 +8,7 @@ const END_OF_LOGS: &[u8] = b"==== END logs for ";
 const PIECE_BYTES_MAX: u64 = 1 << 20;
 
 /// Returns whether a file begins like such a dump, whose first list is that of the nodes.
-pub(super) fn is_cluster_info_dump(start: &str) -> bool {
+pub(crate) fn is_cluster_info_dump(start: &str) -> bool {
     let has = |part: &str| start.contains(part);
     let is_object =
         start.trim_start().starts_with('{') || start.trim_start_matches("---").trim_start().starts_with("apiVersion:");

@@ -148,7 +148,7 @@ fn is_json(text: &str) -> bool {
 }
 
 /// The top-level keys of supported AWS CLI responses.
-const AWS_RESPONSE_KEYS: [&str; 29] = [
+pub(crate) const AWS_RESPONSE_KEYS: [&str; 29] = [
     "cluster",
     "nodegroup",
     "fargateProfile",
@@ -183,7 +183,7 @@ const AWS_RESPONSE_KEYS: [&str; 29] = [
 /// Recognizes the items that the AWS CLI's `--query` option has extracted from a response. Each entry holds a field
 /// that identifies the type of item, and the top-level key of the original response. The first match wins. The order
 /// matters, because EC2, RDS and ElastiCache items also contain the IDs of other resources.
-const RESPONSE_KEY_BY_ID_FIELD: [(&str, &str); 19] = [
+pub(crate) const RESPONSE_KEY_BY_ID_FIELD: [(&str, &str); 19] = [
     ("nodegroupName", "nodegroup"),
     ("fargateProfileName", "fargateProfile"),
     ("addonName", "addon"),
@@ -205,30 +205,8 @@ const RESPONSE_KEY_BY_ID_FIELD: [(&str, &str); 19] = [
     ("VpcId", "Vpcs"),
 ];
 
-/// Returns whether a text has a key that Kubernetes objects or AWS CLI responses have. The text need not be valid, so a
-/// damaged input file is still recognized.
-pub(super) fn has_input_keys(text: &str) -> bool {
-    let is_content =
-        |line: &&str| !line.trim().is_empty() && !line.trim_start().starts_with('#') && !line.starts_with("---");
-    let lines = || text.lines().map(|line| line.trim_start_matches("--- ")).filter(is_content);
-    let indent = lines().map(|line| line.len() - line.trim_start_matches(' ').len()).min().unwrap_or(0);
-    let is_flow = lines().next().is_some_and(|line| line.trim_start().starts_with(['{', '[']));
-    let has_key = |key: &str| {
-        // In block style, a nested `cluster` or `apiVersion` is common in the files of other tools.
-        is_flow && (text.contains(&format!("\"{key}\"")) || key == "apiVersion" && text.contains(key))
-            || lines().any(|line| {
-                let rest =
-                    line[indent..].trim_start_matches("- ").trim_start_matches(['{', '"', '\'']).strip_prefix(key);
-                rest.is_some_and(|it| it.trim_start_matches(['"', '\'', ' ']).starts_with(':'))
-            })
-    };
-    let is_cloudformation = has_key("AWSTemplateFormatVersion") || has_key("Resources") && text.contains("AWS::");
-    let aws_keys = AWS_RESPONSE_KEYS.into_iter().chain(RESPONSE_KEY_BY_ID_FIELD.map(|(field, _)| field));
-    !is_cloudformation && ["apiVersion", "kind", "metadata", "items"].into_iter().chain(aws_keys).any(has_key)
-}
-
 /// Returns whether a document has a top-level key of an AWS FIS experiment.
-pub(super) fn has_experiment_keys(node: &Node) -> bool {
+pub(crate) fn has_experiment_keys(node: &Node) -> bool {
     ["actions", "experiment", "experimentTemplate"].iter().any(|key| node.peek(key).is_some())
 }
 
@@ -265,10 +243,8 @@ const UNSUPPORTED_FILE_ERRORS: [(&str, &str); 8] = [
     ("bases", KUSTOMIZATION_MESSAGE),
 ];
 
-const HELM_CHART_MESSAGE: &str =
-    "the file is the Chart.yaml of a Helm chart; render the chart first: helm template DIR | ekssim ... -f -";
-const KUSTOMIZATION_MESSAGE: &str =
-    "the file is a kustomization; build it first: kustomize build DIR | ekssim ... -f -";
+const HELM_CHART_MESSAGE: &str = "the file is the Chart.yaml of a Helm chart; to render the chart, pass its directory";
+const KUSTOMIZATION_MESSAGE: &str = "the file is a kustomization; to build it, pass its directory";
 
 /// Rejects a document that is neither a Kubernetes object nor an AWS CLI response.
 pub(super) fn check_is_importable_object(path: &Path, node: &Node) -> Result<(), InputError> {

@@ -48,7 +48,7 @@ fn is_log_line(line: &str) -> bool {
 }
 
 /// Applies [`Section::keep_or_blank_line`] to every line of a text.
-pub(super) fn extract_manifests(text: &str) -> String {
+pub(crate) fn extract_manifests(text: &str) -> String {
     let mut section = Section::default();
     text.split_inclusive('\n').map(|line| section.keep_or_blank_line(line)).collect()
 }

@@ -1,4 +1,5 @@
 use super::*;
+use crate::read::repository::{Arguments, FolderOptions, Renderer, Repository};
 use crate::text::yaml::Value;
 use proptest::prelude::*;
 use std::fs;
@@ -20,8 +21,12 @@ fn read_paths(
     let in_folder = |name: &&str| if *name == "-" { PathBuf::from("-") } else { folder.path().join(name) };
     let paths: Vec<PathBuf> = names.iter().map(in_folder).collect();
     let (mut items, mut diagnostics) = (Vec::new(), Diagnostics::default());
-    let read =
-        read_with_stdin(&mut stdin.as_bytes(), &paths, recursive, &mut diagnostics, &mut |_, item| items.push(item));
+    let options = FolderOptions { no_render: true, ..FolderOptions::default() };
+    let arguments = Arguments { paths: &paths, is_recursive: recursive, namespace: None, options, others: &[] };
+    let selection = Repository::read(arguments, &Renderer::new(true)).and_then(|it| it.select_as_asked());
+    let read = selection.and_then(|it| {
+        read_with_stdin(&mut stdin.as_bytes(), &it.inputs, &mut diagnostics, &mut |_, item| items.push(item))
+    });
     let prefix = format!("{}/", folder.path().display());
     let read = read.map(|_| items).map_err(|errors| errors.to_string().replace(&prefix, ""));
     (read, diagnostics)
@@ -133,13 +138,13 @@ fn unsupported_input_gets_an_error_with_advice() {
         (
             "Chart.yaml",
             "apiVersion: v2\nname: shop\nversion: 1.0.0\nappVersion: \"1\"\n",
-            "Chart.yaml:1: the file is the Chart.yaml of a Helm chart; render",
+            "Chart.yaml:1: the file is the Chart.yaml of a Helm chart; to render",
         ),
         ("values.yaml", "replicas: 3\n", "values.yaml:1: the file contains Helm values; render"),
         (
             "kustomization.yaml",
             "resources:\n- web.yaml\n",
-            "kustomization.yaml:1: the file is a kustomization; build it first: kustomize build",
+            "kustomization.yaml:1: the file is a kustomization; to build it",
         ),
         ("a", "NAME   READY   STATUS\nweb-1  1/1     Running\n", "a:1: found kubectl's table output; add -o yaml"),
         ("a", "NAMESPACE   NAME\nweb   web-1\n", "a:1: found kubectl's table output"),
@@ -215,7 +220,7 @@ fn folders_are_read_as_kubectl_reads_them() {
     let error = |names: &[&str], recursive| read_paths(&folder, names, recursive, "").0.expect_err("nothing to read");
     assert!(error(&["."], false).contains("the directory contains no manifests"));
     write("deep/b.yml", "kind: Job\n");
-    assert!(error(&["."], false).contains("add -R"));
+    assert!(error(&["."], false).contains("Add -R"));
     write("c.json", "{\"kind\": \"Pod\"}");
     write("a.yaml", "kind: Service\n");
     write("README.md", "no manifest");
@@ -231,9 +236,9 @@ fn folders_are_read_as_kubectl_reads_them() {
     );
     assert!(error(&["missing.yaml"], false).ends_with("missing.yaml: no such file"));
     write("chart/Chart.yaml", "name: a");
-    assert!(error(&["chart"], false).contains("is a Helm chart; render it first: helm template"));
+    assert!(error(&["chart"], false).contains("--no-render. To judge it, pass the output of helm template a "));
     write("base/kustomization.yaml", "resources: []");
-    assert!(error(&["base"], false).contains("build it first: kustomize build"));
+    assert!(error(&["base"], false).contains("pass the output of kubectl kustomize "));
     let (read, _) = read_paths(&folder, &["-"], false, "kind Pod");
     assert!(read.expect_err("no mapping").starts_with("stdin:1: expected a Kubernetes object"));
 }

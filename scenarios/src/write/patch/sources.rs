@@ -3,8 +3,9 @@
 use super::kustomize::{ChangedObject, component_of, file_stem};
 use super::{BY_SOURCE, HELM_VALUES, POST_RENDERER, Patches, SIGNATURE, helm_values};
 use crate::tables::manifests::value::Value;
-use crate::tables::manifests::{Manifest, Manifests};
+use crate::tables::manifests::{Manifest, Manifests, RenderedSource};
 use sim_kernel::internal::SortedMap;
+use std::path::PathBuf;
 
 /// The labels and annotations that name an object's Helm release.
 const RELEASE_KEYS: [&str; 4] =
@@ -37,10 +38,13 @@ pub struct SourcePatches {
     pub has_values: bool,
     /// The changed objects, as `Kind name`.
     pub objects: Vec<String>,
+    /// The kustomization or values file to edit, if ekssim rendered the source itself.
+    pub source_file: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Source<'m> {
+    Rendered(&'m RenderedSource),
     /// A chart may give only some of its objects a namespace, so that is known only from a running cluster.
     Release {
         name: &'m str,
@@ -58,6 +62,9 @@ pub(super) fn metadata_value<'v>(object: &'v Value, key: &str) -> Option<&'v str
 
 impl<'m> Source<'m> {
     fn of(manifest: &'m Manifest, all: &'m [Manifest]) -> Source<'m> {
+        if let Some(source) = &manifest.rendered_from {
+            return Source::Rendered(source);
+        }
         let object = &manifest.object;
         let first_of = |object: &'m Value, keys: &[&str]| keys.iter().find_map(|key| metadata_value(object, key));
         let chart_of = |manifest: &'m Manifest| manifest.helm_template.as_deref()?.split('/').next();
@@ -83,6 +90,8 @@ impl<'m> Source<'m> {
     fn title(self) -> String {
         match self {
             Source::Release { name, .. } => format!("the Helm release {name}"),
+            Source::Rendered(RenderedSource { release: Some(name), .. }) => format!("the Helm release {name}"),
+            Source::Rendered(source) => format!("the kustomization {}", source.directory),
             Source::Kustomization(name) => format!("the kustomization {name}"),
             Source::Namespace("") => "the objects without a namespace".to_owned(),
             Source::Namespace(name) => format!("the other objects of the namespace {name}"),
@@ -92,6 +101,8 @@ impl<'m> Source<'m> {
     fn folder_name(self) -> String {
         match self {
             Source::Release { name, .. } => file_stem(&["helm", name]),
+            Source::Rendered(RenderedSource { release: Some(name), .. }) => file_stem(&["helm", name]),
+            Source::Rendered(source) => file_stem(&["kustomization", source.directory.trim_matches(['.', '/'])]),
             Source::Kustomization(name) => file_stem(&["kustomization", name]),
             Source::Namespace("") => "no-namespace".to_owned(),
             Source::Namespace(name) => file_stem(&["namespace", name]),
@@ -124,8 +135,10 @@ pub(super) fn add_source_files(manifests: &Manifests, changed: &[ChangedObject<'
         let source = manifest.map_or_else(of_namespace, |manifest| Source::of(manifest, &manifests.objects));
         by_source.entry(source).or_default().push((object, manifest));
     }
-    let is_release = |source: &Source<'_>| matches!(source, Source::Release { .. });
-    if by_source.len() == 1 && !by_source.keys().any(is_release) {
+    let is_release = |source: &Source<'_>| {
+        matches!(source, Source::Release { .. } | Source::Rendered(RenderedSource { release: Some(_), .. }))
+    };
+    if by_source.len() == 1 && !by_source.keys().any(|it| is_release(it) || matches!(it, Source::Rendered(_))) {
         return;
     }
     for (source, objects) in by_source {
@@ -151,7 +164,15 @@ pub(super) fn add_source_files(manifests: &Manifests, changed: &[ChangedObject<'
         patches.files.extend(files.into_iter().map(|(file, text)| (format!("{folder}/{file}"), text)));
         let objects = objects.iter().map(|(it, _)| format!("{} {}", it.after.kind(), it.after.name())).collect();
         let is_helm_release = is_release(&source);
-        patches.sources.push(SourcePatches { folder, title: source.title(), is_helm_release, has_values, objects });
+        let source_file = if let Source::Rendered(rendered) = source { Some(rendered.file.clone()) } else { None };
+        patches.sources.push(SourcePatches {
+            folder,
+            title: source.title(),
+            is_helm_release,
+            has_values,
+            objects,
+            source_file,
+        });
     }
 }
 

@@ -11,6 +11,8 @@ pub enum NoteTopic<'n> {
     NoWorkloads,
     /// The scenario's example cluster or workloads run instead of the user's.
     ExampleInput,
+    /// The environment, the limits file and the rendered sources that a directory gave.
+    ChosenInput,
     /// Example pods were generated in proportion to the nodes.
     ExamplePods,
     /// The list of workloads with one replica.
@@ -83,6 +85,8 @@ pub enum TrafficGuess {
 impl<'n> NoteTopic<'n> {
     /// The `field` of [`NoteTopic::ExampleInput`].
     pub const EXAMPLE_FIELD: &'static str = "example";
+    /// The `field` of [`NoteTopic::ChosenInput`].
+    pub const INPUT_FIELD: &'static str = "input";
     /// The `field` of [`NoteTopic::BrokenReference`].
     pub const BROKEN_REFERENCE_FIELD: &'static str = "broken reference";
     /// The `field` of [`NoteTopic::AssumedNat`].
@@ -102,6 +106,7 @@ impl<'n> NoteTopic<'n> {
         match field {
             "workloads" if is_warning => Self::NoWorkloads,
             Self::EXAMPLE_FIELD => Self::ExampleInput,
+            Self::INPUT_FIELD if note.kind == NoteKind::Filled => Self::ChosenInput,
             "workload" if note.kind == NoteKind::Filled => Self::ExamplePods,
             "deployments" if note.place.is_empty() => Self::SingleReplicas,
             "deployments" | "" => Self::General,

@@ -81,7 +81,9 @@ kinds! {
     UnreadObject("unread-object", Unjudged)
     /// An allow list must hold an address that no file gives.
     UnknownAddress("unknown-address", Unjudged)
-    /// The workloads of a release are not in the input.
+    /// A file or directory has input, and was not read.
+    UnreadFile("unread-file", Unjudged)
+    /// The workloads of a release, a chart or a kustomization are not in the input.
     Unrendered("unrendered", Unjudged)
     /// A workload has one replica.
     SingleReplica("single-replica", Risk)
@@ -159,7 +161,7 @@ kinds! {
     UnusedMeasurement("unused-measurement", Note)
     /// The later of two definitions of a workload applies.
     DefinedTwice("defined-twice", Note)
-    /// A file in a directory was not read.
+    /// A file in a directory was not read, and has no manifest that is deployed.
     SkippedFile("skipped-file", Note)
     /// A scenario in a directory was not read.
     SkippedScenario("skipped-scenario", Note)
@@ -171,6 +173,10 @@ kinds! {
     NetworkPolicy("network-policy", Note)
     /// No file declares the clients of the API.
     AssumedClients("assumed-clients", Note)
+    /// The environment, the limits file and the rendered sources that a directory gave.
+    ChosenInput("chosen-input", Note)
+    /// The files of other tools in a directory.
+    OtherFiles("other-files", Note)
     /// A default applies.
     AppliedDefault("applied-default", Note)
     /// A setting is unlikely to change the result.
@@ -186,8 +192,8 @@ impl DiagnosticKind {
     /// Returns the released kind of note.
     pub fn note_kind(self) -> NoteKind {
         match self {
-            Self::AppliedDefault | Self::CommonWeakness | Self::AssumedClients => NoteKind::Filled,
-            Self::NotModeled | Self::NetworkPolicy => NoteKind::NotModelled,
+            Self::AppliedDefault | Self::CommonWeakness | Self::AssumedClients | Self::ChosenInput => NoteKind::Filled,
+            Self::NotModeled | Self::NetworkPolicy | Self::OtherFiles => NoteKind::NotModelled,
             _ => NoteKind::Warning,
         }
     }

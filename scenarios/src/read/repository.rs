@@ -1,0 +1,210 @@
+//! Turns the paths that a command gets into input files. Every command reads a directory through this module.
+//!
+//! ```text
+//! directories ──listing──> files with roles ──units──> files, charts, kustomizations ──environments──> selection
+//! ```
+//!
+//! | Files | Contents |
+//! | --- | --- |
+//! | `folder`, `walk`, `listing` | the walk, with `--exclude` and `.ekssimignore` |
+//! | `file_role`, `shape`, `settings_files` | whether a file is input |
+//! | `units`, `roots`, `values_files`, `gitops`, `contents` | what is deployed, with which values |
+//! | `render` | Helm and Kustomize, and the guards against a stranger's repository |
+//! | `labels`, `environments`, `conflicts` | which units run together |
+//! | `selection`, `unread` | the input of one environment, and what it leaves out |
+//! | `changes` | what two checkouts differ in that no environment shows |
+
+mod changes;
+mod conflicts;
+mod contents;
+mod environments;
+mod file_role;
+mod folder;
+mod gitops;
+mod labels;
+mod listing;
+mod render;
+mod roots;
+mod selection;
+mod settings_files;
+mod shape;
+mod units;
+mod unread;
+mod values_files;
+mod walk;
+
+use crate::text::problem::{INVENTORY_FIELD, InputError, InputErrors};
+use crate::text::source::describe_io_error;
+use environments::{Environment, Environments};
+use folder::{Folder, shell_word};
+use labels::Label;
+use listing::Listing;
+pub(crate) use render::Renderer;
+pub(crate) use selection::Selection;
+use sim_eks::internal::{ListStyle, short_list};
+use sim_kernel::internal::CompactSort;
+use std::path::{Path, PathBuf};
+use units::Unit;
+pub(crate) use walk::{Found, walk};
+
+/// How directories are read.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct FolderOptions<'a> {
+    /// The environment to read.
+    pub environment: Option<&'a str>,
+    /// The patterns of the paths to leave out.
+    pub excluded: &'a [String],
+    /// Whether Helm and kubectl must not be run.
+    pub no_render: bool,
+    /// The command to which a list of environments adds `--env`.
+    pub command: &'a str,
+}
+
+/// Returns whether a directory has an environment of this name, as far as that shows without rendering.
+pub fn has_environment(directory: &Path, name: &str) -> bool {
+    let (paths, options) = (&[directory.to_owned()], FolderOptions::default());
+    let arguments = Arguments { paths, is_recursive: true, namespace: None, options, others: &[] };
+    Repository::read(arguments, &Renderer::new(true)).is_ok_and(|it| it.has_environment(name))
+}
+
+/// The arguments of one side of a command.
+#[derive(Clone, Copy)]
+pub(crate) struct Arguments<'a> {
+    pub paths: &'a [PathBuf],
+    pub is_recursive: bool,
+    pub namespace: Option<&'a str>,
+    pub options: FolderOptions<'a>,
+    /// The directories of other sides, which may lie inside these.
+    pub others: &'a [PathBuf],
+}
+
+/// All that the arguments of one side hold.
+pub(crate) struct Repository<'a> {
+    arguments: Arguments<'a>,
+    listing: Listing,
+    units: Vec<Unit>,
+    /// The files with objects that nothing deploys as they are.
+    orphans: Vec<Unit>,
+    environments: Environments,
+}
+
+impl<'a> Repository<'a> {
+    /// Lists the directories among the arguments, and renders their sources. Other arguments are not opened yet.
+    pub fn read(arguments: Arguments<'a>, renderer: &Renderer) -> Result<Repository<'a>, InputErrors> {
+        let mut listing = Listing::default();
+        let others = Vec::from_iter(arguments.others.iter().filter_map(|path| path.canonicalize().ok()));
+        for (index, path) in arguments.paths.iter().enumerate().filter(|(_, path)| path.is_dir()) {
+            let folder = Folder::new(index, path, arguments.is_recursive);
+            let folder = folder.map_err(|error| InputError::new(path, 0, "", describe_io_error(&error)))?;
+            listing.add(folder, arguments.options.excluded, &others)?;
+        }
+        let Some(units::Units { units, orphans }) = units::find(&listing, renderer, arguments.namespace) else {
+            let problem = format!(
+                "has more than {} sources to render; name a subdirectory, or add --exclude",
+                units::SOURCES_MAX
+            );
+            return Err(InputError::new(&listing.folders[0].given, 0, "", problem).into());
+        };
+        Ok(Repository { arguments, environments: Environments::of(&units), listing, units, orphans })
+    }
+
+    /// Returns the names of the environments, production first. The only environment may have none.
+    pub fn environment_names(&self) -> Vec<&str> {
+        self.environments.all.iter().map(|it| it.name.as_str()).filter(|name| !name.is_empty()).collect()
+    }
+
+    pub fn has_environment(&self, name: &str) -> bool {
+        self.environments.find(&self.units, name).is_some()
+    }
+
+    /// Returns the input of the environment that the options name, or of the only one.
+    pub fn select_as_asked(&self) -> Result<Selection, InputErrors> {
+        let name = self.arguments.options.environment;
+        if name.map_or(self.environments.all.len() > 1, |name| !self.has_environment(name)) {
+            return Err(self.choice_error().into());
+        }
+        let selection = self.select(name);
+        selection.check_has_input(self)?;
+        Ok(selection)
+    }
+
+    /// Returns the input of an environment. If the repository lacks it, that is what all its environments share.
+    pub fn select(&self, name: Option<&str>) -> Selection {
+        Selection::of(self, &self.environment(name))
+    }
+
+    fn environment(&self, name: Option<&str>) -> Environment {
+        let Some(name) = name else { return self.environments.all[0].clone() };
+        self.environments.find(&self.units, name).unwrap_or_else(|| {
+            let mut members = self.environments.members_of(&self.units, &Label::new(name));
+            let all = &self.environments.all;
+            members.retain(|it| {
+                all.iter().all(|one| one.members.contains(it)) || all.iter().all(|one| !one.members.contains(it))
+            });
+            Environment { name: name.to_owned(), members }
+        })
+    }
+
+    /// Returns the error that lists the environments, each with its command.
+    pub fn choice_error(&self) -> InputError {
+        let (all, options) = (&self.environments.all, self.arguments.options);
+        let place = self.listing.folders.first().map_or(Path::new("--env"), |folder| &folder.given);
+        let names = self.environment_names();
+        let mut lines = vec![match options.environment {
+            Some(name) if names.is_empty() => {
+                return InputError::new(place, 0, "", format!("--env {name}: the input has no environments; omit it"));
+            }
+            Some(name) => format!("no environment is named {name}. Choose one of these:"),
+            None => format!("it has {} environments, which are judged one at a time. Choose one:", all.len()),
+        }];
+        for Environment { name, members } in all {
+            // A directory of that name would be taken for a path.
+            let separator =
+                if Path::new(name).exists() || name.starts_with('-') || name.contains('=') { "=" } else { " " };
+            let own = members.iter().filter(|it| all.len() == 1 || !all.iter().all(|other| other.members.contains(it)));
+            let mut own = Vec::from_iter(own);
+            own.compact_sort_by_cached_key(|it| all.iter().filter(|other| other.members.contains(it)).count());
+            let mut sources: Vec<String> = Vec::new();
+            for unit in own.into_iter().map(|index| &self.units[*index]) {
+                let text = self.describe(unit);
+                sources.extend((!sources.contains(&text)).then_some(text));
+            }
+            let comment = if sources.is_empty() {
+                String::new()
+            } else {
+                format!("    # {}", short_list(sources, 2, ListStyle::Commas))
+            };
+            lines.push(format!(
+                "  {} --env{separator}{}{}",
+                options.command,
+                shell_word(name),
+                comment.replace('\n', " ")
+            ));
+        }
+        InputError::new(place, 0, INVENTORY_FIELD, lines.join("\n"))
+    }
+
+    fn folder_of(&self, unit: &Unit) -> &Folder {
+        &self.listing.folders[unit.folder]
+    }
+
+    /// Returns the path of a unit in its directory, with the values of a chart.
+    fn describe(&self, unit: &Unit) -> String {
+        let folder = self.folder_of(unit);
+        let units::Origin::Rendered(source, _) = &unit.origin else { return folder.name(&unit.file) };
+        let mut directory = folder.name(source.directory());
+        if directory == "." {
+            directory = if unit.chart().is_some() { "the chart" } else { "the kustomization" }.to_owned();
+        }
+        let Some(chart) = unit.chart() else { return directory };
+        let name = |file: &PathBuf| {
+            file.strip_prefix(&chart.directory).map_or_else(|_| folder.name(file), |it| it.display().to_string())
+        };
+        let mut values = Vec::from_iter(chart.values_files().map(name).filter(|it| it != "values.yaml"));
+        values.extend((chart.values_files().count() < chart.values.len()).then(|| "inline values".to_owned()));
+        format!(
+            "{directory} with {}",
+            if values.is_empty() { "its default values".to_owned() } else { values.join(" + ") }
+        )
+    }
+}

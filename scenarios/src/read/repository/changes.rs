@@ -1,0 +1,95 @@
+//! Finds what two checkouts differ in that the input of no environment shows.
+
+use super::Repository;
+use super::file_role::Role;
+use super::listing::File;
+use super::units::Unit;
+use super::values_files::has_keys_of_a_chart;
+use sim_eks::internal::DiagnosticKind;
+use sim_kernel::internal::{SortedMap, SortedSet};
+use std::path::{Path, PathBuf};
+
+/// A path in any checkout: the position of its directory argument, and the path from there.
+type Name = (usize, PathBuf);
+
+impl Repository<'_> {
+    fn name_of(&self, folder: usize, path: &Path) -> Name {
+        (folder, self.listing.folders[folder].relative(path))
+    }
+
+    fn bytes_of(&self, (folder, path): &Name) -> Option<Vec<u8>> {
+        let path = self.listing.folders.get(*folder)?.root.join(path);
+        path.is_file().then(|| std::fs::read(path).ok())?
+    }
+
+    fn deployed_units(&self) -> impl Iterator<Item = &Unit> {
+        let is_deployed = |index: &usize| self.environments.all.iter().any(|it| it.members.contains(index));
+        (0..self.units.len()).filter(is_deployed).map(|index| &self.units[index])
+    }
+
+    /// Returns the files that may change a cluster, and whose effect no environment shows in full, with the reason.
+    fn unjudged_files(&self) -> SortedMap<Name, &'static str> {
+        let (mut judged, mut unjudged) = (SortedSet::new(), SortedMap::new());
+        for unit in self.deployed_units() {
+            judged.extend(unit.files());
+            if unit.rendered().is_some_and(|it| it.gap.is_some()) {
+                unjudged.extend(
+                    unit.files()
+                        .into_iter()
+                        .map(|path| (self.name_of(unit.folder, path), "and it was not rendered in full")),
+                );
+            }
+        }
+        let files = || self.listing.files.iter().chain(self.listing.closed_files.iter().map(|it| &it.file));
+        let has_charts = self.listing.with_role(&Role::Chart).next().is_some();
+        let has_terraform = files().any(|it| it.role == Role::TerraformSource { defines_cluster: true });
+        let reason = |file: &File| match &file.role {
+            Role::IgnoreFile => Some("and what it excludes is not compared"),
+            Role::TerraformSource { .. } if has_terraform => Some("and Terraform source is not read. Compare its plan"),
+            Role::OtherYaml if has_charts && has_keys_of_a_chart(&self.listing, file) => {
+                Some("and no chart was rendered with it")
+            }
+            Role::Chart | Role::Kustomization | Role::Helmfile | Role::Skipped(DiagnosticKind::UnreadFile, _) => {
+                Some("and it was not read")
+            }
+            role if role.is_input() => Some("and it was not read"),
+            _ => None,
+        };
+        for file in files().filter(|file| !judged.contains(&file.path)) {
+            unjudged.extend(reason(file).map(|reason| (self.name_of(file.folder, &file.path), reason)));
+            if file.role == Role::Chart {
+                super::walk(&file.path.with_file_name("templates"), &mut |path, _| {
+                    unjudged.insert(self.name_of(file.folder, path), "and it was not read");
+                    true
+                });
+            }
+        }
+        unjudged
+    }
+
+    /// Returns the subject and the reason of each change from `self` to `after` that no environment shows.
+    pub(crate) fn unjudged_changes(&self, after: &Repository<'_>) -> Vec<(String, String)> {
+        let mut changes = Vec::new();
+        let mut unjudged = self.unjudged_files();
+        unjudged.extend(after.unjudged_files());
+        for (name, reason) in unjudged {
+            if self.bytes_of(&name) != after.bytes_of(&name) {
+                changes.push((name.1.display().to_string(), format!("changed, {reason}")));
+            }
+        }
+        // What nothing includes any more looks like a new root, which would hide its removal.
+        let roots = |side: &Repository<'_>| -> SortedSet<Name> {
+            side.deployed_units().filter(|it| it.parent.is_none()).map(|it| side.name_of(it.folder, &it.file)).collect()
+        };
+        let used = SortedSet::from_iter(
+            self.deployed_units().flat_map(|unit| unit.files().into_iter().map(|path| self.name_of(unit.folder, path))),
+        );
+        for name in roots(after).difference(&roots(self)).filter(|name| used.contains(*name)) {
+            changes.push((
+                name.1.display().to_string(),
+                "no longer deployed by anything, and assumed to be applied by itself".to_owned(),
+            ));
+        }
+        changes
+    }
+}

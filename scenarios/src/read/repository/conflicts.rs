@@ -1,0 +1,97 @@
+//! Splits an environment in which an object has several definitions, and names the alternatives by their paths.
+
+use super::environments::{DEFAULT, ENVIRONMENTS_MAX, Environment, Members, joined, share_a_chart, with_parents_only};
+use super::folder::parent;
+use super::labels::{Step, StepKind, is_named, words};
+use super::units::Unit;
+use crate::read::definitions::{Definition, Identity};
+use sim_kernel::internal::{SortedMap, SortedSet};
+
+/// Returns the pairs of members from one argument that cannot be in one cluster.
+fn conflicts(units: &[Unit], members: &Members) -> SortedSet<[usize; 2]> {
+    let mut by_identity: SortedMap<(usize, &Identity), Vec<(usize, &Definition)>> = SortedMap::new();
+    let mut pairs = SortedSet::new();
+    for &index in members.iter() {
+        let unit = &units[index];
+        for definition in unit.contents.definitions.iter().filter(|it| it.is_decisive) {
+            by_identity.entry((unit.folder, &definition.identity)).or_default().push((index, definition));
+        }
+        if unit.is_fallback {
+            pairs.extend(
+                members.iter().filter(|it| **it != index && share_a_chart(unit, &units[**it])).map(|it| [index, *it]),
+            );
+        }
+    }
+    for all in by_identity
+        .values()
+        .filter(|all| all.len() <= ENVIRONMENTS_MAX && all.iter().any(|it| it.1.digest != all[0].1.digest))
+    {
+        for (at, (one, definition)) in all.iter().enumerate() {
+            // The dumps of one directory may overlap.
+            let is_rival = |other: &usize| {
+                other != one && !(definition.is_exported() && parent(&units[*one].file) == parent(&units[*other].file))
+            };
+            pairs.extend(all[..at].iter().map(|(other, _)| *other).filter(is_rival).map(|other| [other, *one]));
+        }
+    }
+    pairs
+}
+
+/// Splits an environment at the outermost difference between the paths of conflicting units.
+pub(super) fn split(units: &[Unit], environment: &Environment) -> Vec<Environment> {
+    let difference =
+        |[one, other]: [usize; 2]| units[one].steps.iter().zip(&units[other].steps).position(|(a, b)| a != b);
+    let pairs = Vec::from_iter(
+        conflicts(units, &environment.members).into_iter().filter_map(|pair| Some((difference(pair)?, pair))),
+    );
+    let Some(depth) = pairs.iter().map(|(depth, _)| *depth).min() else { return vec![environment.clone()] };
+    let mut rivals: SortedMap<&[Step], SortedSet<&[Step]>> = SortedMap::new();
+    for (_, pair) in pairs.iter().filter(|(at, _)| *at == depth) {
+        let [one, other] = pair.map(|index| &units[index].steps[..=depth]);
+        rivals.entry(one).or_default().insert(other);
+        rivals.entry(other).or_default().insert(one);
+    }
+    let mut by_name: SortedMap<String, Vec<&[Step]>> = SortedMap::new();
+    for (path, others) in rivals.iter() {
+        let name = distinguishing_name(&path[depth], &Vec::from_iter(others.iter().map(|it| &it[depth])));
+        let is_taken = by_name.get(&name).is_some_and(|paths| paths.iter().any(|it| others.contains(it)));
+        by_name.entry(if is_taken { path[depth].name.clone() } else { name }).or_default().push(path);
+    }
+    let mut parts = Vec::new();
+    for (name, paths) in by_name.iter() {
+        let removed: SortedSet<&[Step]> =
+            paths.iter().flat_map(|path| &rivals[path]).copied().filter(|it| !paths.contains(it)).collect();
+        // `limits/us.toml` goes with `us/`.
+        let is_rival = |(_, its): &(&String, &Vec<&[Step]>)| {
+            its.iter().any(|it| removed.contains(it) && it[depth].kind == StepKind::Directory)
+        };
+        let others = Vec::from_iter(by_name.iter().filter(is_rival).map(|(other, _)| other));
+        let is_kept = |index: &usize| {
+            let (unit, path) = (&units[*index], units[*index].steps.get(..=depth).unwrap_or_default());
+            let is_of_rival = || {
+                !unit.contents.may_have_workloads()
+                    && unit.steps.iter().any(|step| others.iter().any(|it| is_named(step, it)))
+            };
+            paths.contains(&path) || !removed.contains(path) && !is_of_rival()
+        };
+        let members = with_parents_only(units, environment.members.iter().copied().filter(is_kept).collect());
+        parts.push(Environment { name: joined(&environment.name, name), members });
+    }
+    parts
+}
+
+/// Returns the words of `step` that not all of its `rivals` have.
+fn distinguishing_name(step: &Step, rivals: &[&Step]) -> String {
+    let is_own = |word: &&str| !rivals.iter().all(|rival| words(&rival.name).any(|it| it == *word));
+    let own = Vec::from_iter(words(&step.name).filter(is_own)).join("-");
+    let is_directory = step.kind == StepKind::Directory;
+    if !is_directory
+        && (own.is_empty() || step.kind == StepKind::File && rivals.iter().all(|it| it.kind == StepKind::Directory))
+    {
+        DEFAULT.to_owned()
+    } else if own.len() < 2 || own.chars().all(|it| it.is_ascii_digit()) {
+        step.name.clone()
+    } else {
+        own
+    }
+}

@@ -1,0 +1,265 @@
+//! Sorts the units of a repository into environments, so that no two definitions of an object meet.
+//!
+//! First the [`labels`](super::labels) of the paths divide the units, and those without a label are shared. Where
+//! definitions still conflict, the parts of the paths that differ name the alternatives.
+
+use super::conflicts::split;
+use super::file_role::Role;
+use super::labels::{Label, StepKind, is_sample, label_all};
+use super::units::{Origin, Unit};
+use crate::read::definitions::Identity;
+use sim_kernel::Digest;
+use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+
+/// The name of the alternative that no word distinguishes.
+pub(super) const DEFAULT: &str = "default";
+/// Conflicts are not resolved further than this. Those that remain keep the verdict from being MET.
+pub(super) const ENVIRONMENTS_MAX: usize = 200;
+const SPLITS_MAX: usize = 4;
+
+pub(super) type Members = SortedSet<usize>;
+
+#[derive(Clone, Debug)]
+pub(super) struct Environment {
+    /// Empty for the only environment of a repository that names none.
+    pub name: String,
+    pub members: Members,
+}
+
+pub(super) struct Environments {
+    /// The environments, production first. There is at least one.
+    pub all: Vec<Environment>,
+    pub labels: Vec<Option<Label>>,
+    /// The labels of plain files that are judged together, because none of their objects conflict.
+    pub together: Vec<String>,
+    /// The units that are neither samples nor unused values.
+    deployed: Members,
+}
+
+impl Environments {
+    pub fn of(units: &[Unit]) -> Environments {
+        let own = label_all(&Vec::from_iter(units.iter().map(|unit| (&unit.steps[unit.own_steps..], unit.is_whole()))));
+        let mut labels: Vec<Option<Label>> = Vec::new();
+        for (unit, own) in units.iter().zip(own) {
+            labels.push(unit.parent.and_then(|parent| labels[parent].clone()).or(own));
+        }
+        let mut found =
+            Environments { all: Vec::new(), labels, together: Vec::new(), deployed: without_samples(units) };
+        found.remove_unused_values(units);
+        let mut distinct: Vec<Label> = Vec::new();
+        for label in found.deployed.iter().filter_map(|index| found.labels[*index].as_ref()) {
+            if distinct.iter().all(|it| it.key != label.key) {
+                distinct.push(label.clone());
+            }
+        }
+        let mut labeled = vec![Environment { name: String::new(), members: found.deployed.clone() }];
+        if found.are_labels_environments(units) {
+            labeled = found.by_label(units, &distinct);
+        } else if distinct.len() > 1 {
+            found.together = distinct.into_iter().map(|label| label.name).collect();
+        }
+        found.all = found.resolve_conflicts(units, labeled);
+        found.all.compact_sort_by_key(|it| (!Label::new(&it.name).is_production(), it.name.clone()));
+        found
+    }
+
+    /// A values file is not used in an environment in which Argo CD or Flux releases its chart.
+    fn remove_unused_values(&mut self, units: &[Unit]) {
+        let key = |index: usize| self.labels[index].as_ref().map(|label| &label.key);
+        let releases =
+            Vec::from_iter((0..units.len()).filter(|it| units[*it].parent.is_some() && units[*it].chart().is_some()));
+        let is_released = |index: usize| {
+            releases.iter().any(|it| key(*it) == key(index) && share_a_chart(&units[*it], &units[index]))
+        };
+        self.deployed.retain(|index| units[*index].parent.is_some() || !is_released(*index));
+    }
+
+    /// Plain files in `prod/` and `staging/` may be two namespaces of one cluster, unless something of them conflicts.
+    fn are_labels_environments(&self, units: &[Unit]) -> bool {
+        let labeled =
+            Vec::from_iter(self.deployed.iter().filter_map(|it| Some((&units[*it], &self.labels[*it].as_ref()?.key))));
+        let mut seen: SortedMap<&Identity, (Digest, &SortedSet<String>)> = SortedMap::new();
+        let mut has_conflict = false;
+        for (unit, label) in &labeled {
+            for definition in
+                unit.contents.definitions.iter().filter(|it| !["Namespace", "Secret"].contains(&&*it.identity[0]))
+            {
+                let first = seen.entry(&definition.identity).or_insert((definition.digest, label));
+                has_conflict |= first.0 != definition.digest && first.1 != *label;
+            }
+        }
+        let limits = labeled.iter().filter(|(unit, _)| matches!(unit.origin, Origin::File(Role::Limits)));
+        has_conflict
+            || labeled.iter().any(|(unit, _)| unit.rendered().is_some() || unit.parent.is_some())
+            || limits
+                .into_iter()
+                .any(|(_, own)| labeled.iter().any(|(it, other)| other != own && it.contents.may_have_workloads()))
+    }
+
+    fn by_label(&self, units: &[Unit], labels: &[Label]) -> Vec<Environment> {
+        let mut all = Vec::from_iter(
+            labels.iter().map(|it| Environment { name: it.name.clone(), members: self.members_of(units, it) }),
+        );
+        // `prod` is no environment of its own if `prod-eu` and `prod-us` have all of it.
+        let whole = all.clone();
+        all.retain(|one| {
+            !whole.iter().any(|other| {
+                one.members.len() < other.members.len()
+                    && one.members.is_subset(&other.members)
+                    && Label::new(&one.name).key.is_subset(&Label::new(&other.name).key)
+            })
+        });
+        let has_workloads =
+            |it: &Environment| it.members.iter().any(|index| units[*index].contents.may_have_workloads());
+        if all.iter().any(has_workloads) {
+            all.retain(has_workloads);
+        }
+        // A chart's own values may be those of production.
+        let has_production = |unit: &Unit| {
+            let mut others = self.deployed.iter().filter(|it| share_a_chart(unit, &units[**it]));
+            others.any(|it| self.labels[*it].as_ref().is_some_and(Label::is_production))
+        };
+        let is_lost = |index: &usize| self.labels[*index].is_none() && all.iter().all(|it| !it.members.contains(index));
+        if self.deployed.iter().any(|it| is_lost(it) && !(units[*it].is_fallback && has_production(&units[*it]))) {
+            all.push(Environment { name: DEFAULT.to_owned(), members: self.members_of(units, &Label::new(DEFAULT)) });
+        }
+        all
+    }
+
+    /// Returns the units with a label, and the shared ones that they do not replace.
+    pub fn members_of(&self, units: &[Unit], label: &Label) -> Members {
+        let key = |index: usize| self.labels[index].as_ref().map(|it| &it.key);
+        let own = Vec::from_iter(self.deployed.iter().copied().filter(|it| key(*it) == Some(&label.key)));
+        let mut members = Members::from_iter(own.iter().copied());
+        for &index in self.deployed.iter() {
+            let unit = &units[index];
+            let is_broader = key(index).is_some_and(|it| it.is_subset(&label.key));
+            if is_broader && !own.iter().any(|it| are_alternatives(unit, &units[*it])) {
+                members.insert(index);
+            }
+        }
+        let labeled = Vec::from_iter(members.iter().map(|it| &units[*it]).filter(|it| it.chart().is_some()));
+        for &index in self.deployed.iter().filter(|it| key(**it).is_none()) {
+            let unit = &units[index];
+            if !labeled.iter().any(|it| share_a_chart(unit, it) && (unit.is_fallback || it.parent.is_none())) {
+                members.insert(index);
+            }
+        }
+        with_parents_only(units, members)
+    }
+
+    fn resolve_conflicts(&self, units: &[Unit], labeled: Vec<Environment>) -> Vec<Environment> {
+        let mut all: Vec<Environment> = Vec::new();
+        for outer in labeled {
+            let mut parts = vec![Environment { name: String::new(), members: outer.members }];
+            for _ in 0..SPLITS_MAX {
+                let mut finer = Vec::from_iter(parts.iter().flat_map(|part| split(units, part)));
+                remove_repeats(&mut finer);
+                if finer.len() > ENVIRONMENTS_MAX || finer.len() == parts.len() {
+                    break;
+                }
+                parts = finer;
+            }
+            let has_label = |part: &Environment| {
+                part.members.iter().any(|it| self.labels[*it].is_some() && units[*it].contents.may_have_workloads())
+            };
+            let (count, labeled_count) = (parts.len(), parts.iter().filter(|it| has_label(it)).count());
+            for mut part in parts {
+                part.name = match has_label(&part) {
+                    _ if count == 1 || outer.name.is_empty() => joined(&outer.name, &part.name),
+                    true if labeled_count == 1 => outer.name.clone(),
+                    false if labeled_count > 0 => part.name,
+                    _ => joined(&outer.name, &part.name),
+                };
+                // An alternative to all that has a label, such as plain manifests beside a chart, is listed once.
+                let identity = |it: &Environment| {
+                    Vec::from_iter(it.members.iter().filter(|it| units[**it].contents.may_have_workloads()).copied())
+                };
+                if count > 1 && all.iter().any(|it| it.name == part.name && identity(it) == identity(&part)) {
+                    continue;
+                }
+                let taken = all.iter().filter(|it| it.name.split('+').next() == Some(&part.name)).count();
+                all.push(Environment {
+                    name: if taken == 0 { part.name } else { format!("{}+{taken}", part.name) },
+                    ..part
+                });
+            }
+        }
+        all
+    }
+
+    /// Finds an environment by its name in any spelling, or by the name of a directory that only it has.
+    pub fn find(&self, units: &[Unit], name: &str) -> Option<Environment> {
+        let label = Label::new(name);
+        let has_directory = |it: &&Environment| {
+            it.members
+                .iter()
+                .flat_map(|it| &units[*it].steps)
+                .any(|it| it.name == name && it.kind == StepKind::Directory)
+        };
+        let by_directory = Vec::from_iter(self.all.iter().filter(has_directory));
+        let found = self
+            .all
+            .iter()
+            .find(|it| it.name == name)
+            .or_else(|| self.all.iter().find(|it| !label.key.is_empty() && Label::new(&it.name).key == label.key));
+        if let Some(found) =
+            found.or(by_directory.first().copied().filter(|_| by_directory.len() == 1 && self.all.len() > 1))
+        {
+            return Some(found.clone());
+        }
+        let is_label = self.all.len() == 1 && self.labels.iter().flatten().any(|it| it.key == label.key);
+        is_label.then(|| Environment { name: name.to_owned(), members: self.members_of(units, &label) })
+    }
+}
+
+/// Returns the name of the alternative `second` within the environment `first`.
+pub(super) fn joined(first: &str, second: &str) -> String {
+    match second {
+        _ if second.starts_with(first) && !second.is_empty() => second.to_owned(),
+        "" | DEFAULT => first.to_owned(),
+        _ => format!("{first}-{second}"),
+    }
+}
+
+/// Returns the units outside directories such as `examples/`, if something is rendered and they have workloads.
+fn without_samples(units: &[Unit]) -> Members {
+    let mut samples: Vec<bool> = Vec::new();
+    for unit in units {
+        samples.push(
+            unit.parent
+                .map_or_else(|| is_sample(&unit.steps) && unit.contents.may_have_workloads(), |parent| samples[parent]),
+        );
+    }
+    let has_others =
+        units.iter().zip(&samples).any(|(unit, is_sample)| !is_sample && unit.contents.may_have_workloads());
+    let drops = has_others && units.iter().any(|unit| unit.rendered().is_some());
+    (0..units.len()).filter(|index| !(drops && samples[*index])).collect()
+}
+
+pub(super) fn with_parents_only(units: &[Unit], members: Members) -> Members {
+    let mut kept = Members::new();
+    for index in members {
+        if units[index].parent.is_none_or(|parent| kept.contains(&parent)) {
+            kept.insert(index);
+        }
+    }
+    kept
+}
+
+pub(super) fn share_a_chart(one: &Unit, other: &Unit) -> bool {
+    one.chart().zip(other.chart()).is_some_and(|(one, other)| one.directory == other.directory)
+}
+
+fn are_alternatives(one: &Unit, other: &Unit) -> bool {
+    let decisive = || one.contents.definitions.iter().filter(|it| it.is_decisive);
+    let outer = |unit: &Unit| unit.steps.split_last().map(|(_, outer)| outer.to_vec());
+    share_a_chart(one, other)
+        || one.rendered().is_some() && outer(one) == outer(other)
+        || decisive().any(|it| other.contents.definitions.iter().any(|other| other.identity == it.identity))
+}
+
+fn remove_repeats(environments: &mut Vec<Environment>) {
+    let mut seen = SortedSet::new();
+    environments.retain(|it| seen.insert(Vec::from_iter(it.members.iter().copied())));
+}

@@ -1,0 +1,98 @@
+//! A directory argument: the names of the paths in it, and the repository that rendering may not leave.
+
+use std::path::{Component, Path, PathBuf};
+
+pub(super) const KUSTOMIZATION_FILES: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
+pub(super) const CHART_FILE: &str = "Chart.yaml";
+
+#[derive(Clone, Debug)]
+pub(super) struct Folder {
+    /// The position among all arguments.
+    pub argument: usize,
+    /// The path as the user gave it.
+    pub given: PathBuf,
+    /// The canonical path. Every path inside a [`super::Repository`] is absolute.
+    pub root: PathBuf,
+    /// The canonical path of the repository.
+    pub boundary: PathBuf,
+    pub is_recursive: bool,
+}
+
+impl Folder {
+    pub fn new(argument: usize, given: &Path, is_recursive: bool) -> std::io::Result<Folder> {
+        let root = given.canonicalize()?;
+        Ok(Folder { argument, given: given.to_owned(), boundary: boundary_of(&root), root, is_recursive })
+    }
+
+    /// Returns the path from this folder, which is the same in every checkout.
+    pub fn relative(&self, path: &Path) -> PathBuf {
+        let shared = self.root.components().zip(path.components()).take_while(|(a, b)| a == b).count();
+        let up = self.root.components().skip(shared).map(|_| Component::ParentDir);
+        up.chain(path.components().skip(shared)).collect()
+    }
+
+    /// Like [`Self::relative`], for a message.
+    pub fn name(&self, path: &Path) -> String {
+        let relative = self.relative(path);
+        if relative.as_os_str().is_empty() { ".".to_owned() } else { relative.to_string_lossy().into_owned() }
+    }
+
+    /// Returns the path from the working directory.
+    pub fn shown(&self, path: &Path) -> PathBuf {
+        let relative = self.relative(path);
+        if relative.as_os_str().is_empty() { self.given.clone() } else { self.given.join(relative) }
+    }
+
+    /// Returns a path as one word of a shell command.
+    pub fn word(&self, path: &Path) -> String {
+        // Helm would take a path without a leading dot for the chart of a repository.
+        shell_word(&Path::new(".").join(normalized(&self.shown(path))).to_string_lossy())
+    }
+}
+
+/// Returns the root of the Git checkout. Without one, an overlay that is named by its path may use the bases in the
+/// working directory, and any other directory only itself.
+fn boundary_of(root: &Path) -> PathBuf {
+    if let Some(checkout) = root.ancestors().find(|it| it.join(".git").exists()) {
+        return checkout.to_owned();
+    }
+    let is_source = kustomization_file(root).is_some() || root.join(CHART_FILE).is_file();
+    match Path::new(".").canonicalize() {
+        Ok(working) if is_source && root.strip_prefix(&working).is_ok_and(|it| it.iter().count() > 1) => working,
+        _ => root.to_owned(),
+    }
+}
+
+pub(super) fn kustomization_file(directory: &Path) -> Option<PathBuf> {
+    KUSTOMIZATION_FILES.iter().map(|name| directory.join(name)).find(|file| file.is_file())
+}
+
+/// Resolves `.` and `..` without asking the file system.
+pub(super) fn normalized(path: &Path) -> PathBuf {
+    let mut parts: Vec<Component<'_>> = Vec::new();
+    for part in path.components() {
+        match (part, parts.last()) {
+            (Component::CurDir, _) => {}
+            (Component::ParentDir, Some(Component::Normal(_))) => _ = parts.pop(),
+            _ => parts.push(part),
+        }
+    }
+    parts.into_iter().collect()
+}
+
+pub(super) fn file_name(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+pub(super) fn parent(path: &Path) -> &Path {
+    path.parent().unwrap_or(path)
+}
+
+/// Returns a text as one word of a shell command on one line.
+pub(super) fn shell_word(text: &str) -> String {
+    let text = text.replace(char::is_control, "?");
+    match text.chars().all(|letter| letter.is_alphanumeric() || "/._-+@=".contains(letter)) {
+        true => text,
+        false => format!("'{}'", text.replace('\'', "'\\''")),
+    }
+}

@@ -1,0 +1,148 @@
+//! Lists the files of the directory arguments, each with its role.
+
+use super::file_role::{Role, role_of, start_of};
+use super::folder::{CHART_FILE, Folder, file_name, kustomization_file, parent};
+use super::walk::{Exclusions, Found, IGNORE_FILE, walk};
+use crate::text::problem::InputError;
+use crate::text::source::describe_io_error;
+use sim_kernel::internal::SortedSet;
+use std::path::{Path, PathBuf};
+
+/// The most files and directories in one argument.
+const ENTRIES_MAX: usize = 1_000_000;
+/// The subdirectories of a chart that only Helm can read.
+pub(super) const CHART_PARTS: [&str; 3] = ["templates", "charts", "crds"];
+
+#[derive(Clone, Debug)]
+pub(super) struct File {
+    /// The index in [`Listing::folders`].
+    pub folder: usize,
+    pub path: PathBuf,
+    pub role: Role,
+}
+
+#[derive(Default)]
+pub(super) struct Listing {
+    pub folders: Vec<Folder>,
+    pub files: Vec<File>,
+    /// The files in directories that are hidden or too deep. A kustomization may still use them.
+    pub closed_files: Vec<ClosedFile>,
+    pub excluded: SortedSet<PathBuf>,
+}
+
+pub(super) struct ClosedFile {
+    pub file: File,
+    pub directory: PathBuf,
+    /// The warning about the directory.
+    pub reason: &'static str,
+}
+
+impl Listing {
+    /// Adds a folder, without the paths that match `patterns`, and without the directories `others`.
+    pub fn add(&mut self, folder: Folder, patterns: &[String], others: &[PathBuf]) -> Result<(), InputError> {
+        let mut exclusions = Exclusions::default();
+        for pattern in patterns {
+            exclusions
+                .add_option(&folder.root, pattern)
+                .map_err(|it| InputError::new(Path::new("--exclude"), 0, "", it))?;
+        }
+        let mut walker = Walker { index: self.folders.len(), folder: &folder, exclusions, closed: None, error: None };
+        let outer: Vec<&Path> = folder.root.ancestors().take_while(|it| it.starts_with(&folder.boundary)).collect();
+        for directory in outer.into_iter().rev() {
+            walker.read_ignore_file(directory);
+            let path = directory.join(IGNORE_FILE);
+            if directory != folder.root && path.is_file() {
+                self.files.push(File { folder: walker.index, path, role: Role::IgnoreFile });
+            }
+        }
+        let mut count = 0;
+        walk(&folder.root, &mut |path, found| {
+            count += 1;
+            count <= ENTRIES_MAX && !others.iter().any(|other| other == path) && walker.visit(self, path, found)
+        });
+        if count > ENTRIES_MAX {
+            let problem = format!("has more than {ENTRIES_MAX} files; name a subdirectory, or add --exclude");
+            return Err(InputError::new(&folder.given, 0, "", problem));
+        }
+        walker.error.map_or(Ok(()), Err)?;
+        self.folders.push(folder);
+        Ok(())
+    }
+
+    pub fn is_excluded(&self, path: &Path) -> bool {
+        path.ancestors().any(|it| self.excluded.contains(it))
+    }
+
+    pub fn with_role<'l>(&'l self, role: &'l Role) -> impl Iterator<Item = &'l File> {
+        self.files.iter().filter(move |file| file.role == *role)
+    }
+}
+
+struct Walker<'f> {
+    index: usize,
+    folder: &'f Folder,
+    exclusions: Exclusions,
+    /// The directory that is searched for input but not read, with the reason.
+    closed: Option<(PathBuf, &'static str)>,
+    error: Option<InputError>,
+}
+
+impl Walker<'_> {
+    fn read_ignore_file(&mut self, directory: &Path) {
+        if let Err((line, problem)) = self.exclusions.add_file_of(directory) {
+            self.error = Some(InputError::new(&self.folder.shown(&directory.join(IGNORE_FILE)), line, "", problem));
+        }
+    }
+
+    fn visit(&mut self, listing: &mut Listing, path: &Path, found: Found<'_>) -> bool {
+        self.closed.take_if(|(directory, _)| !path.starts_with(directory));
+        if self.exclusions.excludes(path, !matches!(found, Found::File)) && !path.ends_with(IGNORE_FILE) {
+            listing.excluded.insert(path.to_owned());
+            return false;
+        }
+        let role = match found {
+            Found::Directory => return self.enter(path),
+            Found::File => role_of(path),
+            Found::Unreadable(error) if path == self.folder.root => {
+                self.error = Some(InputError::new(&self.folder.given, 0, "", describe_io_error(error)));
+                return false;
+            }
+            Found::Unreadable(error) => {
+                Role::unread(format!("not read: {}. If it has no manifests, exclude it", describe_io_error(error)))
+            }
+        };
+        let is_outside = || !path.canonicalize().is_ok_and(|it| it.starts_with(&self.folder.boundary));
+        let role = match role {
+            Role::Chart if is_outside() => {
+                Role::unread("not rendered, because it is outside the repository. Pass it too, or exclude it")
+            }
+            role => role,
+        };
+        let file = File { folder: self.index, path: path.to_owned(), role };
+        match &self.closed {
+            _ if file.role == Role::Ignored => {}
+            Some((directory, reason)) => {
+                listing.closed_files.push(ClosedFile { file, directory: directory.clone(), reason })
+            }
+            None => listing.files.push(file),
+        }
+        true
+    }
+
+    fn enter(&mut self, directory: &Path) -> bool {
+        let name = file_name(directory);
+        if CHART_PARTS.contains(&&*name) && !start_of(&parent(directory).join(CHART_FILE), 1).is_empty() {
+            return false;
+        }
+        // A kustomization or a chart decides by itself which of its subdirectories it uses.
+        let is_source =
+            || kustomization_file(&self.folder.root).is_some() || self.folder.root.join(CHART_FILE).is_file();
+        if self.closed.is_none() && name.starts_with('.') {
+            self.closed = Some((directory.to_owned(), "not read, because it is hidden. Pass it too, or exclude it"));
+        } else if self.closed.is_none() && !self.folder.is_recursive && !is_source() {
+            self.closed = Some((directory.to_owned(), "not read. Add -R to read subdirectories"));
+        }
+        self.read_ignore_file(directory);
+        true
+    }
+}

@@ -1,0 +1,212 @@
+//! Renders charts and kustomizations with the user's `helm` and `kubectl`.
+//!
+//! The repository may be a stranger's, so neither tool ever sees it. [`helm`] and [`kustomize`] copy what a source needs
+//! to a [`Stage`], without anything that would start a download, run a plugin or leave the repository. [`tool`] runs the
+//! program on that copy, in a temporary directory.
+
+mod helm;
+mod kustomize;
+mod tool;
+
+use super::folder::{Folder, normalized, shell_word};
+use crate::tables::manifests::value::Value;
+use crate::text::source;
+use crate::text::yaml::parse_fragment;
+pub(super) use helm::{Chart, ValuesSource};
+pub(super) use kustomize::{Kustomization, Variables};
+use sim_kernel::Digest;
+use sim_kernel::internal::{SortedMap, SortedSet};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+use tool::{Invocation, ToolError};
+
+/// The most bytes and files that one source may use.
+const STAGED_BYTES_MAX: u64 = 256 << 20;
+const STAGED_FILES_MAX: usize = 20_000;
+/// The number of timeouts, and the output, after which nothing more is rendered.
+const TIMEOUTS_MAX: usize = 3;
+const TOTAL_OUTPUT_BYTES_MAX: usize = 512 << 20;
+
+/// Something that a tool turns into manifests.
+#[derive(Clone, Debug)]
+pub(super) enum Source {
+    Chart(Chart),
+    Kustomization(Kustomization),
+}
+
+/// The result of rendering a source.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Rendered {
+    /// The manifests. `None` if nothing was rendered.
+    pub text: Option<Arc<str>>,
+    /// Why the manifests are missing or incomplete, and what to do.
+    pub gap: Option<String>,
+    /// The files of the repository that the source uses.
+    pub files: SortedSet<PathBuf>,
+}
+
+/// Runs the tools. Equal sources are rendered once, so a chart's random values are no difference between two checkouts.
+#[derive(Default)]
+pub(crate) struct Renderer {
+    is_off: bool,
+    outputs: Mutex<SortedMap<Digest, Result<Arc<str>, ToolError>>>,
+}
+
+impl Source {
+    pub fn directory(&self) -> &Path {
+        match self {
+            Source::Chart(chart) => &chart.directory,
+            Source::Kustomization(kustomization) => &kustomization.directory,
+        }
+    }
+
+    /// Returns the files that the source uses, without rendering it.
+    pub fn files(&self, folder: &Folder) -> SortedSet<PathBuf> {
+        self.stage(folder).0.used
+    }
+
+    fn stage<'f>(&self, folder: &'f Folder) -> (Stage<'f>, Invocation) {
+        let mut stage =
+            Stage { folder, files: SortedMap::new(), bytes: 0, used: SortedSet::new(), failure: None, omission: None };
+        let invocation = match self {
+            Source::Chart(chart) => chart.stage(&mut stage),
+            Source::Kustomization(kustomization) => kustomization.stage(&mut stage),
+        };
+        (stage, invocation)
+    }
+}
+
+impl Renderer {
+    pub(crate) fn new(is_off: bool) -> Renderer {
+        Renderer { is_off, ..Renderer::default() }
+    }
+
+    pub(super) fn render(&self, source: &Source, folder: &Folder) -> Rendered {
+        let (mut stage, invocation) = source.stage(folder);
+        let by_hand = format!(
+            "To judge it, pass the output of {} with -f, and add --set rendered={}",
+            invocation.by_hand,
+            shell_word(&folder.name(source.directory()))
+        );
+        let output = match &stage.failure {
+            _ if self.is_off => Err(format!("not rendered, because of --no-render. {by_hand}")),
+            Some(reason) => Err(format!("not rendered, because {reason}. {by_hand}")),
+            None => self.run(&stage, &invocation).map_err(|error| error.describe(&invocation, &by_hand)),
+        };
+        let output = output.map(|text| with_variables(text, source, &mut stage));
+        let (text, gap) = match (output, stage.omission) {
+            (Ok(text), None) => (Some(text), None),
+            (Ok(text), Some(it)) => (Some(text), Some(format!("rendered without {}", it.advice(&by_hand)))),
+            (Err(_), Some(it)) if !self.is_off => {
+                (None, Some(format!("cannot be rendered without {}", it.advice(&by_hand))))
+            }
+            (Err(gap), _) => (None, Some(gap)),
+        };
+        Rendered { text, gap, files: stage.used }
+    }
+
+    fn run(&self, stage: &Stage<'_>, invocation: &Invocation) -> Result<Arc<str>, ToolError> {
+        let contents = Vec::from_iter(stage.files.iter().map(|(path, bytes)| (path, Digest::of_bytes(bytes))));
+        let key = Digest::of_bytes(format!("{:?}{contents:?}", invocation.arguments).as_bytes());
+        let outputs = || self.outputs.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(known) = outputs().get(&key) {
+            return known.clone();
+        }
+        if outputs().values().filter(|it| matches!(it, Err(ToolError::TimedOut))).count() >= TIMEOUTS_MAX {
+            return Err(ToolError::TimedOut);
+        }
+        if outputs().values().flatten().map(|text| text.len()).sum::<usize>() > TOTAL_OUTPUT_BYTES_MAX {
+            return Err(ToolError::TooMuchOutput);
+        }
+        let output = tool::run(invocation, &stage.files).map(Arc::from);
+        outputs().entry(key).or_insert(output).clone()
+    }
+}
+
+fn with_variables(text: Arc<str>, source: &Source, stage: &mut Stage<'_>) -> Arc<str> {
+    let Source::Kustomization(Kustomization { variables: Some(variables), .. }) = source else { return text };
+    if let Some(unknown) = variables.unknown_source.as_ref().filter(|_| text.contains("${")) {
+        stage.omit(format!("the variables of {unknown}"), None);
+    }
+    kustomize::substitute(&text, &variables.known).into()
+}
+
+/// The files that a tool gets, by their path in its working directory.
+struct Stage<'f> {
+    folder: &'f Folder,
+    files: SortedMap<PathBuf, Vec<u8>>,
+    bytes: u64,
+    /// The files of the repository that decide the output.
+    used: SortedSet<PathBuf>,
+    /// The first reason why the source cannot be rendered.
+    failure: Option<String>,
+    /// The first part that is left out.
+    omission: Option<Omission>,
+}
+
+struct Omission {
+    part: String,
+    /// The command after which the part can be rendered.
+    command: Option<String>,
+}
+
+impl Omission {
+    fn advice(&self, by_hand: &str) -> String {
+        match &self.command {
+            Some(command) => format!("{}. Run {command} first", self.part),
+            None => format!("{}. {by_hand}", self.part),
+        }
+    }
+}
+
+impl Stage<'_> {
+    fn fail<T>(&mut self, reason: String) -> Option<T> {
+        self.failure.get_or_insert(reason);
+        None
+    }
+
+    fn omit(&mut self, part: String, command: Option<String>) {
+        self.omission.get_or_insert(Omission { part, command });
+    }
+
+    /// Returns the canonical path of something in the repository. `user` is the file that refers to it.
+    fn resolve(&mut self, path: &Path, user: &Path) -> Option<PathBuf> {
+        let user = self.folder.name(user);
+        let is_inside = |path: &Path| path.starts_with(&self.folder.boundary);
+        match path.canonicalize() {
+            Ok(real) if is_inside(&real) && (real.is_file() || real.is_dir()) => Some(real),
+            Err(_) if is_inside(&normalized(path)) => {
+                self.fail(format!("{user} needs {}, which is missing", self.folder.name(&normalized(path))))
+            }
+            _ => self.fail(format!("{user} refers to a path outside the repository")),
+        }
+    }
+
+    /// Reads a file of the repository.
+    fn read(&mut self, path: &Path, user: &Path) -> Option<Vec<u8>> {
+        let real = self.resolve(path, user)?;
+        self.bytes += real.metadata().map_or(0, |it| it.len());
+        if self.bytes > STAGED_BYTES_MAX || self.files.len() > STAGED_FILES_MAX {
+            return self.fail(format!("it has over {} MiB or {STAGED_FILES_MAX} files", STAGED_BYTES_MAX >> 20));
+        }
+        let bytes = std::fs::read(&real);
+        bytes.ok().or_else(|| self.fail(format!("{} cannot be read", self.folder.name(&real))))
+    }
+
+    /// Like [`Self::read`], for a file that decides the output.
+    fn use_file(&mut self, path: &Path, user: &Path) -> Option<Vec<u8>> {
+        if path.canonicalize().is_ok_and(|it| it.starts_with(&self.folder.boundary)) {
+            self.used.insert(normalized(path));
+        }
+        self.read(path, user)
+    }
+
+    fn parse(&mut self, path: &Path, bytes: &[u8]) -> Option<Vec<Value>> {
+        let documents =
+            source::decode_file_bytes(bytes).and_then(|text| parse_fragment(path, &text, 0).map_err(|it| it.line));
+        match documents {
+            Ok(documents) => Some(documents.roots.iter().map(Value::from).collect()),
+            Err(line) => self.fail(format!("{}:{line} is not valid YAML", self.folder.name(path))),
+        }
+    }
+}

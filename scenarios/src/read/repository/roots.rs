@@ -1,0 +1,106 @@
+//! Finds the kustomizations and charts that are deployed by themselves, unless an Argo CD or Flux object deploys them.
+
+use super::file_role::{Role, start_of};
+use super::folder::parent;
+use super::labels::{Label, Step, StepKind, is_sample};
+use super::listing::{File, Listing};
+use super::render::{Chart, Kustomization, Source, ValuesSource};
+use super::shape::top_levels;
+use super::units::Unit;
+use super::values_files;
+use sim_kernel::internal::{SortedMap, SortedSet};
+use std::path::PathBuf;
+
+pub(super) struct Kustomizations {
+    pub roots: Vec<Unit>,
+    /// Those that look like overlays, but lie in a kustomization that does not include them.
+    pub detached: Vec<Unit>,
+    /// The files that any kustomization uses.
+    pub used: SortedSet<PathBuf>,
+}
+
+pub(super) fn kustomizations(listing: &Listing) -> Kustomizations {
+    let all = Vec::from_iter(listing.with_role(&Role::Kustomization));
+    let source = |file: &File| Source::Kustomization(Kustomization::of(parent(&file.path)));
+    let steps =
+        |file: &File| Step::of_path(&listing.folders[file.folder].relative(parent(&file.path)), StepKind::Directory);
+    let labels = Vec::from_iter(all.iter().map(|file| Label::of_path(&steps(file)).map(|label| label.key)));
+    let (mut users, mut has_base): (SortedMap<PathBuf, Vec<usize>>, _) = (SortedMap::new(), vec![false; all.len()]);
+    for (index, file) in all.iter().enumerate() {
+        for used in source(file).files(&listing.folders[file.folder]).into_iter().filter(|it| *it != file.path) {
+            has_base[index] |= !used.starts_with(parent(&file.path));
+            users.entry(used).or_default().push(index);
+        }
+    }
+    let (mut roots, mut detached) = (Vec::new(), Vec::new());
+    for (index, file) in all.iter().enumerate() {
+        // An environment stays one although a test or another environment builds on it.
+        let owns_it = |other: usize| other != index && (labels[index].is_none() || labels[index] == labels[other]);
+        let is_used = users
+            .get(&file.path)
+            .into_iter()
+            .flatten()
+            .any(|it| owns_it(*it) && (is_sample(&steps(file)) || !is_sample(&steps(all[*it]))));
+        let is_nested = (0..all.len()).any(|it| owns_it(it) && file.path.starts_with(parent(&all[it].path)));
+        let is_component =
+            top_levels(&start_of(&file.path, 1 << 16)).iter().any(|it| it.get("kind") == Some("Component"));
+        if !is_used && !is_component && (!is_nested || has_base[index]) {
+            if is_nested { &mut detached } else { &mut roots }.push(Unit::of_source(
+                listing,
+                file.folder,
+                source(file),
+            ));
+        }
+    }
+    let is_base = |unit: &Unit| unit.steps.iter().any(|step| step.name == "base" || step.name == "bases");
+    if !roots.iter().all(is_base) {
+        roots.retain(|unit| !is_base(unit));
+    }
+    Kustomizations { roots, detached, used: users.into_keys().collect() }
+}
+
+/// Returns a release of each chart for each of its values files.
+pub(super) fn charts(listing: &Listing, namespace: Option<&str>) -> Vec<Unit> {
+    let release = |file: &File, values| {
+        let directory = parent(&file.path).to_owned();
+        Source::Chart(Chart {
+            release: values_files::release_name(&directory),
+            directory,
+            namespace: namespace.map(str::to_owned),
+            values,
+        })
+    };
+    let mut charts = Vec::from_iter(listing.with_role(&Role::Chart));
+    let mut dependencies = SortedSet::new();
+    for chart in charts.iter().filter(|it| {
+        ["Chart.yaml", "requirements.yaml"]
+            .iter()
+            .any(|name| start_of(&it.path.with_file_name(name), 1 << 16).contains("file://"))
+    }) {
+        dependencies.extend(
+            release(chart, Vec::new()).files(&listing.folders[chart.folder]).into_iter().filter(|it| *it != chart.path),
+        );
+    }
+    // A helmfile gives the charts below it their values, and Kustomize those that it inflates.
+    let mut owners = Vec::from_iter(listing.with_role(&Role::Helmfile));
+    owners.extend(
+        listing.with_role(&Role::Kustomization).filter(|it| start_of(&it.path, 1 << 16).contains("helmCharts:")),
+    );
+    charts.retain(|chart| {
+        let is_library = top_levels(&start_of(&chart.path, 1 << 16)).iter().any(|it| it.get("type") == Some("library"));
+        !is_library
+            && !dependencies.contains(&chart.path)
+            && !owners.iter().any(|it| chart.path.starts_with(parent(&it.path)))
+    });
+    let mut roots = Vec::new();
+    for (chart, files) in charts.iter().zip(values_files::assign(listing, &charts)) {
+        for (index, files) in values_files::combinations(files).into_iter().enumerate() {
+            let values = files.into_iter().map(|file| ValuesSource::File(file.path)).collect();
+            roots.push(Unit {
+                is_fallback: index == 0,
+                ..Unit::of_source(listing, chart.folder, release(chart, values))
+            });
+        }
+    }
+    roots
+}

@@ -1,0 +1,176 @@
+//! The input files of one environment, in the order in which they are read.
+
+use super::Repository;
+use super::environments::Environment;
+use super::file_role::{Role, role_of};
+use super::folder::parent;
+use super::shape::top_levels;
+use super::units::{Origin, Unit};
+use crate::read::files::InputFile;
+use crate::tables::diagnostics::FolderNotes;
+use crate::tables::manifests::RenderedSource;
+use crate::text::problem::{INVENTORY_FIELD, InputError};
+use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::quantity::counted;
+use sim_kernel::Digest;
+use sim_kernel::internal::{CompactSort, SortedSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// The most reasons that the error about a directory without input lists.
+const LISTED_REASONS_MAX: usize = 20;
+
+pub(crate) struct Selection {
+    pub inputs: Vec<InputFile>,
+    pub notes: FolderNotes,
+    /// The error for input without workloads, if some were left unread.
+    pub unread_error: Option<InputError>,
+}
+
+impl Selection {
+    pub(super) fn of(repository: &Repository<'_>, environment: &Environment) -> Selection {
+        let mut units = Vec::from_iter(environment.members.iter().map(|index| &repository.units[*index]));
+        units.compact_sort_by_key(|unit| &unit.file);
+        let (mut inputs, mut seen) = (Vec::new(), SortedSet::new());
+        for (argument, path) in repository.arguments.paths.iter().enumerate() {
+            if !repository.listing.folders.iter().any(|folder| folder.argument == argument) {
+                inputs.push(InputFile::named(argument, path));
+            }
+            let own = units.iter().filter(|unit| repository.folder_of(unit).argument == argument);
+            inputs.extend(own.filter_map(|unit| input_of(repository, unit)));
+        }
+        // A file that the user names outranks the settings that were only found.
+        let mut settings = Vec::from_iter(inputs.extract_if(.., |it| it.optional_settings.is_some()));
+        inputs.retain(|input| seen.insert(input.identity()));
+        settings.retain(|input| seen.insert(input.identity()));
+        let is_toml = |input: &InputFile| input.path.extension().is_some_and(|it| it.eq_ignore_ascii_case("toml"));
+        let first_toml = inputs.iter().position(is_toml).unwrap_or(inputs.len());
+        inputs.splice(first_toml..first_toml, settings);
+        let named: SortedSet<PathBuf> = seen.into_iter().map(|(path, ..)| path).collect();
+        let mut notes = repository.unread_notes(environment, &named);
+        notes.chosen = describe_choice(repository, environment, &units);
+        notes.resolved_releases = resolved_releases(&units);
+        let unread_error = unread_error(repository, &notes);
+        Selection { inputs, notes, unread_error }
+    }
+
+    /// Fails if a directory gives nothing to judge, and nothing else explains why.
+    pub(crate) fn check_has_input(&self, repository: &Repository<'_>) -> Result<(), InputError> {
+        if let Some(error) = self.unread_error.as_ref().filter(|_| self.inputs.is_empty()) {
+            return Err(error.clone());
+        }
+        for (index, folder) in repository.listing.folders.iter().enumerate() {
+            let files = || repository.listing.files.iter().filter(|file| file.folder == index);
+            let is_used =
+                |role: &Role| role.is_input() || matches!(role, Role::Chart | Role::Kustomization | Role::Helmfile);
+            // A directory without any text, or a cluster's source, is not what the user meant to pass.
+            let has_text = files().any(|file| file.path.metadata().is_ok_and(|it| it.len() > 0));
+            let is_mistake =
+                !has_text || files().any(|file| file.role == Role::TerraformSource { defines_cluster: true });
+            if self.inputs.is_empty()
+                || is_mistake && self.unread_error.is_none() && !files().any(|file| is_used(&file.role))
+            {
+                let problem = match files().any(|file| matches!(file.role, Role::TerraformSource { .. })) {
+                    true => format!(
+                        "expected manifests, plans or states, found a Terraform working directory; run: terraform -chdir={} \
+                         show -json > state.json. A state has few workloads, so add their manifests, or use ekssim snapshot",
+                        folder.given.display()
+                    ),
+                    false => {
+                        "the directory contains no manifests (.yaml, .yml or .json files with apiVersion and kind)"
+                            .to_owned()
+                    }
+                };
+                return Err(InputError::new(&folder.given, 0, "", problem));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns a digest of the input, or `None` if some of it cannot be read twice.
+    pub(crate) fn digest(&self) -> Option<Digest> {
+        let mut parts = vec![format!("{:?}", self.notes.unrendered.iter().map(|it| &it.name).collect::<Vec<_>>())];
+        for input in &self.inputs {
+            let digest = match &input.rendered {
+                Some((text, _)) => Digest::of_bytes(text.as_bytes()),
+                None => Digest::of_bytes(&input.path.is_file().then(|| std::fs::read(&input.path).ok())??),
+            };
+            parts.push(format!("{digest}{:?}", input.namespace));
+        }
+        Some(Digest::of_bytes(parts.concat().as_bytes()))
+    }
+}
+
+fn input_of(repository: &Repository<'_>, unit: &Unit) -> Option<InputFile> {
+    let (folder, option) = (repository.folder_of(unit), repository.arguments.namespace.map(str::to_owned));
+    let mut input = InputFile::found(folder.argument, folder.shown(&unit.file));
+    match &unit.origin {
+        Origin::File(role) => {
+            input.namespace = option.or(unit.namespace.clone());
+            input.optional_settings = if let Role::Settings(text) = role { Some(text.clone()) } else { None };
+        }
+        Origin::Rendered(source, rendered) => {
+            // Helm prints nothing for a chart that its values turn off.
+            let text = rendered.text.clone().filter(|text| !top_levels(text).is_empty())?;
+            let source = RenderedSource {
+                name: folder.name(&unit.file),
+                file: input.path.clone(),
+                directory: folder.name(source.directory()),
+                release: unit.chart().map(|chart| chart.release.clone()),
+            };
+            input.namespace = unit.namespace.clone().or(option);
+            input.rendered = Some((text, Arc::new(source)));
+        }
+    }
+    Some(input)
+}
+
+/// A name counts as resolved only if every release that has it is.
+fn resolved_releases(units: &[&Unit]) -> SortedSet<(String, String)> {
+    let mut resolved: SortedSet<(String, String)> = units.iter().flat_map(|it| it.resolved_releases.clone()).collect();
+    for unit in units {
+        for name in unit.contents.releases.iter().map(|it| (it.kind().to_owned(), it.name().to_owned())) {
+            if !unit.resolved_releases.contains(&name) {
+                resolved.remove(&name);
+            }
+        }
+    }
+    resolved
+}
+
+/// Says which part of the directories is judged, unless that is all of them as they are.
+fn describe_choice(repository: &Repository<'_>, environment: &Environment, units: &[&Unit]) -> Option<String> {
+    let mut parts = Vec::new();
+    let together = &repository.environments.together;
+    let limits = units.iter().filter(|unit| matches!(unit.origin, Origin::File(Role::Limits)));
+    let mut limits = Vec::from_iter(limits.map(|unit| repository.describe(unit)));
+    if !environment.name.is_empty() {
+        parts.push(format!("environment {}", environment.name));
+        let named = repository.arguments.paths.iter().filter(|it| it.is_file() && role_of(it) == Role::Limits);
+        limits.extend(named.map(|path| path.display().to_string()));
+    } else if !together.is_empty() {
+        parts.push(format!("{} as one cluster (--env chooses one)", short_list(together, 3, ListStyle::And)));
+    }
+    if !limits.is_empty() {
+        parts.push(format!("limits from {}", short_list(limits, 3, ListStyle::And)));
+    } else if !environment.name.is_empty() {
+        parts.push("no limits file".to_owned());
+    }
+    let rendered = units.iter().filter(|unit| unit.rendered().is_some_and(|it| it.text.is_some()));
+    let rendered = SortedSet::from_iter(rendered.map(|unit| repository.describe(unit)));
+    parts.extend((!rendered.is_empty()).then(|| format!("rendered {}", short_list(rendered, 2, ListStyle::And))));
+    let excluded = repository.listing.excluded.len();
+    parts.extend((excluded > 0).then(|| format!("{} excluded", counted(excluded, "path"))));
+    (!parts.is_empty()).then(|| parts.join("; "))
+}
+
+fn unread_error(repository: &Repository<'_>, notes: &FolderNotes) -> Option<InputError> {
+    let mut reasons = Vec::from_iter(notes.unrendered.iter().map(|it| format!("  {}: {}", it.name, it.text)));
+    reasons.extend(notes.unread().map(|it| format!("  {}: {}", it.field, it.text)));
+    let more = reasons.split_off(reasons.len().min(LISTED_REASONS_MAX)).len();
+    reasons.extend((more > 0).then(|| format!("  and {more} more")));
+    let place = repository.listing.folders.first().map_or_else(|| parent(Path::new(".")), |folder| &folder.given);
+    (!reasons.is_empty()).then(|| {
+        InputError::new(place, 0, INVENTORY_FIELD, format!("no workload could be read:\n{}", reasons.join("\n")))
+    })
+}

@@ -1,0 +1,163 @@
+//! The one walk through a directory tree. It follows links, but not in circles, and never opens a pipe or a device.
+
+use super::file_role::start_of;
+use super::folder::{normalized, parent};
+use crate::text::source;
+use glob::{MatchOptions, Pattern};
+use sim_kernel::internal::SortedMap;
+use std::io;
+use std::path::{Path, PathBuf};
+use walkdir::WalkDir;
+
+/// The file that lists the paths to leave out, as `.gitignore` does.
+pub(super) const IGNORE_FILE: &str = ".ekssimignore";
+/// The most links that may lead to one directory. Links that fan out would otherwise take exponential time.
+const LINKS_TO_A_DIRECTORY_MAX: u32 = 64;
+/// The directories of tools and dependencies, and ekssim's default for its results.
+const SKIPPED_DIRECTORIES: [&str; 6] =
+    [".git", ".terraform", ".terragrunt-cache", ".venv", "node_modules", "ekssim-out"];
+
+/// What the walk finds at a path.
+pub(crate) enum Found<'a> {
+    File,
+    Directory,
+    Unreadable(&'a io::Error),
+}
+
+/// Calls `visit` for everything below `root`, in the order of the names. It returns whether to enter a directory.
+pub(crate) fn walk(root: &Path, visit: &mut dyn FnMut(&Path, Found<'_>) -> bool) {
+    let mut entries = WalkDir::new(root).follow_links(true).sort_by_file_name().min_depth(1).into_iter();
+    let mut links: SortedMap<PathBuf, u32> = SortedMap::new();
+    while let Some(entry) = entries.next() {
+        let entry = match entry {
+            Ok(entry) => entry,
+            Err(error) => {
+                // A link that dangles or loops hides nothing.
+                if let Some((path, cause)) = error.path().zip(error.io_error())
+                    && (cause.kind() == io::ErrorKind::PermissionDenied || path.exists())
+                {
+                    visit(path, Found::Unreadable(cause));
+                }
+                continue;
+            }
+        };
+        let path = entry.path();
+        if entry.file_type().is_file() {
+            visit(path, Found::File);
+        } else if entry.file_type().is_dir() {
+            let mut is_new = !is_skipped_directory(path);
+            if let Some(target) = entry.path_is_symlink().then(|| path.canonicalize().ok()).flatten() {
+                is_new &= !parent(path).canonicalize().is_ok_and(|it| it.starts_with(&target));
+                let count = links.entry(target).or_default();
+                *count += 1;
+                is_new &= *count <= LINKS_TO_A_DIRECTORY_MAX;
+            }
+            if !is_new || !visit(path, Found::Directory) {
+                entries.skip_current_dir();
+            }
+        }
+    }
+}
+
+/// Whether a directory belongs to a tool, or was written by `--patch`.
+fn is_skipped_directory(path: &Path) -> bool {
+    SKIPPED_DIRECTORIES.iter().any(|name| path.ends_with(name))
+        || start_of(&path.join("kustomization.yaml"), 64).starts_with("# Written by ekssim ")
+        || start_of(&path.join("README.md"), 64).starts_with("<!-- Written by ekssim ")
+}
+
+/// The patterns of `--exclude` and of the ignore files. The last one that matches decides.
+#[derive(Default)]
+pub(super) struct Exclusions {
+    of_files: Vec<Rule>,
+    of_options: Vec<Rule>,
+}
+
+struct Rule {
+    /// The directory to which the pattern is relative.
+    base: PathBuf,
+    pattern: Pattern,
+    is_negated: bool,
+    needs_directory: bool,
+}
+
+impl Exclusions {
+    /// Adds a pattern of `--exclude`. It is relative to the folder `root`, or is a path from the working directory.
+    pub fn add_option(&mut self, root: &Path, pattern: &str) -> Result<(), String> {
+        self.of_options
+            .extend(Rule::parse(root, pattern.strip_prefix('.').filter(|it| it.starts_with('/')).unwrap_or(pattern))?);
+        if let Ok(working) = Path::new(".").canonicalize()
+            && let Ok(inner) = normalized(&working.join(pattern)).strip_prefix(root)
+        {
+            self.of_options.extend(Rule::parse(root, &format!("/{}", inner.display()))?);
+        }
+        Ok(())
+    }
+
+    /// Adds the ignore file of a directory, if it has one. An error has its line.
+    pub fn add_file_of(&mut self, directory: &Path) -> Result<(), (usize, String)> {
+        let file = directory.join(IGNORE_FILE);
+        if file.is_file() {
+            let text = source::read(&file, 1, "a list of paths").map_err(|error| (error.line, error.why))?;
+            for (number, line) in (1..).zip(text.lines()) {
+                self.of_files.extend(Rule::parse(directory, line).map_err(|problem| (number, problem))?);
+            }
+        }
+        Ok(())
+    }
+
+    pub fn excludes(&self, path: &Path, is_directory: bool) -> bool {
+        let options = MatchOptions { require_literal_separator: true, ..MatchOptions::new() };
+        for rule in self.of_files.iter().chain(&self.of_options).rev() {
+            if (is_directory || !rule.needs_directory)
+                && path
+                    .strip_prefix(&rule.base)
+                    .is_ok_and(|it| rule.pattern.matches_with(&it.to_string_lossy(), options))
+            {
+                return !rule.is_negated;
+            }
+        }
+        false
+    }
+}
+
+impl Rule {
+    fn parse(base: &Path, line: &str) -> Result<Option<Rule>, String> {
+        let line = line.trim();
+        let text = line.trim_start_matches('!').trim_end_matches('/');
+        if text.is_empty() || line.starts_with('#') {
+            return Ok(None);
+        }
+        let anchored = if text.contains('/') { text.trim_start_matches('/').to_owned() } else { format!("**/{text}") };
+        let pattern =
+            Pattern::new(&anchored).map_err(|it| format!("expected a pattern such as docs/ or *.json: {}", it.msg))?;
+        let (is_negated, needs_directory) = (line.starts_with('!'), line.ends_with('/'));
+        Ok(Some(Rule { base: base.to_owned(), pattern, is_negated, needs_directory }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn patterns_match_as_in_gitignore() {
+        let rules = ["# note", "*.json", "!keep.json", "/docs", "old/", "apps/*/test", "ci/**/*.yaml"];
+        let of_files = rules.iter().filter_map(|line| Rule::parse(Path::new("/r"), line).expect("valid")).collect();
+        let exclusions = Exclusions { of_files, ..Exclusions::default() };
+        for (path, is_directory, is_excluded) in [
+            ("/r/a/b.json", false, true),
+            ("/r/a/keep.json", false, false),
+            ("/r/docs", true, true),
+            ("/r/a/docs", true, false),
+            ("/r/a/old", true, true),
+            ("/r/a/old", false, false),
+            ("/r/apps/web/test", true, true),
+            ("/r/apps/web/v1/test", true, false),
+            ("/r/ci/a.yaml", false, true),
+            ("/other/b.json", false, false),
+        ] {
+            assert_eq!(exclusions.excludes(Path::new(path), is_directory), is_excluded, "{path}");
+        }
+    }
+}
