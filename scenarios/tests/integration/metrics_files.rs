@@ -105,7 +105,7 @@ fn wrong_formats_suggest_the_right_command() {
         ("NAME CPU(cores) CPU% MEMORY(bytes) MEMORY%\nnode-1 250m 6% 900Mi 12%\n", "kubectl top pods -A"),
         ("node-1   250m   6%   900Mi   12%\n", "kubectl top pods -A"),
     ] {
-        let found = import_with_file("a.json", text).expect_err(text);
+        let found = crate::terraform::try_import_files(&[("a.json", text.as_bytes())]).expect_err(text);
         assert!(found.contains(command), "{found}");
     }
 }

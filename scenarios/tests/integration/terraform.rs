@@ -20,7 +20,7 @@ const EKSCTL_CONFIG: &str = include_str!("../../../tests/data/terraform/eksctl.y
 
 /// Writes `files` to a temporary directory and imports them. Each file is a pair of a `-f` argument and the file's
 /// content. An argument may end in `#SELECTOR`. The directory's path is removed from error messages.
-fn try_import_files(files: &[(&str, &[u8])]) -> Result<Imported, String> {
+pub(crate) fn try_import_files(files: &[(&str, &[u8])]) -> Result<Imported, String> {
     let folder = TempDir::new().expect("a folder for tests");
     for (name, bytes) in files {
         fs::write(folder.path().join(name.split('#').next().expect("a name")), bytes).expect("a file for tests");

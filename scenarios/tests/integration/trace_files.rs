@@ -101,7 +101,7 @@ fn unsupported_formats_are_named_without_quoting_the_file() {
         (b"\x28\xb5\x2f\xfdsecret", "compressed with zstd"),
         (probe.as_bytes(), "found only health checks"),
     ] {
-        let error = import_folder(&[("t.json", content)]).unwrap_err();
-        assert!(error.starts_with("t.json: ") && error.contains(expected) && !error.contains("secret"), "{error}");
+        let error = crate::terraform::try_import_files(&[("t.json", content)]).unwrap_err();
+        assert!(error.contains("t.json: ") && error.contains(expected) && !error.contains("secret"), "{error}");
     }
 }

@@ -65,7 +65,9 @@ impl Diff<'_> {
             self.incidents.iter().any(|it| it.kind == IncidentKind::Fault && it.pinned_scenario.is_none());
         // If the compared files are scenarios, their faults and changes are simulated after all.
         let is_outdated = |note: &Note| runs_own_scenario && NoteTopic::of(note) == NoteTopic::IgnoredSteps;
-        model.notes.retain(|note| !new.contains(note) && !is_outdated(note));
+        // The scope of the verdict is read from these notes.
+        let limits_scope = |note: &Note| matches!(NoteTopic::of(note), NoteTopic::Unrendered(..));
+        model.notes.retain(|note| (!new.contains(note) || limits_scope(note)) && !is_outdated(note));
         Some(model)
     }
 }

@@ -2,10 +2,11 @@
 
 use super::{AUDIT, CLUSTER, Repository, workload};
 
-const OTHER_TOOLS: [(&str, &str); 16] = [
+const OTHER_TOOLS: [(&str, &str); 17] = [
     ("package.json", r#"{"name": "shop", "metadata": {"kind": "app"}}"#),
     ("openapi.json", r#"{"openapi": "3.0.0", "components": {"items": {"kind": "Pod", "cluster": {}}}}"#),
     ("data.json", r#"{"items": [{"id": 1}]}"#),
+    ("empty-page.json", r#"{"data": []}"#),
     ("data.jsonl", "{\"id\": 1}\n{\"id\": 2}\n"),
     ("audit.json", ""),
     ("grafana/datasource.yaml", "apiVersion: 1\ndatasources: []\n"),

@@ -91,3 +91,24 @@ fn default_values_do_not_stand_in_for_a_release_that_is_not_understood() {
     repository.write_in("", &[("argocd/web.yaml", application)]);
     assert_eq!(repository.unjudged("."), ["unrendered"]);
 }
+
+#[test]
+fn change_that_turns_on_a_missing_dependency_is_open() {
+    let repository = chart_with(Some(HELM));
+    let chart = "name: web\ndependencies: [{name: redis, repository: oci://example.com, condition: redis.enabled}]\n";
+    for (side, is_on) in [("old", false), ("new", true)] {
+        let application = format!(
+            "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {{name: web}}\n\
+             spec: {{source: {{path: charts/web, helm: {{parameters: [{{name: redis.enabled, value: '{is_on}'}}]}}}}}}\n"
+        );
+        let template = workload("web", 3);
+        let files = [
+            ("charts/web/Chart.yaml", chart),
+            ("charts/web/templates/web.yaml", &template),
+            ("web.yaml", &application),
+        ];
+        repository.write_in(side, &files);
+    }
+    assert_eq!(repository.verdict("diff old old -f cluster.yaml"), "met");
+    assert_eq!(repository.verdict("diff old new -f cluster.yaml"), "open");
+}

@@ -44,10 +44,11 @@ impl InputFile {
     }
 
     /// Returns what two inputs share if they need to be read only once.
-    pub fn identity(&self) -> (PathBuf, Option<(Arc<str>, Option<String>)>) {
+    pub fn identity(&self) -> (PathBuf, Option<Arc<str>>, Option<String>) {
         let path =
             if self.is_stdin { "-".into() } else { self.path.canonicalize().unwrap_or_else(|_| self.path.clone()) };
-        (path, self.rendered.as_ref().map(|(text, _)| (Arc::clone(text), self.namespace.clone())))
+        let text = self.rendered.as_ref().map(|(text, _)| Arc::clone(text));
+        (path, text, self.namespace.clone().filter(|_| self.rendered.is_some()))
     }
 
     /// Opens the input. Pipes are allowed, for process substitution such as `<(kubectl get ...)`.

@@ -4,7 +4,10 @@ use super::folder::{CHART_FILE, KUSTOMIZATION_FILES, file_name};
 use super::settings_files;
 use super::shape::{self, Shape};
 use super::walk::IGNORE_FILE;
-use crate::read::files::{KUBECTL_TOP_BYTES_MAX, extract_manifests, has_experiment_keys, is_cluster_info_dump};
+use crate::read::definitions::is_in_snapshot;
+use crate::read::files::{
+    AWS_RESPONSE_KEYS, KUBECTL_TOP_BYTES_MAX, extract_manifests, has_experiment_keys, is_cluster_info_dump,
+};
 use crate::read::telemetry::traces::Format;
 use crate::read::telemetry::{api, metrics};
 use crate::read::terraform;
@@ -119,13 +122,25 @@ fn role_of_structured(path: &Path, head: &str, is_yaml: bool) -> Role {
     if compact.starts_with("{\"schema\":") && compact.contains("\"program\":\"ekssim") {
         return Role::Ignored;
     }
+    let has_response_key =
+        || shape::top_levels(head).iter().any(|top| AWS_RESPONSE_KEYS.iter().any(|key| top.get(key).is_some()));
+    // Many APIs answer with `data`, as Jaeger does.
+    let has_spans = || {
+        Format::detect(head.as_bytes()) != Format::Other
+            && ["raceId\"", "raceID\"", "trace_id\"", "Spans\"", "spans\"", "\"Segments\""]
+                .iter()
+                .any(|key| head.contains(key))
+    };
     match shape::shape_of(&extract_manifests(head)) {
         Shape::Objects => Role::Objects,
         Shape::AwsResponse | Shape::Terraform => Role::Infrastructure,
-        Shape::Other if Format::detect(head.as_bytes()) == Format::Traces => Role::Measurement,
-        Shape::Other if Format::detect(head.as_bytes()) != Format::Other && head.contains("traceId") => {
-            Role::skipped("not read, because its traces are in another format. For details, pass it with -f")
-        }
+        // A snapshot keeps only some fields of a response.
+        Shape::Other if has_response_key() && is_in_snapshot(path) => Role::Infrastructure,
+        Shape::Other if metrics::is_top_pods_output(head) => Role::Measurement,
+        Shape::Other if has_spans() => match Format::detect(head.as_bytes()) {
+            Format::Traces => Role::Measurement,
+            _ => Role::unread("not read, because its traces are in another format. For details, pass it with -f"),
+        },
         Shape::Other if is_experiment(path, head) => Role::scenario(),
         Shape::Other if is_failed_command(head) || is_wrong_output(path, head) => Role::unread(
             "not read, because it has a table or an error instead of YAML or JSON. For details, pass it with -f",

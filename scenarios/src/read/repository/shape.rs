@@ -137,9 +137,10 @@ impl<'t> TopLevel<'t> {
         if TOOL_GROUPS.contains(&group) || ["Config", "Kustomization"].contains(&kind) && group.is_empty() {
             return false;
         }
-        is_known && (version.is_some() || self.0.len() == 1)
+        kind.ends_with("List") && has_kind && self.has_any(&["items"])
+            || is_known && (version.is_some() || self.0.len() == 1)
             || has_version && (self.has_any(&["metadata", "spec", "items"]) || has_kind && self.0.len() == 2)
-            || has_version && (group == "eksctl.io" || group.is_empty() && has_kind)
+            || has_version && (["eksctl.io", "ekssim"].contains(&group) || group.is_empty() && has_kind)
             || has_kind && self.has_any(&["metadata"]) && (is_known || self.has_any(&["spec", "data"]))
             || self.has_only(|key| ["items", "metadata"].contains(&key))
                 && text.contains("apiVersion")
@@ -154,6 +155,8 @@ impl<'t> TopLevel<'t> {
         let eks_fields = ["arn:aws", "kubernetesVersion", "platformVersion", "insightStatus", "zonalAutoshiftStatus"];
         let has_eks_field = || ids.iter().chain(&eks_fields).any(|field| text.contains(field));
         is_item
+            || self.0.iter().any(|(key, _)| AWS_RESPONSE_KEYS.contains(key) && key.starts_with(char::is_uppercase))
+                && ids.iter().any(|field| text.contains(field))
             || self.has_only(|key| AWS_RESPONSE_KEYS.contains(&key) && key.starts_with(char::is_uppercase))
             || self.has_only(|key| AWS_RESPONSE_KEYS.contains(&key)) && has_eks_field()
             || self.has_only(|key| key == "items") && text.contains("zonalAutoshiftStatus")
@@ -176,6 +179,7 @@ mod tests {
             ("[{\"kind\": \"Pod\", \"metadata\": {}}]", Shape::Objects),
             ("{ apiVersion: apps/v1, kind: Deployment }", Shape::Objects),
             ("{\"cluster\": {\"resourcesVpcConfig\": {}}}", Shape::AwsResponse),
+            ("{\"apiVersion\": \"ekssim/v1\", \"kind\": \"Snapshot\", \"version\": 2}", Shape::Objects),
             ("{\"Subnets\": []}", Shape::AwsResponse),
             ("{\"version\": 4, \"terraform_version\": \"1.9.0\", \"resources\": []}", Shape::Terraform),
             ("apiVersion: 1\ndatasources: []\n", Shape::Other),

@@ -44,15 +44,15 @@ fn wrong_formats_suggest_the_right_command_without_quoting_the_file() {
 }
 
 #[test]
-fn folder_of_states_is_read_but_a_working_directory_is_not() {
+fn working_directory_is_read_only_if_it_has_a_state() {
     let folder = tempfile::TempDir::new().expect("a folder for tests");
     let paths = [folder.path().to_owned()];
     let import_with = |name: &str, text: &str| {
         std::fs::write(folder.path().join(name), text).expect("a file for tests");
         import(&Filenames { paths: &paths, ..Filenames::default() })
     };
-    assert!(import_with("eks.tfstate", EKS_STATE).expect("a state").has_cluster());
     assert!(import_with("main.tf", "").expect_err("source code").to_string().contains("a Terraform working directory"));
+    assert!(import_with("eks.tfstate", EKS_STATE).expect("a state").has_cluster());
 }
 
 #[test]
