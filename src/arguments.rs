@@ -244,8 +244,8 @@ impl Command {
 #[derive(Args, Debug)]
 #[command(arg_required_else_help = true)]
 pub struct Import {
-    /// An AWS FIS experiment, whose actions become the scenario's faults
-    #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name_parser(), required_unless_present = "filenames")]
+    /// A directory with your files, or an AWS FIS experiment, whose actions become the scenario's faults
+    #[arg(value_hint = ValueHint::AnyPath, value_parser = scenario_name_parser(), required_unless_present = "filenames")]
     pub experiment: Option<String>,
 
     /// Skip an action or map a target of the experiment, such as fis.skip=NAME (repeatable)

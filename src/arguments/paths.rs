@@ -1,6 +1,9 @@
 //! Input paths without `-f`, as in `ekssim audit .`, and how they differ from the name of a scenario.
 
-use super::{Advise, Audit, Availability, Check, Command, Headroom, InputFiles, Paths, Run, Show, Size, help};
+use super::{
+    Advise, Audit, Availability, Check, Command, Compare, Headroom, Import, InputFiles, Paths, Run, Show, Size, Sweep,
+    help,
+};
 use crate::exit::Failure;
 use clap::{Args, ValueHint};
 use scenarios::internal::{find_built_in, is_experiment_file};
@@ -47,6 +50,27 @@ impl Command {
     /// If a directory of `-f` would be read recursively with them.
     pub fn resolve_paths(&mut self) -> Result<(), Failure> {
         let (paths, inputs) = match self {
+            Command::Run(Run { scenario, .. }) if is_input_path(scenario) && Path::new(scenario).is_dir() => {
+                let path = crate::shell::join_quoted([scenario.as_str()]);
+                return Err(Failure::Usage(format!(
+                    "{scenario}: expected a scenario, found a directory; name one first, as in: ekssim run zone-outage {path}"
+                )));
+            }
+            Command::Import(Import { experiment, input_files, sets, .. }) if sets.is_empty() => {
+                let directory = experiment.take_if(|word| Path::new(word).is_dir());
+                return input_files.prepend(Vec::from_iter(directory.map(PathBuf::from)));
+            }
+            Command::Sweep(Sweep { paths: words, common, .. }) if words.iter().any(|word| word.contains('=')) => {
+                let paths = words.extract_if(.., |word| !word.contains('=') && is_input_path(word));
+                (paths.map(PathBuf::from).collect(), &mut common.inputs)
+            }
+            Command::Compare(Compare { first, others, common, .. }) if !first.is_dir() => {
+                let is_input = |path: &mut PathBuf| {
+                    let is_result = ["record.json", "result.json"].iter().any(|name| path.join(name).exists());
+                    path.is_dir() && !is_result && path.to_str().is_some_and(is_input_path)
+                };
+                (others.extract_if(.., is_input).collect(), &mut common.inputs)
+            }
             Command::Audit(Audit { paths, common, .. })
             | Command::Availability(Availability { paths, common, .. })
             | Command::Headroom(Headroom { paths, common, .. })

@@ -117,3 +117,14 @@ fn file_of_a_file_manager_does_not_block_the_results() {
     repository.write_in("results", &[(".DS_Store", "")]);
     assert_eq!(repository.run(command).0, 0);
 }
+
+#[test]
+fn import_sweep_and_compare_take_a_directory() {
+    let repository = healthy();
+    assert_eq!(repository.run("import .").1, repository.run("import -R -f .").1);
+    for command in ["sweep steady-state . nodes=3,4", "compare steady-state . --try nodes=4"] {
+        let result = repository.json(&format!("{command} --replications 1"));
+        assert_eq!(result["scope"]["cluster"], "shop", "{command}");
+    }
+    assert!(repository.run("run .").2.contains("ekssim run zone-outage ."));
+}
