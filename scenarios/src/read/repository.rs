@@ -8,13 +8,14 @@
 //! | --- | --- |
 //! | `folder`, `walk`, `listing` | the walk, with `--exclude` and `.ekssimignore` |
 //! | `file_role`, `shape`, `settings_files` | whether a file is input |
-//! | `units`, `roots`, `values_files`, `gitops`, `contents` | what is deployed, with which values |
+//! | `units`, `roots`, `claims`, `values_files`, `gitops`, `contents` | what is deployed, with which values |
 //! | `render` | Helm and Kustomize, and the guards against a stranger's repository |
 //! | `labels`, `environments`, `conflicts` | which units run together |
 //! | `selection`, `unread` | the input of one environment, and what it leaves out |
 //! | `changes` | what two checkouts differ in that no environment shows |
 
 mod changes;
+mod claims;
 mod conflicts;
 mod contents;
 mod environments;

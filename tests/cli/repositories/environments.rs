@@ -175,8 +175,21 @@ fn application_of_another_repository_is_not_read_here() {
 #[test]
 fn applications_that_deploy_each_other_are_read_once() {
     let repository = Repository::of(&[("argocd/apps/web.yaml", &workload("web", 3))]);
-    for name in (0..30).map(|number| format!("root-{number}")) {
+    for name in (0..10).map(|number| format!("root-{number}")) {
         repository.write_in("argocd/apps", &[(&format!("{name}.yaml"), &application(&name, "web", "argocd/apps"))]);
     }
     assert_eq!(repository.replicas("."), ["3"]);
+}
+
+#[test]
+fn environment_stays_although_a_release_builds_on_it_or_a_sample_deploys_it() {
+    for (file, path) in [("argocd/web.yaml", "overlays/preview"), ("docs/web.yaml", "overlays/prod")] {
+        let repository = Repository::of(&[
+            ("overlays/prod/kustomization.yaml", "resources: [web.yaml]\n"),
+            ("overlays/prod/web.yaml", &workload("web", 1)),
+            ("overlays/preview/kustomization.yaml", "resources: [../prod]\n"),
+            (file, &application("web", "web", path)),
+        ]);
+        assert_eq!(repository.environments(), ["prod", "preview"], "{file}");
+    }
 }

@@ -79,7 +79,7 @@ fn missing_dependency_is_unjudged_unless_it_is_turned_off() {
 fn values_that_no_release_uses_are_unread() {
     let repository = chart_with(Some(HELM));
     assert!(repository.unjudged(".").is_empty());
-    repository.write_in("values/prod", &[("cart.yaml", "replicas: 1\n")]);
+    repository.write_in("values/prod", &[("schema-registry.yaml", "replicas: 1\nenv: []\ningress: {}\n")]);
     assert_eq!(repository.unjudged("."), ["unread-file"]);
 }
 

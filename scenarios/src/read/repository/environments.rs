@@ -71,7 +71,7 @@ impl Environments {
         let is_released = |index: usize| {
             releases.iter().any(|it| key(*it) == key(index) && share_a_chart(&units[*it], &units[index]))
         };
-        self.deployed.retain(|index| units[*index].parent.is_some() || !is_released(*index));
+        self.deployed.retain(|index| units[*index].parent.is_some() || key(*index).is_none() || !is_released(*index));
     }
 
     /// Plain files in `prod/` and `staging/` may be two namespaces of one cluster, unless something of them conflicts.
@@ -233,8 +233,9 @@ fn without_samples(units: &[Unit]) -> Members {
     }
     let has_others =
         units.iter().zip(&samples).any(|(unit, is_sample)| !is_sample && unit.contents.may_have_workloads());
-    let drops = has_others && units.iter().any(|unit| unit.rendered().is_some());
-    (0..units.len()).filter(|index| !(drops && samples[*index])).collect()
+    let renders = units.iter().any(|unit| unit.rendered().is_some());
+    // A fixture may be damaged on purpose.
+    (0..units.len()).filter(|it| !(has_others && samples[*it] && (renders || units[*it].contents.is_unknown))).collect()
 }
 
 pub(super) fn with_parents_only(units: &[Unit], members: Members) -> Members {

@@ -106,6 +106,17 @@ pub(super) fn role_of(path: &Path) -> Role {
         Role::Ignored
     } else if api::is_audit_log(start) || api::is_api_server_scrape(start) || is_dump {
         Role::Measurement
+    } else if lower.starts_with("values")
+        && !lower.contains("schema")
+        && path.with_file_name(CHART_FILE).is_file()
+        && !head.contains("apiVersion")
+    {
+        match is_known {
+            true => Role::OtherYaml,
+            false => {
+                Role::unread("not read, because it is a template of values. Write its output beside it, and exclude it")
+            }
+        }
     } else if is_known {
         role_of_structured(path, &head, ["yaml", "yml"].contains(&extension))
     } else if extension == "toml" {

@@ -5,11 +5,14 @@ use sim_kernel::internal::{SortedMap, SortedSet};
 use std::path::Path;
 
 /// The usual names of environments, each with its other spellings.
-const USUAL_NAMES: [&[&str]; 10] = [
+const USUAL_NAMES: [&[&str]; 13] = [
     &["prod", "production", "prd"],
     &["staging", "stage", "stg", "stag"],
     &["preprod", "preproduction"],
     &["nonprod"],
+    &["live"],
+    &["integration"],
+    &["preview"],
     &["uat"],
     &["qa"],
     &["dev", "development", "develop"],

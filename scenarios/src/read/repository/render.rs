@@ -60,6 +60,14 @@ impl Source {
         }
     }
 
+    /// Whether anything besides the directory decides the output.
+    pub fn has_overrides(&self) -> bool {
+        match self {
+            Source::Chart(chart) => !chart.values.is_empty(),
+            Source::Kustomization(kustomization) => kustomization.wrapper.is_some(),
+        }
+    }
+
     /// Returns the files that the source uses, without rendering it.
     pub fn files(&self, folder: &Folder) -> SortedSet<PathBuf> {
         self.stage(folder).0.used

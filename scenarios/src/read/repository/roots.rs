@@ -13,7 +13,7 @@ use std::path::PathBuf;
 
 pub(super) struct Kustomizations {
     pub roots: Vec<Unit>,
-    /// Those that look like overlays, but lie in a kustomization that does not include them.
+    /// The bases that nothing uses, and the overlays inside a kustomization that does not include them.
     pub detached: Vec<Unit>,
     /// The files that any kustomization uses.
     pub used: SortedSet<PathBuf>,
@@ -54,7 +54,7 @@ pub(super) fn kustomizations(listing: &Listing) -> Kustomizations {
     }
     let is_base = |unit: &Unit| unit.steps.iter().any(|step| step.name == "base" || step.name == "bases");
     if !roots.iter().all(is_base) {
-        roots.retain(|unit| !is_base(unit));
+        detached.extend(roots.extract_if(.., |unit| is_base(unit)));
     }
     Kustomizations { roots, detached, used: users.into_keys().collect() }
 }
@@ -71,16 +71,6 @@ pub(super) fn charts(listing: &Listing, namespace: Option<&str>) -> Vec<Unit> {
         })
     };
     let mut charts = Vec::from_iter(listing.with_role(&Role::Chart));
-    let mut dependencies = SortedSet::new();
-    for chart in charts.iter().filter(|it| {
-        ["Chart.yaml", "requirements.yaml"]
-            .iter()
-            .any(|name| start_of(&it.path.with_file_name(name), 1 << 16).contains("file://"))
-    }) {
-        dependencies.extend(
-            release(chart, Vec::new()).files(&listing.folders[chart.folder]).into_iter().filter(|it| *it != chart.path),
-        );
-    }
     // A helmfile gives the charts below it their values, and Kustomize those that it inflates.
     let mut owners = Vec::from_iter(listing.with_role(&Role::Helmfile));
     owners.extend(
@@ -88,10 +78,17 @@ pub(super) fn charts(listing: &Listing, namespace: Option<&str>) -> Vec<Unit> {
     );
     charts.retain(|chart| {
         let is_library = top_levels(&start_of(&chart.path, 1 << 16)).iter().any(|it| it.get("type") == Some("library"));
-        !is_library
-            && !dependencies.contains(&chart.path)
-            && !owners.iter().any(|it| chart.path.starts_with(parent(&it.path)))
+        !is_library && !owners.iter().any(|it| chart.path.starts_with(parent(&it.path)))
     });
+    let mut dependencies = SortedSet::new();
+    for chart in &charts {
+        let lists = ["Chart.yaml", "requirements.yaml"].map(|name| start_of(&chart.path.with_file_name(name), 1 << 16));
+        if lists.iter().any(|text| text.contains("file://")) {
+            let files = release(chart, Vec::new()).files(&listing.folders[chart.folder]);
+            dependencies.extend(files.into_iter().filter(|it| *it != chart.path));
+        }
+    }
+    charts.retain(|chart| !dependencies.contains(&chart.path));
     let mut roots = Vec::new();
     for (chart, files) in charts.iter().zip(values_files::assign(listing, &charts)) {
         for (index, files) in values_files::combinations(files).into_iter().enumerate() {

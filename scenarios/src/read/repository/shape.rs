@@ -139,7 +139,10 @@ impl<'t> TopLevel<'t> {
         }
         kind.ends_with("List") && has_kind && self.has_any(&["items"])
             || is_known && (version.is_some() || self.0.len() == 1)
-            || has_version && (self.has_any(&["metadata", "spec", "items"]) || has_kind && self.0.len() == 2)
+            || has_version
+                && (self.has_any(&["metadata", "spec"])
+                    || self.has_any(&["items"]) && text.contains("kind")
+                    || has_kind && self.0.len() == 2)
             || has_version && (["eksctl.io", "ekssim"].contains(&group) || group.is_empty() && has_kind)
             || has_kind && self.has_any(&["metadata"]) && (is_known || self.has_any(&["spec", "data"]))
             || self.has_only(|key| ["items", "metadata"].contains(&key))

@@ -8,18 +8,19 @@
 //! | fallback | the release of a chart without the values of any environment |
 //! | orphan | a file with objects that no unit has, such as one that its kustomization does not list |
 
+use super::claims::{Claims, without_claimed_roots};
 use super::contents::Contents;
 use super::file_role::Role;
 use super::folder::{CHART_FILE, kustomization_file, parent};
 use super::gitops::{self, Content, Context, Repositories, Target};
-use super::labels::{Label, Step, StepKind, has_usual_name};
+use super::labels::{Label, Step, StepKind};
 use super::listing::{File, Listing};
 use super::render::{Chart, Rendered, Renderer, Source};
 use super::roots;
 use super::shape::top_levels;
 use crate::read::definitions::is_in_snapshot;
 use crate::tables::manifests::value::Value;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::internal::SortedSet;
 use std::path::{Path, PathBuf};
 use std::thread;
 
@@ -126,16 +127,6 @@ impl Unit {
             _ => false,
         }
     }
-
-    fn is_claimed_by(&self, claimed: &SortedSet<PathBuf>) -> bool {
-        // Values that no release uses can still be those of an environment that is deployed from elsewhere.
-        let has_label =
-            || Label::of_path(&self.steps).is_some() || self.steps.last().is_some_and(|it| has_usual_name(&it.name));
-        claimed.contains(&self.file)
-            || self.chart().is_some_and(|it| {
-                claimed.contains(&it.directory.join(CHART_FILE)) && (self.is_fallback || !has_label())
-            })
-    }
 }
 
 struct Finder<'f> {
@@ -147,7 +138,7 @@ struct Finder<'f> {
     units: Vec<Unit>,
     source_count: usize,
     child_count: usize,
-    /// For each root, the units whose releases have been followed.
+    /// For each root, the files whose releases have been followed.
     followed: SortedSet<(usize, String)>,
 }
 
@@ -186,9 +177,10 @@ pub(super) fn find(listing: &Listing, renderer: &Renderer, namespace: Option<&st
         }
     }
     finder.expand(0)?;
-    let claimed = finder.units.iter().filter(|it| it.parent.is_some()).flat_map(Unit::files).cloned().collect();
+    let mut claimed = Claims::default();
+    finder.units.iter().filter(|it| it.parent.is_some()).for_each(|child| claimed.add(child));
     let start = finder.units.len();
-    finder.units.extend(sources.into_iter().filter(|unit| !unit.is_claimed_by(&claimed)));
+    finder.units.extend(sources.into_iter().filter(|unit| !claimed.includes(unit)));
     finder.expand(start)?;
     let units = without_claimed_roots(finder.units);
     // The files of a base that nothing deploys are orphans too.
@@ -253,7 +245,7 @@ impl Finder<'_> {
         // Releases that deploy each other would otherwise multiply.
         let root = std::iter::successors(Some(index), |it| self.units[*it].parent).last().unwrap_or(index);
         let label = Label::of_path(&unit.steps).map(|it| it.name);
-        let is_first = self.followed.insert((root, format!("{label:?}{:?}", unit.contents.releases)));
+        let is_first = unit.rendered().is_some() || self.followed.insert((root, format!("{label:?}{:?}", unit.file)));
         let is_sibling = |other: &&Unit| {
             other.parent == unit.parent && (unit.parent.is_some() || parent(&other.file) == parent(&unit.file))
         };
@@ -263,6 +255,17 @@ impl Finder<'_> {
         for release in &unit.contents.releases {
             let (targets, is_complete) =
                 gitops::targets(release, &context_of(self.listing, unit, &config_maps), &self.repositories);
+            // A source that has its own release is rendered before that release's settings are known.
+            let loses_settings = |target: &Target| match (&target.content, &unit.origin) {
+                (Content::Rendered(source), Origin::Rendered(own, _)) => {
+                    source.directory() == own.directory()
+                        && source.has_overrides()
+                        && !own.has_overrides()
+                        && !unit.contents.workloads.is_empty()
+                }
+                _ => false,
+            };
+            let is_complete = is_complete && !targets.iter().any(loses_settings);
             children.extend(targets.into_iter().filter(|_| is_first).filter_map(|target| self.child(index, target)));
             if is_complete {
                 resolved.push((release.kind().to_owned(), release.name().to_owned()));
@@ -304,26 +307,4 @@ impl Finder<'_> {
 
 fn context_of<'c>(listing: &'c Listing, unit: &'c Unit, config_maps: &'c [&'c Value]) -> Context<'c> {
     Context { listing, folder: &listing.folders[unit.folder], origin: &unit.file, config_maps }
-}
-
-/// Removes the roots that another root deploys, with their descendants. A root that deploys another has the larger tree.
-fn without_claimed_roots(units: Vec<Unit>) -> Vec<Unit> {
-    let mut roots: Vec<usize> = Vec::new();
-    let mut trees: SortedMap<usize, Vec<usize>> = SortedMap::new();
-    for (index, unit) in units.iter().enumerate() {
-        roots.push(unit.parent.map_or(index, |parent| roots[parent]));
-        trees.entry(roots[index]).or_default().push(index);
-    }
-    let mut trees = Vec::from_iter(trees.into_values());
-    trees.compact_sort_by_key(|tree| std::cmp::Reverse(tree.len()));
-    let (mut claimed, mut kept) = (SortedSet::new(), SortedSet::new());
-    for tree in trees {
-        if !units[tree[0]].is_claimed_by(&claimed) {
-            claimed.extend(tree[1..].iter().flat_map(|index| units[*index].files()).cloned());
-            kept.extend(tree);
-        }
-    }
-    let positions: SortedMap<usize, usize> = kept.iter().copied().zip(0..).collect();
-    let remaining = units.into_iter().enumerate().filter(|(index, _)| kept.contains(index));
-    remaining.map(|(_, unit)| Unit { parent: unit.parent.map(|parent| positions[&parent]), ..unit }).collect()
 }

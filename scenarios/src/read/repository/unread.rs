@@ -138,6 +138,9 @@ impl Repository<'_> {
 
     fn add_orphans(&self, environment: &Environment, read: &SortedSet<PathBuf>, warnings: &mut Warnings) {
         let known: SortedSet<&(String, String)> = self.units.iter().flat_map(|unit| &unit.contents.workloads).collect();
+        let releases = SortedSet::from_iter(
+            self.units.iter().flat_map(|unit| &unit.contents.releases).map(|it| (it.kind(), it.name())),
+        );
         for orphan in self
             .orphans
             .iter()
@@ -146,6 +149,7 @@ impl Repository<'_> {
             // One that defines a deployed workload again is a patch or a copy, unless it is of an environment of its own.
             let label = Label::of_path(&orphan.steps).filter(|_| !orphan.contents.workloads.is_empty());
             let has_own_workload = orphan.contents.is_unknown
+                || orphan.contents.releases.iter().any(|it| !releases.contains(&(it.kind(), it.name())))
                 || orphan.contents.workloads.iter().any(|it| !known.contains(it))
                 || label
                     .is_some_and(|label| self.environments.all.iter().all(|it| Label::new(&it.name).key != label.key));

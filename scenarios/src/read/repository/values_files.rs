@@ -2,15 +2,14 @@
 
 use super::file_role::{Role, start_of};
 use super::folder::{CHART_FILE, file_name, parent};
-use super::labels::{Label, SHARED_NAMES, Step, StepKind, has_usual_name, usual_name, words};
+use super::labels::{Label, SHARED_NAMES, Step, StepKind, has_usual_name, is_sample, usual_name, words};
 use super::listing::{File, Listing};
 use super::shape::top_levels;
 use sim_kernel::internal::{CompactSort, SortedSet};
 use std::path::{Path, PathBuf};
 
 /// A file with one of these words is not deployed as it is, or adds nothing to the model.
-const UNUSED_WORDS: [&str; 9] =
-    ["example", "examples", "sample", "template", "secret", "secrets", "schema", "ci", "tests"];
+const UNUSED_WORDS: [&str; 8] = ["example", "examples", "sample", "template", "secret", "secrets", "schema", "tests"];
 /// The names of directories that say nothing about which chart their values are for.
 const GENERAL_WORDS: &str = "values helm chart charts config configs deploy deployment k8s kubernetes env envs environment \
     environments clusters overlays overrides stages";
@@ -55,18 +54,25 @@ fn keys_of(path: &Path) -> SortedSet<String> {
 
 /// Whether a file looks like values with which a chart of the listing is deployed.
 pub(super) fn may_be_deployed(listing: &Listing, file: &File) -> bool {
-    let path = listing.folders[file.folder].name(&file.path);
-    may_be_values(listing, file)
-        && !words(&path).any(|word| UNUSED_WORDS.contains(&word))
-        && has_keys_of_a_chart(listing, file)
+    let steps = Step::of_path(&listing.folders[file.folder].relative(&file.path), StepKind::Values);
+    let is_unused = is_sample(&steps)
+        || steps.last().is_some_and(|it| words(&it.name).last().is_some_and(|word| UNUSED_WORDS.contains(&word)))
+        || is_for_chart_testing(&file.path);
+    may_be_values(listing, file) && !is_unused && has_keys_of_a_chart(listing, file)
 }
 
-/// Whether a file has mostly keys of the values of a chart in the listing.
+fn is_for_chart_testing(path: &Path) -> bool {
+    parent(path).ends_with("ci") && parent(path).with_file_name(CHART_FILE).is_file()
+}
+
+/// Whether a file has mostly keys of the values of a chart in the listing. One named as values needs only one.
 pub(super) fn has_keys_of_a_chart(listing: &Listing, file: &File) -> bool {
     let keys = keys_of(&file.path);
-    let mut charts = listing.with_role(&Role::Chart);
-    charts.any(|chart| {
-        2 * keys.intersection(&keys_of(&chart.path.with_file_name("values.yaml"))).count() >= keys.len().max(1)
+    let is_named = words(&listing.folders[file.folder].name(&file.path)).any(|word| word == "values");
+    listing.with_role(&Role::Chart).any(|chart| {
+        let known = keys_of(&chart.path.with_file_name("values.yaml"));
+        let shared = keys.intersection(&known).count();
+        2 * shared >= keys.len().max(1) || is_named && (shared > 0 || known.is_empty())
     })
 }
 
@@ -113,8 +119,12 @@ impl LocalChart<'_> {
             || (is_inside || is_named)
                 && (has_known_keys || self.keys.is_empty() && !path.with_file_name(CHART_FILE).is_file())
             || is_only_environment && has_known_keys;
-        (fits && !all.iter().any(|word| UNUSED_WORDS.contains(word)))
-            .then(|| ([usize::from(is_inside), usize::from(is_named), shared], Label::new(&own.join("-")).key))
+        let is_in_other_chart = !is_inside && path.with_file_name(CHART_FILE).is_file();
+        (fits
+            && !is_in_other_chart
+            && !is_for_chart_testing(path)
+            && !own.iter().any(|word| UNUSED_WORDS.contains(word)))
+        .then(|| ([usize::from(is_inside), usize::from(is_named), shared], Label::new(&own.join("-")).key))
     }
 }
 
