@@ -77,9 +77,9 @@ fn explain_takes_names_as_results_print_them() {
 fn input_without_its_option_gets_a_hint() {
     let dir = TestDir::new();
     fs::create_dir(dir.path().join("prod")).expect("a writable folder");
-    for command in ["create", "run"] {
+    for (command, hint) in [("create", "-f prod/"), ("run", "ekssim run zone-outage prod/")] {
         let (code, _, err) = dir.run(&format!("{command} prod/"));
-        assert!(code == 2 && err.contains("-f prod/"), "{command}: {err}");
+        assert!(code == 2 && err.contains(hint), "{command}: {err}");
     }
     for command in ["audit --prod", "scenarios rollout prod/"] {
         assert!(!dir.run(command).2.contains("-f "), "{command}");
