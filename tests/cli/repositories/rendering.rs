@@ -112,3 +112,15 @@ fn change_that_turns_on_a_missing_dependency_is_open() {
     assert_eq!(repository.verdict("diff old old -f cluster.yaml"), "met");
     assert_eq!(repository.verdict("diff old new -f cluster.yaml"), "open");
 }
+
+#[test]
+fn overlay_of_any_name_is_judged_although_its_sibling_builds_on_it() {
+    let repository = Repository::of(&[
+        ("cluster.yaml", CLUSTER),
+        ("k8s/base/kustomization.yaml", "resources: [web.yaml]\n"),
+        ("k8s/base/web.yaml", &workload("web", 1)),
+        ("k8s/main/kustomization.yaml", "resources: [../base]\n"),
+        ("k8s/canary/kustomization.yaml", "resources: [../main]\n"),
+    ]);
+    assert!(repository.run("check .").1.contains("kubectl kustomize ./k8s/main"));
+}

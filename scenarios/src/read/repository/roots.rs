@@ -2,7 +2,7 @@
 
 use super::file_role::{Role, start_of};
 use super::folder::parent;
-use super::labels::{Label, Step, StepKind, is_sample};
+use super::labels::{Label, SHARED_NAMES, Step, StepKind, is_sample};
 use super::listing::{File, Listing};
 use super::render::{Chart, Kustomization, Source, ValuesSource};
 use super::shape::top_levels;
@@ -32,15 +32,24 @@ pub(super) fn kustomizations(listing: &Listing) -> Kustomizations {
             users.entry(used).or_default().push(index);
         }
     }
+    // `blue/` and `green/`, where one builds on the other. One that gathers several of its siblings is their owner.
+    let is_overlay_beside = |one: usize, user: usize| {
+        let directory = parent(&all[one].path);
+        has_base[one]
+            && parent(directory) == parent(parent(&all[user].path))
+            && !SHARED_NAMES.iter().any(|name| directory.ends_with(name))
+            && users.get(&all[one].path).is_some_and(|it| it.contains(&user))
+    };
+    let is_variant = |one, user| {
+        is_overlay_beside(one, user) && (0..all.len()).filter(|it| is_overlay_beside(*it, user)).count() == 1
+    };
     let (mut roots, mut detached) = (Vec::new(), Vec::new());
     for (index, file) in all.iter().enumerate() {
         // An environment stays one although a test or another environment builds on it.
         let owns_it = |other: usize| other != index && (labels[index].is_none() || labels[index] == labels[other]);
-        let is_used = users
-            .get(&file.path)
-            .into_iter()
-            .flatten()
-            .any(|it| owns_it(*it) && (is_sample(&steps(file)) || !is_sample(&steps(all[*it]))));
+        let is_used = users.get(&file.path).into_iter().flatten().any(|it| {
+            owns_it(*it) && !is_variant(index, *it) && (is_sample(&steps(file)) || !is_sample(&steps(all[*it])))
+        });
         let is_nested = (0..all.len()).any(|it| owns_it(it) && file.path.starts_with(parent(&all[it].path)));
         let is_component =
             top_levels(&start_of(&file.path, 1 << 16)).iter().any(|it| it.get("kind") == Some("Component"));
