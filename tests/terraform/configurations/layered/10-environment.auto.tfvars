@@ -1,0 +1,2 @@
+environment    = "prod"
+nodes_per_zone = 3
