@@ -773,7 +773,26 @@ def findings_and_patches_name_the_source(folder: Folder) -> None:
         expect(f"repo/{source}" in readme, f"the README does not name {source}:\n{readme}")
 
 
+def edit_that_an_overlay_overrides_is_not_met(folder: Folder) -> None:
+    def checkout(name: str, has_base: bool, count: int) -> Files:
+        edited = [{"name": "cart", "count": count}]
+        canary = document(resources=[f"../../k8s/{name}"], replicas=[{"name": "cart", "count": 3}])
+        files: Files = {"cluster.yaml": CLUSTER, "trials/canary/kustomization.yaml": canary}
+        if not has_base:
+            return files | kustomization(f"k8s/{name}", replicas=edited)
+        files[f"k8s/{name}/kustomization.yaml"] = document(resources=["../base"], replicas=edited)
+        return files | kustomization("k8s/base")
+
+    for name, has_base, expected in [("main", True, "missed"), ("main", False, "open"), ("base", False, "met")]:
+        for side, count in [("old", 3), ("new", 1)]:
+            folder.write(checkout(name, has_base, count), f"{expected}/{side}")
+        options = ["--scenario", "zone-outage", "--replications", "6"]
+        result = folder.result("diff", f"{expected}/old", f"{expected}/new", *options)
+        expect(result["verdict"] == expected, f"not {expected}: {result['answer']}")
+
+
 TESTS = [
+    edit_that_an_overlay_overrides_is_not_met,
     chart_gives_the_result_of_helm_template,
     overlay_gives_the_result_of_kubectl_kustomize,
     argo_cd_application_gives_the_result_of_its_source,

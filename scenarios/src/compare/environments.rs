@@ -58,7 +58,7 @@ impl EnvironmentComparisons {
             let (common, inputs) = parsed_common.clone().unwrap_or_default().with_sides(selections, shared)?;
             touched.push((name.unwrap_or_default(), Comparison::new(common, inputs, &shared.names)?));
         }
-        let unjudged = sides[0].unjudged_changes(&sides[1]);
+        let unjudged = sides[0].unjudged_changes(&sides[1], &renderer);
         touched[0].1.unsimulated.extend(unjudged.iter().map(|(subject, reason)| unsimulated_change(subject, reason)));
         Ok(EnvironmentComparisons { touched, untouched })
     }

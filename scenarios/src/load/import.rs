@@ -282,21 +282,11 @@ impl Importer {
         let merge = |scenario_files: &[UnparsedFile], diagnostics: &mut Diagnostics| {
             merge_scenario_files(&tables, cluster.as_ref(), scenario_files, &files, variables, diagnostics)
         };
-        let folder = &mut self.diagnostics.folder;
-        let has_unread = folder.unread().next().is_some() || !folder.unrendered.is_empty();
         let invalid = optional_settings::remove_invalid(&mut self.scenario_files, &files, &|scenario_files| {
             let (tables, eksctl_file) = merge(scenario_files, &mut Diagnostics::default())?;
             Ok(as_import(tables, eksctl_file))
         });
-        for (path, errors) in invalid.iter().filter(|_| has_unread) {
-            let text = format!(
-                "not read, because line {} is invalid for this input. For details, pass it with -f",
-                errors.0[0].line
-            );
-            let name = path.file_name().unwrap_or_default().to_string_lossy();
-            folder.diagnostics.push(Diagnostic::new(DiagnosticKind::UnreadFile, "", name, text));
-        }
-        let settings_errors = invalid.first().filter(|_| !has_unread).map(|(_, errors)| errors.clone());
+        let settings_errors = optional_settings::report(&invalid, &mut self.diagnostics.folder);
         if let Some(errors) = settings_errors.as_ref().filter(|_| !self.is_compared) {
             return Err(errors.clone());
         }

@@ -193,3 +193,18 @@ fn environment_stays_although_a_release_builds_on_it_or_a_sample_deploys_it() {
         assert_eq!(repository.environments(), ["prod", "preview"], "{file}");
     }
 }
+
+#[test]
+fn overlay_of_any_name_stays_an_environment_unless_production_builds_on_it() {
+    for (user, is_read) in [("trials/canary", true), ("overlays/prod", false)] {
+        let repository = Repository::of(&[
+            ("cluster.yaml", CLUSTER),
+            ("api.yaml", &workload("api", 3)),
+            ("k8s/base/kustomization.yaml", "resources: [web.yaml]\n"),
+            ("k8s/base/web.yaml", &workload("web", 1)),
+            ("k8s/main/kustomization.yaml", "resources: [../base]\n"),
+            (&format!("{user}/kustomization.yaml"), "resources: [../../k8s/main]\n"),
+        ]);
+        assert_eq!(repository.json("check .").to_string().contains("kustomization k8s/main"), is_read, "{user}");
+    }
+}

@@ -5,10 +5,12 @@
 
 use super::UnparsedFile;
 use crate::load;
+use crate::tables::diagnostics::FolderNotes;
 use crate::tables::format::SCENARIO;
 use crate::tables::imported::Imported;
 use crate::tables::tree;
 use crate::text::problem::{InputError, InputErrors, did_you_mean};
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use std::path::PathBuf;
 
 /// Rejects what is wrong whatever the other input is: invalid TOML, and an unknown key at the top level.
@@ -48,4 +50,20 @@ pub(super) fn remove_invalid(
         removed.push((path_of(&scenario_files.remove(index)), errors));
     }
     removed
+}
+
+/// Returns the errors of the first invalid file. If unread input may explain them, the files count as unread instead.
+pub(super) fn report(invalid: &[(PathBuf, InputErrors)], folder: &mut FolderNotes) -> Option<InputErrors> {
+    if folder.unread().next().is_none() && folder.unrendered.is_empty() {
+        return invalid.first().map(|(_, errors)| errors.clone());
+    }
+    for (path, errors) in invalid {
+        let text = format!(
+            "not read, because line {} is invalid for this input. For details, pass it with -f",
+            errors.0[0].line
+        );
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        folder.diagnostics.push(Diagnostic::new(DiagnosticKind::UnreadFile, "", name, text));
+    }
+    None
 }

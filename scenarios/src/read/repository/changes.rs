@@ -2,7 +2,10 @@
 
 use super::Repository;
 use super::file_role::Role;
+use super::folder::{normalized, parent};
 use super::listing::File;
+use super::render::{Kustomization, Renderer, Source};
+use super::roots::is_named_as_base;
 use super::units::Unit;
 use super::values_files::has_keys_of_a_chart;
 use sim_eks::internal::DiagnosticKind;
@@ -67,8 +70,41 @@ impl Repository<'_> {
         unjudged
     }
 
+    /// Returns the output of a kustomization by itself, and that of the deployed units that use it.
+    fn outputs_with(&self, (folder, path): &Name, renderer: &Renderer) -> Option<[String; 2]> {
+        let folder = self.listing.folders.get(*folder)?;
+        let file = normalized(&folder.root.join(path));
+        let own = renderer.render(&Source::Kustomization(Kustomization::of(parent(&file))), folder).text?;
+        let users = self.deployed_units().filter_map(Unit::rendered).filter(|it| it.files.contains(&file));
+        Some([own.to_string(), users.filter_map(|it| it.text.as_deref()).collect()])
+    }
+
+    /// Returns the kustomizations with an edit that all their users override. No file shows whether one of them is
+    /// also deployed by itself.
+    fn overridden_edits(&self, after: &Repository<'_>, renderer: &Renderer) -> Vec<Name> {
+        let used = SortedSet::from_iter(after.deployed_units().flat_map(Unit::files));
+        let mut overridden = Vec::new();
+        for file in after.listing.with_role(&Role::Kustomization).filter(|it| used.contains(&it.path)) {
+            let (directory, name) = (parent(&file.path), after.name_of(file.folder, &file.path));
+            if is_named_as_base(directory) || after.deployed_units().any(|it| it.file == file.path) {
+                continue;
+            }
+            let parts = Source::Kustomization(Kustomization::of(directory)).files(&after.listing.folders[file.folder]);
+            let mut parts = parts.iter().map(|path| after.name_of(file.folder, path));
+            if parts.any(|part| self.bytes_of(&part) != after.bytes_of(&part))
+                && let [Some(old), Some(new)] = [self, after].map(|side| side.outputs_with(&name, renderer))
+            {
+                let [own, shown] = [0, 1].map(|at| changed_lines(&old[at], &new[at]));
+                if own.iter().any(|(line, count)| shown.get(line).is_none_or(|it| it / count < 1)) {
+                    overridden.push(name);
+                }
+            }
+        }
+        overridden
+    }
+
     /// Returns the subject and the reason of each change from `self` to `after` that no environment shows.
-    pub(crate) fn unjudged_changes(&self, after: &Repository<'_>) -> Vec<(String, String)> {
+    pub(crate) fn unjudged_changes(&self, after: &Repository<'_>, renderer: &Renderer) -> Vec<(String, String)> {
         let mut changes = Vec::new();
         let mut unjudged = self.unjudged_files();
         unjudged.extend(after.unjudged_files());
@@ -76,6 +112,11 @@ impl Repository<'_> {
             if self.bytes_of(&name) != after.bytes_of(&name) {
                 changes.push((name.1.display().to_string(), format!("changed, {reason}")));
             }
+        }
+        for (_, file) in self.overridden_edits(after, renderer) {
+            let reason =
+                "changed, and what builds on it overrides the edit. If it is deployed too, compare its own path";
+            changes.push((file.display().to_string(), reason.to_owned()));
         }
         // What nothing includes any more looks like a new root, which would hide its removal.
         let roots = |side: &Repository<'_>| -> SortedSet<Name> {
@@ -92,4 +133,16 @@ impl Repository<'_> {
         }
         changes
     }
+}
+
+/// Returns how many times each line is added, or removed if negative. Overlays rewrite names and image tags as a rule.
+fn changed_lines<'t>(old: &'t str, new: &'t str) -> SortedMap<&'t str, i64> {
+    let mut counts: SortedMap<&str, i64> = SortedMap::new();
+    for (text, sign) in [(old, -1), (new, 1)] {
+        for line in text.lines().map(|line| line.trim_start_matches([' ', '-'])) {
+            *counts.entry(line).or_default() += sign;
+        }
+    }
+    let is_rewritten = |line: &str| ["name:", "namespace:", "image:"].iter().any(|key| line.starts_with(key));
+    counts.into_iter().filter(|(line, count)| *count != 0 && !is_rewritten(line)).collect()
 }

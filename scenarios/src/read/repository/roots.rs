@@ -9,7 +9,7 @@ use super::shape::top_levels;
 use super::units::Unit;
 use super::values_files;
 use sim_kernel::internal::{SortedMap, SortedSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 pub(super) struct Kustomizations {
     pub roots: Vec<Unit>,
@@ -32,16 +32,18 @@ pub(super) fn kustomizations(listing: &Listing) -> Kustomizations {
             users.entry(used).or_default().push(index);
         }
     }
-    // `blue/` and `green/`, where one builds on the other. One that gathers several of its siblings is their owner.
-    let is_overlay_beside = |one: usize, user: usize| {
-        let directory = parent(&all[one].path);
-        has_base[one]
-            && parent(directory) == parent(parent(&all[user].path))
-            && !SHARED_NAMES.iter().any(|name| directory.ends_with(name))
-            && users.get(&all[one].path).is_some_and(|it| it.contains(&user))
+    // An overlay stays one although another builds on it. A kustomization that holds it, or gathers several, owns it.
+    let is_overlay_under = |one: usize, user: usize| {
+        let (directory, its) = (parent(&all[one].path), parent(&all[user].path));
+        let Some(users) = users.get(&all[one].path).filter(|it| it.contains(&user)) else { return false };
+        let is_production = |it: &usize| labels[*it].as_ref().is_some_and(|key| key.contains("prod"));
+        let is_layer = labels[one].is_some() || directory.starts_with(its) || users.iter().any(is_production);
+        has_base[one] && !is_named_as_base(directory) && (parent(directory) == parent(its) || !is_layer)
     };
     let is_variant = |one, user| {
-        is_overlay_beside(one, user) && (0..all.len()).filter(|it| is_overlay_beside(*it, user)).count() == 1
+        let is_in_chain = |it: usize| users[&all[it].path].contains(&one) || users[&all[one].path].contains(&it);
+        is_overlay_under(one, user)
+            && (0..all.len()).all(|it| it == one || !is_overlay_under(it, user) || is_in_chain(it))
     };
     let (mut roots, mut detached) = (Vec::new(), Vec::new());
     for (index, file) in all.iter().enumerate() {
@@ -66,6 +68,12 @@ pub(super) fn kustomizations(listing: &Listing) -> Kustomizations {
         detached.extend(roots.extract_if(.., |unit| is_base(unit)));
     }
     Kustomizations { roots, detached, used: users.into_keys().collect() }
+}
+
+/// Whether the name of a directory, or of the one above it, says that it is only for others to build on.
+pub(super) fn is_named_as_base(directory: &Path) -> bool {
+    SHARED_NAMES.iter().any(|name| directory.ends_with(name))
+        || ["base", "bases", "components"].iter().any(|name| parent(directory).ends_with(name))
 }
 
 /// Returns a release of each chart for each of its values files.
