@@ -1,0 +1,160 @@
+//! The values of input variables.
+
+use super::{Evaluator, Gap, ROOT, Scope};
+use crate::configuration::Variable;
+use crate::sources::{entries_of, parse_variables};
+use crate::syntax::{Block, Expression, Node, Parser};
+use crate::types::{Attribute, Type};
+use crate::unknown::{Outcome, Reason, Stop};
+use crate::value::{SequenceKind, Value};
+use std::path::{Path, PathBuf};
+
+/// The name under which the workspace can be assigned.
+pub const WORKSPACE_VARIABLE: &str = "terraform.workspace";
+/// The name under which the Region can be assigned, for a provider that sets none.
+pub const REGION_VARIABLE: &str = "aws.region";
+
+/// A `-var` or `-var-file` of Terraform.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Assignment {
+    /// A name and the text of its value.
+    Value(String, String),
+    /// A tfvars file that the user has named.
+    File(PathBuf),
+    /// A tfvars file of the repository.
+    FoundFile(PathBuf),
+}
+
+/// Returns whether Terraform reads a tfvars file in the directory of a root module without being told to.
+pub fn is_automatic_variables_file(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let name = name.trim_end_matches(".json");
+    name == "terraform.tfvars" || name.ends_with(".auto.tfvars")
+}
+
+impl Evaluator<'_> {
+    pub(super) fn assign_root_variables(&mut self) {
+        let automatic = entries_of(self.inputs.root).into_iter().filter(|it| is_automatic_variables_file(it));
+        let (first, rest): (Vec<_>, Vec<_>) =
+            automatic.partition(|it| it.ends_with("terraform.tfvars") || it.ends_with("terraform.tfvars.json"));
+        let automatic = Vec::from_iter(first.into_iter().chain(rest).map(Assignment::FoundFile));
+        for assignment in automatic.iter().chain(self.inputs.assignments) {
+            let Err(problem) = self.assign(assignment) else { continue };
+            // The file may set any variable.
+            for name in self.modules[ROOT].configuration.blocks.keys().filter_map(|it| it.strip_prefix("var.")) {
+                self.root_variables.insert(name.to_owned(), problem.clone().into());
+            }
+            let cause = problem.into_unknown();
+            self.result.gaps.push(Gap { address: String::new(), type_names: None, module_source: None, cause });
+        }
+    }
+
+    fn assign(&mut self, assignment: &Assignment) -> Outcome<()> {
+        let (path, read) = match assignment {
+            Assignment::File(path) => (path, self.sources.read_anywhere(path)),
+            Assignment::FoundFile(path) => (path, self.sources.read(path)),
+            Assignment::Value(name, text) => {
+                let value = self.option_value(name, text).unwrap_or_else(Value::from);
+                self.root_variables.insert(name.clone(), value);
+                return Ok(());
+            }
+        };
+        self.result.variable_files.push(path.clone());
+        self.sources.used.insert(path.clone());
+        let (text, start) = read.map_err(|stop| stop.at(self.sources.register(path)))?;
+        for (name, expression) in parse_variables(path, &text, start)?.arguments {
+            let value = self.evaluate(&expression, &Scope::default()).unwrap_or_else(Value::from);
+            self.root_variables.insert(name, value);
+        }
+        Ok(())
+    }
+
+    /// The text of `-var` is an expression only if the variable declares a type that is not primitive.
+    fn option_value(&mut self, name: &str, text: &str) -> Outcome<Value> {
+        let block = self.modules[ROOT].configuration.blocks.get(&format!("var.{name}")).cloned();
+        let constraint = block.as_ref().and_then(|it| it.argument("type")).map(|it| self.constraint(it)).transpose()?;
+        let position = self.sources.register(Path::new(&format!("--var {name}")));
+        let expression = match constraint {
+            None | Some(Type::Text | Type::Number | Type::Bool) => {
+                Expression::new(Node::Literal(text.into()), position)
+            }
+            _ => Parser::new(text.trim(), position).parse_expression()?,
+        };
+        self.evaluate(&expression, &Scope::default())
+    }
+
+    pub(super) fn given_value(&self, name: &str) -> Outcome<Value> {
+        self.root_variables.get(name).cloned().ok_or_else(|| Reason::Variable(name.to_owned()).into())
+    }
+
+    pub(super) fn variable(&mut self, module: usize, block: &Block) -> Outcome<Value> {
+        let (instance, name) = (self.modules[module].clone(), &block.labels[0]);
+        let given = match &instance.call {
+            Some((call, scope)) => call.argument(name).map(|it| self.evaluate(it, scope)).transpose()?,
+            None if self.inputs.hidden_variables.contains(name) => Some(self.given_value(name)?),
+            None => self.given_value(name).ok(),
+        };
+        let is_sensitive = Variable::of(block).is_sensitive;
+        let given = given.filter(|it| !(it.is_null() && block.constant("nullable").is_some_and(|it| it == "false")));
+        let mut value = match (given, block.argument("default"), &instance.call) {
+            (Some(given), ..) => given,
+            (None, Some(default), _) => self.evaluate(default, &Scope::default())?,
+            (None, None, None) if is_sensitive => return Err(Reason::Sensitive(format!("var.{name}")).into()),
+            (None, None, None) => return Err(Reason::Variable(name.clone()).into()),
+            (None, None, Some((call, _))) => {
+                return Err(Stop::error(format!("expected the argument {name}")).at(call.position));
+            }
+        };
+        if let Some(constraint) = block.argument("type") {
+            value = self.constraint(constraint)?.convert(&value).map_err(|stop| match stop {
+                Stop::Error(problem, position) => Stop::Error(format!("var.{name}: {problem}"), position),
+                unknown => unknown,
+            })?;
+        }
+        self.spend(value.size)?;
+        if is_sensitive {
+            self.result.hashes.insert(format!("{}var.{name}", instance.prefix), value.hash());
+            value = value.without_secrets(&format!("var.{name}"));
+        }
+        value.is_input = value.origin.is_some();
+        Ok(value)
+    }
+
+    fn constraint(&mut self, expression: &Expression) -> Outcome<Type> {
+        self.spend(1)?;
+        let invalid = || Stop::error("expected a type, such as string or list(string)").at(expression.position);
+        let (name, argument) = match &expression.node {
+            Node::Call { name, arguments, .. } => (name.clone(), arguments.first()),
+            _ => (expression.constant().ok_or_else(invalid)?, None),
+        };
+        let mut element = || argument.map_or(Ok(Type::Any), |it| self.constraint(it)).map(Box::new);
+        Ok(match (name.as_str(), argument.map(|it| &it.node)) {
+            ("any", _) => Type::Any,
+            ("bool", _) => Type::Bool,
+            ("number", _) => Type::Number,
+            ("string", _) => Type::Text,
+            ("list", _) => Type::Sequence(SequenceKind::List, element()?),
+            ("set", _) => Type::Sequence(SequenceKind::Set, element()?),
+            ("map", _) => Type::Map(element()?),
+            ("optional", _) => *element()?,
+            ("tuple", Some(Node::Tuple(items))) => {
+                Type::Tuple(items.iter().map(|it| self.constraint(it)).collect::<Outcome<_>>()?)
+            }
+            ("object", Some(Node::Object(entries))) => {
+                let mut attributes = Vec::new();
+                for [key, value] in entries {
+                    let default = match &value.node {
+                        Node::Call { name, arguments, .. } if name == "optional" => Some(
+                            arguments.get(1).map_or(Ok(Value::null()), |it| self.evaluate(it, &Scope::default()))?,
+                        ),
+                        _ => None,
+                    };
+                    let name = key.constant().ok_or_else(invalid)?;
+                    attributes.push(Attribute { name, constraint: self.constraint(value)?, default });
+                }
+                Type::Object(attributes)
+            }
+            _ => return Err(invalid()),
+        })
+    }
+}

@@ -1,0 +1,43 @@
+//! Evaluates Terraform and OpenTofu source for ekssim, without providers, credentials or downloads.
+//!
+//! This crate is a part of `scenarios`, and offers nothing to other programs.
+//!
+//! ```text
+//! files ──sources──> syntax ──configuration──> modules ──evaluator──> instances with values
+//! ```
+//!
+//! Evaluation starts from the attributes that the caller asks for. What source cannot tell is an unknown value with its
+//! reason, and so is an invalid expression, which therefore matters only if something needs it.
+//!
+//! | Files | Contents |
+//! | --- | --- |
+//! | `sources`, `syntax` | files inside the repository, parsed by `hcl-edit` |
+//! | `configuration`, `installed` | the blocks of a module; the modules that `terraform get` has installed |
+//! | `value`, `unknown`, `types` | values, and conversions between their types |
+//! | `evaluator` | references, expressions, instances, and what providers would compute |
+//! | `functions` | the built-in functions |
+//!
+//! Sources: the HCL native syntax specification, and OpenTofu's language reference. Numbers have 64 bits instead of
+//! 512, and empty collections and null have no element type. Validation rules and conditions are not checked.
+
+mod configuration;
+mod evaluator;
+mod functions;
+mod installed;
+mod sources;
+mod syntax;
+mod types;
+mod unknown;
+mod value;
+
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::configuration::{Outline, Variable, is_configuration_file};
+    pub use crate::evaluator::{
+        Assignment, Evaluation, Gap, Inputs, Instance, REGION_VARIABLE, STACK_BYTES, WORKSPACE_VARIABLE, evaluate,
+        is_automatic_variables_file,
+    };
+    pub use crate::sources::{Host, Position, Sources};
+    pub use crate::unknown::{MADE_UP, Reason, SECRET, Unknown};
+    pub use crate::value::{Data, Value};
+}
