@@ -11,6 +11,7 @@ mod paths;
 mod short_help;
 mod snapshot;
 mod studies;
+mod terraform_variables;
 
 pub use common::{CommonArgs, Format, MergedShards};
 pub use diff::Diff;

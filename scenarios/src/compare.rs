@@ -111,8 +111,9 @@ impl Comparison {
     pub fn of_plan_with(plan: &Path, shared: &InputFiles<'_>) -> Result<Comparison, InputErrors> {
         let (paths, renderer) = ([plan.to_owned()], Renderer::new(shared.folders.no_render));
         environments::check_stdin(&[&paths, shared.names.paths])?;
-        let common =
-            Repository::read(Arguments { others: &paths, ..shared.arguments() }, &renderer)?.select_as_asked()?;
+        let common = Repository::read(Arguments { others: &paths, ..shared.arguments() }, &renderer)?;
+        common.check_assignments(&[])?;
+        let common = common.select_as_asked()?;
         let mut of_plan = Arguments { paths: &paths, ..shared.arguments() };
         of_plan.options.environment = None;
         let of_plan = Repository::read(of_plan, &renderer)?.select_as_asked()?;
@@ -151,6 +152,7 @@ impl Comparison {
         shared: &Filenames<'_>,
     ) -> Result<Comparison, InputErrors> {
         let [old, new] = &mut inputs;
+        let unjudged_source = old.unjudged_source_change(new);
         let resources = terraform::diff_resources(&mut old.terraform_documents, &mut new.terraform_documents);
         let sides = ComparisonInputs::new(common, inputs, &resources, shared.variables);
         let [before, mut after] = sides.import()?;
@@ -190,6 +192,9 @@ impl Comparison {
             }
             (before, _) => comparison.changes.push(descriptions::whole_cluster_change(&sides, before.is_none())),
         }
+        comparison
+            .unsimulated
+            .extend(unjudged_source.map(|it| unsimulated_changes::unsimulated_change("Terraform source", &it)));
         Ok(comparison)
     }
 

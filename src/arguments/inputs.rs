@@ -1,5 +1,6 @@
 //! The options that select the scenario, the input files and the settings.
 
+use super::terraform_variables::TerraformVariables;
 use super::{help, parse_percent};
 use clap::{Args, ValueHint};
 use scenarios::environment::Variables;
@@ -159,8 +160,8 @@ impl ScenarioAdditions {
 /// The user's input files.
 #[derive(Args, Clone, Debug, Default)]
 pub struct InputFiles {
-    /// A file or directory with your cluster or workloads. It takes manifests, output of kubectl, helm, the AWS CLI or
-    /// terraform show -json, an eksctl file, metrics, traces, a scenario, or - for standard input.
+    /// A file or directory with your cluster or workloads. It takes manifests, output of kubectl, helm or the AWS CLI,
+    /// Terraform source, plans or states, an eksctl file, metrics, traces, a scenario, or - for standard input.
     /// Subdirectories need -R (repeatable)
     #[arg(long = "filename", short = 'f', value_name = "FILE|DIR|-", value_hint = ValueHint::AnyPath)]
     #[arg(help_heading = help::INPUT)]
@@ -191,6 +192,10 @@ pub struct InputFiles {
     #[arg(help_heading = help::INPUT)]
     pub no_render: bool,
 
+    /// `--var` and `--var-file`.
+    #[command(flatten)]
+    pub terraform_variables: TerraformVariables,
+
     /// How many of the first `filenames` a suggested command names without `-f`. They imply `recursive`.
     #[arg(skip)]
     pub positional_count: usize,
@@ -217,6 +222,7 @@ impl InputFiles {
             environment: self.environment.as_deref(),
             excluded: &self.excluded,
             no_render: self.no_render,
+            assignments: &self.terraform_variables.0,
             command: &super::environment::COMMAND_WITHOUT_NAME,
         };
         scenarios::internal::InputFiles { names, namespace: self.namespace.as_deref(), folders }

@@ -12,7 +12,7 @@ use ekssim::studies::{FitCheck, Source};
 use reports::fit::Fit;
 use reports::{RunWarning, Style, harmless, network_line};
 use scenarios::internal::ReplicaSafety;
-use scenarios::internal::{AccountEntry, Fate, SKIPPED_FILE_PLACE};
+use scenarios::internal::{AccountEntry, Fate, SKIPPED_FILE_PLACE, TERRAFORM_SOURCE_FIELD};
 use scenarios::{Filenames, Finding, Imported, Request, findings};
 use serde_json::json;
 use sim_eks::Model;
@@ -93,8 +93,11 @@ pub fn check(arguments: &Check) -> Result<Completion, Failure> {
         CheckFormat::Text => format_text(&checked, arguments.verbose),
         CheckFormat::Json => to_json(&checked),
     })?;
-    // A skipped file, such as a scenario, does not fail the check, unless it has input.
-    let is_strict = |note: &Note| note.kind == NoteKind::Warning && note.place != SKIPPED_FILE_PLACE;
+    // A skipped file, such as a scenario, does not fail the check, unless it has input. Nor does Terraform source
+    // that cannot be evaluated.
+    let is_strict = |note: &Note| {
+        note.kind == NoteKind::Warning && note.place != SKIPPED_FILE_PLACE && note.field != TERRAFORM_SOURCE_FIELD
+    };
     let has_warnings = checked.notes.iter().any(is_strict);
     // With `--strict`, a warning gives the same exit code as a missed objective, so a CI pipeline needs only one check.
     Ok(if arguments.strict && has_warnings { Completion::ObjectiveMissed } else { Completion::Success })

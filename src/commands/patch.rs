@@ -172,7 +172,10 @@ impl<'a> PatchWriter<'a> {
             }
         }
         filenames.extend(patches.files.iter().any(|(name, _)| name == COPY).then(|| PathBuf::from("-")));
-        inputs.input_files = InputFiles { filenames, namespace: inputs.input_files.namespace, ..InputFiles::default() };
+        let InputFiles { namespace, mut terraform_variables, .. } = inputs.input_files;
+        let chosen = imported.map_or(&[][..], Imported::variable_files).iter().cloned();
+        terraform_variables.0.splice(..0, chosen.map(scenarios::internal::TerraformAssignment::File));
+        inputs.input_files = InputFiles { filenames, namespace, terraform_variables, ..InputFiles::default() };
         let sets = || changes.iter().flat_map(|(_, sets)| sets.iter());
         let path = |set: &str| set.split('=').next().unwrap_or_default().trim().to_owned();
         inputs.sets.retain(|existing| sets().all(|set| path(set) != path(existing)));

@@ -206,6 +206,8 @@ pub(super) fn format_command(subcommand: &[&str], inputs: &Inputs) -> String {
     words.extend(environment.as_deref());
     words.extend(inputs.input_files.excluded.iter().flat_map(|pattern| ["--exclude", pattern]));
     words.extend(inputs.input_files.no_render.then_some("--no-render"));
+    let variables = inputs.input_files.terraform_variables.to_args();
+    words.extend(variables.iter().map(String::as_str));
     if let Some(cluster) = &cluster {
         words.extend(["--cluster", cluster]);
     }

@@ -175,7 +175,7 @@ fn skipped_file_is_reported_without_failing_the_command() {
         ("cluster.toml", "cluster = \"other.yaml\"\n", "it defines a cluster"),
         ("question.toml", "duration = \"1m\"\n", "a scenario is for ekssim run"),
         ("top.txt", "Mon 09:15:00\nNAME CPU(cores) MEMORY(bytes)\nerror\n", "more than the output of kubectl top"),
-        ("main.tf", "resource \"aws_eks_cluster\" \"a\" {}\n", "terraform show -json"),
+        ("main.tf", "resource \"aws_eks_node_group\" \"a\" {}\n", "no Terraform root module with a cluster"),
     ] {
         let (code, out, err) = manifest_dir(&[(name, text)]).run("check --strict -f in");
         let words = out.split_whitespace().collect::<Vec<_>>().join(" ");

@@ -5,6 +5,7 @@ mod environments;
 mod files;
 #[cfg(unix)]
 mod rendering;
+mod terraform;
 
 use crate::support::{TestDir, capture_output};
 use serde_json::Value;

@@ -791,7 +791,26 @@ def edit_that_an_overlay_overrides_is_not_met(folder: Folder) -> None:
         expect(result["verdict"] == expected, f"not {expected}: {result['answer']}")
 
 
+def terraform_example_releases_its_chart_with_its_values(folder: Folder) -> None:
+    shutil.copytree(Path(__file__).resolve().parents[2] / "examples/terraform", folder.repository, dirs_exist_ok=True)
+    expect_verdict(folder, "met")
+    for value, verdict, cause in [
+        ("single_nat_gateway = true", "missed", "change.auto.tfvars:1"),
+        ("endpoint_private_access = false", "open", "public_access_cidrs"),
+    ]:
+        shutil.copytree(folder.repository, folder.work / "changed", dirs_exist_ok=True)
+        folder.write({"changed/infra/change.auto.tfvars": value})
+        result = folder.result("diff", "repo", "changed", "--scenario", "zone-outage", "--replications", "6")
+        expect(result["verdict"] == verdict and cause in json.dumps(result), f"{value}: {result['answer']}")
+    release = folder.repository / "infra/web.tf"
+    text = release.read_text()
+    for count, verdict in [("1", "missed"), ("var.count_of_web", "open")]:
+        release.write_text(text.replace("= 3", f"= {count}") + 'variable "count_of_web" {}\n')
+        expect_verdict(folder, verdict)
+
+
 TESTS = [
+    terraform_example_releases_its_chart_with_its_values,
     edit_that_an_overlay_overrides_is_not_met,
     chart_gives_the_result_of_helm_template,
     overlay_gives_the_result_of_kubectl_kustomize,

@@ -9,7 +9,7 @@ use crate::results::summary::count_with_noun;
 use crate::results::{Sentence, StudyResult, VerdictStatus};
 use serde::Deserialize;
 use sim_eks::Plan;
-use sim_eks::internal::NoteTopic;
+use sim_eks::internal::{DiagnosticKind, NoteTopic};
 use sim_eks::objects::Severity;
 
 /// The key of the scope in `result.json`.
@@ -54,13 +54,20 @@ impl Scope {
             Gap::Unrendered { name, .. } => Some(name),
             _ => None,
         });
+        // Unread source is why the cluster, and maybe its releases, are missing.
+        let kinds = [DiagnosticKind::UnknownSetting, DiagnosticKind::UnreadCluster];
+        let of_source =
+            kinds.iter().find_map(|kind| self.defects.iter().find(|it| it.is(Severity::Open) && it.is_of(*kind)));
+        if of_source.is_some() {
+            return of_source.map(defects::statement);
+        }
         Some(match self.missing.first()? {
             Gap::FaultWithoutEffect { text } | Gap::UndeliveredLoad { text } => capitalized(text),
             Gap::NoWorkloads => {
                 "Your files have no application, so none was judged. Add its manifests, or use ekssim snapshot".to_owned()
             }
             Gap::NoCluster => {
-                "Your files have no cluster, so only the workloads were judged. Add its eksctl file or Terraform state, or \
+                "Your files have no cluster, so only the workloads were judged. Add its eksctl file or Terraform files, or \
                  use ekssim snapshot"
                     .to_owned()
             }

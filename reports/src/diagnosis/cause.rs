@@ -74,6 +74,8 @@ pub enum Trait {
     DependsOnMaximum,
     /// It lies in the workload's own settings, although most causes of its area lie in the cluster's.
     HoldsInAnyCluster,
+    /// Wrong nodes or a wrong network cannot give rise to it, so it counts while some of their settings are unknown.
+    IndependentOfNodes,
     /// It remains however many zones have nodes.
     RemainsWithMoreZones,
     /// It is always in a service's configuration, but takes the service down only in some runs.

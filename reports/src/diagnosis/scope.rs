@@ -11,7 +11,7 @@ use crate::results::short_answer::format_names;
 use crate::results::summary::count_with_noun;
 use serde::{Deserialize, Serialize};
 use sim_eks::Plan;
-use sim_eks::internal::NoteTopic;
+use sim_eks::internal::{DiagnosticKind, NoteTopic};
 use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_eks::record::LimitStatus;
 use sim_eks::spec::Spec;
@@ -118,7 +118,7 @@ impl Scope {
 
     /// Returns the gap of the model that may explain a miss.
     pub fn doubt(&self) -> Option<&Defect> {
-        self.defects.iter().find(|defect| defect.kind == DefectKind::ModelGap && defect.is(Severity::Open))
+        self.defects.iter().find(|defect| defect.is_gap() && defect.is(Severity::Open))
     }
 
     /// Returns the verdict on the whole question, given the verdict on what was judged.
@@ -165,13 +165,16 @@ pub fn rate_gap(plan: &Plan, objects: &sim_eks::objects::Objects) -> Option<Defe
 
 /// Keeps a gap of the model from overruling a miss that it does not explain.
 pub fn only_name_if_gap(defect: &mut Defect) {
-    if defect.kind == DefectKind::ModelGap {
+    if defect.is_gap() {
         defect.severity = Severity::Named;
     }
 }
 
 /// Returns whether a gap of the model may explain harm to `service` that has `cause`.
 pub fn may_explain(gap: &Defect, service: &str, cause: Cause) -> bool {
+    if gap.is_of(DiagnosticKind::UnknownSetting) {
+        return !cause.has(Trait::IndependentOfNodes) && !cause.is_observed();
+    }
     // A pod without an address is not Ready, so it uses up what a budget or a rollout allows.
     let is_blocked =
         gap.reason == Cause::IpAddresses.name() && matches!(cause, Cause::DisruptionBudget | Cause::RolloutStrategy);
@@ -179,7 +182,7 @@ pub fn may_explain(gap: &Defect, service: &str, cause: Cause) -> bool {
 }
 
 fn has_outage_beyond_gaps(report: &Report) -> bool {
-    let gaps = || report.objects().defects.iter().filter(|defect| defect.kind == DefectKind::ModelGap);
+    let gaps = || report.objects().defects.iter().filter(|defect| defect.is_gap());
     let parts = || report.diagnoses.iter().flat_map(|it| &it.parts).filter(|part| !part.is_ordinary);
     let is_explained = |service: &String| {
         let mut causes =

@@ -151,6 +151,9 @@ fn describe_resource_changes(topic: &EditTopic, resources: &[ResourceChange]) ->
                 [first, second] => plural(format!("{first} and {second}")),
                 _ => plural(short_list(&addresses, 2, ListStyle::Commas)),
             });
+            if let Some((sentence, line)) = sentences.last_mut().zip(run[0].source_line.as_ref()) {
+                sentence.text += &format!(" ({line})");
+            }
         }
     }
     sentences
@@ -188,9 +191,12 @@ fn compose_sentence(subject: &str, phrases: Vec<Phrase>, resources: &[ResourceCh
     }
     let values =
         phrases.into_iter().filter_map(|phrase| if let Phrase::ValueChange(text) = phrase { Some(text) } else { None });
-    let is_replaced = resources.iter().any(|it| it.address == subject && it.action.is_replacement() && it.is_from_plan);
+    let is_replaced =
+        resources.iter().any(|it| it.address == subject && it.action.is_replacement() && it.has_known_order);
+    let line = resources.iter().find(|it| it.address == subject).and_then(|it| it.source_line.as_ref());
+    let line = line.map_or_else(String::new, |it| format!(" ({it})"));
     let text = format!(
-        "{subject}{}: {}",
+        "{subject}{}: {}{line}",
         if is_replaced { " is replaced" } else { "" },
         short_list(values, LISTED_VALUES_MAX, ListStyle::Commas)
     );

@@ -32,11 +32,13 @@ impl EnvironmentComparisons {
             [after, before].map(|it| Vec::from_iter(it.iter().filter(|it| it.is_dir()).cloned())),
         );
         let common = Repository::read(Arguments { others: &both, ..shared.arguments() }, &renderer)?;
-        let side = |paths, others| Arguments { paths, others, is_recursive: true, ..shared.arguments() };
+        let side =
+            |paths, others| Arguments { paths, others, is_recursive: true, is_compared: true, ..shared.arguments() };
         let sides = [
             Repository::read(side(before, &directories[0]), &renderer)?,
             Repository::read(side(after, &directories[1]), &renderer)?,
         ];
+        common.check_assignments(&sides)?;
         let (names, untouched) = touched_environments(&common, &sides, shared.folders.environment)?;
         let (mut touched, mut parsed_common) = (Vec::new(), None);
         for name in names {

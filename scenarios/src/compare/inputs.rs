@@ -2,6 +2,7 @@
 //! be used for both the old and the new cluster.
 
 use crate::load::import::input_files::InputFiles;
+use crate::load::import::source_roots::SourceRoots;
 use crate::read::files::{InputItem, STDIN_NAME};
 use crate::read::repository::Selection;
 use crate::read::terraform::PlanOrState;
@@ -25,6 +26,9 @@ pub(super) struct ParsedFiles {
     /// eksctl files, scenarios and all other input.
     pub other_items: Vec<(u32, InputItem)>,
     pub diagnostics: Diagnostics,
+    pub source_roots: SourceRoots,
+    /// Whether `terraform_documents` has the root modules of `source_roots`.
+    pub uses_source: bool,
 }
 
 impl ParsedFiles {
@@ -40,12 +44,57 @@ impl ParsedFiles {
                 .map_err(|it| errors.extend(it.0))
                 .unwrap_or_default()
         };
-        let sides = sides.map(read);
+        let mut sides = sides.map(read);
         if !errors.is_empty() {
             return Err(InputErrors::new(errors));
         }
         self.exclude_files(sides.iter().flat_map(|side| &side.files));
+        self.add_source_documents(&mut sides);
         Ok((self, sides))
+    }
+
+    /// Uses the Terraform source of all sides or of none, because a side without it would seem to delete the cluster.
+    fn add_source_documents(&mut self, sides: &mut [ParsedFiles]) {
+        let is_outranked = sides.iter().chain([&*self]).any(|it| it.source_roots.is_outranked);
+        let has_source = |side: &ParsedFiles| side.source_roots.roots.iter().any(|(_, root)| root.is_of_cluster());
+        // Made-up IDs cannot be compared with those of a state.
+        let outranks_sides =
+            self.source_roots.is_outranked || is_outranked && sides.iter().any(|it| !it.terraform_documents.is_empty());
+        let mut all = Vec::new();
+        for side in sides.iter_mut() {
+            side.source_roots.is_outranked |= outranks_sides;
+            all.push(side.source_roots.documents(&mut side.diagnostics.folder));
+        }
+        if sides
+            .iter()
+            .zip(&all)
+            .all(|(side, documents)| !has_source(side) || side.source_roots.is_outranked || !documents.is_empty())
+        {
+            for (side, documents) in sides.iter_mut().zip(all).filter(|(_, documents)| !documents.is_empty()) {
+                side.uses_source = true;
+                side.terraform_documents.extend(documents);
+                side.diagnostics.folder.add_chosen("only a plan shows replacements and drift");
+            }
+        } else {
+            sides.iter_mut().for_each(|side| side.diagnostics.folder.add_chosen("the clusters are not compared"));
+        }
+        self.source_roots.is_outranked = is_outranked || sides.iter().any(has_source);
+        self.terraform_documents.extend(self.source_roots.documents(&mut self.diagnostics.folder));
+    }
+
+    /// Returns why a change of the Terraform source from this side to `after` is not judged in full, if so.
+    pub fn unjudged_source_change(&self, after: &ParsedFiles) -> Option<String> {
+        if self.source_roots.digests() == after.source_roots.digests() {
+            return None;
+        }
+        match after.source_roots.gaps().chain(self.source_roots.gaps()).next() {
+            _ if after.source_roots.is_outranked => {
+                Some("changed, but other input describes the cluster. Compare its plan".to_owned())
+            }
+            Some(gap) => Some(format!("changed, and {}", gap.text)),
+            None if self.uses_source || after.uses_source => None,
+            None => Some("changed, and no cluster could be read from it. Compare its plan".to_owned()),
+        }
     }
 
     pub fn read(selection: Selection, options: &InputFiles<'_>, offset: u32) -> Result<ParsedFiles, InputErrors> {
@@ -56,7 +105,8 @@ impl ParsedFiles {
             InputItem::Terraform(document) => documents.push((file + offset, *document)),
             other => others.push((file + offset, other)),
         };
-        input.files = options.read(selection, diagnostics, &mut take)?;
+        (input.files, input.source_roots) = options.read(selection, diagnostics, &mut take)?;
+        input.source_roots.roots.iter_mut().for_each(|(file, _)| *file += offset);
         let Diagnostics {
             applied_defaults,
             warnings,
@@ -94,6 +144,7 @@ impl ParsedFiles {
             self.terraform_documents.iter().map(|(file, document)| Some((*file, document.prior_state_document()?)));
         let has_other_items = self.other_items.iter().any(|(_, item)| !matches!(item, InputItem::OptionalSettings(_)));
         let found = match before.collect::<Option<Vec<_>>>() {
+            None if self.uses_source => "source",
             None => "a state",
             Some(documents) if documents.is_empty() || !self.objects.is_empty() || has_other_items => "other input",
             Some(documents) => {

@@ -283,7 +283,7 @@ impl Context<'_> {
     }
 
     fn cluster_replacement_transition(&self) -> Option<Transition> {
-        let change = self.sides.cluster_deletion_or_replacement().filter(|change| change.is_from_plan)?;
+        let change = self.sides.cluster_deletion_or_replacement().filter(|change| change.has_known_order)?;
         let cause = format!("{} {}", change.address, change.verb());
         let faults =
             ["node.never_joins", "node.terminate"].map(|kind| format!(r#"kind = "{kind}", share = "100%", at = "2m""#));

@@ -13,6 +13,7 @@ pub(crate) mod experiment;
 pub(crate) mod input_files;
 mod model_gaps;
 mod optional_settings;
+pub(crate) mod source_roots;
 mod summary;
 pub(crate) mod toml_writer;
 
@@ -237,6 +238,7 @@ impl Importer {
         addresses
             .rendered_files
             .extend(self.diagnostics.folder.rendered_files.iter().map(|(file, it)| (*file, it.name.clone())));
+        addresses.variable_files.clone_from(&self.diagnostics.folder.variable_files);
         optional_settings::check_syntax(&self.scenario_files, &files)?;
         self.releases.warn_of_unrendered(&files, &mut self.diagnostics);
         self.statuses.report(self.workloads.time_of_dump(), &mut self.diagnostics);
@@ -395,7 +397,7 @@ fn merge_scenario_files(
 
 /// Converts invalid values into input errors, up to [`ERRORS_MAX`].
 fn invalid_value_errors(invalid: Vec<Message>, files: &[PathBuf], addresses: &TerraformAddresses) -> InputErrors {
-    let error = |Message { line, subject, text }| match addresses.get(line) {
+    let error = |Message { line, subject, text }| match addresses.describe(line, "") {
         Some(address) => error_at(files, Line { number: 0, ..line }, &format!("{address}: {subject}"), text),
         None if addresses.rendered_files.contains_key(&line.file) => {
             error_at(files, line, &subject, text).in_rendered_output()

@@ -94,7 +94,7 @@ fn read_with_stdin(
 ) -> Result<Vec<PathBuf>, InputErrors> {
     let (mut bytes, mut count, mut errors) = (0, 0, Vec::new());
     let mut traces = TraceFiles::default();
-    for (file, input) in (1..).zip(inputs) {
+    for (file, input) in (1..).zip(inputs).filter(|(_, input)| input.source_root.is_none()) {
         let earlier_errors = errors.len();
         let mut objects = ObjectSink::new(file, &input.path, count, diagnostics, on_item);
         if let Err(error) = read_input(input, stdin, &mut bytes, &mut objects, &mut traces) {
@@ -194,7 +194,7 @@ fn read_input(
     }
     let text =
         source::decode_file_bytes(&head).map_err(|line| InputError::new(&input.path, line, "", NOT_UTF8_MESSAGE))?;
-    match is_terraform(input, &text)? {
+    match input.rendered.is_none() && is_terraform(input, &text)? {
         true => read_terraform(input, text.as_bytes(), objects),
         false => read_text(&input.path, text, objects),
     }

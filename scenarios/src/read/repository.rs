@@ -9,6 +9,7 @@
 //! | `folder`, `walk`, `listing` | the walk, with `--exclude` and `.ekssimignore` |
 //! | `file_role`, `shape`, `settings_files` | whether a file is input |
 //! | `units`, `roots`, `claims`, `values_files`, `gitops`, `contents` | what is deployed, with which values |
+//! | `terraform_roots`, `tfvars_files` | the Terraform root modules, with which variables |
 //! | `render` | Helm and Kustomize, and the guards against a stranger's repository |
 //! | `labels`, `environments`, `conflicts` | which units run together |
 //! | `selection`, `unread` | the input of one environment, and what it leaves out |
@@ -29,11 +30,14 @@ mod roots;
 mod selection;
 mod settings_files;
 mod shape;
+mod terraform_roots;
+mod tfvars_files;
 mod units;
 mod unread;
 mod values_files;
 mod walk;
 
+use crate::read::terraform::TerraformAssignment;
 use crate::text::problem::{INVENTORY_FIELD, InputError, InputErrors};
 use crate::text::source::describe_io_error;
 use environments::{Environment, Environments};
@@ -45,6 +49,7 @@ pub(crate) use selection::Selection;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::CompactSort;
 use std::path::{Path, PathBuf};
+use terraform_roots::TerraformRoots;
 use units::Unit;
 pub(crate) use walk::{Found, walk};
 
@@ -57,6 +62,8 @@ pub struct FolderOptions<'a> {
     pub excluded: &'a [String],
     /// Whether Helm and kubectl must not be run.
     pub no_render: bool,
+    /// `--var` and `--var-file`.
+    pub assignments: &'a [TerraformAssignment],
     /// The command to which a list of environments adds `--env`.
     pub command: &'a str,
 }
@@ -64,7 +71,7 @@ pub struct FolderOptions<'a> {
 /// Returns whether a directory has an environment of this name, as far as that shows without rendering.
 pub fn has_environment(directory: &Path, name: &str) -> bool {
     let (paths, options) = (&[directory.to_owned()], FolderOptions::default());
-    let arguments = Arguments { paths, is_recursive: true, namespace: None, options, others: &[] };
+    let arguments = Arguments { paths, is_recursive: true, namespace: None, options, others: &[], is_compared: false };
     Repository::read(arguments, &Renderer::new(true)).is_ok_and(|it| it.has_environment(name))
 }
 
@@ -77,6 +84,8 @@ pub(crate) struct Arguments<'a> {
     pub options: FolderOptions<'a>,
     /// The directories of other sides, which may lie inside these.
     pub others: &'a [PathBuf],
+    /// Whether this is the side before or after a change.
+    pub is_compared: bool,
 }
 
 /// All that the arguments of one side hold.
@@ -87,6 +96,7 @@ pub(crate) struct Repository<'a> {
     /// The files with objects that nothing deploys as they are.
     orphans: Vec<Unit>,
     environments: Environments,
+    terraform: TerraformRoots,
 }
 
 impl<'a> Repository<'a> {
@@ -99,14 +109,22 @@ impl<'a> Repository<'a> {
             let folder = folder.map_err(|error| InputError::new(path, 0, "", describe_io_error(&error)))?;
             listing.add(folder, arguments.options.excluded, &others)?;
         }
-        let Some(units::Units { units, orphans }) = units::find(&listing, renderer, arguments.namespace) else {
+        let mut terraform = terraform_roots::find(&listing, &arguments)?;
+        let roots = std::mem::take(&mut terraform.units);
+        let Some(units::Units { units, orphans }) = units::find(&listing, roots, renderer, arguments.namespace) else {
             let problem = format!(
                 "has more than {} sources to render; name a subdirectory, or add --exclude",
                 units::SOURCES_MAX
             );
             return Err(InputError::new(&listing.folders[0].given, 0, "", problem).into());
         };
-        Ok(Repository { arguments, environments: Environments::of(&units), listing, units, orphans })
+        Ok(Repository { arguments, environments: Environments::of(&units), listing, units, orphans, terraform })
+    }
+
+    /// Checks each `--var` against the Terraform variables of this side and of `others`.
+    pub fn check_assignments(&self, others: &[Repository<'_>]) -> Result<(), InputError> {
+        let variables = Vec::from_iter(others.iter().chain([self]).flat_map(|it| it.terraform.variables.clone()));
+        terraform_roots::check_assignments(self.arguments.options.assignments, &variables)
     }
 
     /// Returns the names of the environments, production first. The only environment may have none.
@@ -191,6 +209,9 @@ impl<'a> Repository<'a> {
 
     /// Returns the path of a unit in its directory, with the values of a chart.
     fn describe(&self, unit: &Unit) -> String {
+        if let Some(root) = unit.source_root() {
+            return root.description.clone();
+        }
         let folder = self.folder_of(unit);
         let units::Origin::Rendered(source, _) = &unit.origin else { return folder.name(&unit.file) };
         let mut directory = folder.name(source.directory());

@@ -1,7 +1,8 @@
-//! Translates Terraform and OpenTofu plans and states into the AWS CLI responses and Kubernetes objects that the other
+//! Translates Terraform and OpenTofu plans, states and source into the AWS CLI responses and Kubernetes objects that the other
 //! importers read.
 //!
 //! 1. [`parser`] streams a file into resources, and [`references`] resolves the IDs that are unknown until apply.
+//!    [`source`] gives the same resources from `.tf` files.
 //! 2. [`inventory`] joins the resources of all root modules by ID.
 //! 3. [`clusters`], [`node_groups`], [`network`] and the other translators convert resources into objects.
 //! 4. [`observed_objects`] indexes the objects in the other input files, which override the translated objects.
@@ -37,6 +38,7 @@ mod resource_references;
 mod resources;
 mod routes;
 mod security_groups;
+mod source;
 mod unsupported_formats;
 mod user_data;
 
@@ -57,6 +59,8 @@ pub(crate) use parser::{PlanOrState, read};
 pub(crate) use prior_state::Action;
 use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::SortedMap;
+pub use source::TerraformAssignment;
+pub(crate) use source::{ChartValues, LocalChart, RootRequest, SourceGap, SourceRoot, suggests_secret, with_sources};
 pub(crate) use unsupported_formats::{BINARY_PLAN_ERROR, SOURCE_CODE_ERROR, is_source_file, unsupported_format_error};
 
 /// The Terraform files read so far, and an index of the objects in the other input files.

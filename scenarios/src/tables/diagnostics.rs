@@ -74,6 +74,8 @@ pub(crate) struct FolderNotes {
     pub resolved_releases: SortedSet<(String, String)>,
     /// The source of each rendered file, by file number.
     pub rendered_files: Vec<(u32, Arc<RenderedSource>)>,
+    /// The tfvars files of the environment, besides those that Terraform reads by itself.
+    pub variable_files: Vec<std::path::PathBuf>,
 }
 
 /// A chart, kustomization or helmfile that was not rendered, or only in part.
@@ -93,7 +95,12 @@ impl FolderNotes {
         self.diagnostics.iter().filter(|it| it.kind == DiagnosticKind::UnreadFile)
     }
 
+    pub fn add_chosen(&mut self, phrase: &str) {
+        self.chosen = Some(self.chosen.take().map_or_else(|| phrase.to_owned(), |it| format!("{it}; {phrase}")));
+    }
+
     pub fn merge(&mut self, others: FolderNotes) {
+        self.variable_files.extend(others.variable_files);
         self.diagnostics.extend(others.diagnostics);
         self.chosen = match (self.chosen.take(), others.chosen) {
             (Some(shared), Some(own)) => Some(format!("{own}; in -f: {shared}")),

@@ -78,8 +78,8 @@ impl Errors {
 
     /// Adds an error. `line` is 0 for an error about the whole file, and `field` may be empty.
     pub fn add(&mut self, line: impl Into<Line>, field: impl Into<String>, problem: impl Into<String>) {
-        let line = line.into();
-        let (number, problem) = match self.addresses.get(line) {
+        let (line, field): (Line, String) = (line.into(), field.into());
+        let (number, problem) = match self.addresses.describe(line, field.rsplit('.').next().unwrap_or_default()) {
             Some(address) => (0, format!("{} (in {address})", problem.into())),
             None => (line.number as usize, problem.into()),
         };

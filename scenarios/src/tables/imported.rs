@@ -3,7 +3,7 @@
 use crate::tables::account::AccountEntry;
 use crate::tables::object_references::References;
 use crate::tables::resource_ids::ResourceIds;
-use crate::tables::terraform_addresses::TerraformAddresses;
+use crate::tables::terraform_addresses::{TerraformAddresses, attributes_of_key};
 use crate::tables::tree::{Item, Line};
 use crate::text::problem::{InputError, InputErrors};
 use sim_eks::internal::{Diagnostic, Memo};
@@ -113,13 +113,28 @@ impl Imported {
 
     /// Returns the file and address of the Terraform resource that defines a node group, if any.
     pub fn resource_of_group(&self, group: &str) -> Option<String> {
+        self.terraform_place_of_group(group, "")
+    }
+
+    /// Returns the tfvars files that the chosen environment gave to its Terraform source.
+    #[doc(hidden)]
+    pub fn variable_files(&self) -> &[PathBuf] {
+        &self.addresses.variable_files
+    }
+
+    /// Like [`Self::resource_of_group`]. For source, returns the line that sets a key of the group.
+    #[doc(hidden)]
+    pub fn terraform_place_of_group(&self, group: &str, key: &str) -> Option<String> {
         let groups = self.tables.get("cluster")?.list("node_groups")?;
-        self.terraform_resource_at(groups.iter().find(|table| table.text("name") == Some(group))?.get("min")?.line)
+        self.terraform_resource_at(groups.iter().find(|table| table.text("name") == Some(group))?.get("min")?.line, key)
     }
 
     /// Returns the file and address of the Terraform resource at `line`. The importer gives each Terraform resource a
-    /// synthetic line number. Returns `None` if `line` is not such a number.
-    pub(crate) fn terraform_resource_at(&self, line: Line) -> Option<String> {
+    /// synthetic line number. Returns `None` if `line` is not such a number. For source, returns the line that sets `key`.
+    pub(crate) fn terraform_resource_at(&self, line: Line, key: &str) -> Option<String> {
+        if let Some(lines) = self.addresses.source_lines.get(&line) {
+            return Some(lines.full_place_of(attributes_of_key(key)));
+        }
         let address = self.addresses.get(line)?;
         Some(format!("{}: {address}", self.files.get((line.file as usize).checked_sub(1)?)?.display()))
     }

@@ -65,7 +65,11 @@ pub fn place_of_pool_key(request: &Request<'_>, extras: Extras<'_>, pool: &str, 
 /// Returns the file and line that choose the NAT gateways, if one of the user's files does.
 pub fn place_of_nat_gateways(request: &Request<'_>, extras: Extras<'_>) -> Option<String> {
     let Some(file) = extras.imported.and_then(|imported| imported.eksctl_source()) else {
-        return place_of_entry(request, extras, &|tables| tables.get("network")?.entry("nat"));
+        let of_source = extras.imported.and_then(|imported| {
+            let gateway = imported.tables().get("network")?.list("nat_gateways")?.first()?;
+            Some(imported.addresses().source_lines.get(&gateway.line)?.full_place_of(&[]))
+        });
+        return of_source.or_else(|| place_of_entry(request, extras, &|tables| tables.get("network")?.entry("nat")));
     };
     let line_in = |root: &Node| Some(root.get("vpc")?.node.get("nat")?.node.get("gateway")?.line);
     let line = parse_documents(&file.path, &file.text).ok()?.roots.iter().find_map(line_in)?;
@@ -100,6 +104,9 @@ fn place_of_entry(
 ) -> Option<String> {
     let line_in = |tables: &Item| find(tables).map(|entry| entry.line).filter(|line| line.number > 0);
     if let Some((imported, line)) = extras.imported.and_then(|imported| Some((imported, line_in(imported.tables())?))) {
+        if let Some(place) = imported.terraform_resource_at(line, &find(imported.tables())?.key) {
+            return Some(place);
+        }
         let file = imported.files().get((line.file as usize).checked_sub(1)?)?;
         return Some(imported.addresses().format_position(&file.display().to_string(), line));
     }

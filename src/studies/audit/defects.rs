@@ -12,9 +12,10 @@ use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
 use reports::internal::causes::{Role, Trait};
 use reports::internal::{assumed_maximum, may_explain, only_name_if_gap};
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::internal::{DiagnosticKind, ListStyle, short_list};
 use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_eks::spec::Spec;
+use sim_kernel::internal::SortedSet;
 
 /// The causes that explain why pods are not Ready, and that have findings of their own.
 const CAUSES_OF_RESTARTS: [Cause; 4] = [Cause::CrashLoop, Cause::OomKill, Cause::StartupMargin, Cause::LivenessProbe];
@@ -22,10 +23,12 @@ const CAUSES_OF_RESTARTS: [Cause; 4] = [Cause::CrashLoop, Cause::OomKill, Cause:
 /// Adds the defects of the surveyed cluster and their findings. `original` is the survey of the user's own cluster, if
 /// this one is of a changed version.
 pub(super) fn add_findings(survey: &mut Survey, original: Option<&Survey>) {
+    let has_unknown_setting =
+        survey.cluster.model.objects.defects.iter().any(|it| it.is_gap() && it.is_of_diagnostic());
     for mut defect in [survey.cluster.model.objects.defects.clone(), thin_margins(survey)].concat() {
         let is_upgrade = defect.kind == DefectKind::BlockedUpgrade;
         // The version of a stand-in is assumed.
-        if is_upgrade && !survey.cluster.is_stand_in {
+        if is_upgrade && !survey.cluster.is_stand_in && !has_unknown_setting {
             defect.severity = Severity::Missed;
         }
         // If the model cannot place the pods either, its finding has a cause that a change can remove.
@@ -38,6 +41,11 @@ pub(super) fn add_findings(survey: &mut Survey, original: Option<&Survey>) {
             for findings in [&mut survey.findings, &mut survey.dropped] {
                 findings.retain(|it| !may_explain(&defect, &it.impact.root, it.impact.cause.id.kind));
             }
+            survey.defects.push(defect);
+            continue;
+        }
+        if defect.is_gap() {
+            doubt_findings(&mut defect, &mut survey.findings);
             survey.defects.push(defect);
             continue;
         }
@@ -73,6 +81,25 @@ pub(super) fn add_findings(survey: &mut Survey, original: Option<&Survey>) {
     }
 }
 
+/// Keeps the findings that an unknown setting of the cluster may explain from deciding, and names them in its text.
+fn doubt_findings(gap: &mut Defect, findings: &mut [Finding]) {
+    // Only Pending pods use up what a budget or a rollout allows.
+    let has_capacity = findings.iter().all(|it| it.impact.cause.id.kind.holds_in_any_cluster());
+    let mut doubted = SortedSet::new();
+    for finding in findings {
+        let cause = finding.impact.cause.id.kind;
+        let is_own = has_capacity && matches!(cause, Cause::DisruptionBudget | Cause::RolloutStrategy);
+        if !is_own && may_explain(gap, "", cause) {
+            doubted.extend(finding.decides().then(|| cause.name()));
+            finding.counts = false;
+        }
+    }
+    if !doubted.is_empty() {
+        gap.text +=
+            &format!(". With assumed values, the cluster misses for {}", short_list(doubted, 2, ListStyle::And));
+    }
+}
+
 /// Returns the thin margins of the cluster's limits, apart from those whose harm the runs have shown, or that a gap of the
 /// model may explain.
 fn thin_margins(survey: &Survey) -> Vec<Defect> {
@@ -82,7 +109,7 @@ fn thin_margins(survey: &Survey) -> Vec<Defect> {
     let mut defects = Vec::new();
     for ThinMargin { mut defect, cause } in usage.iter().filter_map(|usage| ThinMargin::of(usage, model)) {
         let mut findings = survey.findings.iter().filter(|it| it.decides() || it.accepted.is_some());
-        let mut gaps = model.objects.defects.iter().filter(|it| it.kind == DefectKind::ModelGap);
+        let mut gaps = model.objects.defects.iter().filter(|it| it.is_gap());
         if !findings.any(|it| it.impact.cause.id.kind == cause) && !gaps.any(|gap| may_explain(gap, "", cause)) {
             defect.accepted =
                 model.objects.service_limits.as_ref().and_then(|it| it.accepted.get(&defect.name()).cloned());

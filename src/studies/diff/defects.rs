@@ -46,7 +46,10 @@ pub(super) fn of_change(comparison: &Comparison, source: Source<'_>) -> Vec<Defe
     for defect in &mut defects {
         if insights.contains(defect) {
             defect.severity = Severity::Missed;
-        } else if is_old(defect) && !defect.is_of(DiagnosticKind::UnreadFile) {
+        } else if is_old(defect)
+            && !defect.is_of(DiagnosticKind::UnreadFile)
+            && !defect.is_of(DiagnosticKind::UnknownSetting)
+        {
             (defect.severity, defect.text) = (Severity::Named, format!("{}, as before the change", defect.text));
         }
         if comparison.other_accepted_names().contains(&defect.name()) {

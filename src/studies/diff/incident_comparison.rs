@@ -151,14 +151,15 @@ impl Diff<'_> {
             let accept = |it: &mut ComparedMetric| self.name_and_accept(incident, it.metric.subject(), &mut it.line);
             let accepted_names: Vec<String> = compared.iter_mut().flat_map(accept).collect();
             let doubt = doubt_regressions_of_assumed_replicas(&mut compared, &sides[1], &cluster);
+            let rests_on_unknown = doubt_regressions_of_unknown_settings(&mut compared, &sides[1]);
             if is_routine {
                 excuse_disruption_within_limits(&mut compared);
             }
             let worst = compared.iter().map(|each| each.line.finding).min();
             let is_decided = match count < analyses[0] {
                 true => can_end_early(&compared, count, passes_after, self.limits.threshold),
-                // More runs cannot tell the replica count.
-                false => doubt.is_some() || worst != Some(MetricFinding::Inconclusive),
+                // More runs cannot tell a replica count or a setting.
+                false => doubt.is_some() || rests_on_unknown || worst != Some(MetricFinding::Inconclusive),
             };
             if is_decided || counts.peek().is_none() {
                 break (count, sides, compared, accepted_names, doubt);
@@ -369,4 +370,15 @@ fn doubt_regressions_of_assumed_replicas(
         }
     }
     (!names.is_empty()).then(|| reports::internal::assumed_replicas_warning(&Vec::from_iter(names)))
+}
+
+/// Makes each regression inconclusive that an unknown setting of the cluster may explain. Returns whether there is one.
+fn doubt_regressions_of_unknown_settings(compared: &mut [ComparedMetric], after: &RunsByZone) -> bool {
+    let mut has_doubt = false;
+    for each in compared.iter_mut().filter(|each| each.line.finding == MetricFinding::Worse) {
+        if after.losses(&each.metric, usize::MAX).worst_zone.may_rest_on_unknown_setting(&each.metric) {
+            (each.line.finding, has_doubt) = (MetricFinding::Inconclusive, true);
+        }
+    }
+    has_doubt
 }

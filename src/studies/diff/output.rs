@@ -16,6 +16,7 @@ use serde_json::{Value, json};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
 use sim_kernel::internal::CompactSort;
+use sim_study::VerdictStatus;
 use std::collections::BTreeMap;
 
 /// The maximum number of causes, metrics or incidents that a sentence lists.
@@ -40,7 +41,12 @@ impl Diff<'_> {
             row.warnings.iter().map(|warning| warning.clone().in_configuration(&incident.title))
         });
         let answer = self.build_answer(&result, rows);
-        let result = result.with_answer(answer).with_defects(&self.defects);
+        let mut defects = self.defects.clone();
+        // The regressions that an unknown setting may explain are already inconclusive.
+        if result.verdict == Some(VerdictStatus::Missed) {
+            defects.iter_mut().filter(|it| it.is_of_diagnostic()).for_each(reports::internal::only_name_if_gap);
+        }
+        let result = result.with_answer(answer).with_defects(&defects);
         let result = result.with_run_warnings(&warnings.collect::<Vec<RunWarning>>());
         // The model's warnings are about assumptions that apply both before and after the change. Such assumptions
         // affect only simulated results, so omit the warnings if nothing was simulated.

@@ -102,6 +102,26 @@ impl ZoneRuns {
         }
     }
 
+    /// Returns whether a setting of the cluster that is not known may explain the value of a metric.
+    pub fn may_rest_on_unknown_setting(&self, metric: &Metric) -> bool {
+        let Some(gap) = self.model.objects.defects.iter().find(|it| it.is_gap() && it.is_of_diagnostic()) else {
+            return false;
+        };
+        let value_source = match &metric.value_source {
+            ValueSource::PerWorkload(Impairment::BlocksDrains, _) => return false,
+            ValueSource::PerWorkload(Impairment::Downtime | Impairment::OverLimit, name) => {
+                let root = self.outcomes.result_of(name).and_then(|service| service.root.clone());
+                ValueSource::PerWorkload(Impairment::TimeWithoutPods, root.unwrap_or(name.clone()))
+            }
+            other => other.clone(),
+        };
+        let diagnosis = self.diagnosis(&Metric { value_source, ..metric.clone() });
+        diagnosis
+            .as_ref()
+            .and_then(Diagnosis::main_cause)
+            .is_none_or(|it| reports::internal::may_explain(gap, "", it.cause))
+    }
+
     /// Describes the diagnosed cause whose impact on a metric has grown most since the `earlier` runs.
     fn describe_growing_cause(&self, metric: &Metric, earlier: Option<&ZoneRuns>) -> Option<String> {
         let (current, earlier) = (self.diagnosis(metric)?, earlier.and_then(|earlier| earlier.diagnosis(metric)));

@@ -91,9 +91,9 @@ impl Source<'_> {
         if differ { settings_to_pin_example_pods(before) } else { Vec::new() }
     }
 
-    /// Returns the file and address of the Terraform resource that defines a node group, if there is one.
-    pub(crate) fn terraform_resource_of_group(&self, group: &str) -> Option<String> {
-        self.extras.imported.filter(|_| self.cluster.is_none())?.resource_of_group(group)
+    /// Returns where Terraform sets a key of a node group, if it defines that group.
+    pub(crate) fn terraform_place_of_group(&self, group: &str, key: &str) -> Option<String> {
+        self.extras.imported.filter(|_| self.cluster.is_none())?.terraform_place_of_group(group, key)
     }
 
     /// Returns the assumed values that `model` relies on. `model` must have been loaded from `scenario` with the

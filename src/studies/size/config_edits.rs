@@ -41,20 +41,22 @@ pub(super) struct ResizePlan {
     pub other_edits: ConfigEdits,
 }
 
+type PlacesByKey = Vec<(&'static str, String)>;
+
 /// The node groups as the user's files define them, with the file and line of each size setting.
 pub(super) struct NodeGroupDefinitions {
     model: Arc<Model>,
-    /// For each group, the lines of the user's files that set its size, and the location of its Terraform resource if
-    /// it has one.
-    source_locations: Vec<(Vec<SourceValue>, Option<String>)>,
+    /// For each group, the lines of the user's files that set its size, and where Terraform sets each key.
+    source_locations: Vec<(Vec<SourceValue>, PlacesByKey)>,
 }
 
 impl NodeGroupDefinitions {
     pub fn new(model: Arc<Model>, source: &Source<'_>, scenario: &str) -> NodeGroupDefinitions {
         let locate = |group: &NodeGroup| {
+            let in_terraform = |key| Some((key, source.terraform_place_of_group(declared_name(group), key)?));
             (
                 source.size_of_group(scenario, declared_name(group)),
-                source.terraform_resource_of_group(declared_name(group)),
+                ["desired", "min", "max", "instance_type"].into_iter().filter_map(in_terraform).collect(),
             )
         };
         let positions = model.cluster.node_groups.iter().map(locate).collect();
@@ -66,9 +68,9 @@ impl NodeGroupDefinitions {
     pub fn edits_for(&self, resize: &ResizePlan, running_nodes: impl Fn(usize) -> u32) -> ConfigEdits {
         let mut changes = ConfigEdits::default();
         for size in &resize.groups {
-            let (source_values, resource) = &self.source_locations[size.group_index];
+            let (source_values, in_terraform) = &self.source_locations[size.group_index];
             let desired = size.nodes.max(running_nodes(size.group_index));
-            changes.extend(&ConfigEdits::resize_group(&self.model, size, desired, source_values, resource.as_deref()));
+            changes.extend(&ConfigEdits::resize_group(&self.model, size, desired, source_values, in_terraform));
         }
         changes.extend(&resize.other_edits);
         changes
@@ -89,13 +91,13 @@ impl ConfigEdits {
     }
 
     /// Returns the changes that resize a node group, lowering its minimum or raising its maximum as needed. `source_values`
-    /// has the lines of the user's files that set the group's size, and `resource` is its location in a Terraform file.
+    /// has the lines of the user's files that set the group's size, and `in_terraform` the place of each key.
     fn resize_group(
         model: &Model,
         size: &GroupSize,
         desired: u32,
         source_values: &[SourceValue],
-        resource: Option<&str>,
+        in_terraform: &[(&str, String)],
     ) -> ConfigEdits {
         let group = &model.cluster.node_groups[size.group_index];
         let is_autoscaled = is_autoscaled(model, group);
@@ -119,7 +121,7 @@ impl ConfigEdits {
             if *key == "desired" && is_autoscaled && desired > group.desired && min <= group.desired {
                 continue;
             }
-            if let Some(resource) = resource {
+            if let Some((_, resource)) = in_terraform.iter().find(|(name, _)| name == key) {
                 changes.display_lines.push(format!("{resource}: {} {old} → {new}", terraform_attribute(group, key)));
                 continue;
             }

@@ -50,7 +50,7 @@ causes! {
         fix: "Run 2 replicas in different zones, if the software can run twice. If it cannot, raise its limit or \
             accept the weakness.",
         remedies: &[SecondReplica, SecondReplicaOnFargate, ThreeVoters, Standby],
-        traits: &[NeedsReplicas, HarmsOnlySomeRuns, DependsOnReplicas],
+        traits: &[IndependentOfNodes, NeedsReplicas, HarmsOnlySomeRuns, DependsOnReplicas],
         fields: &["replicas"],
         obstacle: "A StatefulSet, a database or a pod with a volume must replicate its data before it can run a second \
             replica",
@@ -260,13 +260,14 @@ causes! {
         fix: "Add a startup probe that covers the slowest start, or raise the probe's timeout and failure threshold.",
         remedies: &[StartupProbe, LongerStartupProbe, TolerantLivenessProbe, PatientProbe],
         fields: &["livenessProbe"],
+        traits: &[IndependentOfNodes],
     }
     MemoryLimit("memory-limit", Resources, Root) {
         meaning: "A container reaches its memory limit, and is OOM-killed.",
         fix: "Raise the limit above the container's peak usage.",
         remedies: &[HigherMemoryLimit],
         label: "OOM-killed at its limit",
-        traits: &[HoldsInAnyCluster],
+        traits: &[IndependentOfNodes, HoldsInAnyCluster],
         fields: &["limits"],
     }
     MemoryRequest("memory-request", Resources, Root) {
@@ -361,7 +362,7 @@ causes! {
         fix: "Add a preStop sleep that outlasts deregistration, and a grace period that covers it.",
         remedies: &[PreStop, GracefulShutdown, DrainedIpTargets],
         label: "preStop too short",
-        traits: &[FixedByDraining],
+        traits: &[IndependentOfNodes, FixedByDraining],
         fields: &["preStop"],
         former: &[(Outage, Cause::TargetRegistration)],
     }
@@ -369,7 +370,7 @@ causes! {
         meaning: "A rollout stops old pods before the load balancer uses the new ones.",
         fix: "Enable the AWS Load Balancer Controller's pod readiness gate for the namespace. It needs IP targets.",
         remedies: &[ReadinessGate],
-        traits: &[FixedByDraining, DependsOnReplicas],
+        traits: &[IndependentOfNodes, FixedByDraining, DependsOnReplicas],
         former: &[(Outage, Cause::TargetRegistration)],
     }
     ReadinessProbe("readiness-probe", Replacement, Symptom) {
@@ -414,7 +415,7 @@ causes! {
         meaning: "The load balancer closes open connections when its deregistration delay ends.",
         fix: "Raise the delay above the longest request. AWS's default is 300 s.",
         remedies: &[LongerDeregistrationDelay],
-        traits: &[FixedByDraining],
+        traits: &[IndependentOfNodes, FixedByDraining],
     }
     LoadBalancerCapacity("load-balancer-capacity", Network, Root) {
         meaning: "Traffic grows faster than the load balancer scales.",
@@ -572,6 +573,7 @@ causes! {
         meaning: "CoreDNS is scaled to zero replicas, so cluster DNS does not respond.",
         fix: "Run at least 2 replicas.",
         remedies: &[],
+        traits: &[IndependentOfNodes],
     }
     TargetRegistration("target-registration", Rollouts, ReplacementStage) {
         meaning: "A new pod is Ready, but gets no requests until the load balancer has registered it and found it \
@@ -586,7 +588,7 @@ causes! {
         fix: "Run it as a Deployment or StatefulSet.",
         remedies: &[],
         label: "pod without a controller",
-        traits: &[RemainsWithMoreZones],
+        traits: &[IndependentOfNodes, RemainsWithMoreZones],
         former: &[(Outage, Cause::SingleReplica), (Outage, Cause::ReplicasInOneZone),
             (Outage, Cause::ReplicasOnOneNode)],
     }
@@ -603,6 +605,7 @@ causes! {
         fix: "Enable Patroni's `failsafe_mode`.",
         remedies: &[FailsafeMode],
         label: "lock in the Kubernetes API",
+        traits: &[IndependentOfNodes],
     }
     LoadBalancerZones("load-balancer-zones", Network, Root) {
         meaning: "The load balancer has subnets or targets in only some zones, and those have failed or have no pod.",
@@ -669,6 +672,7 @@ causes! {
         fix: "Add a readiness probe.",
         remedies: &[ProbeForStartup],
         fields: &["readinessProbe"],
+        traits: &[IndependentOfNodes],
     }
     ToleratesCordon("tolerates-cordon", Rollouts, Root) {
         meaning: "Pods tolerate every taint, so they can return to the node that an update drains, until it fails. That \
@@ -753,7 +757,7 @@ causes! {
         fix: "Keep more copies than a write needs, and place them in different zones with the store's rack or zone \
             awareness.",
         remedies: &[],
-        traits: &[FixedByAnyOwnEdit],
+        traits: &[IndependentOfNodes, FixedByAnyOwnEdit],
         former: &[(Outage, Cause::Quorum)],
         by_hand: "{} needs more copies than a write waits for, and must keep them in different zones",
         fields: &["replicas", "topologySpreadConstraints", "podAntiAffinity"],
@@ -762,13 +766,13 @@ causes! {
         meaning: "One pod is always the primary, and no replica takes over from it.",
         fix: "Use an operator or Sentinel that fails over, or a managed database. More replicas alone do not help.",
         remedies: &[],
-        traits: &[FixedByAnyOwnEdit],
+        traits: &[IndependentOfNodes, FixedByAnyOwnEdit],
     }
     SlowFailover("slow-failover", Stores, Root) {
         meaning: "A replica takes over from the primary, but later than the service's limit allows.",
         fix: "Shorten the store's failure detection. Check that `failover_time` matches your setup.",
         remedies: &[],
-        traits: &[FixedByAnyOwnEdit],
+        traits: &[IndependentOfNodes, FixedByAnyOwnEdit],
     }
     FailoverTrigger("failover-trigger", Stores, Root) {
         meaning: "A primary that is cut off from its clients still reaches the Kubernetes API, so its operator starts \
@@ -776,12 +780,14 @@ causes! {
         fix: "Plan a manual failover for such a partition, or accept the weakness. More replicas do not help.",
         remedies: &[],
         by_hand: "no setting changes that, so alert on failed writes to {} and promote a replica by hand",
+        traits: &[IndependentOfNodes],
     }
     EphemeralData("ephemeral-data", Stores, Root) {
         meaning: "A database or broker keeps its only copy of the data in its pod, so every replacement starts empty. \
             This does not decide an audit.",
         fix: "Give it a persistent volume, or accept the weakness if the data need not last.",
         remedies: &[],
+        traits: &[IndependentOfNodes],
     }
     Unavailable("unavailable", Rest, Unexplained) {
         meaning: "The service goes down, and no single setting explains it.",

@@ -56,7 +56,7 @@ fn node_group_changes<'a>(context: &'a Context<'_>) -> Vec<NodeGroupChange<'a>> 
                 old,
                 new,
                 action: change.action,
-                is_from_terraform_plan: change.is_from_plan,
+                is_from_terraform_plan: change.has_known_order,
                 address: Some(&change.address),
             }
         };

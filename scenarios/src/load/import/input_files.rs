@@ -1,5 +1,6 @@
 //! Reads the user's files with options that the released [`Filenames`] cannot have.
 
+use super::source_roots::{SourceRoots, gap_of_workload};
 use super::{Filenames, Importer};
 use crate::known::library::Architecture;
 use crate::read::definitions::Definitions;
@@ -9,6 +10,7 @@ use crate::read::repository::{Arguments, FolderOptions, Renderer, Repository, Se
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::imported::Imported;
 use crate::tables::manifests::Manifests;
+use crate::tables::tree::Line;
 use crate::text::problem::InputErrors;
 use crate::text::yaml::{Entry, Node, Value};
 use std::path::PathBuf;
@@ -53,8 +55,7 @@ impl InputFiles<'_> {
     /// Returns every unreadable file and invalid value.
     pub fn import_into(&self, architecture: &Architecture) -> Result<Imported, InputErrors> {
         let (mut importer, mut diagnostics) = (Importer::default(), Diagnostics::default());
-        let mut files =
-            self.read(self.select()?, &mut diagnostics, &mut |file, item| importer.import_item(file, item))?;
+        let mut files = self.read_into(&mut importer, self.select()?, &mut diagnostics)?;
         files.push(PathBuf::from(format!("{}.toml", architecture.name)));
         importer.import_item(files.len() as u32, InputItem::Scenario(architecture.text.to_owned()));
         importer.diagnostics.merge(diagnostics);
@@ -64,7 +65,7 @@ impl InputFiles<'_> {
     fn import_with(&self, mut diagnostics: Diagnostics) -> Result<(Imported, Manifests), InputErrors> {
         let (mut importer, mut selection) = (Importer::default(), self.select()?);
         let unread_error = selection.unread_error.take();
-        let files = self.read(selection, &mut diagnostics, &mut |file, item| importer.import_item(file, item))?;
+        let files = self.read_into(&mut importer, selection, &mut diagnostics)?;
         let manifests = Manifests::new(diagnostics.manifests.take().unwrap_or_default());
         importer.diagnostics.merge(diagnostics);
         let mut imported = importer.finish(files, self.names.variables)?;
@@ -76,30 +77,60 @@ impl InputFiles<'_> {
 
     pub(crate) fn arguments(&self) -> Arguments<'_> {
         let Filenames { paths, recursive, .. } = self.names;
-        Arguments { paths, is_recursive: recursive, namespace: self.namespace, options: self.folders, others: &[] }
+        Arguments {
+            paths,
+            is_recursive: recursive,
+            namespace: self.namespace,
+            options: self.folders,
+            others: &[],
+            is_compared: false,
+        }
     }
 
     fn select(&self) -> Result<Selection, InputErrors> {
-        Repository::read(self.arguments(), &Renderer::new(self.folders.no_render))?.select_as_asked()
+        let repository = Repository::read(self.arguments(), &Renderer::new(self.folders.no_render))?;
+        repository.check_assignments(&[])?;
+        repository.select_as_asked()
     }
 
-    /// Like [`files::read`], with these options.
+    fn read_into(
+        &self,
+        importer: &mut Importer,
+        selection: Selection,
+        diagnostics: &mut Diagnostics,
+    ) -> Result<Vec<PathBuf>, InputErrors> {
+        let (files, roots) = self.read(selection, diagnostics, &mut |file, item| importer.import_item(file, item))?;
+        let documents = roots.documents(&mut diagnostics.folder);
+        if let Some(place) = self.names.paths.first().filter(|_| documents.is_empty()) {
+            roots.check_has_other_input(place, &diagnostics.folder)?;
+        }
+        documents.into_iter().for_each(|(file, document)| importer.terraform.add_document(file, document));
+        Ok(files)
+    }
+
+    /// Like [`files::read`], with these options. Terraform source is returned, because other input may outrank it.
     pub(crate) fn read(
         &self,
         Selection { inputs, notes, .. }: Selection,
         diagnostics: &mut Diagnostics,
         on_item: &mut dyn FnMut(u32, InputItem),
-    ) -> Result<Vec<PathBuf>, InputErrors> {
+    ) -> Result<(Vec<PathBuf>, SourceRoots), InputErrors> {
+        let mut roots = SourceRoots::default();
+        roots.roots.extend((1..).zip(&inputs).filter_map(|(file, input)| Some((file, input.source_root.clone()?))));
         let namespace_of = |file: u32| inputs[file as usize - 1].namespace.as_deref().or(self.namespace);
-        let mut definitions = Definitions::default();
+        let (mut definitions, mut gaps) = (Definitions::default(), Vec::new());
         diagnostics.folder = notes;
         let files = files::read(&inputs, diagnostics, &mut |file, mut item| {
             if let InputItem::Object(object) = &mut item {
                 definitions.record(file, object, namespace_of(file));
                 namespace_of(file).into_iter().for_each(|namespace| set_default_namespace(object, namespace));
+                let unknown = inputs[file as usize - 1].unknown_values.as_ref();
+                gaps.extend(unknown.and_then(|it| gap_of_workload(object, it)).map(|gap| (file, gap)));
             }
+            roots.record(&item);
             on_item(file, item);
         })?;
+        gaps.into_iter().for_each(|(file, gap)| diagnostics.add_defect(Line { file, number: 0 }, gap));
         definitions.report(&Vec::from_iter(inputs.iter().map(|input| input.argument)), &files, diagnostics);
         for manifest in diagnostics.manifests.iter_mut().flatten() {
             let (file, object) = (manifest.line.file, &mut manifest.object);
@@ -110,7 +141,7 @@ impl InputFiles<'_> {
             }
             manifest.rendered_from = inputs[file as usize - 1].rendered.as_ref().map(|(_, source)| source.clone());
         }
-        Ok(files)
+        Ok((files, roots))
     }
 }
 

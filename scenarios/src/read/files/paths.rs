@@ -1,5 +1,6 @@
 //! One input: a file, standard input, or the output of Helm or Kustomize.
 
+use crate::read::terraform::SourceRoot;
 use crate::tables::manifests::RenderedSource;
 use std::fs::File;
 use std::io::{self, Cursor, Read};
@@ -23,6 +24,10 @@ pub(crate) struct InputFile {
     pub namespace: Option<String>,
     /// The manifests that take the place of the file's text.
     pub rendered: Option<(Arc<str>, Arc<RenderedSource>)>,
+    /// The Terraform root module that the file stands for.
+    pub source_root: Option<Arc<SourceRoot>>,
+    /// The values that Terraform gives to a chart and that are not known, so that its own were rendered.
+    pub unknown_values: Option<String>,
     is_stdin: bool,
 }
 
@@ -45,6 +50,9 @@ impl InputFile {
 
     /// Returns what two inputs share if they need to be read only once.
     pub fn identity(&self) -> (PathBuf, Option<Arc<str>>, Option<String>) {
+        if let Some(root) = &self.source_root {
+            return (root.directory.clone(), None, Some(root.digest.to_string()));
+        }
         let path =
             if self.is_stdin { "-".into() } else { self.path.canonicalize().unwrap_or_else(|_| self.path.clone()) };
         let text = self.rendered.as_ref().map(|(text, _)| Arc::clone(text));

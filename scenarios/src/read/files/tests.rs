@@ -22,7 +22,8 @@ fn read_paths(
     let paths: Vec<PathBuf> = names.iter().map(in_folder).collect();
     let (mut items, mut diagnostics) = (Vec::new(), Diagnostics::default());
     let options = FolderOptions { no_render: true, ..FolderOptions::default() };
-    let arguments = Arguments { paths: &paths, is_recursive: recursive, namespace: None, options, others: &[] };
+    let arguments =
+        Arguments { paths: &paths, is_recursive: recursive, namespace: None, options, others: &[], is_compared: false };
     let selection = Repository::read(arguments, &Renderer::new(true)).and_then(|it| it.select_as_asked());
     let read = selection.and_then(|it| {
         read_with_stdin(&mut stdin.as_bytes(), &it.inputs, &mut diagnostics, &mut |_, item| items.push(item))
@@ -155,7 +156,7 @@ fn unsupported_input_gets_an_error_with_advice() {
             "-------------------------------------\n|   DescribeCluster   |\n",
             "a:1: found the AWS CLI's table output",
         ),
-        ("main.tf", "resource \"aws_eks_cluster\" \"a\" {\n}\n", "main.tf: expected a Terraform plan or state in JSON"),
+        ("main.tf", "resource \"aws_s3_bucket\" \"a\" {\n}\n", "main.tf: expected a Terraform plan or state in JSON"),
         ("a.json", "{\"version\": 4, \"terraform_version\": \"1.9.0\"}", "a.json: expected a plan or a state"),
         ("a", "", "a: expected manifests in YAML or JSON, found an empty file"),
         ("a", " \n\n", "a: expected manifests in YAML or JSON, found an empty file"),

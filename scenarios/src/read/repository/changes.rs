@@ -45,10 +45,13 @@ impl Repository<'_> {
         }
         let files = || self.listing.files.iter().chain(self.listing.closed_files.iter().map(|it| &it.file));
         let has_charts = self.listing.with_role(&Role::Chart).next().is_some();
-        let has_terraform = files().any(|it| it.role == Role::TerraformSource { defines_cluster: true });
+        let has_terraform = self.units.iter().any(|it| it.source_root().is_some())
+            || files().any(|it| it.role == Role::TerraformSource { defines_cluster: true });
         let reason = |file: &File| match &file.role {
             Role::IgnoreFile => Some("and what it excludes is not compared"),
-            Role::TerraformSource { .. } if has_terraform => Some("and Terraform source is not read. Compare its plan"),
+            Role::TerraformSource { .. } if has_terraform => {
+                Some("and no root module with a cluster uses it. Compare its plan")
+            }
             Role::OtherYaml if has_charts && has_keys_of_a_chart(&self.listing, file) => {
                 Some("and no chart was rendered with it")
             }
@@ -76,7 +79,7 @@ impl Repository<'_> {
         let file = normalized(&folder.root.join(path));
         let own = renderer.render(&Source::Kustomization(Kustomization::of(parent(&file))), folder).text?;
         let users = self.deployed_units().filter_map(Unit::rendered).filter(|it| it.files.contains(&file));
-        Some([own.to_string(), users.filter_map(|it| it.text.as_deref()).collect()])
+        Some([own.to_string(), Vec::from_iter(users.filter_map(|it| it.text.as_deref())).join("---\n")])
     }
 
     /// Returns the kustomizations with an edit that all their users override. No file shows whether one of them is
@@ -95,7 +98,7 @@ impl Repository<'_> {
                 && let [Some(old), Some(new)] = [self, after].map(|side| side.outputs_with(&name, renderer))
             {
                 let [own, shown] = [0, 1].map(|at| changed_lines(&old[at], &new[at]));
-                if own.iter().any(|(line, count)| shown.get(line).is_none_or(|it| it / count < 1)) {
+                if own.iter().any(|(line, count)| shown.get(line).is_none_or(|it| it < count)) {
                     overridden.push(name);
                 }
             }
@@ -120,7 +123,10 @@ impl Repository<'_> {
         }
         // What nothing includes any more looks like a new root, which would hide its removal.
         let roots = |side: &Repository<'_>| -> SortedSet<Name> {
-            side.deployed_units().filter(|it| it.parent.is_none()).map(|it| side.name_of(it.folder, &it.file)).collect()
+            side.deployed_units()
+                .filter(|it| it.parent.is_none() && it.source_root().is_none())
+                .map(|it| side.name_of(it.folder, &it.file))
+                .collect()
         };
         let used = SortedSet::from_iter(
             self.deployed_units().flat_map(|unit| unit.files().into_iter().map(|path| self.name_of(unit.folder, path))),
@@ -135,14 +141,22 @@ impl Repository<'_> {
     }
 }
 
-/// Returns how many times each line is added, or removed if negative. Overlays rewrite names and image tags as a rule.
-fn changed_lines<'t>(old: &'t str, new: &'t str) -> SortedMap<&'t str, i64> {
-    let mut counts: SortedMap<&str, i64> = SortedMap::new();
+/// Returns how many times each line is added to an object, or removed. Overlays rewrite names and image tags as a rule.
+fn changed_lines<'t>(old: &'t str, new: &'t str) -> SortedMap<(&'t str, bool), i64> {
+    let mut by_object: SortedMap<_, i64> = SortedMap::new();
     for (text, sign) in [(old, -1), (new, 1)] {
-        for line in text.lines().map(|line| line.trim_start_matches([' ', '-'])) {
-            *counts.entry(line).or_default() += sign;
+        for document in text.split("\n---\n") {
+            let object = ["kind:", "  name:"].map(|key| document.lines().find(|line| line.starts_with(key)));
+            for line in document.lines().map(|line| line.trim_start_matches([' ', '-'])) {
+                *by_object.entry((object, line)).or_default() += sign;
+            }
         }
     }
-    let is_rewritten = |line: &str| ["name:", "namespace:", "image:"].iter().any(|key| line.starts_with(key));
-    counts.into_iter().filter(|(line, count)| *count != 0 && !is_rewritten(line)).collect()
+    let mut counts: SortedMap<_, i64> = SortedMap::new();
+    for ((_, line), count) in by_object {
+        if count != 0 && !["name:", "namespace:", "image:"].iter().any(|key| line.starts_with(key)) {
+            *counts.entry((line, count > 0)).or_default() += count.abs();
+        }
+    }
+    counts
 }

@@ -24,13 +24,18 @@ impl Claims {
             self.users.entry(file.clone()).or_default().push(Label::of_path(&child.steps));
         }
         self.sources.extend(match (&child.origin, child.chart()) {
-            (_, Some(chart)) => chart.values_files().last().cloned(),
+            (_, Some(chart)) => {
+                chart.values_files().last().or(Some(&child.file).filter(|_| !chart.values.is_empty())).cloned()
+            }
             (Origin::Rendered(source, _), _) => kustomization_file(source.directory()),
-            (Origin::File(_), _) => None,
+            _ => None,
         });
     }
 
     pub fn includes(&self, root: &Unit) -> bool {
+        if root.source_root().is_some() {
+            return false;
+        }
         let label = Label::of_path(&root.steps).filter(|_| root.rendered().is_some()).map(|label| label.key);
         let releases = root.chart().and_then(|chart| self.users.get(&chart.directory.join(CHART_FILE)));
         if let Some(releases) = releases.filter(|_| root.is_fallback) {

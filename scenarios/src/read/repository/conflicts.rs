@@ -1,6 +1,8 @@
 //! Splits an environment in which an object has several definitions, and names the alternatives by their paths.
 
-use super::environments::{DEFAULT, ENVIRONMENTS_MAX, Environment, Members, joined, share_a_chart, with_parents_only};
+use super::environments::{
+    DEFAULT, ENVIRONMENTS_MAX, Environment, Members, joined, share_a_template, with_parents_only,
+};
 use super::folder::parent;
 use super::labels::{Step, StepKind, is_named, words};
 use super::units::Unit;
@@ -18,7 +20,10 @@ fn conflicts(units: &[Unit], members: &Members) -> SortedSet<[usize; 2]> {
         }
         if unit.is_fallback {
             pairs.extend(
-                members.iter().filter(|it| **it != index && share_a_chart(unit, &units[**it])).map(|it| [index, *it]),
+                members
+                    .iter()
+                    .filter(|it| **it != index && share_a_template(unit, &units[**it]))
+                    .map(|it| [index, *it]),
             );
         }
     }
@@ -57,6 +62,9 @@ pub(super) fn split(units: &[Unit], environment: &Environment) -> Vec<Environmen
         let is_taken = by_name.get(&name).is_some_and(|paths| paths.iter().any(|it| others.contains(it)));
         by_name.entry(if is_taken { path[depth].name.clone() } else { name }).or_default().push(path);
     }
+    // Every way to deploy the workloads runs on the only cluster.
+    let is_cluster = |index: &&usize| units[**index].source_root().is_some_and(|root| root.is_of_cluster());
+    let clusters = Vec::from_iter(environment.members.iter().filter(is_cluster));
     let mut parts = Vec::new();
     for (name, paths) in by_name.iter() {
         let removed: SortedSet<&[Step]> =
@@ -72,7 +80,10 @@ pub(super) fn split(units: &[Unit], environment: &Environment) -> Vec<Environmen
                 !unit.contents.may_have_workloads()
                     && unit.steps.iter().any(|step| others.iter().any(|it| is_named(step, it)))
             };
-            paths.contains(&path) || !removed.contains(path) && !is_of_rival()
+            clusters == [index]
+                || unit.is_unused_source
+                || paths.contains(&path)
+                || !removed.contains(path) && !is_of_rival()
         };
         let members = with_parents_only(units, environment.members.iter().copied().filter(is_kept).collect());
         parts.push(Environment { name: joined(&environment.name, name), members });

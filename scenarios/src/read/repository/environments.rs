@@ -5,7 +5,7 @@
 
 use super::conflicts::split;
 use super::file_role::Role;
-use super::labels::{Label, StepKind, is_sample, label_all};
+use super::labels::{Label, StepKind, is_fixture, is_sample, label_all};
 use super::units::{Origin, Unit};
 use crate::read::definitions::Identity;
 use sim_kernel::Digest;
@@ -47,7 +47,8 @@ impl Environments {
             Environments { all: Vec::new(), labels, together: Vec::new(), deployed: without_samples(units) };
         found.remove_unused_values(units);
         let mut distinct: Vec<Label> = Vec::new();
-        for label in found.deployed.iter().filter_map(|index| found.labels[*index].as_ref()) {
+        let naming = found.deployed.iter().filter(|it| !units[**it].is_unused_source);
+        for label in naming.filter_map(|index| found.labels[*index].as_ref()) {
             if distinct.iter().all(|it| it.key != label.key) {
                 distinct.push(label.clone());
             }
@@ -69,7 +70,7 @@ impl Environments {
         let releases =
             Vec::from_iter((0..units.len()).filter(|it| units[*it].parent.is_some() && units[*it].chart().is_some()));
         let is_released = |index: usize| {
-            releases.iter().any(|it| key(*it) == key(index) && share_a_chart(&units[*it], &units[index]))
+            releases.iter().any(|it| key(*it) == key(index) && share_a_template(&units[*it], &units[index]))
         };
         self.deployed.retain(|index| units[*index].parent.is_some() || key(*index).is_none() || !is_released(*index));
     }
@@ -89,7 +90,9 @@ impl Environments {
             }
         }
         let limits = labeled.iter().filter(|(unit, _)| matches!(unit.origin, Origin::File(Role::Limits)));
+        let has_defaults = |unit: &Unit| units.iter().any(|it| it.is_fallback && share_a_template(unit, it));
         has_conflict
+            || labeled.iter().any(|(unit, _)| unit.source_root().is_some() && has_defaults(unit))
             || labeled.iter().any(|(unit, _)| unit.rendered().is_some() || unit.parent.is_some())
             || limits
                 .into_iter()
@@ -116,7 +119,7 @@ impl Environments {
         }
         // A chart's own values may be those of production.
         let has_production = |unit: &Unit| {
-            let mut others = self.deployed.iter().filter(|it| share_a_chart(unit, &units[**it]));
+            let mut others = self.deployed.iter().filter(|it| share_a_template(unit, &units[**it]));
             others.any(|it| self.labels[*it].as_ref().is_some_and(Label::is_production))
         };
         let is_lost = |index: &usize| self.labels[*index].is_none() && all.iter().all(|it| !it.members.contains(index));
@@ -138,10 +141,10 @@ impl Environments {
                 members.insert(index);
             }
         }
-        let labeled = Vec::from_iter(members.iter().map(|it| &units[*it]).filter(|it| it.chart().is_some()));
+        let labeled = Vec::from_iter(members.iter().map(|it| &units[*it]).filter(|it| it.template().is_some()));
         for &index in self.deployed.iter().filter(|it| key(**it).is_none()) {
             let unit = &units[index];
-            if !labeled.iter().any(|it| share_a_chart(unit, it) && (unit.is_fallback || it.parent.is_none())) {
+            if !labeled.iter().any(|it| share_a_template(unit, it) && (unit.is_fallback || it.parent.is_none())) {
                 members.insert(index);
             }
         }
@@ -235,7 +238,15 @@ fn without_samples(units: &[Unit]) -> Members {
         units.iter().zip(&samples).any(|(unit, is_sample)| !is_sample && unit.contents.may_have_workloads());
     let renders = units.iter().any(|unit| unit.rendered().is_some());
     // A fixture may be damaged on purpose.
-    (0..units.len()).filter(|it| !(has_others && samples[*it] && (renders || units[*it].contents.is_unknown))).collect()
+    let is_left_out = |at: usize| has_others && samples[at] && (renders || units[at].contents.is_unknown);
+    // The test cases of a policy define one object in many ways.
+    let has_source = units.iter().any(|unit| unit.source_root().is_some());
+    let is_test_case = |unit: &Unit| {
+        let is_plain =
+            unit.parent.is_none() && matches!(unit.origin, Origin::File(Role::Objects)) && !unit.contents.is_eksctl;
+        is_plain && is_fixture(&unit.steps) && !unit.contents.may_have_workloads()
+    };
+    (0..units.len()).filter(|it| !(is_left_out(*it) || has_source && is_test_case(&units[*it]))).collect()
 }
 
 pub(super) fn with_parents_only(units: &[Unit], members: Members) -> Members {
@@ -248,14 +259,14 @@ pub(super) fn with_parents_only(units: &[Unit], members: Members) -> Members {
     kept
 }
 
-pub(super) fn share_a_chart(one: &Unit, other: &Unit) -> bool {
-    one.chart().zip(other.chart()).is_some_and(|(one, other)| one.directory == other.directory)
+pub(super) fn share_a_template(one: &Unit, other: &Unit) -> bool {
+    one.template().is_some() && one.template() == other.template()
 }
 
 fn are_alternatives(one: &Unit, other: &Unit) -> bool {
     let decisive = || one.contents.definitions.iter().filter(|it| it.is_decisive);
     let outer = |unit: &Unit| unit.steps.split_last().map(|(_, outer)| outer.to_vec());
-    share_a_chart(one, other)
+    share_a_template(one, other)
         || one.rendered().is_some() && outer(one) == outer(other)
         || decisive().any(|it| other.contents.definitions.iter().any(|other| other.identity == it.identity))
 }

@@ -125,8 +125,13 @@ pub(super) fn has_usual_name(name: &str) -> bool {
 /// Whether a path is in a directory of what is not deployed. Further down, `docs` may be a service.
 pub(super) fn is_sample(steps: &[Step]) -> bool {
     let directories = || steps.iter().filter(|step| step.kind == StepKind::Directory).map(|step| step.name.as_str());
-    directories().any(|name| ["tests", "testdata", "fixtures"].contains(&name))
+    is_fixture(steps)
         || directories().take(1).any(|name| ["e2e", "example", "examples", "samples", "docs", "vendor"].contains(&name))
+}
+
+pub(super) fn is_fixture(steps: &[Step]) -> bool {
+    let has = |name: &str| steps.iter().any(|step| step.kind == StepKind::Directory && step.name == name);
+    ["tests", "testdata", "fixtures"].into_iter().any(has) || has("test") && has("samples")
 }
 
 /// Whether a step is `name`, or ends in it, as `cluster-eu` does in `eu`.

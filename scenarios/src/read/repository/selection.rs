@@ -34,7 +34,8 @@ impl Selection {
         let (mut inputs, mut seen) = (Vec::new(), SortedSet::new());
         for (argument, path) in repository.arguments.paths.iter().enumerate() {
             if !repository.listing.folders.iter().any(|folder| folder.argument == argument) {
-                inputs.push(InputFile::named(argument, path));
+                let source = repository.terraform.named.iter().find(|it| it.argument == argument);
+                inputs.push(source.cloned().unwrap_or_else(|| InputFile::named(argument, path)));
             }
             let own = units.iter().filter(|unit| repository.folder_of(unit).argument == argument);
             inputs.extend(own.filter_map(|unit| input_of(repository, unit)));
@@ -63,19 +64,15 @@ impl Selection {
             let files = || repository.listing.files.iter().filter(|file| file.folder == index);
             let is_used =
                 |role: &Role| role.is_input() || matches!(role, Role::Chart | Role::Kustomization | Role::Helmfile);
-            // A directory without any text, or a cluster's source, is not what the user meant to pass.
-            let has_text = files().any(|file| file.path.metadata().is_ok_and(|it| it.len() > 0));
-            let is_mistake =
-                !has_text || files().any(|file| file.role == Role::TerraformSource { defines_cluster: true });
+            // A directory without any text is not what the user meant to pass.
+            let is_mistake = !files().any(|file| file.path.metadata().is_ok_and(|it| it.len() > 0));
             if self.inputs.is_empty()
                 || is_mistake && self.unread_error.is_none() && !files().any(|file| is_used(&file.role))
             {
                 let problem = match files().any(|file| matches!(file.role, Role::TerraformSource { .. })) {
-                    true => format!(
-                        "expected manifests, plans or states, found a Terraform working directory; run: terraform -chdir={} \
-                         show -json > state.json. A state has few workloads, so add their manifests, or use ekssim snapshot",
-                        folder.given.display()
-                    ),
+                    true => "expected manifests or an EKS cluster, found a Terraform working directory without one; \
+                             pass the root module of the cluster, its state, or a snapshot"
+                        .to_owned(),
                     false => {
                         "the directory contains no manifests (.yaml, .yml or .json files with apiVersion and kind)"
                             .to_owned()
@@ -91,9 +88,10 @@ impl Selection {
     pub(crate) fn digest(&self) -> Option<Digest> {
         let mut parts = vec![format!("{:?}", self.notes.unrendered.iter().map(|it| &it.name).collect::<Vec<_>>())];
         for input in &self.inputs {
-            let digest = match &input.rendered {
-                Some((text, _)) => Digest::of_bytes(text.as_bytes()),
-                None => Digest::of_bytes(&input.path.is_file().then(|| std::fs::read(&input.path).ok())??),
+            let digest = match (&input.rendered, &input.source_root) {
+                (Some((text, _)), _) => Digest::of_bytes(text.as_bytes()),
+                (_, Some(root)) => root.digest,
+                _ => Digest::of_bytes(&input.path.is_file().then(|| std::fs::read(&input.path).ok())??),
             };
             parts.push(format!("{digest}{:?}", input.namespace));
         }
@@ -109,6 +107,7 @@ fn input_of(repository: &Repository<'_>, unit: &Unit) -> Option<InputFile> {
             input.namespace = option.or(unit.namespace.clone());
             input.optional_settings = if let Role::Settings(text) = role { Some(text.clone()) } else { None };
         }
+        Origin::Terraform(root) => input.source_root = Some(root.clone()),
         Origin::Rendered(source, rendered) => {
             // Helm prints nothing for a chart that its values turn off.
             let text = rendered.text.clone().filter(|text| !top_levels(text).is_empty())?;
@@ -119,6 +118,9 @@ fn input_of(repository: &Repository<'_>, unit: &Unit) -> Option<InputFile> {
                 release: unit.chart().map(|chart| chart.release.clone()),
             };
             input.namespace = unit.namespace.clone().or(option);
+            if unit.parent.is_some_and(|parent| repository.units[parent].source_root().is_some()) {
+                input.unknown_values = unit.chart().and_then(|chart| chart.unknown_values()).cloned();
+            }
             input.rendered = Some((text, Arc::new(source)));
         }
     }

@@ -1,27 +1,29 @@
-//! Finds the units of a repository: the files, releases of charts and kustomizations that are deployed as a whole.
+//! Finds the units of a repository: the files, releases of charts, kustomizations and Terraform root modules that are deployed as a whole.
 //!
 //! | Term | Meaning |
 //! | --- | --- |
 //! | root | a unit that is taken to be deployed by itself |
 //! | child | a unit that an Argo CD or Flux object in its parent deploys |
 //! | claimed | a file that a child is made of, and that is therefore no root |
-//! | fallback | the release of a chart without the values of any environment |
+//! | fallback | a chart or root module without the values of any environment |
 //! | orphan | a file with objects that no unit has, such as one that its kustomization does not list |
 
 use super::claims::{Claims, without_claimed_roots};
 use super::contents::Contents;
-use super::file_role::Role;
+use super::file_role::{Role, start_of};
 use super::folder::{CHART_FILE, kustomization_file, parent};
 use super::gitops::{self, Content, Context, Repositories, Target};
 use super::labels::{Label, Step, StepKind};
 use super::listing::{File, Listing};
-use super::render::{Chart, Rendered, Renderer, Source};
+use super::render::{Chart, Rendered, Renderer, Source, ValuesSource};
 use super::roots;
 use super::shape::top_levels;
 use crate::read::definitions::is_in_snapshot;
+use crate::read::terraform::{ChartValues, LocalChart, SourceRoot};
 use crate::tables::manifests::value::Value;
 use sim_kernel::internal::SortedSet;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::thread;
 
 /// The most sources that are rendered.
@@ -43,6 +45,8 @@ pub(super) struct Unit {
     pub own_steps: usize,
     /// Whether this is a chart without the values of any environment.
     pub is_fallback: bool,
+    /// Whether this is Terraform source that will give no cluster, and so no environment.
+    pub is_unused_source: bool,
     pub contents: Contents,
     /// The kind and full name of each release in `contents` whose children are all that it deploys.
     pub resolved_releases: Vec<(String, String)>,
@@ -52,10 +56,11 @@ pub(super) struct Unit {
 pub(super) enum Origin {
     File(Role),
     Rendered(Source, Rendered),
+    Terraform(Arc<SourceRoot>),
 }
 
 impl Unit {
-    fn new(folder: usize, origin: Origin, file: &Path, steps: Vec<Step>) -> Unit {
+    pub fn new(folder: usize, origin: Origin, file: &Path, steps: Vec<Step>) -> Unit {
         Unit {
             folder,
             origin,
@@ -65,6 +70,7 @@ impl Unit {
             steps,
             own_steps: 0,
             is_fallback: false,
+            is_unused_source: false,
             contents: Contents::default(),
             resolved_releases: Vec::new(),
         }
@@ -95,18 +101,31 @@ impl Unit {
         if let Origin::Rendered(Source::Chart(chart), _) = &self.origin { Some(chart) } else { None }
     }
 
+    pub fn source_root(&self) -> Option<&SourceRoot> {
+        if let Origin::Terraform(root) = &self.origin { Some(root) } else { None }
+    }
+
+    /// Returns the directory of the chart or root module that this unit gives values to.
+    pub fn template(&self) -> Option<&PathBuf> {
+        self.chart().map(|it| &it.directory).or(self.source_root().map(|it| &it.directory))
+    }
+
     pub fn rendered(&self) -> Option<&Rendered> {
         if let Origin::Rendered(_, rendered) = &self.origin { Some(rendered) } else { None }
     }
 
     /// Returns the files of the repository that the unit is made of.
     pub fn files(&self) -> Vec<&PathBuf> {
-        self.rendered().map_or_else(|| vec![&self.file], |it| it.files.iter().collect())
+        match &self.origin {
+            Origin::File(_) => vec![&self.file],
+            Origin::Rendered(_, rendered) => rendered.files.iter().collect(),
+            Origin::Terraform(root) => root.files.iter().collect(),
+        }
     }
 
     /// Whether the repository deploys the unit as a whole, so that its path is more than a way to arrange files.
     pub fn is_whole(&self) -> bool {
-        self.rendered().is_some() || self.parent.is_some() || !self.resolved_releases.is_empty()
+        !matches!(self.origin, Origin::File(_)) || self.parent.is_some() || !self.resolved_releases.is_empty()
     }
 
     fn has_same_source(&self, other: &Unit) -> bool {
@@ -149,13 +168,18 @@ pub(super) struct Units {
 }
 
 /// Returns `None` if there are more than [`SOURCES_MAX`] sources.
-pub(super) fn find(listing: &Listing, renderer: &Renderer, namespace: Option<&str>) -> Option<Units> {
+pub(super) fn find(
+    listing: &Listing,
+    terraform: Vec<Unit>,
+    renderer: &Renderer,
+    namespace: Option<&str>,
+) -> Option<Units> {
     let mut finder = Finder {
         listing,
         renderer,
         namespace,
         repositories: Repositories::default(),
-        units: Vec::new(),
+        units: terraform,
         source_count: 0,
         child_count: 0,
         followed: SortedSet::new(),
@@ -165,7 +189,13 @@ pub(super) fn find(listing: &Listing, renderer: &Renderer, namespace: Option<&st
     let directories: SortedSet<&Path> = listing.with_role(&Role::Kustomization).map(|it| parent(&it.path)).collect();
     let mut orphans = detached;
     orphans.iter_mut().for_each(|unit| unit.contents.is_unknown = true);
+    let of_terraform =
+        SortedSet::from_iter(finder.units.iter().filter(|it| !it.is_unused_source).flat_map(Unit::files).cloned());
     for file in listing.files.iter().filter(|file| file.role.is_input() && !included.contains(&file.path)) {
+        // Terraform fills in this template.
+        if of_terraform.contains(&file.path) && start_of(&file.path, 1 << 20).contains("${") {
+            continue;
+        }
         let unit = Unit::of_file(listing, file, namespace);
         let Contents { is_eksctl, is_template, releases, workloads, .. } = &unit.contents;
         // The Application of a kustomization often lies in its directory.
@@ -203,6 +233,7 @@ impl Finder<'_> {
             }
             for index in start..end {
                 self.add_children(index);
+                self.add_charts_of_terraform(index);
                 if self.child_count > CHILDREN_MAX {
                     return None;
                 }
@@ -279,6 +310,27 @@ impl Finder<'_> {
         self.units[index].resolved_releases = complete.cloned().collect();
         self.child_count += children.len();
         self.units.append(&mut children);
+    }
+
+    fn add_charts_of_terraform(&mut self, index: usize) {
+        let charts = self.units[index].source_root().map(|root| root.charts.clone()).unwrap_or_default();
+        for LocalChart { directory, release, namespace, file, values } in charts {
+            if self.listing.is_excluded(&directory) {
+                continue;
+            }
+            let values = values.into_iter().map(|layer| match layer {
+                ChartValues::Yaml(text) => ValuesSource::Inline(text),
+                ChartValues::Set { assignment, is_string } => ValuesSource::Set { assignment, is_string },
+                ChartValues::Unknown(reason) => ValuesSource::Unknown(reason),
+            });
+            let chart =
+                Chart { directory, release: release.clone(), namespace: namespace.clone(), values: values.collect() };
+            let has_values = !chart.values.is_empty();
+            self.units[index].resolved_releases.push(("helm_release".to_owned(), release.clone()));
+            let child =
+                self.child(index, Target { release, namespace, content: Content::Rendered(Source::Chart(chart)) });
+            self.units.extend(child.map(|it| if has_values { Unit { file, ..it } } else { it }));
+        }
     }
 
     /// Returns `None` for what deploys the parent itself, as the root of Argo CD's or Flux's objects does.

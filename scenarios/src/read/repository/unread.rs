@@ -62,7 +62,7 @@ impl Repository<'_> {
             match &file.role {
                 Role::Skipped(kind, text) => warnings.add(*kind, folder, &file.path, text),
                 Role::TerraformSource { defines_cluster: true } => {
-                    let text = "not read. For Terraform, pass the output of terraform show -json";
+                    let text = "not read, because no Terraform root module with a cluster uses it";
                     warnings.add(DiagnosticKind::SkippedFile, folder, &file.path, text);
                 }
                 Role::OtherYaml
@@ -174,7 +174,9 @@ impl Repository<'_> {
         let is_of_another = self.environments.labels[index]
             .as_ref()
             .is_some_and(|it| has_usual_name(&it.name) && has_usual_name(&environment.name));
-        if is_sample(&unit.steps) {
+        if unit.is_unused_source {
+            false
+        } else if is_sample(&unit.steps) {
             unit.contents.is_unknown
                 || unit
                     .contents

@@ -255,6 +255,15 @@ impl AttributeSchema {
         root
     }
 
+    pub fn child(&self, key: &str) -> Option<&AttributeSchema> {
+        self.children.get(key)
+    }
+
+    /// Returns `None` for a block.
+    pub fn type_suffix(&self) -> Option<&str> {
+        self.children.is_empty().then_some(self.type_suffix)
+    }
+
     pub fn allows(&self, key: &str) -> bool {
         self.children.contains_key(key)
     }

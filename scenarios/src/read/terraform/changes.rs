@@ -6,6 +6,7 @@ use super::parser::PlanOrState;
 use super::prior_state::{self, Action};
 use super::resources::{Resource, ResourceMode};
 use super::routes::is_default_route;
+use super::source::comparison;
 use super::{allow_list, helm_releases};
 use serde_json::Value;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
@@ -27,9 +28,8 @@ pub(crate) struct ResourceChange {
     pub address: String,
     pub type_name: String,
     pub action: Action,
-    /// Whether the action comes from a plan. Otherwise the action is inferred by comparing the old and the new
-    /// resource.
-    pub is_from_plan: bool,
+    /// Whether a plan or source states the order of a replacement. Two states do not.
+    pub has_known_order: bool,
     /// Whether this resource type is part of the simulated cluster.
     pub is_simulated: bool,
     /// Whether an update changes attributes that the importer reads.
@@ -41,6 +41,8 @@ pub(crate) struct ResourceChange {
     pub node_replacement: NodeReplacement,
     /// The resource's ID before the change.
     pub old_id: Option<String>,
+    /// The line of source that the change edits, or that declares the resource.
+    pub source_line: Option<String>,
 }
 
 /// How the nodes of a node group that is updated are replaced.
@@ -69,6 +71,9 @@ pub(crate) fn diff_resources(
     if before.is_empty() || after.is_empty() {
         return Vec::new();
     }
+    for ((_, old), (_, new)) in before.iter_mut().zip(after.iter()) {
+        comparison::apply_moves(old, &new.moves);
+    }
     keep_preserved_add_ons(before, after);
     let mut changes = unsimulated_resource_changes(before, after);
     let pairs = pair_resources(before, after);
@@ -79,15 +84,26 @@ pub(crate) fn diff_resources(
         // `before` and `after` list their documents in the same order.
         let document = new.map_or(old_document.min(after.len() - 1), |(document, _)| document);
         let PlanOrState { root_module: root, prior_state: prior, stale_resources, .. } = &mut after[document].1;
-        let new = new.map(|(_, index)| &mut root.resources[index]);
-        if let (Some(old), Some(new)) = (&mut old, &new) {
+        let mut new = new.map(|(_, index)| &mut root.resources[index]);
+        if let (Some(old), Some(new)) = (&mut old, &mut new) {
             old.copy_address_from(new);
+            comparison::point_to_edit(old, new);
+            // A replacement gets all new values.
+            if let Some(kept) =
+                comparison::without_ignored_edits(old, new).filter(|it| infer_action(old, it) == Action::Update)
+            {
+                **new = kept;
+            }
         }
         stale_resources
             .extend(old.as_deref().filter(|old| prior_state::leaves_stale_references(old, new.as_deref())).cloned());
         let address = new.as_deref().or(old.as_deref()).map_or("", |resource| &resource.address);
         let planned = prior.as_ref().and_then(|prior| prior.actions.get(address).copied());
         changes.extend(classify_change(old.as_deref(), new, planned));
+    }
+    for change in changes.iter_mut().filter(|it| it.action == Action::Delete && it.source_line.is_some()) {
+        change.source_line =
+            comparison::line_of_remaining_instances(&change.address, after).or(change.source_line.take());
     }
     changes.compact_sort_by(|a, b| (a.action, &a.address).cmp(&(b.action, &b.address)));
     changes
@@ -153,13 +169,14 @@ impl ResourceChange {
             address: address.to_owned(),
             type_name: type_name.to_owned(),
             action,
-            is_from_plan: false,
+            has_known_order: false,
             is_simulated: allow_list::is_simulated_type(type_name),
             changes_imported_attributes: false,
             changes_discarded_attributes: false,
             has_unknown_values: false,
             node_replacement: NodeReplacement::No,
             old_id: None,
+            source_line: None,
         }
     }
 
@@ -214,15 +231,18 @@ fn classify_change(
     };
     let either = new.as_deref().or(old)?;
     let mut change = ResourceChange::new(&either.address, &either.type_name, action);
+    change.source_line = either.source.as_ref().map(|it| it.declaration.clone());
     // Routes to other private networks are not simulated.
     change.is_simulated &=
         either.type_name != "aws_route" || either.text("destination_cidr_block").is_some_and(is_default_route);
-    (change.is_from_plan, change.old_id) = (planned.is_some(), old.and_then(|old| old.text("id")).map(str::to_owned));
+    (change.has_known_order, change.old_id) =
+        (planned.is_some() || either.source.is_some(), old.and_then(|old| old.text("id")).map(str::to_owned));
     let (Action::Update, Some(old), Some(new)) = (action, old, new) else { return Some(change) };
     change.node_replacement = node_replacement_of(old, new);
     let mut attributes = Value::Object(std::mem::take(&mut new.attributes));
-    change.has_unknown_values =
-        restore_unknown_values(&mut attributes, &mut new.after_unknown, &Value::Object(old.attributes.clone()));
+    // What source leaves unknown is so on both sides, and has a diagnostic of its own.
+    change.has_unknown_values = new.source.is_none()
+        && restore_unknown_values(&mut attributes, &mut new.after_unknown, &Value::Object(old.attributes.clone()));
     if let Value::Object(attributes) = attributes {
         new.attributes = attributes;
     }
@@ -239,7 +259,11 @@ fn infer_action(old: &Resource, new: &Resource) -> Action {
     let differs = |key: &str| old.get(key).map(digest::of_value) != new.get(key).map(digest::of_value);
     if old.type_name == "aws_eks_node_group" && IMMUTABLE_NODE_GROUP_ATTRIBUTES.into_iter().any(differs) {
         // Two node groups cannot have the same name, so the new one can be created first only if the name changes.
-        if differs("node_group_name") { Action::CreateBeforeDestroy } else { Action::Replace }
+        if new.source.as_ref().map_or(differs("node_group_name"), |it| it.is_created_first) {
+            Action::CreateBeforeDestroy
+        } else {
+            Action::Replace
+        }
     } else if differs("id") {
         Action::CreateBeforeDestroy
     } else {
@@ -248,12 +272,13 @@ fn infer_action(old: &Resource, new: &Resource) -> Action {
 }
 
 fn node_replacement_of(old: &Resource, new: &Resource) -> NodeReplacement {
-    let differs = |path: &str| new.is_unknown(path) || old.get(path) != new.get(path);
+    let is_planned = new.source.is_none();
+    let differs = |path: &str| is_planned && new.is_unknown(path) || old.get(path) != new.get(path);
     let has_other_template = || {
         REFRESH_TRIGGERS
             .into_iter()
             .chain(new.texts("instance_refresh.triggers"))
-            .any(|key| new.contains_unknown_value(key) || differs(key))
+            .any(|key| is_planned && new.contains_unknown_value(key) || differs(key))
     };
     match new.type_name.as_str() {
         "aws_eks_node_group" if ["version", "release_version", "launch_template.version"].into_iter().any(differs) => {
@@ -332,7 +357,9 @@ fn unsimulated_resource_changes(before: &[(u32, PlanOrState)], after: &[(u32, Pl
     let change = |address: &String| {
         let type_name = allow_list::unsimulated_type_in_address(address);
         let action = match (old.get(address), new.get(address)) {
-            (None, _) => allow_list::is_risky_to_create(type_name).then_some(Action::Create)?,
+            (None, _) => {
+                (type_name.is_empty() || allow_list::is_risky_to_create(type_name)).then_some(Action::Create)?
+            }
             (_, None) => Action::Delete,
             (old, new) => {
                 planned(address).filter(|it| it.is_replacement()).or((old != new).then_some(Action::Update))?

@@ -98,7 +98,7 @@ pub(super) fn unsimulated_values_digest(release: &Resource) -> u64 {
 }
 
 /// Identifies the supported chart of a release. Its `chart` may be a name, a path, a URL or an archive.
-fn supported_chart(release: &Resource) -> Option<&'static str> {
+pub(super) fn supported_chart(release: &Resource) -> Option<&'static str> {
     let name = release.text("chart")?.trim_end_matches('/').rsplit('/').next()?;
     let is_version = |rest: &str| rest.trim_start_matches(['-', 'v']).starts_with(|it: char| it.is_ascii_digit());
     let is_chart = |chart: &&str| name.strip_prefix(*chart).is_some_and(|rest| rest.is_empty() || is_version(rest));

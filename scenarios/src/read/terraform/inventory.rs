@@ -101,6 +101,15 @@ impl Inventory {
             for resource in document.root_module.resources {
                 number += 1;
                 let entry = InventoryEntry { line: Line { file, number }, resource };
+                output.addresses.source_lines.extend(entry.source.clone().map(|lines| (entry.line, lines)));
+                for path in entry.source.iter().flat_map(|it| &it.ignored_edits) {
+                    output.warn(
+                        DiagnosticKind::IgnoredInput,
+                        &entry,
+                        path,
+                        "the edit has no effect, because of ignore_changes",
+                    );
+                }
                 for text in warnings_by_address.remove(&entry.address).unwrap_or_default() {
                     output.warn(DiagnosticKind::Assumption, &entry, "references", text);
                 }

@@ -180,6 +180,19 @@ impl NodeGroupTranslator<'_, '_, '_> {
                 "unknown until apply, so the minimum size is assumed, or else 2 nodes",
             );
         }
+        if let Some(lines) =
+            group.source.as_ref().filter(|_| !paths.iter().filter_map(|it| group.count(it)).is_sorted())
+        {
+            // The running group may have another size.
+            let is_ignored = lines.ignores_changes_of(&paths[1]);
+            let kind = if is_ignored { DiagnosticKind::RefusedOperation } else { DiagnosticKind::RejectedSetting };
+            self.output.warn(
+                kind,
+                group,
+                &paths[1],
+                "it is outside the minimum and maximum size, so AWS may reject these sizes",
+            );
+        }
         let sizes = ["minSize", "desiredSize", "maxSize"].into_iter().zip(&paths);
         Value::Object(sizes.map(|(key, path)| (key.to_owned(), group.count(path).into())).collect::<Map<_, _>>())
     }

@@ -36,9 +36,19 @@ pub(crate) struct PlanOrState {
     pub(super) prior_state: Option<PriorState>,
     /// The cluster that the user chose with `FILE#ADDRESS`.
     pub(super) cluster_selector: Option<String>,
+    /// The old and the new address of each `moved` block of source.
+    pub(super) moves: Vec<[String; 2]>,
 }
 
 impl PlanOrState {
+    /// Whether it manages a cluster or a node group, or did before the plan.
+    pub(crate) fn describes_cluster(&self) -> bool {
+        let mut all = self.root_module.resources.iter().chain(self.prior_state.iter().flat_map(|it| &it.resources));
+        all.any(|it| {
+            it.mode == ResourceMode::Managed && ["aws_eks_cluster", "aws_eks_node_group"].contains(&&*it.type_name)
+        })
+    }
+
     /// Returns the state that this plan starts from, or `None` if the document is not a plan.
     pub(crate) fn prior_state_document(&self) -> Option<PlanOrState> {
         let PriorState { resources, unsimulated_digests, .. } = self.prior_state.clone()?;

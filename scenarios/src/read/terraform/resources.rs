@@ -1,6 +1,8 @@
 //! The resources of one Terraform root module as a flat list, independent of the input format.
 
+use crate::tables::terraform_addresses::SourceLines;
 use serde_json::{Map, Value};
+use std::sync::Arc;
 
 /// The root module of one Terraform plan or state, with the resources of all its child modules.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -36,6 +38,8 @@ pub(crate) struct Resource {
     /// A hash of the attributes that the importer discards. Comparing two hashes shows whether a discarded attribute
     /// has changed.
     pub discarded_attributes_hash: u64,
+    /// Where its owner would edit it, if it comes from source.
+    pub source: Option<Arc<SourceLines>>,
 }
 
 /// One level of a module path: `module.group["a"]`.

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-pub(crate) const SOURCE_CODE_ERROR: &str = "expected a Terraform plan or state in JSON, found Terraform source code; run: \
-    terraform plan -out=tfplan && terraform show -json tfplan > plan.json";
+pub(crate) const SOURCE_CODE_ERROR: &str = "expected a Terraform plan or state in JSON, or a file of a root module with \
+    an EKS cluster, found other Terraform source; pass the directory of the cluster, and tfvars with --var-file";
 pub(crate) const BINARY_PLAN_ERROR: &str = "expected a Terraform plan in JSON, found a binary plan; convert it in its \
     working directory: terraform show -json FILE > plan.json";
 

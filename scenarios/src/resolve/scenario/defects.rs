@@ -145,6 +145,9 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
 
 /// Writes the released notes and defects from the diagnostics, and marks the defects that the team accepts.
 pub(super) fn write_from_diagnostics(file: &Fields, model: &mut Model) {
+    if model.has_diagnostic(DiagnosticKind::UnknownSetting) {
+        model.diagnostics.iter_mut().for_each(doubt_if_of_cluster);
+    }
     model.plan.notes = model.diagnostics.iter().map(Diagnostic::to_note).collect();
     let policies = model.diagnostics.iter().filter(|it| it.kind == DiagnosticKind::NetworkPolicy);
     model.objects.network_policies = policies.flat_map(Diagnostic::each).map(|it| it.object.clone()).collect();
@@ -168,6 +171,18 @@ pub(super) fn write_from_diagnostics(file: &Fields, model: &mut Model) {
     defects.compact_sort_by_cached_key(|it| (it.severity, it.kind, it.object.clone(), it.text.clone()));
     defects.dedup();
     model.objects.defects = defects;
+}
+
+/// A route, rule, subnet or add-on that seems to be missing may be among the settings that are not known.
+fn doubt_if_of_cluster(diagnostic: &mut Diagnostic) {
+    diagnostic.kind = match diagnostic.kind {
+        DiagnosticKind::ClosedPort | DiagnosticKind::NoRoute | DiagnosticKind::NodesCannotJoin => {
+            DiagnosticKind::DoubtfulFlow
+        }
+        DiagnosticKind::UnboundClaim | DiagnosticKind::ControllerCannotStart => DiagnosticKind::IncompleteObject,
+        _ => return,
+    };
+    std::sync::Arc::make_mut(&mut diagnostic.members).iter_mut().for_each(doubt_if_of_cluster);
 }
 
 /// Returns a gap of the model if a node of the dump runs more pods than the VPC CNI could give addresses to. Its `reason`

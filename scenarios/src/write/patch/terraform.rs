@@ -13,8 +13,9 @@ pub(super) fn with_terraform_address(
     setting: &SetArgument<'_>,
     imported: Option<&Imported>,
 ) -> ManualStep {
-    let place = imported
-        .and_then(|imported| imported.terraform_resource_at(defining_line(&setting.path(), imported.tables())?));
+    let place = imported.and_then(|imported| {
+        imported.terraform_resource_at(defining_line(&setting.path(), imported.tables())?, setting.path().last()?)
+    });
     match place {
         Some(place) => {
             ManualStep { text: format!("{} Change it in Terraform ({place}).", step.text), command: Vec::new(), ..step }

@@ -14,7 +14,7 @@ fn wrong_formats_suggest_the_right_command_without_quoting_the_file() {
     let wrong_range = VPC_STATE.replace("192.168.0.0/16", "planted");
     for (name, text, expected) in [
         ("tfplan", binary.as_str(), "found a binary plan; convert it in its working directory: terraform show -json"),
-        ("main.tf", "output \"a\" {\n  value = \"planted\"\n}\n", "found Terraform source code; run: terraform plan"),
+        ("main.tf", "output \"a\" {\n  value = \"planted\"\n}\n", "found other Terraform source; pass the directory"),
         ("prod.tfvars", "password = planted\n", "found Terraform source code"),
         ("a", "{\"@level\":\"info\",\"@message\":\"planted\",\"@module\":\"terraform.ui\"}\n{}", "the log messages"),
         ("a", "\nTerraform will perform the following actions:\n  + a = planted\n", "the text of terraform plan"),

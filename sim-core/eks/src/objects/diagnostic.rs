@@ -118,6 +118,12 @@ impl Defect {
         self.is_of_diagnostic() && self.reason == kind.name()
     }
 
+    /// Returns whether the model may be wrong about the cluster in a way that can also cause a miss.
+    #[doc(hidden)]
+    pub fn is_gap(&self) -> bool {
+        self.kind == DefectKind::ModelGap || self.is_of(DiagnosticKind::UnknownSetting) && self.accepted.is_none()
+    }
+
     /// Returns whether this and a note of a stored record were written from the same diagnostic.
     #[doc(hidden)]
     pub fn restates(&self, note: &Note) -> bool {

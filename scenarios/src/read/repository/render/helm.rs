@@ -47,6 +47,10 @@ impl Chart {
         self.values.iter().filter_map(|it| if let ValuesSource::File(path) = it { Some(path) } else { None })
     }
 
+    pub fn unknown_values(&self) -> Option<&String> {
+        self.values.iter().find_map(|it| if let ValuesSource::Unknown(source) = it { Some(source) } else { None })
+    }
+
     pub(super) fn stage(&self, stage: &mut Stage<'_>) -> Invocation {
         let is_name = |name: &str| {
             name.starts_with(char::is_alphanumeric)

@@ -130,6 +130,7 @@ impl ResourceBlock {
             attributes,
             after_unknown: Value::Null,
             discarded_attributes_hash: discarded_digest,
+            source: None,
         })
     }
 }

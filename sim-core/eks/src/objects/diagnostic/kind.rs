@@ -83,6 +83,10 @@ kinds! {
     UnknownAddress("unknown-address", Unjudged)
     /// A file or directory has input, and was not read.
     UnreadFile("unread-file", Unjudged)
+    /// Terraform source defines a cluster that could not be read.
+    UnreadCluster("unread-cluster", Unjudged)
+    /// Terraform source does not tell a setting of the cluster, so the model may be kinder or harsher than it.
+    UnknownSetting("unknown-setting", Unjudged)
     /// The workloads of a release, a chart or a kustomization are not in the input.
     Unrendered("unrendered", Unjudged)
     /// A workload has one replica.

@@ -1,0 +1,253 @@
+//! Finds the Terraform root modules of a directory, and makes a unit of each cluster with each of its tfvars files.
+
+use super::Arguments;
+use super::contents::Contents;
+use super::file_role::{Role, start_of};
+use super::folder::{Folder, file_name, normalized, parent};
+use super::labels::{Label, Step, StepKind, is_sample, words};
+use super::listing::Listing;
+use super::tfvars_files::{self, RootOutline};
+use super::units::{Origin, Unit};
+use crate::read::definitions::Definition;
+use crate::read::files::InputFile;
+use crate::read::terraform::{
+    RootRequest, SOURCE_CODE_ERROR, SourceGap, SourceRoot, TerraformAssignment, suggests_secret, with_sources,
+};
+use crate::text::problem::{InputError, did_you_mean};
+use crate::text::source::describe_io_error;
+use ekssim_terraform::internal::{REGION_VARIABLE, Sources, Variable, WORKSPACE_VARIABLE, is_configuration_file};
+use sim_kernel::internal::{SortedMap, SortedSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+#[derive(Default)]
+pub(super) struct TerraformRoots {
+    pub units: Vec<Unit>,
+    /// The input of each argument that names a file of a root module.
+    pub named: Vec<InputFile>,
+    /// The variables of all those root modules.
+    pub variables: Vec<Variable>,
+}
+
+pub(super) fn find(listing: &Listing, arguments: &Arguments<'_>) -> Result<TerraformRoots, InputError> {
+    let mut found = TerraformRoots::default();
+    for (index, folder) in listing.folders.iter().enumerate() {
+        let mut modules: SortedMap<PathBuf, &Path> = SortedMap::new();
+        for file in listing.files.iter().filter(|it| it.folder == index && is_configuration_file(&it.path)) {
+            let Ok(directory) = parent(&file.path).canonicalize() else { continue };
+            if file.role == (Role::TerraformSource { defines_cluster: true }) || !modules.contains_key(&directory) {
+                modules.insert(directory, &file.path);
+            }
+        }
+        if !modules.is_empty() {
+            Reader::run(folder, arguments, &mut found, &|reader| reader.add_roots(listing, index, &modules))?;
+        }
+    }
+    separate_environments(&mut found.units, listing, arguments);
+    for (argument, path) in arguments.paths.iter().enumerate() {
+        let input = InputFile::named(argument, path);
+        if input.path.is_file() && is_configuration_file(&input.path) {
+            let directory = Path::new(".").join(normalized(parent(&input.path)));
+            let folder = Folder::new(argument, &directory, false).map_err(|it| io_error(path, &it))?;
+            Reader::run(&folder, arguments, &mut found, &|reader| reader.add_named(&input))?;
+            if found.named.last().is_none_or(|it| it.argument != argument) {
+                return Err(InputError::new(path, 0, "", SOURCE_CODE_ERROR));
+            }
+        }
+    }
+    Ok(found)
+}
+
+fn io_error(path: &Path, error: &std::io::Error) -> InputError {
+    InputError::new(path, 0, "", describe_io_error(error))
+}
+
+/// Rejects a `--var` that no root module declares, or that would put a secret into the commands that reports repeat.
+pub(super) fn check_assignments(assignments: &[TerraformAssignment], variables: &[Variable]) -> Result<(), InputError> {
+    for assignment in assignments {
+        let TerraformAssignment::Value(name, _) = assignment else { continue };
+        let problem = if suggests_secret(name) || variables.iter().any(|it| it.name == *name && it.is_sensitive) {
+            "it may be a secret, and reports repeat the command. Omit it, or use --var-file".to_owned()
+        } else if variables.iter().all(|it| it.name != *name)
+            && ![REGION_VARIABLE, WORKSPACE_VARIABLE].contains(&&**name)
+        {
+            let hint = did_you_mean(name, variables.iter().map(|it| it.name.as_str()));
+            format!("no Terraform root module of a cluster declares this variable{hint}")
+        } else {
+            continue;
+        };
+        return Err(InputError::new(Path::new("--var"), 0, name, problem));
+    }
+    Ok(())
+}
+
+struct Reader<'r> {
+    sources: &'r mut Sources,
+    folder: &'r Folder,
+    /// The other checkouts of a comparison.
+    others: &'r [Folder],
+    arguments: &'r Arguments<'r>,
+    found: &'r mut TerraformRoots,
+}
+
+impl Reader<'_> {
+    fn run(
+        folder: &Folder,
+        arguments: &Arguments<'_>,
+        found: &mut TerraformRoots,
+        read: &(dyn Fn(&mut Reader<'_>) + Sync),
+    ) -> Result<(), InputError> {
+        let others = arguments.others.iter().filter(|_| arguments.is_compared);
+        let others = Vec::from_iter(others.filter_map(|path| Folder::new(0, path, true).ok()));
+        // Without Git, `envs/prod` may still call the modules in the working directory.
+        let working = Path::new(".")
+            .canonicalize()
+            .ok()
+            .filter(|it| folder.root.starts_with(it) && !folder.boundary.join(".git").exists());
+        let read = |sources: &mut Sources| {
+            sources.module_boundary = working;
+            read(&mut Reader { sources, folder, others: &others, arguments, found });
+        };
+        with_sources(vec![folder.boundary.clone()], read).map_err(|error| io_error(&folder.given, &error))
+    }
+
+    fn read(&mut self, directory: &Path, files: &[PathBuf]) -> Option<SourceRoot> {
+        let (folder, mut assignments) =
+            (self.folder, Vec::from_iter(files.iter().cloned().map(TerraformAssignment::FoundFile)));
+        assignments.extend(self.arguments.options.assignments.iter().map(|given| match given {
+            TerraformAssignment::File(path) => TerraformAssignment::File(path.canonicalize().unwrap_or(path.clone())),
+            other => other.clone(),
+        }));
+        let request = RootRequest {
+            directory,
+            assignments: &assignments,
+            other_roots: &Vec::from_iter(self.others.iter().map(|it| it.root.join(folder.relative(directory)))),
+            is_compared: self.arguments.is_compared,
+            folder: &folder.given,
+            name: &|path| folder.name(path),
+            word: &|path| folder.word(path),
+        };
+        let root = SourceRoot::read(self.sources, &request)?;
+        self.found.variables.extend(self.sources.outline(directory).variables);
+        Some(root)
+    }
+
+    fn add_named(&mut self, input: &InputFile) {
+        if let Some(root) = self.read(&self.folder.root, &[]) {
+            let mut input = input.clone();
+            input.source_root = Some(Arc::new(root.with_selected_cluster(input.cluster_selector.clone())));
+            self.found.named.push(input);
+        }
+    }
+
+    /// `modules` has each directory of Terraform files, with the file that stands for it.
+    fn add_roots(&mut self, listing: &Listing, folder: usize, modules: &SortedMap<PathBuf, &Path>) {
+        let names = self.folder;
+        let steps = |directory: &Path| Step::of_path(&names.relative(directory), StepKind::Directory);
+        let mut roots =
+            Vec::from_iter(modules.keys().map(|it| RootOutline { directory: it, outline: self.sources.outline(it) }));
+        let mut called = SortedSet::new();
+        for RootOutline { directory, outline } in &roots {
+            // A root module stays one although a test calls it.
+            let is_root = |module: &PathBuf| {
+                module == directory
+                    || is_sample(&steps(directory))
+                        && roots.iter().any(|it| it.directory == module && it.outline.has_provider)
+            };
+            called.extend(outline.local_modules.iter().filter(|it| !is_root(it)).cloned());
+        }
+        roots.retain(|it| it.outline.has_backend || !called.contains(it.directory));
+        let has_named_file =
+            self.arguments.options.assignments.iter().any(|it| matches!(it, TerraformAssignment::File(_)));
+        let candidates = if has_named_file { Vec::new() } else { tfvars_files::list(listing, folder, self.sources) };
+        let is_spare = |root: &RootOutline<'_>| {
+            let (steps, is_configured) = (steps(root.directory), root.outline.has_provider || root.outline.has_backend);
+            is_sample(&steps) || !is_configured && steps.iter().any(|it| it.name.ends_with("modules"))
+        };
+        let has_terragrunt = listing.files.iter().any(|it| it.folder == folder && it.path.ends_with("terragrunt.hcl"));
+        // Samples and modules that nothing calls are read only if nothing else has a cluster.
+        for takes_spare in [false, true] {
+            if takes_spare && self.found.units.iter().filter_map(Unit::source_root).any(SourceRoot::is_of_cluster) {
+                break;
+            }
+            for root in roots.iter().filter(|it| is_spare(it) == takes_spare) {
+                let combinations = tfvars_files::combinations(root, &candidates, modules, names);
+                for files in &combinations {
+                    let name = tfvars_files::steps_of(root.directory, files);
+                    let is_fallback = combinations.len() > 1 && name.iter().all(|it| it.name.is_empty());
+                    let Some(mut read) = self.read(root.directory, files) else { continue };
+                    if !has_named_file && !read.clusters.is_empty() && (takes_spare || has_terragrunt) {
+                        read.gaps.push(SourceGap::of_unknown_caller(&names.name(root.directory)));
+                    }
+                    let steps = [steps(root.directory), name].concat();
+                    self.add_units(read, &|origin| Unit {
+                        is_fallback,
+                        ..Unit::new(folder, origin, modules[root.directory], steps.clone())
+                    });
+                }
+            }
+        }
+    }
+
+    fn add_units(&mut self, root: SourceRoot, unit_of: &dyn Fn(Origin) -> Unit) {
+        if root.clusters.len() < 2 || root.clusters.len() > super::environments::ENVIRONMENTS_MAX {
+            return self.found.units.push(unit_of(Origin::Terraform(Arc::new(root))));
+        }
+        for address in &root.clusters {
+            let mut unit =
+                unit_of(Origin::Terraform(Arc::new(root.clone().with_selected_cluster(Some(address.clone())))));
+            let is_own = |word: &&str| !root.clusters.iter().all(|other| words(other).any(|it| it == *word));
+            unit.steps.push(Step::new(&Vec::from_iter(words(address).filter(is_own)).join("-"), StepKind::Values));
+            self.found.units.push(unit);
+        }
+    }
+}
+
+/// Makes the clusters conflict, so that each is an environment. Source that will not be used forces no such choice.
+fn separate_environments(units: &mut Vec<Unit>, listing: &Listing, arguments: &Arguments<'_>) {
+    if !units.iter().filter_map(Unit::source_root).any(SourceRoot::is_of_cluster) {
+        units.retain(|unit| unit.source_root().is_some_and(|it| !it.charts.is_empty()));
+    }
+    let is_used = units.iter().filter_map(Unit::source_root).any(|it| !it.clusters.is_empty())
+        && units.iter().filter_map(Unit::source_root).any(SourceRoot::has_compute)
+        && !has_shared_cluster(units, listing, arguments);
+    for unit in units {
+        let Some(root) = unit.source_root().filter(|it| is_used || !it.charts.is_empty()) else {
+            (unit.is_fallback, unit.is_unused_source) = (false, true);
+            continue;
+        };
+        let kind =
+            if root.is_of_cluster() { "Terraform cluster".to_owned() } else { root.directory.display().to_string() };
+        let definition = Definition::of_whole(&kind, Path::new(&format!("{:?}", unit.steps)), true);
+        unit.contents = Contents { definitions: vec![definition], ..Contents::default() };
+    }
+}
+
+/// Whether a file that belongs to no environment seems to describe the cluster, and so outranks all source.
+fn has_shared_cluster(units: &[Unit], listing: &Listing, arguments: &Arguments<'_>) -> bool {
+    let describes_cluster = |path: &Path| {
+        let start = start_of(path, 1 << 20);
+        file_name(path) == "snapshot.json"
+            || [
+                "eksctl.io/v1",
+                "\"aws_eks_cluster\"",
+                "resourcesVpcConfig",
+                "[[cluster.node_groups]]",
+                "kubeletVersion",
+            ]
+            .iter()
+            .any(|it| start.contains(it))
+    };
+    let found = listing.files.iter().filter(|file| {
+        let steps = Step::of_path(&listing.folders[file.folder].relative(&file.path), StepKind::File);
+        let is_own = |unit: &Unit| {
+            unit.folder == file.folder && (parent(&unit.file) == parent(&file.path) || Label::of_path(&steps).is_some())
+        };
+        file.role.is_input() && !units.iter().any(is_own)
+    });
+    found
+        .map(|file| &file.path)
+        .chain(arguments.paths)
+        .chain(arguments.others)
+        .any(|path| !is_configuration_file(path) && describes_cluster(path))
+}

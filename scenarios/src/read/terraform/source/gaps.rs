@@ -1,0 +1,308 @@
+//! Lists what source does not tell about a cluster. Every unknown value matters, unless a rule here says why not.
+
+use super::super::allow_list::schema_of_type;
+use super::super::helm_releases::supported_chart;
+use super::super::resources::{Resource, ResourceMode};
+use super::super::routes::is_default_route;
+use super::Places;
+use super::attributes::{UnknownAttribute, without_markers};
+use crate::text::source;
+use ekssim_terraform::internal::{Evaluation, Gap, REGION_VARIABLE, Reason, Sources, Unknown, is_configuration_file};
+use sim_eks::internal::{ListStyle, short_list};
+use sim_kernel::internal::{SortedMap, SortedSet};
+
+/// The modules of terraform-aws-modules that create nothing that is simulated.
+const HARMLESS_MODULES: [&str; 10] = [
+    "acm",
+    "cloudwatch",
+    "ecr",
+    "eks-pod-identity",
+    "iam",
+    "key-pair",
+    "kms",
+    "route53",
+    "s3-bucket",
+    "secrets-manager",
+];
+/// The attributes that only name or version something, or are about IPv6.
+const HARMLESS_ATTRIBUTES: [&str; 12] = [
+    "id",
+    "cluster_name",
+    "name_prefix",
+    "node_group_name_prefix",
+    "fargate_profile_name",
+    "release_version",
+    "vpc_id",
+    "target_group_arns",
+    "ipv6_cidr_block",
+    "ipv6_cidr_blocks",
+    "cidr_ipv6",
+    "preserve",
+];
+/// What a message calls the resources whose type has a word.
+const NOUNS: [(&str, &str); 13] = [
+    ("eks_cluster", "cluster"),
+    ("node_group", "node groups"),
+    ("autoscaling", "node groups"),
+    ("launch_", "node groups"),
+    ("fargate", "Fargate profiles"),
+    ("addon", "add-ons"),
+    ("nat_gateway", "NAT gateways"),
+    ("security_group", "security groups"),
+    ("helm", "Helm releases"),
+    ("kube", "manifests"),
+    ("db_", "databases"),
+    ("rds_", "databases"),
+    ("elasticache", "databases"),
+];
+/// The attributes that place the control plane and the nodes in subnets.
+const SUBNET_PATHS: [&str; 3] = ["vpc_config.subnet_ids", "subnet_ids", "vpc_zone_identifier"];
+
+/// One cause of unknown values that matter.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct SourceGap {
+    /// The name by which the user can accept it.
+    pub object: String,
+    pub place: String,
+    /// The cause, what depends on it, and the remedy.
+    pub text: String,
+    pub may_hide_cluster: bool,
+    /// Whether source is missing or invalid, as opposed to one value.
+    pub is_unread: bool,
+}
+
+impl SourceGap {
+    /// The gap of a sample, of a module that nothing calls, or of one that Terragrunt may call.
+    pub fn of_unknown_caller(directory: &str) -> SourceGap {
+        let text = format!(
+            "nothing shows that {directory}/ is applied with these values. Add --var-file with the real ones, or pass a plan or state"
+        );
+        SourceGap { object: "terraform/values".to_owned(), text, ..SourceGap::default() }
+    }
+}
+
+/// Whether the name of a variable is that of a secret.
+pub(crate) fn suggests_secret(name: &str) -> bool {
+    let endings = ["password", "passphrase", "secret", "token", "secret_key", "access_key", "api_key", "private_key"];
+    endings.iter().any(|it| name.to_lowercase().replace('-', "_").ends_with(it))
+}
+
+pub(super) fn may_hide_add_ons(gap: &Gap) -> bool {
+    let source = gap.module_source.as_ref().filter(|it| gap.type_names.is_none() && !is_harmless_module(it));
+    source.is_some_and(|it| {
+        ["eks", "karpenter", "autoscaler", "kubernetes", "k8s", "helm"].iter().any(|word| it.contains(word))
+    })
+}
+
+/// Routes to other private networks are not simulated.
+fn may_be_default_route(route: &Resource) -> bool {
+    route.get("vpc_peering_connection_id").is_none()
+        && route.text("destination_cidr_block").is_none_or(is_default_route)
+}
+
+fn is_harmless_module(source: &str) -> bool {
+    let name = source.split_once("terraform-aws-modules/").and_then(|(_, rest)| rest.split(['/', '.', '?']).next());
+    name.is_some_and(|name| HARMLESS_MODULES.contains(&name.trim_start_matches("terraform-aws-")))
+}
+
+pub(super) fn may_hide_cluster(gap: &Gap, sources: &Sources) -> bool {
+    if let Some(types) = &gap.type_names {
+        return types.iter().any(|it| it == "aws_eks_cluster");
+    }
+    let module = gap.module_source.as_deref().unwrap_or_default();
+    // `eks-cluster` and `terraform-aws-eks`, but not `eks-csi` or `eks//modules/karpenter`
+    let is_named_so = |name: &str| {
+        let mut words = name.split('?').take(1).flat_map(|it| it.split(|it: char| !it.is_alphabetic()));
+        words.any(|it| it == "eks")
+            && words.all(|it| ["", "eks", "aws", "cluster", "blueprints", "module", "git"].contains(&it))
+    };
+    let is_damaged_cluster = || {
+        let file = gap.cause.position.filter(|_| matches!(gap.cause.reason, Reason::Invalid(_)));
+        let file = file.map(|it| sources.path(it)).filter(|it| is_configuration_file(it) && sources.may_read(it));
+        let text = file.map(|it| source::read(it, super::FILE_MIB_MAX, ""));
+        text.is_some_and(|text| {
+            text.is_err()
+                || text.is_ok_and(|it| {
+                    ["resource \"aws_eks_cluster", "/eks", "module \"eks"].iter().any(|word| it.contains(word))
+                })
+        })
+    };
+    let is_own_cluster = gap.address == "module.cluster" && !module.contains("terraform-aws-modules/");
+    is_own_cluster
+        || is_named_so(module)
+        || !is_harmless_module(module) && is_named_so(&gap.address)
+        || is_damaged_cluster()
+}
+
+/// A load balancer matters only through the ARN of a target group, which source does not have.
+fn is_read_type(type_name: &str) -> bool {
+    schema_of_type(ResourceMode::Managed, type_name).is_some()
+        && !["aws_lb", "aws_alb", "_attachment"].iter().any(|it| type_name.contains(it))
+}
+
+fn noun(type_name: &str) -> &'static str {
+    NOUNS.iter().find(|(word, _)| type_name.contains(word)).map_or("network", |(_, noun)| noun)
+}
+
+/// `groups` has the security groups of the control plane, the nodes and the VPC endpoints.
+fn matters(resource: &Resource, path: &str, groups: &SortedSet<&str>, has_zones: bool) -> bool {
+    let is_used = |attribute: &str| resource.text(attribute).is_none_or(|id| groups.contains(&id));
+    match (resource.type_name.as_str(), path.rsplit('.').next().unwrap_or(path)) {
+        (type_name, _) if !is_read_type(type_name) => false,
+        _ if path == "launch_template.id" => true,
+        (_, name) if HARMLESS_ATTRIBUTES.contains(&name) => false,
+        ("aws_eks_cluster", "region") => !has_zones,
+        ("aws_eks_cluster", _) => true,
+        (_, "version") | ("aws_launch_template", "name") => false,
+        ("aws_eks_addon", _) => resource.text("addon_name").is_none_or(|it| ["coredns", "vpc-cni"].contains(&it)),
+        ("helm_release", _) => supported_chart(resource).is_some() || resource.get("chart").is_none(),
+        ("aws_route", _) => may_be_default_route(resource),
+        ("aws_security_group" | "aws_default_security_group", _) => is_used("id"),
+        (type_name, _) if type_name.contains("security_group") && type_name.ends_with("_rule") => {
+            is_used("security_group_id")
+        }
+        _ => true,
+    }
+}
+
+fn security_groups_in_use(resources: &[Resource]) -> SortedSet<&str> {
+    let lists = [
+        "vpc_config.security_group_ids",
+        "vpc_security_group_ids",
+        "network_interfaces.security_groups",
+        "security_groups",
+        "security_group_ids",
+    ];
+    let mut ids = SortedSet::new();
+    for resource in resources {
+        ids.extend(lists.iter().flat_map(|path| resource.texts(path)));
+        ids.extend(resource.text("vpc_config.cluster_security_group_id"));
+        ids.extend(resource.text("security_group_id").filter(|_| resource.type_name.ends_with("_association")));
+    }
+    ids
+}
+
+#[derive(Default)]
+struct Effects {
+    nouns: SortedSet<&'static str>,
+    may_hide_cluster: bool,
+}
+
+/// `unknowns` has the unknown attributes of each resource.
+pub(super) fn list(
+    evaluation: &Evaluation,
+    resources: &[Resource],
+    unknowns: &[Vec<UnknownAttribute>],
+    places: Places<'_>,
+) -> Vec<SourceGap> {
+    let mut by_reason: SortedMap<Reason, (Unknown, Effects)> = SortedMap::new();
+    let mut add = |cause: &Unknown, noun: Option<&'static str>, may_hide_cluster: bool| {
+        // One command installs all modules.
+        let key = if let Reason::MissingModule(_) = cause.reason {
+            Reason::MissingModule(String::new())
+        } else {
+            cause.reason.clone()
+        };
+        let (first, effects) = by_reason.entry(key).or_insert_with(|| (cause.clone(), Effects::default()));
+        if may_hide_cluster && !effects.may_hide_cluster {
+            (*first, effects.may_hide_cluster) = (cause.clone(), true);
+        }
+        effects.nouns.extend(noun);
+    };
+    let has_cluster = resources.iter().any(|it| it.type_name == "aws_eks_cluster");
+    for gap in evaluation.gaps.iter().filter(|gap| !gap.module_source.as_deref().is_some_and(is_harmless_module)) {
+        let hides_cluster = !has_cluster && may_hide_cluster(gap, places.sources);
+        match &gap.type_names {
+            None => add(&gap.cause, None, hides_cluster),
+            Some(types) => {
+                types.iter().filter(|it| is_read_type(it)).for_each(|it| add(&gap.cause, Some(noun(it)), hides_cluster))
+            }
+        }
+    }
+    let (groups, has_zones) =
+        (security_groups_in_use(resources), resources.iter().any(|it| it.get("availability_zone").is_some()));
+    for (resource, unknowns) in resources.iter().zip(unknowns) {
+        for unknown in unknowns.iter().filter(|it| matters(resource, &it.path, &groups, has_zones)) {
+            let is_placement = SUBNET_PATHS.contains(&unknown.path.as_str());
+            add(&unknown.cause, Some(if is_placement { "subnets" } else { noun(&resource.type_name) }), false);
+        }
+    }
+    if let Some(cause) = evaluation.unknown_region.as_ref().filter(|_| has_zones) {
+        add(cause, Some("zones"), false);
+    }
+    let mut gaps = Vec::from_iter(by_reason.values().map(|(cause, effects)| describe(cause, effects, places)));
+    gaps.extend(outside_references(resources));
+    gaps
+}
+
+fn describe(cause: &Unknown, effects: &Effects, places: Places<'_>) -> SourceGap {
+    let request = places.request;
+    let (object, remedy) = match &cause.reason {
+        Reason::Invalid(_) => ("source".to_owned(), "Correct it, or pass a plan or state".to_owned()),
+        Reason::MissingModule(_) => (
+            "modules".to_owned(),
+            format!("Run terraform -chdir={} get, which needs no account", (request.word)(request.directory)),
+        ),
+        Reason::Variable(name) if name == REGION_VARIABLE => (name.clone(), format!("Add --var {name}=REGION")),
+        Reason::Variable(name) if suggests_secret(name) => (name.clone(), "Set it with --var-file".to_owned()),
+        Reason::Variable(name) => {
+            let examples = ["example", "sample"].map(|it| request.directory.join(format!("terraform.tfvars.{it}")));
+            let example =
+                examples.iter().find(|it| it.is_file() && request.assignments.is_empty() && !name.contains('.'));
+            let file = example.map_or_else(String::new, |it| format!(" {}", (request.word)(it)));
+            (name.clone(), format!("Add --var {name}=VALUE, or --var-file{file}"))
+        }
+        Reason::Sensitive(name) | Reason::DataSource(name) | Reason::Computed(name) | Reason::Function(name) => {
+            (name.clone(), "Pass a plan, a state or a snapshot".to_owned())
+        }
+    };
+    let effect = match effects.nouns.is_empty() {
+        _ if effects.may_hide_cluster => ", so the cluster is not known".to_owned(),
+        true => ", so resources may be missing".to_owned(),
+        false => format!(", so settings of the {} are not known", short_list(effects.nouns.iter(), 3, ListStyle::And)),
+    };
+    SourceGap {
+        object: format!("terraform/{}", without_markers(&object)),
+        place: cause.position.map(|it| places.of(it)).unwrap_or_default(),
+        text: without_markers(&format!("{}{effect}. {remedy}", cause.reason)),
+        may_hide_cluster: effects.may_hide_cluster,
+        is_unread: matches!(cause.reason, Reason::Invalid(_) | Reason::MissingModule(_)),
+    }
+}
+
+/// Returns the gaps of a cluster that needs a subnet, zone, gateway or launch template that the source only names.
+fn outside_references(resources: &[Resource]) -> Vec<SourceGap> {
+    let mut gaps = SortedMap::new();
+    let known = SortedSet::from_iter(resources.iter().flat_map(|it| [it.text("id"), it.text("name")]).flatten());
+    let lacks = |id: &str| !known.contains(&id) && !id.ends_with(".default_route_table_id");
+    for resource in resources {
+        let is_outside = |path: &&str| resource.texts(path).into_iter().chain(resource.text(path)).any(lacks);
+        let has_foreign_gateway =
+            || resource.items("route").iter().filter_map(|it| it["nat_gateway_id"].as_str()).any(lacks);
+        let path = match resource.type_name.as_str() {
+            "aws_subnet" if resource.get("availability_zone").is_none() => Some("availability_zone"),
+            "aws_route" | "aws_route_table_association" if may_be_default_route(resource) => {
+                ["nat_gateway_id", "route_table_id"].into_iter().find(is_outside)
+            }
+            "aws_route_table" if has_foreign_gateway() => Some("route.nat_gateway_id"),
+            "aws_eks_cluster" | "aws_eks_node_group" | "aws_eks_fargate_profile" | "aws_autoscaling_group" => {
+                SUBNET_PATHS.into_iter().chain(["launch_template.id", "launch_template.name"]).find(is_outside)
+            }
+            _ => None,
+        };
+        if let Some((path, lines)) = path.filter(|it| !resource.is_unknown(it)).zip(resource.source.as_ref()) {
+            let problem = if path == "availability_zone" {
+                "is left to AWS"
+            } else {
+                "refers to something outside this root module"
+            };
+            gaps.entry(path).or_insert_with(|| SourceGap {
+                object: format!("terraform/{path}"),
+                place: lines.place_of(&[path]).to_owned(),
+                text: format!("{path} of {} {problem}. Pass the states, or a snapshot", resource.type_name),
+                ..SourceGap::default()
+            });
+        }
+    }
+    gaps.into_values().collect()
+}

@@ -1,0 +1,270 @@
+//! Terraform source. `tests/generated/terraform_source.py` compares it with plans, and makes each variable unknown.
+
+use super::{AUDIT, CLUSTER, DIFF, Repository, workload};
+
+const MANAGED: [(&str, &str); 4] = [
+    ("iam.tf", include_str!("../../terraform/configurations/managed/iam.tf")),
+    ("main.tf", include_str!("../../terraform/configurations/managed/main.tf")),
+    ("network.tf", include_str!("../../terraform/configurations/managed/network.tf")),
+    ("variables.tf", include_str!("../../terraform/configurations/managed/variables.tf")),
+];
+const CALL: &str = "module \"eks\" {\n  source  = \"example/eks/aws\"\n  version = \"~> 2.1\"\n  \
+    single_nat_gateway = true\n  desired_size = 7\n}\n";
+
+impl Repository {
+    /// Returns a workload and a well-built cluster in `infra/` of each directory.
+    fn with_source(directories: &[&str]) -> Repository {
+        let repository = Repository::of(&[]);
+        for directory in directories {
+            repository.write_in(directory, &[("web.yaml", &workload("web", 3))]);
+            repository.write_in(&format!("{directory}/infra"), &MANAGED);
+        }
+        repository
+    }
+
+    fn replace(&self, file: &str, old: &str, new: &str) {
+        assert!(self.0.read(file).contains(old), "{file} lacks {old}");
+        self.0.write(file, &self.0.read(file).replace(old, new));
+    }
+
+    fn install_module(&self, root: &str, version: &str) {
+        let entry = format!(
+            r#"{{"Key":"eks","Source":"example/eks/aws","Version":"{version}","Dir":".terraform/modules/eks"}}"#
+        );
+        self.write_in(root, &[(".terraform/modules/modules.json", &format!(r#"{{"Modules":[{entry}]}}"#))]);
+        self.write_in(&format!("{root}/.terraform/modules/eks"), &MANAGED);
+    }
+
+    fn desired_size(&self, arguments: &str) -> String {
+        let (_, out, err) = self.run(&format!("import {arguments}"));
+        out.lines().find_map(|line| line.strip_prefix("desired = ")).unwrap_or(&err).to_owned()
+    }
+
+    /// Returns both streams as one line.
+    fn text(&self, line: &str) -> String {
+        let (_, out, err) = self.run(line);
+        Vec::from_iter((out + &err).split_whitespace()).join(" ")
+    }
+
+    fn assert_prints(&self, line: &str, parts: &[&str]) {
+        let text = self.text(line);
+        assert!(parts.iter().all(|part| text.contains(part)), "{line}: {parts:?} in {text}");
+    }
+}
+
+#[test]
+fn well_built_source_is_met_and_a_finding_names_the_line_in_tfvars() {
+    let repository = Repository::with_source(&["."]);
+    assert_eq!(repository.verdict(&format!("{AUDIT} .")), "met");
+    repository.0.write("infra/terraform.tfvars", "name = \"shop\"\nsingle_nat_gateway = true\n");
+    repository.assert_prints(
+        &format!("{AUDIT} ."),
+        &["single-nat-gateway", "terraform.tfvars:2", "infra/ with terraform.tfvars"],
+    );
+}
+
+#[test]
+fn later_option_outranks_an_earlier_one_and_the_automatic_files() {
+    let repository = Repository::with_source(&["."]);
+    repository.write_in("", &[("infra/a.auto.tfvars", "desired_size = 7\r\n"), ("sizes", "\u{feff}desired_size = 8")]);
+    for (options, size) in
+        [("", "7"), ("--var desired_size=9 --var-file sizes", "8"), ("--var-file sizes --var desired_size=9", "9")]
+    {
+        assert_eq!(repository.desired_size(&format!(". {options}")), size, "{options}");
+    }
+    assert_eq!(repository.desired_size("-f infra/main.tf -f infra/network.tf"), "7");
+    repository.assert_prints("check . --var desired_sise=9", &["error: --var", "desired_size"]);
+}
+
+#[test]
+fn root_modules_tfvars_files_and_clusters_are_environments() {
+    let repository = Repository::with_source(&["."]);
+    repository.write_in("infra/envs", &[("dev.tfvars", "name = \"dev\"\n"), ("common.tfvars", "desired_size = 7\n")]);
+    assert_eq!(repository.environments(), ["default", "dev"]);
+    repository.write_in("infra/envs", &[("prod.tfvars", "desired_size = 9\n")]);
+    assert_eq!(repository.environments(), ["prod", "dev"]);
+    assert_eq!(["prod", "dev"].map(|name| repository.desired_size(&format!(". --env {name}"))), ["9", "7"]);
+
+    let call = |name: &str, size: u32| {
+        format!("module \"{name}\" {{\n  source = \"../infra\"\n  name = \"{name}\"\n  desired_size = {size}\n}}\n")
+    };
+    for other_file in ["green/main.tf", "blue/more.tf"] {
+        let repository = Repository::with_source(&["."]);
+        repository.write_in("", &[("blue/main.tf", &call("blue", 7)), (other_file, &call("green", 8))]);
+        assert_eq!(repository.environments(), ["blue", "green"]);
+        assert_eq!(repository.desired_size(". --env=green"), "8");
+    }
+}
+
+#[test]
+fn module_is_read_only_if_it_is_installed_in_the_right_version() {
+    let repository = Repository::of(&[("web.yaml", &workload("web", 3)), ("infra/main.tf", CALL)]);
+    repository.assert_prints(&format!("{AUDIT} ."), &["OPEN", "terraform -chdir=./infra get"]);
+    repository.install_module("infra", "3.0.0");
+    assert_eq!(repository.unjudged("."), ["unread-cluster"]);
+    repository.install_module("infra", "2.4.0");
+    assert_eq!(repository.desired_size("."), "7");
+    repository.assert_prints(&format!("{AUDIT} ."), &["main.tf:4"]);
+    repository.replace("infra/main.tf", "desired_size", "desired_capacity");
+    repository.assert_prints("check .", &["unjudged", "infra/main.tf:5", "no variable desired_capacity"]);
+}
+
+#[test]
+fn unknown_value_is_open_only_if_it_matters_and_hides_no_single_replica() {
+    let repository = Repository::with_source(&["."]);
+    repository.write_in("infra", &[("more.tf", "variable \"extra\" {}\n")]);
+    repository.replace("infra/network.tf", "elb\" = 1 }", "elb\" = 1, Team = var.extra }");
+    assert!(repository.unjudged(".").is_empty());
+    repository.replace("infra/main.tf", "var.max_size", "try(var.extra, 12)");
+    repository.assert_prints(&format!("{AUDIT} ."), &["OPEN", "--var extra=VALUE"]);
+    assert!(repository.unjudged(". --var extra=12").is_empty());
+    repository
+        .write_in("", &[("web.yaml", &workload("web", 1)), ("limits.toml", "[service_limits]\nother = \"1m\"\n")]);
+    assert_eq!(repository.verdict(&format!("{AUDIT} .")), "missed");
+}
+
+#[test]
+fn invalid_source_is_named_with_its_line_and_stops_no_command() {
+    for (old, new, place) in [
+        ("var.max_size", "var.max_size +", "infra/main.tf:34"),
+        ("var.max_size", "2", "infra/main.tf:25"),
+        ("var.max_size", "[1][2]", "infra/main.tf:34"),
+        ("var.max_size", "\"many\"", "infra/main.tf:34"),
+        ("\"1.34\"", "\"latest\"", "infra/main.tf:1"),
+    ] {
+        let repository = Repository::with_source(&["."]);
+        repository.replace("infra/main.tf", old, new);
+        assert!(!repository.unjudged(".").is_empty(), "{new}");
+        repository.assert_prints("check .", &[place]);
+    }
+    let two = Repository::of(&[("web.yaml", &workload("web", 3)), ("dev/main.tf", CALL), ("prod/main.tf", CALL)]);
+    assert_eq!(two.run("check --strict .").0, two.run("check --strict web.yaml").0);
+}
+
+#[test]
+fn other_description_of_the_cluster_outranks_the_source() {
+    let repository = Repository::with_source(&["."]);
+    repository.write_in("infra", &[("dev.tfvars", "desired_size = 7\n"), ("prod.tfvars", "desired_size = 8\n")]);
+    let plan = format!("{}/tests/terraform/plans/managed.json.gz", env!("CARGO_MANIFEST_DIR"));
+    assert_eq!(repository.desired_size(&format!(". -f {plan}")), "6");
+    repository.0.write("cluster.yaml", CLUSTER);
+    repository.assert_prints("check .", &["other input describes the cluster"]);
+}
+
+#[test]
+fn secret_reaches_no_output() {
+    for expression in [
+        "var.key",
+        "base64encode(var.key)",
+        "tonumber(var.key)",
+        "file(\"../../outside\")",
+        "file(\"../.git/config\")",
+        "\"planted\" }",
+    ] {
+        let repository = Repository::with_source(&["repo"]);
+        let variable = "variable \"key\" {\n  sensitive = true\n  default = \"planted\"\n}\n";
+        repository
+            .write_in("", &[("outside", "planted"), ("repo/.git/config", "planted"), ("repo/infra/key.tf", variable)]);
+        repository.replace("repo/infra/main.tf", "= \"general\"", &format!("= {expression}"));
+        for command in ["import repo", "check repo --var key=planted"] {
+            let text = repository.text(command);
+            assert!(!text.contains("planted") && !text.contains("cGxhbnRlZ"), "{expression}: {text}");
+        }
+        assert!(!repository.unjudged("repo").is_empty(), "{expression}");
+    }
+}
+
+#[test]
+fn diff_judges_two_checkouts_with_the_modules_of_either() {
+    let web = workload("web", 3);
+    let changed = CALL.replace("desired_size = 7", "desired_size = 7\n  instance_type = \"m6a.xlarge\"");
+    let repository = Repository::of(&[
+        ("old/web.yaml", &web),
+        ("new/web.yaml", &web),
+        ("old/main.tf", CALL),
+        ("new/main.tf", &changed),
+    ]);
+    assert_eq!(repository.verdict("diff old new"), "open");
+    repository.install_module("new", "2.1.0");
+    repository.assert_prints(
+        "diff old new --replications 3 --format json",
+        &["\"verdict\": \"missed\"", "main.tf:6", "only a plan shows replacements and drift"],
+    );
+}
+
+#[test]
+fn diff_passes_only_the_edits_that_change_nothing() {
+    let moved = "moved {\n  from = aws_eks_node_group.general\n  to = aws_eks_node_group.main\n}\nresource \"aws_eks_node_group\" \"main\"";
+    for (file, old, new, verdict) in [
+        ("main.tf", "var.max_size", "2 * var.min_size # twice", "met"),
+        ("main.tf", "resource \"aws_eks_node_group\" \"general\"", moved, "met"),
+        ("iam.tf", "ec2.amazonaws.com", "ecs.amazonaws.com", "open"),
+        ("main.tf", "aws_iam_role.node.arn", "aws_iam_role.cluster.arn", "open"),
+        ("main.tf", "var.max_size", "var.max_size +", "open"),
+        ("main.tf", "[var.instance_type]", "[\"m6a.xlarge\"]", "missed"),
+        ("policy.tf", "ecr:*", "s3:*", "open"),
+        ("policy.tf", "ReadOnly", "Deny", "open"),
+        ("policy.tf", "replicaCount = 2", "replicaCount = 1", "open"),
+    ] {
+        let repository = Repository::with_source(&["old", "new"]);
+        let policy = "data \"aws_iam_policy_document\" \"pull\" {\n  statement {\n    actions = [\"ecr:*\"]\n  }\n}\n\
+            resource \"aws_iam_policy\" \"pull\" {\n  policy = data.aws_iam_policy_document.pull.json\n}\n\
+            resource \"aws_iam_role_policy\" \"each\" {\n  count = length(uuid())\n  policy = \"ReadOnly\"\n}\n\
+            resource \"aws_eks_addon\" \"ebs\" {\n  addon_name = \"aws-ebs-csi-driver\"\n  \
+            configuration_values = jsonencode({ replicaCount = 2, id = uuid() })\n}\n";
+        repository.write_in("", &[("old/infra/policy.tf", policy), ("new/infra/policy.tf", policy)]);
+        repository.replace(&format!("new/infra/{file}"), old, new);
+        assert_eq!(repository.verdict("diff old new --replications 3"), verdict, "{new}");
+    }
+}
+
+#[test]
+fn diff_fails_a_lost_replica_although_a_setting_is_unknown() {
+    let repository = Repository::with_source(&["old", "new"]);
+    for side in ["old", "new"] {
+        repository.replace(&format!("{side}/infra/variables.tf"), "default = 12", "");
+    }
+    repository.0.write("new/web.yaml", &workload("web", 1));
+    assert_eq!(repository.verdict(&format!("{DIFF} old new")), "missed");
+}
+
+#[test]
+fn files_of_one_environment_apply_together_and_a_module_without_its_caller_is_not_met() {
+    let repository = Repository::with_source(&["."]);
+    repository.write_in(
+        "infra/envs/prod",
+        &[("eks.tfvars", "desired_size = 9\n"), ("network.tfvars", "single_nat_gateway = true\n")],
+    );
+    repository.assert_prints("check .", &["9 nodes", "NAT gateways: one, in a"]);
+    assert!(repository.unjudged(".").is_empty());
+    repository.write_in("live", &[("terragrunt.hcl", "inputs = { desired_size = 1 }\n")]);
+    assert_eq!(repository.unjudged("."), ["unknown-setting"]);
+}
+
+#[test]
+fn root_module_without_git_reads_modules_but_no_other_file_of_the_working_directory() {
+    let repository = Repository::with_source(&["."]);
+    let call = "module \"eks\" {\n  source = \"../../infra\"\n  name = file(\"../../private\")\n}\n";
+    repository.write_in("", &[("envs/prod/main.tf", call), ("private", "planted")]);
+    repository.assert_prints("check envs/prod", &["6 nodes of m6i.xlarge", "outside the repository"]);
+}
+
+#[test]
+fn diff_applies_no_edit_that_terraform_ignores() {
+    let repository = Repository::with_source(&["old", "new"]);
+    for side in ["old", "new"] {
+        let ignored = "lifecycle {\n    ignore_changes = [scaling_config[0].desired_size]\n  }\n  update_config";
+        repository.replace(&format!("{side}/infra/main.tf"), "update_config", ignored);
+    }
+    repository.0.write("new/infra/terraform.tfvars", "desired_size = 9\n");
+    repository.assert_prints("diff old new", &["does not affect the model", "ignore_changes"]);
+}
+
+#[test]
+fn miss_that_an_unknown_value_may_explain_is_named_but_does_not_decide() {
+    let repository = Repository::with_source(&["."]);
+    repository.replace("infra/variables.tf", "default = \"m6i.xlarge\"", "");
+    repository.replace("web.yaml", "100m", "3");
+    repository.assert_prints(&format!("{AUDIT} ."), &["OPEN", "With assumed values, the cluster misses"]);
+    assert_eq!(repository.verdict(&format!("{AUDIT} . --var instance_type=m6i.large")), "missed");
+}
