@@ -5,7 +5,7 @@ use super::inputs::ParsedFiles;
 use super::unsimulated_changes::unsimulated_change;
 use crate::load::import::input_files::InputFiles;
 use crate::read::files::STDIN_NAME;
-use crate::read::repository::{Arguments, Renderer, Repository};
+use crate::read::repository::{Arguments, DEFAULT_ENVIRONMENT, Renderer, Repository};
 use crate::text::problem::{InputError, InputErrors};
 use std::path::{Path, PathBuf};
 
@@ -50,7 +50,11 @@ impl EnvironmentComparisons {
                 selection.check_has_input(&common)?;
                 parsed_common = Some(ParsedFiles::read(selection, shared, 0)?);
             }
-            let selections = sides.each_ref().map(|side| side.select(name.as_deref()));
+            let is_renamed = name.is_some() && name.as_deref() == successor_of_default(&sides);
+            let selections = [
+                sides[0].select(if is_renamed { Some(DEFAULT_ENVIRONMENT) } else { name.as_deref() }),
+                sides[1].select(name.as_deref()),
+            ];
             // One side may be empty, as before the first manifest is added.
             if let (Err(_), Err(error)) =
                 (selections[0].check_has_input(&sides[0]), selections[1].check_has_input(&sides[1]))
@@ -75,10 +79,17 @@ pub(super) fn check_stdin(arguments: &[&[PathBuf]]) -> Result<(), InputError> {
     Ok(())
 }
 
+/// Returns the only new environment, if the change gives that name to what had none, as a first `prod.tfvars` does.
+fn successor_of_default<'r>([before, after]: &'r [Repository<'_>; 2]) -> Option<&'r str> {
+    let added = Vec::from_iter(after.environment_names().into_iter().filter(|name| !before.has_environment(name)));
+    let is_gone = before.has_environment(DEFAULT_ENVIRONMENT) && !after.has_environment(DEFAULT_ENVIRONMENT);
+    added.first().copied().filter(|_| is_gone && added.len() == 1)
+}
+
 /// Returns the environments to compare, and the others. If the change touches none, the first one stands for all.
 fn touched_environments(
     common: &Repository<'_>,
-    [before, after]: &[Repository<'_>; 2],
+    sides @ [before, after]: &[Repository<'_>; 2],
     chosen: Option<&str>,
 ) -> Result<(Vec<Option<String>>, Vec<String>), InputError> {
     if let Some(name) = chosen {
@@ -89,6 +100,7 @@ fn touched_environments(
     }
     let mut names = after.environment_names();
     names.extend(before.environment_names().into_iter().filter(|name| !after.has_environment(name)));
+    names.retain(|name| *name != DEFAULT_ENVIRONMENT || successor_of_default(sides).is_none());
     if common.environment_names().len() > 1 && (names.is_empty() || !names.iter().all(|it| common.has_environment(it)))
     {
         return Err(common.choice_error());

@@ -40,6 +40,7 @@ mod walk;
 use crate::read::terraform::TerraformAssignment;
 use crate::text::problem::{INVENTORY_FIELD, InputError, InputErrors};
 use crate::text::source::describe_io_error;
+pub(crate) use environments::DEFAULT as DEFAULT_ENVIRONMENT;
 use environments::{Environment, Environments};
 use folder::{Folder, shell_word};
 use labels::Label;

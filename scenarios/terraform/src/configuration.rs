@@ -32,6 +32,8 @@ pub struct Outline {
     pub has_backend: bool,
     /// Whether it configures a provider, as most root modules do.
     pub has_provider: bool,
+    /// Whether it has a resource or a module call.
+    pub creates_anything: bool,
 }
 
 /// The declaration of an input variable.
@@ -78,6 +80,7 @@ impl Sources {
         let configuration = self.configuration(directory);
         let mut outline = Outline { has_backend: configuration.has_backend, ..Outline::default() };
         for block in configuration.blocks.values() {
+            outline.creates_anything |= block.keyword == "resource" || block.keyword == "module";
             match (block.keyword.as_str(), block.constant("source")) {
                 ("variable", _) => outline.variables.push(Variable::of(block)),
                 ("provider", _) => outline.has_provider = true,

@@ -151,7 +151,7 @@ impl Diff<'_> {
             let accept = |it: &mut ComparedMetric| self.name_and_accept(incident, it.metric.subject(), &mut it.line);
             let accepted_names: Vec<String> = compared.iter_mut().flat_map(accept).collect();
             let doubt = doubt_regressions_of_assumed_replicas(&mut compared, &sides[1], &cluster);
-            let rests_on_unknown = doubt_regressions_of_unknown_settings(&mut compared, &sides[1]);
+            let rests_on_unknown = doubt_regressions_of_unknown_settings(&mut compared, [&sides[0], &sides[1]]);
             if is_routine {
                 excuse_disruption_within_limits(&mut compared);
             }
@@ -373,10 +373,11 @@ fn doubt_regressions_of_assumed_replicas(
 }
 
 /// Makes each regression inconclusive that an unknown setting of the cluster may explain. Returns whether there is one.
-fn doubt_regressions_of_unknown_settings(compared: &mut [ComparedMetric], after: &RunsByZone) -> bool {
+fn doubt_regressions_of_unknown_settings(compared: &mut [ComparedMetric], sides: [&RunsByZone; 2]) -> bool {
     let mut has_doubt = false;
     for each in compared.iter_mut().filter(|each| each.line.finding == MetricFinding::Worse) {
-        if after.losses(&each.metric, usize::MAX).worst_zone.may_rest_on_unknown_setting(&each.metric) {
+        let [before, after] = sides.map(|side| side.losses(&each.metric, usize::MAX).worst_zone);
+        if after.may_rest_on_unknown_setting(&each.metric, before) {
             (each.line.finding, has_doubt) = (MetricFinding::Inconclusive, true);
         }
     }

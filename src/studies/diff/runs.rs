@@ -102,9 +102,10 @@ impl ZoneRuns {
         }
     }
 
-    /// Returns whether a setting of the cluster that is not known may explain the value of a metric.
-    pub fn may_rest_on_unknown_setting(&self, metric: &Metric) -> bool {
-        let Some(gap) = self.model.objects.defects.iter().find(|it| it.is_gap() && it.is_of_diagnostic()) else {
+    /// Returns whether a setting of the cluster that is not known, here or in the `earlier` runs, may explain the value of a metric.
+    pub fn may_rest_on_unknown_setting(&self, metric: &Metric, earlier: &ZoneRuns) -> bool {
+        let mut defects = [self, earlier].into_iter().flat_map(|runs| &runs.model.objects.defects);
+        let Some(gap) = defects.find(|it| it.is_gap() && it.is_of_diagnostic()) else {
             return false;
         };
         let value_source = match &metric.value_source {

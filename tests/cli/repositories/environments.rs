@@ -196,7 +196,7 @@ fn environment_stays_although_a_release_builds_on_it_or_a_sample_deploys_it() {
 
 #[test]
 fn overlay_of_any_name_stays_an_environment_unless_production_builds_on_it() {
-    for (user, is_read) in [("trials/canary", true), ("overlays/prod", false)] {
+    for (user, is_read) in [("trials/canary", true), ("overlays/prod", false), ("clusters/east", false)] {
         let repository = Repository::of(&[
             ("cluster.yaml", CLUSTER),
             ("api.yaml", &workload("api", 3)),

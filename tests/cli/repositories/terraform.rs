@@ -235,6 +235,7 @@ fn files_of_one_environment_apply_together_and_a_module_without_its_caller_is_no
         "infra/envs/prod",
         &[("eks.tfvars", "desired_size = 9\n"), ("network.tfvars", "single_nat_gateway = true\n")],
     );
+    repository.write_in("infra/envs", &[("shared.tf", "variable \"region\" {}\n")]);
     repository.assert_prints("check .", &["9 nodes", "NAT gateways: one, in a"]);
     assert!(repository.unjudged(".").is_empty());
     repository.write_in("live", &[("terragrunt.hcl", "inputs = { desired_size = 1 }\n")]);
@@ -267,4 +268,46 @@ fn miss_that_an_unknown_value_may_explain_is_named_but_does_not_decide() {
     repository.replace("web.yaml", "100m", "3");
     repository.assert_prints(&format!("{AUDIT} ."), &["OPEN", "With assumed values, the cluster misses"]);
     assert_eq!(repository.verdict(&format!("{AUDIT} . --var instance_type=m6i.large")), "missed");
+}
+
+#[test]
+fn diff_tells_a_replacement_from_a_move_and_from_an_unknown_value() {
+    let (name, group) = ("node_group_name = \"general\"", "resource \"aws_eks_node_group\" \"general\" {");
+    let moved =
+        |from, to| format!("moved {{\n  from = aws_eks_node_group.{from}\n  to = aws_eks_node_group.{to}\n}}\n");
+    let chain = moved("b", "c") + &moved("general", "b") + &group.replace("general", "c");
+    let triggered = format!("{name}\nlifecycle {{\n  replace_triggered_by = [random_id.it]\n}}");
+    let random = "node_group_name = random_id.it.hex";
+    for (file, text, [old, new], verdict) in [
+        ("main.tf", name, ["node_group_name_prefix = \"a\"", "node_group_name_prefix = \"b\""], "missed"),
+        ("main.tf", name, [random, random], "missed"),
+        ("main.tf", name, [&triggered, &triggered], "open"),
+        ("network.tf", "index + 1", ["index + 1", "index + 4"], "open"),
+        ("main.tf", group, [group, &format!("{group}\n  count = 1")], "met"),
+        ("main.tf", group, [group, &chain], "met"),
+        ("variables.tf", "default = \"shop\"", ["default = \"shop\"", ""], "open"),
+        ("variables.tf", "default = 6", ["", "default = 1"], "open"),
+    ] {
+        let repository = Repository::with_source(&["old", "new"]);
+        for (side, replacement) in [("old", old), ("new", new)] {
+            let keeper = format!("resource \"random_id\" \"it\" {{\n  keepers = {{ side = \"{side}\" }}\n}}\n");
+            repository.write_in(side, &[("infra/random.tf", &keeper)]);
+            repository.replace(&format!("{side}/infra/{file}"), text, replacement);
+        }
+        assert_eq!(repository.verdict("diff old new --replications 2"), verdict, "{new}");
+    }
+}
+
+#[test]
+fn diff_pairs_the_tfvars_of_two_checkouts() {
+    let repository = Repository::with_source(&["old", "new"]);
+    let (dev, prod) = ("name = \"dev\"\n", "desired_size = 6\n");
+    repository
+        .write_in("", &[("old/infra/dev.tfvars", dev), ("new/infra/dev.tfvars", dev), ("new/infra/prod.tfvars", prod)]);
+    assert_eq!(repository.verdict("diff old new"), "met");
+    repository.write_in(
+        "",
+        &[("old/infra/prod.tfvars", prod), ("new/infra/prod.tfvars", "desired_size = 1\nmin_size = 1\n")],
+    );
+    assert_eq!(repository.verdict(&format!("{DIFF} old new --var-file new/infra/prod.tfvars")), "missed");
 }

@@ -12,7 +12,7 @@ use sim_kernel::Digest;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 
 /// The name of the alternative that no word distinguishes.
-pub(super) const DEFAULT: &str = "default";
+pub(crate) const DEFAULT: &str = "default";
 /// Conflicts are not resolved further than this. Those that remain keep the verdict from being MET.
 pub(super) const ENVIRONMENTS_MAX: usize = 200;
 const SPLITS_MAX: usize = 4;

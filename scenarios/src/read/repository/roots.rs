@@ -2,7 +2,7 @@
 
 use super::file_role::{Role, start_of};
 use super::folder::parent;
-use super::labels::{Label, SHARED_NAMES, Step, StepKind, is_sample};
+use super::labels::{Label, SHARED_NAMES, Step, StepKind, is_sample, usual_name};
 use super::listing::{File, Listing};
 use super::render::{Chart, Kustomization, Source, ValuesSource};
 use super::shape::top_levels;
@@ -36,8 +36,10 @@ pub(super) fn kustomizations(listing: &Listing) -> Kustomizations {
     let is_overlay_under = |one: usize, user: usize| {
         let (directory, its) = (parent(&all[one].path), parent(&all[user].path));
         let Some(users) = users.get(&all[one].path).filter(|it| it.contains(&user)) else { return false };
-        let is_production = |it: &usize| labels[*it].as_ref().is_some_and(|key| key.contains("prod"));
-        let is_layer = labels[one].is_some() || directory.starts_with(its) || users.iter().any(is_production);
+        let may_be_production = |it: &usize| {
+            labels[*it].as_ref().is_some_and(|key| key.iter().filter_map(|it| usual_name(it)).all(|it| it == "prod"))
+        };
+        let is_layer = labels[one].is_some() || directory.starts_with(its) || users.iter().any(may_be_production);
         has_base[one] && !is_named_as_base(directory) && (parent(directory) == parent(its) || !is_layer)
     };
     let is_variant = |one, user| {

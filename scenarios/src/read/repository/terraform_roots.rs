@@ -115,7 +115,7 @@ impl Reader<'_> {
         let (folder, mut assignments) =
             (self.folder, Vec::from_iter(files.iter().cloned().map(TerraformAssignment::FoundFile)));
         assignments.extend(self.arguments.options.assignments.iter().map(|given| match given {
-            TerraformAssignment::File(path) => TerraformAssignment::File(path.canonicalize().unwrap_or(path.clone())),
+            TerraformAssignment::File(path) => self.own_version_of(path),
             other => other.clone(),
         }));
         let request = RootRequest {
@@ -132,6 +132,17 @@ impl Reader<'_> {
         Some(root)
     }
 
+    /// A `--var-file` in one checkout of a comparison stands for the file at that path in each.
+    fn own_version_of(&self, path: &Path) -> TerraformAssignment {
+        let path = path.canonicalize().unwrap_or(path.to_owned());
+        let checkouts = self.others.iter().chain([self.folder]);
+        let inner = checkouts.filter_map(|it| path.strip_prefix(&it.root).ok()).min_by_key(|it| it.iter().count());
+        match inner.map(|it| self.folder.root.join(it)).filter(|it| *it != path && it.is_file()) {
+            Some(own) => TerraformAssignment::FoundFile(own),
+            None => TerraformAssignment::File(path),
+        }
+    }
+
     fn add_named(&mut self, input: &InputFile) {
         if let Some(root) = self.read(&self.folder.root, &[]) {
             let mut input = input.clone();
@@ -146,6 +157,10 @@ impl Reader<'_> {
         let steps = |directory: &Path| Step::of_path(&names.relative(directory), StepKind::Directory);
         let mut roots =
             Vec::from_iter(modules.keys().map(|it| RootOutline { directory: it, outline: self.sources.outline(it) }));
+        // A directory that only declares shared variables does not own the tfvars files in it.
+        let owners = SortedSet::from_iter(
+            roots.iter().filter(|it| it.outline.creates_anything).map(|it| it.directory.to_owned()),
+        );
         let mut called = SortedSet::new();
         for RootOutline { directory, outline } in &roots {
             // A root module stays one although a test calls it.
@@ -171,7 +186,7 @@ impl Reader<'_> {
                 break;
             }
             for root in roots.iter().filter(|it| is_spare(it) == takes_spare) {
-                let combinations = tfvars_files::combinations(root, &candidates, modules, names);
+                let combinations = tfvars_files::combinations(root, &candidates, &owners, names);
                 for files in &combinations {
                     let name = tfvars_files::steps_of(root.directory, files);
                     let is_fallback = combinations.len() > 1 && name.iter().all(|it| it.name.is_empty());

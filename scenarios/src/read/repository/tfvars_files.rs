@@ -4,7 +4,7 @@ use super::folder::{Folder, file_name, parent};
 use super::labels::{Label, SHARED_NAMES, Step, StepKind, usual_name, words};
 use super::listing::Listing;
 use ekssim_terraform::internal::{Outline, Sources, is_automatic_variables_file};
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::internal::{CompactSort, SortedSet};
 use std::path::{Path, PathBuf};
 
 pub(super) struct RootOutline<'p> {
@@ -48,7 +48,7 @@ fn usual_names(folder: &Folder, path: &Path) -> SortedSet<&'static str> {
 }
 
 impl TfvarsFile {
-    fn belongs_to(&self, root: &RootOutline<'_>, modules: &SortedMap<PathBuf, &Path>, folder: &Folder) -> bool {
+    fn belongs_to(&self, root: &RootOutline<'_>, modules: &SortedSet<PathBuf>, folder: &Folder) -> bool {
         let names = self.names.as_deref().unwrap_or_default();
         let declared = names.iter().filter(|name| root.outline.variables.iter().any(|it| it.name == **name)).count();
         let is_backend = ["bucket", "key"].iter().all(|key| names.iter().any(|it| it == key)) && declared < names.len();
@@ -60,12 +60,12 @@ impl TfvarsFile {
             stem(module) == stem(&self.path)
                 || module.file_name() == parent(&self.path).file_name() && usual_name(&file_name(module)).is_none()
         };
-        match self.path.ancestors().find(|it| modules.contains_key(*it)) {
+        match self.path.ancestors().find(|it| *it == root.directory || modules.contains(*it)) {
             Some(module) if module == root.directory => true,
             Some(module) if module == parent(&self.path) || !root.directory.starts_with(module) => false,
             _ if is_shared(&self.path) || is_named_after(root.directory) => true,
             _ if own.iter().all(|it| usual_name(&stem(&self.path)) != Some(it))
-                && modules.keys().any(|it| is_named_after(it)) =>
+                && modules.iter().any(|it| is_named_after(it)) =>
             {
                 false
             }
@@ -78,7 +78,7 @@ impl TfvarsFile {
 pub(super) fn combinations(
     root: &RootOutline<'_>,
     all: &[TfvarsFile],
-    modules: &SortedMap<PathBuf, &Path>,
+    modules: &SortedSet<PathBuf>,
     folder: &Folder,
 ) -> Vec<Vec<PathBuf>> {
     let own = all.iter().filter(|it| it.belongs_to(root, modules, folder));

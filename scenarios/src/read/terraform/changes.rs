@@ -71,8 +71,12 @@ pub(crate) fn diff_resources(
     if before.is_empty() || after.is_empty() {
         return Vec::new();
     }
-    for ((_, old), (_, new)) in before.iter_mut().zip(after.iter()) {
-        comparison::apply_moves(old, &new.moves);
+    for (_, old) in before.iter_mut() {
+        let has_cluster = old.describes_cluster();
+        after
+            .iter()
+            .filter(|(_, new)| new.describes_cluster() == has_cluster)
+            .for_each(|(_, new)| comparison::apply_moves(old, new));
     }
     keep_preserved_add_ons(before, after);
     let mut changes = unsimulated_resource_changes(before, after);
@@ -240,7 +244,7 @@ fn classify_change(
     let (Action::Update, Some(old), Some(new)) = (action, old, new) else { return Some(change) };
     change.node_replacement = node_replacement_of(old, new);
     let mut attributes = Value::Object(std::mem::take(&mut new.attributes));
-    // What source leaves unknown is so on both sides, and has a diagnostic of its own.
+    // What source leaves unknown has a diagnostic of its own.
     change.has_unknown_values = new.source.is_none()
         && restore_unknown_values(&mut attributes, &mut new.after_unknown, &Value::Object(old.attributes.clone()));
     if let Value::Object(attributes) = attributes {
@@ -256,14 +260,13 @@ fn classify_change(
 
 /// Infers the action from two versions of a resource.
 fn infer_action(old: &Resource, new: &Resource) -> Action {
+    if new.source.is_some() {
+        return comparison::action_of(old, new);
+    }
     let differs = |key: &str| old.get(key).map(digest::of_value) != new.get(key).map(digest::of_value);
     if old.type_name == "aws_eks_node_group" && IMMUTABLE_NODE_GROUP_ATTRIBUTES.into_iter().any(differs) {
         // Two node groups cannot have the same name, so the new one can be created first only if the name changes.
-        if new.source.as_ref().map_or(differs("node_group_name"), |it| it.is_created_first) {
-            Action::CreateBeforeDestroy
-        } else {
-            Action::Replace
-        }
+        if differs("node_group_name") { Action::CreateBeforeDestroy } else { Action::Replace }
     } else if differs("id") {
         Action::CreateBeforeDestroy
     } else {

@@ -12,9 +12,9 @@ mod local_charts;
 mod tests;
 
 use super::allow_list::{schema_of_type, schema_of_unsimulated_type};
+use super::helm_releases;
 use super::parser::PlanOrState;
 use super::resources::{Resource, ResourceMode};
-use super::{digest, helm_releases};
 use crate::known::catalogue;
 use crate::text::source;
 pub use ekssim_terraform::internal::Assignment as TerraformAssignment;
@@ -231,7 +231,10 @@ fn describe(evaluation: &Evaluation, request: &RootRequest<'_>) -> String {
         values.push("--var".to_owned());
     }
     let values = if values.is_empty() { "no tfvars".to_owned() } else { values.join(" + ") };
-    format!("{}/ with {values}", (request.name)(request.directory))
+    match (request.name)(request.directory).as_str() {
+        "." => format!("the given directory with {values}"),
+        directory => format!("{directory}/ with {values}"),
+    }
 }
 
 fn assumptions(evaluation: &Evaluation, resources: &[Resource], charts: &[LocalChart]) -> Vec<String> {
@@ -249,9 +252,4 @@ fn assumptions(evaluation: &Evaluation, resources: &[Resource], charts: &[LocalC
         }
     }
     texts
-}
-
-/// Returns a digest of all that is known about a resource.
-fn digest_of_resource(resource: &Resource) -> u64 {
-    digest::of_attributes(&resource.attributes).wrapping_add(resource.discarded_attributes_hash)
 }

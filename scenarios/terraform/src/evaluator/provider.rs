@@ -4,7 +4,7 @@
 
 use super::{Evaluator, REGION_VARIABLE, Scope};
 use crate::functions;
-use crate::syntax::{Block, Node};
+use crate::syntax::{Block, Node, hash_of, mixed};
 use crate::unknown::{MADE_UP, Outcome, Reason, Stop};
 use crate::value::{Data, Fields, MappingKind, Value};
 use std::rc::Rc;
@@ -162,7 +162,9 @@ impl Evaluator<'_> {
         let reason = match (type_name, name) {
             ("terraform_data", "output") => return self.set_attribute(resource, "input"),
             ("random_string" | "random_id" | "random_pet" | "random_uuid", "result" | "hex" | "dec" | "id") => {
-                return Ok(made_up(&instance.block.labels[1]));
+                // Any edit, such as one of its `keepers`, draws another value.
+                let hash = self.hash_of_block(&instance.block, &instance.repetition.scope);
+                return Ok(made_up(&format!("random{:06x}", mixed(hash, hash_of(address)) % 0xff_fffd)));
             }
             ("random_password", "result") => return Ok(Value::from(name).without_secrets(type_name)),
             // The ARN is the ID.
@@ -173,7 +175,7 @@ impl Evaluator<'_> {
             _ if is_identifier && instance.block.keyword == "data" => {
                 return Ok(made_up(&format!(
                     "{address}.{name}-{:x}",
-                    self.hash_of_block(&instance.block, &instance.repetition.scope) >> 32
+                    self.hash_of_block(&instance.block, &instance.repetition.scope) % 0xff_fffd
                 )));
             }
             _ if is_identifier => return Ok(made_up(&format!("{address}.{name}"))),

@@ -134,6 +134,17 @@ impl Evaluator<'_> {
                 attributes.insert(name.to_owned(), value.unwrap_or_else(Value::from));
             }
         }
+        if let Some(triggers) = block.blocks.iter().find_map(|it| it.argument("replace_triggered_by")) {
+            let triggers = self.evaluate(triggers, &repetition.scope).unwrap_or_else(Value::from);
+            let mut hash = triggers.hash();
+            for trigger in triggers.children().flat_map(|it| it.children().chain([it])) {
+                if let Data::Resource(other) = trigger.data {
+                    let other = self.resources[other].clone();
+                    hash = mixed(hash, self.hash_of_block(&other.block, &other.repetition.scope));
+                }
+            }
+            self.result.hashes.insert(format!("{address}.lifecycle.replace_triggered_by"), hash);
+        }
         self.result.instances.push(Instance {
             address: address.clone(),
             type_name: type_name.clone(),

@@ -56,10 +56,16 @@ pub(super) fn resource_of(
         ..SourceLines::default()
     };
     let mut converter = Converter { places, lines, unknowns: Vec::new(), discarded: 0 };
-    let (attributes, mut flags) = converter.block(&mut instance.attributes.iter(), schema, "");
+    let (mut attributes, mut flags) = converter.block(&mut instance.attributes.iter(), schema, "");
     // The translator applies the default of EKS where a plan leaves the size to it.
     if instance.type_name == "aws_eks_node_group" && !attributes.contains_key("disk_size") {
         flags.insert("disk_size".to_owned(), true.into());
+    }
+    // Any edit but that of its own tags makes a new version.
+    if instance.type_name == "aws_launch_template" {
+        let versioned = instance.attributes.iter().filter(|(name, _)| !["id", "name", "tags"].contains(&name.as_str()));
+        let text = Json::from_iter(versioned.map(|(_, it)| plain_json(it))).to_string();
+        attributes.insert("latest_version".to_owned(), format!("v{:x}", digest::of_value(&text.into())).into());
     }
     let address = without_markers(&instance.address);
     let resource = Resource {

@@ -1,7 +1,7 @@
 //! The evaluator against the recordings of OpenTofu in `tests/terraform`, and against random source.
 
 use super::*;
-use crate::read::terraform::parse_root_module;
+use crate::read::terraform::{digest, parse_root_module};
 use ekssim_terraform::internal::Reason;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
