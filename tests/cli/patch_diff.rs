@@ -139,3 +139,19 @@ fn stored_audit_is_used_only_for_the_same_input_and_options() {
     dir.write("in/my web.yaml", &WEB.replace("# planted", "# edited"));
     assert!(!is_reused(""));
 }
+
+#[test]
+fn diff_lands_in_its_object_with_a_namespace_option_and_after_the_file_has_grown() {
+    let appended = "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: notes}\ndata:\n  text: |\n    last\n";
+    for option in ["", "--namespace shop"] {
+        let dir = dir_with_workload(WEB);
+        dir.run(&format!("{AUDIT} {option} --patch fix"));
+        dir.write("in/my web.yaml", &format!("{WEB}{appended}"));
+        apply_diffs(&dir);
+        let after = dir.read("in/my web.yaml");
+        let (workload, rest) = after.split_once(appended).expect("the ConfigMap stays");
+        assert!(workload.contains("topologySpreadConstraints"), "{after}");
+        assert!(rest.is_empty() || rest.starts_with("---"), "{after}");
+        assert!(!after.contains("namespace"), "{after}");
+    }
+}

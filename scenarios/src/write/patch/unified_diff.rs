@@ -69,6 +69,12 @@ pub(super) fn has_trailing_context(lines: &[DiffLine<'_>]) -> bool {
     lines.windows(2).all(|pair| !pair[0].is_changed() || pair[1].is_shown)
 }
 
+/// Whether lines are added to the last document without any context. Git would append them to whatever then ends the file.
+pub(super) fn appends_without_context(lines: &[DiffLine<'_>]) -> bool {
+    let (old, added) = lines.split_at(lines.iter().rposition(|it| it.tag != ChangeTag::Insert).map_or(0, |at| at + 1));
+    old.last().is_some_and(|it| !it.is_shown) && added.first().is_some_and(|it| !it.text.starts_with("---"))
+}
+
 /// Returns the path by which `git apply` finds a file, which must be below the working directory. Git follows no links.
 pub(super) fn name_for_git(path: &Path) -> Option<String> {
     let (file, directory) = (path.canonicalize().ok()?, Path::new(".").canonicalize().ok()?);

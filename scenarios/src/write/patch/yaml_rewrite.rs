@@ -287,12 +287,11 @@ impl<'t> SourceText<'t> {
         Some((end..end, format!("\n{}", self.block_item(addition, column))))
     }
 
-    /// A diff shows the line after an addition, and the line before it if that gains a comma or a line ending.
+    /// A diff shows the line after an addition, and the line before it if that gains a comma or is the last one.
     fn append_shows_hidden_line(&self, mapping: &SyntaxNode, last: &SyntaxNode) -> bool {
         let mut lines = self.text[self.line_start(last.range.end)..].lines().map(|line| self.hidden.contains(&line));
-        let changes_line = mapping.is_flow_style || self.line_end(last.range.end) == self.text.len();
         let (own, next) = (lines.next(), lines.next());
-        own == Some(true) && changes_line || next == Some(true)
+        own == Some(true) && (mapping.is_flow_style || next.is_none()) || next == Some(true)
     }
 
     /// Returns the edit that inserts an entry above the last key that starts a shown line and has no comment above it.

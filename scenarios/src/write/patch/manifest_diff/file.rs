@@ -31,6 +31,7 @@ impl<'t> ManifestFile<'t> {
 
     /// Changes the object `before` to `after`. On error, the file is unchanged.
     pub fn replace(&mut self, before: &Value, after: &Value) -> Result<(), NoDiff> {
+        let [before, after] = &self.as_written(before, after);
         let (index, item) = self.find(before)?;
         let mut document = self.documents[index].clone();
         match item {
@@ -43,6 +44,7 @@ impl<'t> ManifestFile<'t> {
 
     /// Adds an object after the document of `workload`, or at the end of its List. On error, the file is unchanged.
     pub fn add_after(&mut self, workload: &Value, new: &Value) -> Result<(), NoDiff> {
+        let [workload, new] = &self.as_written(workload, new);
         let (index, item) = self.find(workload)?;
         let mut document = self.documents[index].clone();
         if item.is_some() {
@@ -65,6 +67,15 @@ impl<'t> ManifestFile<'t> {
         Ok(unified_diff::format(name, &Vec::from_iter(self.documents.iter().flat_map(Document::lines))))
     }
 
+    /// Removes the namespace from both objects if the file does not have `existing` with it, as with `--namespace`.
+    fn as_written(&self, existing: &Value, other: &Value) -> [Value; 2] {
+        let mut objects = [existing.clone(), other.clone()];
+        if self.find(existing).is_err() {
+            objects.iter_mut().for_each(|object| object.remove(&["metadata", "namespace"]));
+        }
+        objects
+    }
+
     /// Returns the document with the last definition of an object, and its index there if that document is a List. An
     /// object whose placeholders were filled in is not found.
     fn find(&self, object: &Value) -> Result<(usize, Option<usize>), NoDiff> {
@@ -80,7 +91,10 @@ impl<'t> ManifestFile<'t> {
     fn accept(&mut self, index: usize, document: Document<'t>) -> Result<(), NoDiff> {
         let mut lines = document.lines();
         lines.extend(self.documents.get(index + 1).and_then(|next| next.lines().into_iter().next()));
-        if !unified_diff::can_show_changes(&lines) || !unified_diff::has_trailing_context(&lines) {
+        if !unified_diff::can_show_changes(&lines)
+            || !unified_diff::has_trailing_context(&lines)
+            || unified_diff::appends_without_context(&lines)
+        {
             return Err(NoDiff::MayShowSecret);
         }
         self.documents[index] = document;
