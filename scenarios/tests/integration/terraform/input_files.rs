@@ -15,7 +15,7 @@ fn wrong_formats_suggest_the_right_command_without_quoting_the_file() {
     for (name, text, expected) in [
         ("tfplan", binary.as_str(), "found a binary plan; convert it in its working directory: terraform show -json"),
         ("main.tf", "output \"a\" {\n  value = \"planted\"\n}\n", "found other Terraform source; pass the directory"),
-        ("prod.tfvars", "password = planted\n", "found Terraform source code"),
+        ("prod.tfvars", "password = planted\n", "tfvars with --var-file"),
         ("a", "{\"@level\":\"info\",\"@message\":\"planted\",\"@module\":\"terraform.ui\"}\n{}", "the log messages"),
         ("a", "\nTerraform will perform the following actions:\n  + a = planted\n", "the text of terraform plan"),
         ("a", "[command]/bin/terraform show\n{\"format_version\":\"planted\"}", "terraform_wrapper: false"),
