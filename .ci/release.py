@@ -25,6 +25,8 @@ COMPLETIONS = {"bash": "ekssim.bash", "zsh": "_ekssim", "fish": "ekssim.fish"}
 LICENSE_NAME = re.compile(r"^\.?(un)?licen[cs]e|^copying|^copyright|^notice", re.IGNORECASE)
 # The crate has no license file. Its source refers to that of the C library, which the other crate holds.
 LICENSE_IN_OTHER_CRATE = {"mimalloc": "libmimalloc-sys"}
+# These crates have no license file. Their manifest gives the MIT license, and this author.
+MIT_WITHOUT_FILE = {"pratt": "Klas Segeljakt"}
 # The first version for Apple silicon.
 OLDEST_MACOS = 11
 
@@ -94,7 +96,13 @@ def third_party_licenses(crates: list[Crate]) -> str:
     by_name = {crate.name: crate for crate in crates}
     for crate in crates:
         files = license_files(crate) or license_files(by_name[LICENSE_IN_OTHER_CRATE.get(crate.name, crate.name)])
-        if not files:
+        if not files and crate.license == "MIT" and crate.name in MIT_WITHOUT_FILE:
+            ours = (ROOT / "LICENSE-MIT").read_text("utf-8").strip()
+            terms = ours[ours.index("Permission is hereby granted") :]
+            holders.setdefault(terms, []).append(
+                f"{crate.name} {crate.version} (MIT), by {MIT_WITHOUT_FILE[crate.name]}"
+            )
+        elif not files:
             sys.exit(f"error: {crate.name} {crate.version} has no license file; see LICENSE_IN_OTHER_CRATE")
         for file in files:
             text = file.read_text("utf-8", errors="replace").strip()
