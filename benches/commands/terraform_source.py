@@ -1,4 +1,4 @@
-"""Measures what reading Terraform source costs `import DIR`.
+"""Measures what reading Terraform source costs `check DIR`.
 
 Pass root modules in which `terraform get` has run, such as one that calls the public `eks` and `vpc` modules. Prints a
 Markdown table of medians, and exits with 1 if a limit is exceeded.
@@ -27,9 +27,7 @@ def main() -> int:
     is_over = False
     for root in arguments.roots:
         with tempfile.TemporaryDirectory() as scratch:
-            runs = [
-                measure(arguments.program.resolve(), f"import {root.resolve()}", Path(scratch)) for _ in range(RUNS)
-            ]
+            runs = [measure(arguments.program.resolve(), f"check {root.resolve()}", Path(scratch)) for _ in range(RUNS)]
         cpu_s = statistics.median(run.cpu_s for run in runs)
         memory_mb = statistics.median(run.memory_mib for run in runs) * 2**20 / 10**6
         print(f"| {root.name} | {cpu_s:.2f} | {memory_mb:.0f} |")
