@@ -17,7 +17,7 @@
 //! | `evaluator` | references, expressions, instances, and what providers would compute |
 //! | `functions` | the built-in functions |
 //!
-//! Sources: the HCL native syntax specification, and OpenTofu's language reference. Numbers have 64 bits instead of
+//! Source: the recordings of OpenTofu in `tests/terraform`. Numbers have 64 bits instead of
 //! 512, and empty collections and null have no element type. Validation rules and conditions are not checked.
 
 mod configuration;

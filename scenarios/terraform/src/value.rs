@@ -33,14 +33,20 @@ pub struct Value {
 
 /// The content of a [`Value`].
 #[derive(Clone, Debug)]
-#[allow(missing_docs)]
 pub enum Data {
+    /// Null, of any type.
     Null,
+    /// `true` or `false`.
     Bool(bool),
+    /// An integer or a fraction.
     Number(f64),
+    /// A string, which may hold placeholders.
     Text(Rc<str>),
+    /// A tuple, list or set.
     Sequence(SequenceKind, Rc<[Value]>),
+    /// An object, map or nested block.
     Mapping(MappingKind, Rc<Fields>),
+    /// What source cannot tell.
     Unknown(Rc<Unknown>),
     /// An instance of a resource, whose attributes are evaluated when they are read.
     Resource(usize),

@@ -1,6 +1,6 @@
 //! What the providers would add to a resource: defaults, and placeholders for the IDs that AWS assigns.
 //!
-//! Source: the resource reference of the AWS provider, versions 5 and 6, and the plans in `tests/terraform/plans`.
+//! Source: the plans in `tests/terraform/plans`. The defaults that those do not show are assumed.
 
 use super::{Evaluator, REGION_VARIABLE, Scope};
 use crate::functions;

@@ -8,7 +8,7 @@ use serde_json::Value;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use std::sync::Arc;
 
-/// The simulated attributes whose change replaces a resource. Source: the resource reference of the AWS provider.
+/// The simulated attributes whose change replaces a resource. They are assumed: no recorded plan shows a replacement.
 const IMMUTABLE_ATTRIBUTES: [(&str, &str); 10] = [
     ("aws_eks_cluster", "region kubernetes_network_config.ip_family"),
     (
