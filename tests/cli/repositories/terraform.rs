@@ -202,6 +202,7 @@ fn diff_passes_only_the_edits_that_change_nothing() {
         ("main.tf", "aws_iam_role.node.arn", "aws_iam_role.cluster.arn", "open"),
         ("main.tf", "var.max_size", "var.max_size +", "open"),
         ("main.tf", "[var.instance_type]", "[\"m6a.xlarge\"]", "missed"),
+        ("network.tf", "enable_dns_hostnames", "enable_dns_support = false\n  enable_dns_hostnames", "open"),
         ("policy.tf", "ecr:*", "s3:*", "open"),
         ("policy.tf", "ReadOnly", "Deny", "open"),
         ("policy.tf", "replicaCount = 2", "replicaCount = 1", "open"),

@@ -107,7 +107,7 @@ impl Converter<'_> {
         let (mut known, mut flags) = (Map::new(), Map::new());
         for (name, value) in fields.filter(|(_, value)| !matches!(value.data, Data::Null)) {
             let Some(schema) = schema.child(name) else {
-                self.discarded = self.discarded.wrapping_add(digest::of_attribute(name, &plain_json(value)));
+                self.discarded = self.discarded.wrapping_add(digest_of_attribute(name, value));
                 continue;
             };
             let path = format!("{prefix}{name}");
@@ -121,7 +121,7 @@ impl Converter<'_> {
                     flags.insert(name.clone(), inner);
                 }
                 Err(cause) => {
-                    self.discarded = self.discarded.wrapping_add(digest::of_attribute(name, &plain_json(value)));
+                    self.discarded = self.discarded.wrapping_add(digest_of_attribute(name, value));
                     // Without it, the translator would drop all routes, and the NAT gateways with them.
                     if name == "gateway_id" {
                         known.insert(name.clone(), "igw-unknown".into());
@@ -224,8 +224,23 @@ pub(super) fn plain_json(value: &Value) -> Json {
     }
 }
 
+/// In a state, `false` and `0` stand for an unset value. In source they may override a default of the provider.
+fn digest_of_attribute(name: &str, value: &Value) -> u64 {
+    fn quote_scalars(json: &mut Json) {
+        match json {
+            Json::Bool(_) | Json::Number(_) => *json = json.to_string().into(),
+            Json::Array(items) => items.iter_mut().for_each(quote_scalars),
+            Json::Object(fields) => fields.values_mut().for_each(quote_scalars),
+            Json::Null | Json::String(_) => {}
+        }
+    }
+    let mut json = plain_json(value);
+    quote_scalars(&mut json);
+    digest::of_attribute(name, &json)
+}
+
 pub(super) fn digest_of(instance: &Instance) -> u64 {
-    instance.attributes.iter().map(|(name, it)| digest::of_attribute(name, &plain_json(it))).fold(0, u64::wrapping_add)
+    instance.attributes.iter().map(|(name, it)| digest_of_attribute(name, it)).fold(0, u64::wrapping_add)
 }
 
 /// Whether a controller may read the tag with this key.
