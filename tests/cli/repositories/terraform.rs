@@ -202,7 +202,7 @@ fn diff_passes_only_the_edits_that_change_nothing() {
         ("main.tf", "aws_iam_role.node.arn", "aws_iam_role.cluster.arn", "open"),
         ("main.tf", "var.max_size", "var.max_size +", "open"),
         ("main.tf", "[var.instance_type]", "[\"m6a.xlarge\"]", "missed"),
-        ("network.tf", "enable_dns_hostnames", "enable_dns_support = false\n  enable_dns_hostnames", "open"),
+        ("main.tf", "vpc_config {", "bootstrap_self_managed_addons = false\n  vpc_config {", "open"),
         ("policy.tf", "ecr:*", "s3:*", "open"),
         ("policy.tf", "ReadOnly", "Deny", "open"),
         ("policy.tf", "replicaCount = 2", "replicaCount = 1", "open"),
@@ -311,4 +311,11 @@ fn diff_pairs_the_tfvars_of_two_checkouts() {
         &[("old/infra/prod.tfvars", prod), ("new/infra/prod.tfvars", "desired_size = 1\nmin_size = 1\n")],
     );
     assert_eq!(repository.verdict(&format!("{DIFF} old new --var-file new/infra/prod.tfvars")), "missed");
+}
+
+#[test]
+fn vpc_without_dns_support_is_not_met() {
+    let repository = Repository::with_source(&["."]);
+    repository.replace("infra/network.tf", "enable_dns_hostnames = true", "enable_dns_support = false");
+    assert_eq!(repository.unjudged("."), ["unsimulated-harm"]);
 }

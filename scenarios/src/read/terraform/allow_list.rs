@@ -57,7 +57,7 @@ const MANAGED_RESOURCE_ATTRIBUTES: &[(&str, &str)] = &[
     ("aws_lb_target_group_attachment aws_alb_target_group_attachment", "target_group_arn"),
     ("aws_autoscaling_attachment", "autoscaling_group_name lb_target_group_arn alb_target_group_arn"),
     ("aws_autoscaling_traffic_source_attachment", "autoscaling_group_name traffic_source.identifier"),
-    ("aws_vpc", "cidr_block default_route_table_id main_route_table_id default_security_group_id"),
+    ("aws_vpc", "cidr_block enable_dns_support:b default_route_table_id main_route_table_id default_security_group_id"),
     ("aws_vpc_ipv4_cidr_block_association", "vpc_id cidr_block"),
     ("aws_subnet aws_default_subnet", SUBNET_ATTRIBUTES),
     ("aws_internet_gateway aws_egress_only_internet_gateway aws_ec2_transit_gateway aws_vpn_gateway", "vpc_id"),

@@ -14,6 +14,11 @@ pub(super) const SUBNET_TYPES: &str = "aws_subnet aws_default_subnet";
 pub(super) fn translate(inventory: &Inventory, cluster: &SelectedCluster<'_>, output: &mut TranslationOutput<'_>) {
     let secondary = group_by_attribute(inventory, "aws_vpc_ipv4_cidr_block_association", "vpc_id", "cidr_block");
     for vpc in inventory.entries_of_types("aws_vpc") {
+        let is_own = cluster.resource.is_some_and(|it| it.text("vpc_config.vpc_id") == Some(vpc.id()));
+        if is_own && vpc.flag("enable_dns_support") == Some(false) {
+            let text = "the VPC's DNS resolver is off, which is not simulated. Nodes may not find the API server";
+            output.warn(DiagnosticKind::UnsimulatedHarm, vpc, "enable_dns_support", text);
+        }
         let Some(cidr) = vpc.text("cidr_block") else { continue };
         let others: Vec<Value> =
             secondary.get(vpc.id()).into_iter().flatten().map(|it| json!({ "CidrBlock": it })).collect();

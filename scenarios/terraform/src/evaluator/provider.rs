@@ -20,7 +20,7 @@ const ADDED: &[(&str, &str)] = &[
     ),
     ("data.aws_eks_cluster", "certificate_authority.data identity.oidc.issuer"),
     ("aws_autoscaling_group", "instance_refresh.preferences.min_healthy_percentage=90"),
-    ("aws_vpc", "default_route_table_id main_route_table_id default_security_group_id"),
+    ("aws_vpc", "enable_dns_support=true default_route_table_id main_route_table_id default_security_group_id"),
     ("aws_default_route_table", "vpc_id"),
     ("aws_subnet", "map_public_ip_on_launch=false tags_all"),
     ("aws_default_subnet", "map_public_ip_on_launch=true"),
