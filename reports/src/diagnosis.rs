@@ -4,6 +4,7 @@
 // This is also the second floor of the crate: causes and their table, verdicts and scope, and the `Report` that holds them.
 
 pub(crate) mod analysis;
+pub(crate) mod autoscaler_tags;
 pub(crate) mod blast_radius;
 pub(crate) mod cause;
 pub(crate) mod cpu;

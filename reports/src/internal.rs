@@ -3,6 +3,7 @@
 
 pub use crate::answer::alternatives::{UNCHANGED, name_and_target};
 pub use crate::answer::leading_outage::leading_outage;
+pub use crate::diagnosis::autoscaler_tags::{MissingTag, missing_tags};
 pub use crate::diagnosis::run_warnings::{
     assumed_replicas_warning, is_met_on_average, is_same_warning, is_unfinished_change,
 };

@@ -44,6 +44,7 @@ mod patch_diff;
 mod planted;
 mod prepared_cluster;
 mod prometheus;
+mod remedy_data;
 mod replay_data;
 mod repositories;
 mod robustness;

@@ -102,11 +102,14 @@ impl PartSums {
                     let (sum, largest) = entry.into_mut();
                     let (amount, impact, runs) =
                         (sum.amount + part.amount, sum.impact + part.impact, sum.runs + part.runs);
+                    let mut tags = [&sum.missing_tags[..], &part.missing_tags].concat();
+                    tags.compact_sort();
+                    tags.dedup();
                     if part.amount > *largest {
                         *largest = part.amount;
                         *sum = part;
                     }
-                    (sum.amount, sum.impact, sum.runs) = (amount, impact, runs);
+                    (sum.amount, sum.impact, sum.runs, sum.missing_tags) = (amount, impact, runs, tags);
                 }
             }
         }

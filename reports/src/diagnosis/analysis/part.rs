@@ -1,6 +1,7 @@
 //! The building block of a diagnosis: the lost time or failed requests that are attributed to one cause, object and
 //! stage.
 
+use crate::diagnosis::autoscaler_tags::MissingTag;
 use crate::diagnosis::{Cause, Stage};
 use serde::{Deserialize, Serialize};
 
@@ -46,6 +47,10 @@ pub struct Part {
     /// The file and line that define `subject`, such as `web.yaml:12`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
+    /// The tags that would let the Cluster Autoscaler add the missing nodes. Not part of the API.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing_tags: Vec<MissingTag>,
     /// The ids of the timeline events that are evidence for the cause, the most significant first. Empty in a diagnosis
     /// that is averaged over runs.
     #[serde(skip)]
@@ -96,6 +101,7 @@ impl Part {
             text: text.into(),
             detail: None,
             source: None,
+            missing_tags: Vec::new(),
             evidence_event_ids: Vec::new(),
         }
     }

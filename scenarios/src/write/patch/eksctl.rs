@@ -74,6 +74,14 @@ impl EksctlFileEditor {
     pub fn edit(&mut self, setting: &SetArgument<'_>, model: &Model) -> Option<()> {
         let mut config = yaml_rewrite::parse_value(&self.edited_text, KIND)?;
         match setting.path()[..] {
+            ["cluster", "node_groups", name, "tags", tag] if !setting.is_null() => {
+                let (group, is_managed) = self.find_node_group(&mut config, name)?;
+                group.set(&["tags", tag], setting.value);
+                // Otherwise the tags of a managed group do not reach its Auto Scaling group.
+                if is_managed {
+                    group.set(&["propagateASGTags"], true);
+                }
+            }
             ["cluster", "node_groups", name, ref key @ ..] => {
                 edit_node_group(
                     self.find_node_group(&mut config, name)?,

@@ -17,9 +17,7 @@ type Instructions = (String, Vec<String>);
 pub(super) fn manual_step(change: &str, setting: &SetArgument<'_>, model: &Model) -> ManualStep {
     let (path, value) = (setting.path(), setting.value);
     let known = match path[..] {
-        ["cluster", "node_groups", group, "tags", tag] => Some(text_only_instructions(format!(
-            "Add the tag {tag} with the value {value} to the Auto Scaling group of the node group {group}."
-        ))),
+        ["cluster", "node_groups", group, "tags", tag] => Some(tag_step(group, tag, value, model)),
         ["cluster", "node_groups", group, ref key @ ..] => {
             node_group_scenario_key(key).and_then(|key| node_group_step(group, key, setting, model))
         }
@@ -157,6 +155,25 @@ fn node_group_step(name: &str, key: &str, setting: &SetArgument<'_>, model: &Mod
         )),
         _ => return None,
     })
+}
+
+fn tag_step(group: &str, key: &str, value: &str, model: &Model) -> Instructions {
+    let tag =
+        format!("ResourceId=GROUP,ResourceType=auto-scaling-group,Key={key},Value={value},PropagateAtLaunch=false");
+    (
+        format!(
+            "Add the tag {key} with the value {value} to the Auto Scaling group (GROUP) of the node group {group}."
+        ),
+        to_command_line(&[
+            "aws",
+            "autoscaling",
+            "create-or-update-tags",
+            "--region",
+            &model.cluster.region,
+            "--tags",
+            &tag,
+        ]),
+    )
 }
 
 fn az_rebalance_step(groups: &str, value: &str, model: &Model) -> Instructions {

@@ -3,6 +3,7 @@
 
 use super::blockers;
 use super::indexed_run::IndexedRun;
+use super::preconditions::{PodRemovalReason, find_disruption, zone_rebalancing_cause};
 use crate::diagnosis::analysis::events::describe_event;
 use crate::diagnosis::analysis::ip_addresses::exhausted_subnet_cause;
 use crate::diagnosis::{Cause, Part, Stage, Subject};
@@ -32,26 +33,28 @@ pub(in crate::diagnosis::analysis) fn diagnose(run: &IndexedRun<'_>, harm: HarmK
 
 fn lost_work_cause(run: &IndexedRun<'_>, workload: usize, event: &TimelineEvent) -> Part {
     let (name, job) = (run.spec().workload(workload).declared_name(), &run.model.deployments[workload].control.job);
-    let disruption = run.causal_chain(event.cause).find_map(|cause| match cause.event_kind()? {
-        EventKind::KarpenterRemovesUnderutilized
-        | EventKind::KarpenterReplacesUnderutilized
-        | EventKind::KarpenterReplacesDrifted
-        | EventKind::KarpenterExpired => Some("Karpenter evicts"),
-        EventKind::AutoscalerRemoves => Some("the Cluster Autoscaler evicts"),
-        EventKind::NodeDrain | EventKind::UpdateUpgrade => Some("a drain evicts"),
-        _ => None,
-    });
+    let victims = match job {
+        Some(job) => format!("pods of the Job {name}, whose backoffLimit is {}", job.backoff_limit),
+        None => format!("the bare pod {name}, and nothing runs it again"),
+    };
+    let action = match find_disruption(run, workload, event.cause) {
+        Some((PodRemovalReason::ZoneRebalancing, cause)) => {
+            return Part { workload: Some(name), ..zone_rebalancing_cause(run, cause, &victims) };
+        }
+        Some((_, cause)) if cause.is(EventKind::AutoscalerRemoves) => "the Cluster Autoscaler evicts",
+        Some((_, cause)) if cause.is_any(&[EventKind::KarpenterReplacesDrifted, EventKind::KarpenterExpired]) => {
+            "Karpenter evicts"
+        }
+        Some((PodRemovalReason::Consolidation, _)) => "Karpenter evicts",
+        Some((PodRemovalReason::Drain, _)) => "a drain evicts",
+        _ => "a disruption stops",
+    };
     let is_undisturbed = run.event_by_id(event.cause).is_none_or(|cause| cause.is(EventKind::JobCreated));
-    let action = disruption.unwrap_or("a disruption stops");
     let (cause, text) = match job {
         Some(job) if job.failures > 0.0 && is_undisturbed => {
             (Cause::Fault, format!("the pods of the Job {name} exit with more errors than its backoffLimit allows"))
         }
-        Some(job) => (
-            Cause::EvictedWork,
-            format!("{action} pods of the Job {name}, whose backoffLimit is {}", job.backoff_limit),
-        ),
-        None => (Cause::EvictedWork, format!("{action} the bare pod {name}, and nothing runs it again")),
+        _ => (Cause::EvictedWork, format!("{action} {victims}")),
     };
     let part = run.workload_part(workload, Stage::Eviction, cause, text);
     Part { subject: Subject::Workload(name.clone()), workload: Some(name), ..part }

@@ -19,7 +19,7 @@ const TWICE_SPOT_NOTICE_PERIOD: SimDuration = SimDuration::from_secs(240);
 
 /// The reason why a pod was removed from a healthy node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum PodRemovalReason {
+pub(super) enum PodRemovalReason {
     SpotInterruption,
     Consolidation,
     ZoneRebalancing,
@@ -68,8 +68,17 @@ fn find_removal_reason<'r>(
             return Some((PodRemovalReason::DiskPressure, event));
         }
     }
+    find_disruption(run, waits.workload, removal_event_id(wait))
+}
+
+/// Searches the event `last` and its causes for the disruption that removed a pod of `workload`.
+pub(super) fn find_disruption<'r>(
+    run: &IndexedRun<'r>,
+    workload: usize,
+    last: Option<u32>,
+) -> Option<(PodRemovalReason, &'r TimelineEvent)> {
     let mut drain = None;
-    for event in run.causal_chain(removal_event_id(wait)) {
+    for event in run.causal_chain(last) {
         let found = match event.event_kind()? {
             EventKind::SpotNotice | EventKind::SpotRecommendation | EventKind::KarpenterInterrupted => {
                 PodRemovalReason::SpotInterruption
@@ -85,9 +94,7 @@ fn find_removal_reason<'r>(
             | EventKind::KarpenterExpired
             | EventKind::KarpenterRemovesSurplus
             | EventKind::FargatePatch => PodRemovalReason::Drain,
-            EventKind::DeploymentUpdated if run.workload_of_event(event) == Some(waits.workload) => {
-                PodRemovalReason::Rollout
-            }
+            EventKind::DeploymentUpdated if run.workload_of_event(event) == Some(workload) => PodRemovalReason::Rollout,
             EventKind::MemoryHang => PodRemovalReason::NodeHang,
             EventKind::PodPreempted => PodRemovalReason::Preemption,
             EventKind::FaultBegins if drain.is_none() => PodRemovalReason::InjectedFault,
@@ -137,12 +144,7 @@ pub(super) fn pod_removal_cause(run: &IndexedRun<'_>, waits: &WorkloadWaits, wai
             )
         }
         PodRemovalReason::ZoneRebalancing => {
-            let text = "an Auto Scaling group rebalances its zones (AZRebalance) and evicts pods before their replacements are Ready";
-            let subject = run
-                .event_details(event)
-                .and_then(|found| found.node_group.clone())
-                .map_or(Subject::Cluster, Subject::NodeGroup);
-            Part { subject, ..cluster_part(Cause::ZoneRebalancing, text.to_owned()).into_ordinary() }
+            zone_rebalancing_cause(run, event, "pods before their replacements are Ready").into_ordinary()
         }
         PodRemovalReason::Rollout => rollout_strategy_cause(run, workload),
         PodRemovalReason::Preemption => {
@@ -162,6 +164,13 @@ pub(super) fn pod_removal_cause(run: &IndexedRun<'_>, waits: &WorkloadWaits, wai
         }
     };
     Some(as_precondition(run, workload, part.with_events(run.causal_chain_ids(Some(event.id)))))
+}
+
+/// Blames the node group that `event` rebalances. `victims` is a noun phrase for the evicted pods.
+pub(super) fn zone_rebalancing_cause(run: &IndexedRun<'_>, event: &TimelineEvent, victims: &str) -> Part {
+    let text = format!("an Auto Scaling group rebalances its zones (AZRebalance) and evicts {victims}");
+    let group = run.event_details(event).and_then(|details| details.node_group.clone());
+    Part::new(Stage::Eviction, Cause::ZoneRebalancing, group.map_or(Subject::Cluster, Subject::NodeGroup), 1.0, text)
 }
 
 fn as_precondition(run: &IndexedRun<'_>, workload: usize, part: Part) -> Part {
@@ -423,6 +432,9 @@ fn placement_precondition(run: &IndexedRun<'_>, loss: &MissingReplicas<'_>, at: 
 /// Returns a clause on the setting that lets a workload's replicas gather in one zone. Returns `None` if the workload
 /// must spread across zones.
 fn describe_weak_zone_spread(run: &IndexedRun<'_>, workload: usize) -> Option<&'static str> {
+    if run.model.deployments.get(workload).is_some_and(|it| run.model.cluster.fargate_profile_of(it).is_some()) {
+        return Some(", because Fargate does not guarantee a spread across zones");
+    }
     let zones: BTreeSet<&ZoneId> = run.model.cluster.node_groups.iter().flat_map(|group| &group.zones).collect();
     if zones.len() == 1 {
         return Some(", the only zone of the node groups");

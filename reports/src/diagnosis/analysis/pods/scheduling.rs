@@ -5,6 +5,7 @@ use super::phases::{mark_ordinary_if_brief, part_blaming_cluster, part_blaming_w
 use super::time_attribution::PhaseSpan;
 use super::{blockers, instance_replacement, karpenter, memory, stranded};
 use crate::diagnosis::analysis::{baseline, faults};
+use crate::diagnosis::autoscaler_tags::missing_tags;
 use crate::diagnosis::{Cause, Part, Stage, Subject};
 use sim_eks::objects::ZONE_LABEL;
 use sim_eks::record::{DecidingFilter, EventKind, SchedulingFailure, WaitPhase};
@@ -232,7 +233,9 @@ fn no_scale_up_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>, failure: &Sched
         (None, _) => "the cluster has no autoscaler".to_owned(),
     });
     let text = format!("{lacking} for {name}, and {autoscaler}");
-    Part { is_ordinary: is_brief, ..part_blaming_workload(run, span, Cause::NoSpareCapacity, text) }
+    let mut tags_by_group = failure.groups.iter().map(|group| missing_tags(run.model, span.workload(), *group));
+    let missing_tags = tags_by_group.find(|tags| !tags.is_empty()).unwrap_or_default();
+    Part { is_ordinary: is_brief, missing_tags, ..part_blaming_workload(run, span, Cause::NoSpareCapacity, text) }
 }
 
 /// Returns whether the Cluster Autoscaler limits the nodes, vCPUs or memory of the whole cluster, and a size limit kept

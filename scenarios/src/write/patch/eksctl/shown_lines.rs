@@ -2,6 +2,7 @@
 //! and the configuration of add-ons do.
 
 use super::KIND;
+use crate::resolve::scenario::node_group_discovery::TAG_PREFIX;
 use crate::write::patch::unified_diff::{DiffLine, compare, lines_outside};
 use crate::write::patch::yaml_rewrite::{SyntaxKind, SyntaxNode, parse_syntax, strip_bom};
 use crate::write::redact::is_boolean_or_numeric;
@@ -71,6 +72,11 @@ fn add_hidden_ranges(node: &SyntaxNode, found: &mut Vec<Range<usize>>) {
                 match (&key.kind, &value.kind) {
                     (SyntaxKind::Scalar(key), _) if SHOWN_KEYS.contains(&key.as_str()) => {
                         add_hidden_ranges(value, found);
+                    }
+                    // A snapshot keeps the Cluster Autoscaler's tags too.
+                    (_, SyntaxKind::Map(tags)) if key.text() == "tags" => {
+                        let others = tags.iter().filter(|(tag, _)| !tag.text().starts_with(TAG_PREFIX));
+                        found.extend(others.map(|(tag, value)| tag.range.start..value.range.end));
                     }
                     (_, SyntaxKind::Scalar(text)) if text.is_empty() || is_boolean_or_numeric(text) => {}
                     _ => found.push(value.range.clone()),
