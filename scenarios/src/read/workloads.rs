@@ -62,6 +62,7 @@ use field_cursor::FieldCursor;
 use jobs::JobImporter;
 pub(crate) use node_pressure::evicted_for;
 use pod::Pod;
+pub(crate) use pod::REVISION_LABELS;
 use pod_health::UnreadyPod;
 pub(crate) use pod_health::known_detail;
 pub(crate) use pod_sets::{PodSet, WorkloadAddress, is_template_label};

@@ -199,3 +199,36 @@ fn patches_are_grouped_by_release_with_values_under_conventional_keys() {
     let budget = ["podDisruptionBudget:", "  maxUnavailable: 1", "  enabled: true"];
     assert_eq!(lines, [&["replicaCount: 2", "search:", "  replicaCount: 3"][..], &budget].concat());
 }
+
+#[test]
+fn same_revision_adds_the_revision_label_and_keeps_other_keys() {
+    let new = "topology_spread.0.topology_key=topology.kubernetes.io/zone";
+    for (kind, label) in [
+        (r#"apps/v1","kind":"Deployment"#, "pod-template-hash"),
+        (r#"argoproj.io/v1alpha1","kind":"Rollout"#, "rollouts-pod-template-hash"),
+    ] {
+        for (when, first) in [
+            ("", &[new][..]),
+            ("ScheduleAnyway", &[]),
+            ("DoNotSchedule", &["spread_zones=null", "zone_skew=null", new]),
+        ] {
+            let mut web = deployment("web", r#","labels":{"heritage":"Helm","release":"shop"}"#, "", "");
+            web = web.replace(r#"apps/v1","kind":"Deployment"#, kind);
+            if !when.is_empty() {
+                let constraint = format!(
+                    r#""topologySpreadConstraints":[{{"maxSkew":1,"topologyKey":"topology.kubernetes.io/zone","whenUnsatisfiable":"{when}","labelSelector":{{"matchLabels":{{"app":"web"}}}},"matchLabelKeys":["track"]}}],"containers""#
+                );
+                web = web.replace(r#""containers""#, &constraint);
+            }
+            let sets = first.iter().chain(&["topology_spread.0.same_revision=true"]);
+            let sets = Vec::from_iter(sets.map(|set| format!("deployments.web.{set}")));
+            let patches = patches_for_text(&web, &Vec::from_iter(sets.iter().map(String::as_str)));
+            assert_eq!(patches.manual_steps, []);
+            for file in [&patches.objects[0].file, "by-source/helm-shop/values.yaml"] {
+                let text = file_content(&patches, file);
+                assert!(text.contains(&format!("- {label}\n")), "{text}");
+                assert_eq!(text.contains("- track\n"), !when.is_empty(), "{text}");
+            }
+        }
+    }
+}

@@ -71,7 +71,7 @@ impl PartialEq for SourceLine {
 }
 
 /// Labels whose value identifies a revision of a template.
-pub(super) const REVISION_LABELS: [&str; 3] =
+pub(crate) const REVISION_LABELS: [&str; 3] =
     ["pod-template-hash", "rollouts-pod-template-hash", "controller-revision-hash"];
 
 /// The labels that identify the Job of a pod. The first two labels hold the Job's name.

@@ -133,7 +133,7 @@ pub(super) fn scalar_text(item: &Item) -> &str {
 
 /// Holds the manifests while they are being edited.
 pub(super) struct ManifestEditor<'a> {
-    manifests: &'a Manifests,
+    pub manifests: &'a Manifests,
     /// The user's objects in the order of `manifests`, followed by the objects that the edits have added.
     pub objects: Vec<Value>,
     pub tables: Item,

@@ -6,6 +6,7 @@ use super::ManualStep;
 use super::editor::SetArgument;
 use super::eksctl::{api_tier_name, node_group_scenario_key};
 use sim_eks::Model;
+use sim_eks::plan::WorkloadKind;
 use sim_eks::spec::Spec;
 
 /// The instructions for the user, and a command line that carries out the instructions. The command line is empty if
@@ -288,9 +289,19 @@ fn spread_step(workload: usize, index: &str, model: &Model) -> Option<Instructio
         name if name == "kube-system/coredns" => "the CoreDNS add-on, in its configuration values,".to_owned(),
         name => name,
     };
+    let stored = model.objects.workloads.get(&model.workload_full_name(workload));
+    let constraint = stored.and_then(|it| it.template.scheduling.topology_spread.get(index.parse::<usize>().ok()?));
+    let keys = match model.deployments[workload].control.kind {
+        _ if constraint.is_none_or(|it| !it.same_revision) => "",
+        WorkloadKind::StatefulSet => " Set its matchLabelKeys to [controller-revision-hash].",
+        _ if model.deployments[workload].namespace == "kube-system" => {
+            " Set its matchLabelKeys to [pod-template-hash]."
+        }
+        _ => " Set its matchLabelKeys to [pod-template-hash], or to [rollouts-pod-template-hash] in an Argo Rollout.",
+    };
     Some(text_only_instructions(format!(
         "Give {object} a topology spread constraint for its own pods with topologyKey {}, maxSkew {}, \
-         whenUnsatisfiable {} and nodeTaintsPolicy {}.",
+         whenUnsatisfiable {} and nodeTaintsPolicy {}.{keys}",
         spread.topology_key(),
         spread.max_skew(),
         if spread.is_required() { "DoNotSchedule" } else { "ScheduleAnyway" },

@@ -1,6 +1,7 @@
 //! Edits the scheduling constraints of a pod: tolerations, node selection, affinity and topology spread.
 
 use super::POD_SPEC_PATH;
+use crate::read::workloads::REVISION_LABELS;
 use crate::tables::manifests::value::{Value, map};
 use crate::tables::tree::Item;
 use crate::write::patch::editor::{EditRequest, EditResult, ManifestEditor, PatchError, scalar_text};
@@ -80,7 +81,9 @@ impl ManifestEditor<'_> {
                     selector,
                 )?;
             }
-            ["topology_spread", index, key] => edit_spread_constraint(spec, index, key, target, selector)?,
+            ["topology_spread", index, key] => {
+                edit_spread_constraint(spec, &self.manifests.objects[workload].object, index, key, target, selector)?
+            }
             ["pod_affinity_terms", index, "weight"] => make_term_preferred(spec, index, target)?,
             _ => return Err(PatchError::Unsupported),
         }
@@ -222,8 +225,25 @@ fn edit_max_skew(spec: &mut Value, topology: &str, skews: [Option<u64>; 2], sele
     Ok(())
 }
 
+/// Adds the label that tells the revisions of a workload of this `kind` apart to `matchLabelKeys`, or removes it.
+fn set_same_revision(constraint: &mut Value, kind: &str, is_on: bool) {
+    let [of_deployment, of_rollout, of_stateful_set] = REVISION_LABELS;
+    let label = match kind {
+        "Rollout" => of_rollout,
+        "StatefulSet" => of_stateful_set,
+        _ => of_deployment,
+    };
+    if !is_on {
+        constraint.retain_items(&["matchLabelKeys"], |key| !REVISION_LABELS.contains(&key.text()));
+    } else if constraint.get("matchLabelKeys").items().iter().all(|key| key.text() != label) {
+        constraint.list_mut(&["matchLabelKeys"]).push(label.into());
+    }
+}
+
+/// Edits one field of a constraint in the pod `spec`. `original` is the workload before all edits.
 fn edit_spread_constraint(
     spec: &mut Value,
+    original: &Value,
     index: &str,
     key: &str,
     target: &EditRequest<'_>,
@@ -235,7 +255,14 @@ fn edit_spread_constraint(
         // An index past the end of the list adds a new constraint. The first `--set` argument for a new constraint must
         // set `topology_key`.
         let topology = Some(setting.value).filter(|_| key == "topology_key").ok_or(PatchError::Unsupported)?;
-        constraints.push(new_spread_constraint(topology, 1, selector?));
+        let mut new = new_spread_constraint(topology, 1, selector?);
+        // A shorthand such as `zone_skew` gets more fields by being removed and added again, which must keep its keys.
+        let is_same = |it: &&Value| matches_spread_constraint(it, topology, "DoNotSchedule");
+        let old = original.at_path(&POD_SPEC_PATH).get(SPREAD_CONSTRAINTS_FIELD).items().iter().find(is_same);
+        if let Some(old) = old.filter(|old| old.get("matchLabelKeys").exists() && !constraints.contains(old)) {
+            new.set(&["matchLabelKeys"], old.get("matchLabelKeys").clone());
+        }
+        constraints.push(new);
         return Ok(());
     };
     let [topology, when] = ["topology_key", "when_unsatisfiable"].map(|key| table.text(key).unwrap_or_default());
@@ -248,6 +275,10 @@ fn edit_spread_constraint(
         // `labelSelector` for the same effect.
         "selector" | "selector_expressions" | "selects_nothing" if setting.is_null() => {
             constraint.set(&["labelSelector"], selector?);
+            return Ok(());
+        }
+        "same_revision" => {
+            set_same_revision(constraint, original.kind(), setting.value == "true");
             return Ok(());
         }
         "topology_key" => "topologyKey",
