@@ -131,8 +131,11 @@ impl Patches {
                     step(),
                 );
             } else if let Err(reason) = editor.edit(&setting) {
-                let step = step();
-                add_or_merge_step(&mut patches.manual_steps, ManualStep { text: reason.append_to(step.text), ..step });
+                let step = editor.readiness_gate_step(change, &setting).unwrap_or_else(|| {
+                    let step = step();
+                    ManualStep { text: reason.append_to(step.text), ..step }
+                });
+                add_or_merge_step(&mut patches.manual_steps, step);
             }
         }
         let edited = editor.finish();

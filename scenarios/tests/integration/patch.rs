@@ -232,3 +232,17 @@ fn same_revision_adds_the_revision_label_and_keeps_other_keys() {
         }
     }
 }
+
+#[test]
+fn namespace_that_is_not_in_the_input_is_labeled_by_a_command() {
+    let fixture =
+        fs::read_to_string(&fixture_paths()[0]).expect("readable").replace("kind: Namespace", "kind: ConfigMap");
+    for (balancer, namespace) in [("web", "shop"), ("public", "NAMESPACE")] {
+        let set = format!("load_balancers.{balancer}.readiness_gate=true");
+        let patches = patches_for_text(&fixture, &[&set]);
+        let ([step], []) = (&patches.manual_steps[..], &patches.objects[..]) else { panic!("{patches:#?}") };
+        let label = "elbv2.k8s.aws/pod-readiness-gate-inject=enabled";
+        assert_eq!(step.command, ["kubectl", "label", "namespace", namespace, label, "--overwrite"]);
+        assert_eq!(step.sets, [set]);
+    }
+}

@@ -3,6 +3,10 @@ kind: Secret
 metadata: {name: db, namespace: shop}
 stringData: {password: planted}
 ---
+apiVersion: v1
+kind: Namespace
+metadata: {name: shop}
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web, namespace: shop}

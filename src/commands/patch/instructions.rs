@@ -165,14 +165,6 @@ impl Instructions<'_> {
         remaining.sort_by_key(|(_, reason)| std::cmp::Reverse(*reason as u8));
         for group in remaining.chunk_by(|one, other| one.1 == other.1) {
             let reason = match group[0].1 {
-                NoDiff::NewNamespace => {
-                    let commands = group.iter().map(|(at, _)| self.kubectl_command(&self.patches.objects[*at]));
-                    items.push((
-                        "Your files have no Namespace to label. Do that before you deploy:".to_owned(),
-                        commands.collect(),
-                    ));
-                    continue;
-                }
                 NoDiff::NotATextFile => "their source is standard input, or is not a UTF-8 file",
                 NoDiff::Generated => "their source is a cluster's state or rendered output",
                 NoDiff::OutsideWorkingDirectory => "their source is outside this directory",
@@ -310,7 +302,6 @@ impl Instructions<'_> {
             (self.path_in_folder(&object.file), format!("{}/{}", object.kind.to_lowercase(), object.name));
         let mut words = match object.patch_type {
             Some(patch_type) => vec!["kubectl", "patch", &resource, "--type", patch_type, "--patch-file", &file],
-            None if object.kind == "Namespace" => vec!["kubectl", "apply", "--server-side", "-f", &file],
             None => vec!["kubectl", "apply", "-f", &file],
         };
         words.extend(object.namespace.iter().flat_map(|namespace| ["-n", namespace]));

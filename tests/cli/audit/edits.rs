@@ -163,5 +163,5 @@ fn patch_lengthens_the_sleep_of_a_proxy_too_and_adds_no_namespace_to_the_file() 
     audit(&dir, "-f all.yaml --replications 1 --out out --patch fix");
     let diff = dir.read("fix/manifests.diff");
     assert_eq!((diff.matches("seconds: 35").count(), diff.contains("Namespace")), (2, false), "{diff}");
-    assert!(dir.read("fix/README.md").contains("no Namespace to label"));
+    assert!(dir.read("fix/README.md").contains("kubectl label namespace shop "));
 }

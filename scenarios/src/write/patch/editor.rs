@@ -24,8 +24,6 @@ pub(super) enum PatchError {
     /// No manifest field corresponds to the `--set` argument.
     NoManifestField,
     ManifestNotInInput,
-    /// The change is to the namespace of objects that name none.
-    NamespaceUnknown,
     /// A controller owns the object and would undo the patch.
     OwnedByController,
     /// The manifest has a form that cannot be edited safely.
@@ -42,9 +40,6 @@ impl PatchError {
         text + match self {
             PatchError::NoManifestField => "",
             PatchError::ManifestNotInInput => " Its manifest is not in the input.",
-            PatchError::NamespaceUnknown => {
-                " The manifests name no namespace, so use the one that you install them in."
-            }
             PatchError::OwnedByController => {
                 " Change the resource that owns it, because its controller would undo a patch."
             }

@@ -3,8 +3,9 @@
 //! Sources: kubernetes-sigs/aws-load-balancer-controller, docs/guide/{ingress,service}/annotations.md and
 //! docs/deploy/pod_readiness_gate.md; kubernetes/cloud-provider-aws, pkg/providers/v1/aws.go.
 
+use super::ManualStep;
 use super::editor::{EditRequest, EditResult, ManifestEditor, PatchError, SetArgument};
-use crate::tables::manifests::value::{Value, map};
+use crate::tables::manifests::value::Value;
 use crate::write::redact::is_kept_attribute;
 
 const ALB_ANNOTATION_PREFIX: &str = "alb.ingress.kubernetes.io/";
@@ -89,34 +90,42 @@ impl ManifestEditor<'_> {
     }
 
     fn enable_readiness_gates(&mut self, namespace: &str) -> EditResult {
-        let group = if self.has_auto_mode_balancers() { "eks.amazonaws.com" } else { "elbv2.k8s.aws" };
-        let label = format!("{group}/pod-readiness-gate-inject");
-        // Objects without a namespace go wherever they are installed, which is rarely `default`.
-        let names_it = |it: &Value| {
-            it.at_path(&["metadata", "namespace"]).text() == namespace
-                || (it.kind(), it.name()) == ("Namespace", namespace)
-        };
-        self.find_object_index(names_it).ok_or(PatchError::NamespaceUnknown)?;
-        let index =
-            self.find_object_index(|it| it.kind() == "Namespace" && it.name() == namespace).unwrap_or_else(|| {
-                let metadata = map([("name", namespace.into())]);
-                self.objects.push(map([
-                    ("apiVersion", "v1".into()),
-                    ("kind", "Namespace".into()),
-                    ("metadata", metadata),
-                ]));
-                self.add_note(format!(
-                    "The Namespace {namespace} is not in the input, so it is added as a new resource. If it is managed \
-                 elsewhere, add the label {label}=enabled there instead: deleting or pruning this resource deletes \
-                 everything in the namespace."
-                ));
-                self.objects.len() - 1
-            });
+        // A new Namespace is never added, because pruning it would delete everything in it.
+        let index = self.find_object_index(|it| it.kind() == "Namespace" && it.name() == namespace);
+        let (index, label) = (index.ok_or(PatchError::ManifestNotInInput)?, self.readiness_gate_label());
         self.objects[index].set(&["metadata", "labels", &label], "enabled");
         self.add_note(format!(
             "Pods only get a readiness gate if they are created after the namespace {namespace} is labeled."
         ));
         Ok(())
+    }
+
+    /// Returns the step that labels a namespace, if `setting` turns readiness gates on.
+    pub fn readiness_gate_step(&self, change: &str, setting: &SetArgument<'_>) -> Option<ManualStep> {
+        let (&["load_balancers", name, "readiness_gate"], "true") = (&setting.path()[..], setting.value) else {
+            return None;
+        };
+        let namespace = self.imported_table("load_balancers", name).map(|it| it.text("namespace").unwrap_or("default"));
+        // Objects without a namespace go wherever they are installed, which is rarely `default`.
+        let is_stated = self.objects.iter().any(|it| Some(it.at_path(&["metadata", "namespace"]).text()) == namespace);
+        let (namespace, described) = match namespace {
+            Some(namespace) if is_stated => (namespace, namespace.to_owned()),
+            _ => ("NAMESPACE", format!("(NAMESPACE) of the pods behind {name}")),
+        };
+        let label = format!("{}=enabled", self.readiness_gate_label());
+        Some(ManualStep {
+            change: change.to_owned(),
+            text: format!(
+                "Label the namespace {described} before you deploy, because only new pods get a readiness gate."
+            ),
+            command: ["kubectl", "label", "namespace", namespace, &label, "--overwrite"].map(str::to_owned).into(),
+            sets: vec![setting.text.to_owned()],
+        })
+    }
+
+    fn readiness_gate_label(&self) -> String {
+        let group = if self.has_auto_mode_balancers() { "eks.amazonaws.com" } else { "elbv2.k8s.aws" };
+        format!("{group}/pod-readiness-gate-inject")
     }
 
     fn has_auto_mode_balancers(&self) -> bool {

@@ -42,8 +42,6 @@ pub enum NoDiff {
     Unsupported,
     /// The diff would show a comment, or a value that is not on the allow-list.
     MayShowSecret,
-    /// A Namespace must not go into the file of a workload, whose deletion would then delete all its objects.
-    NewNamespace,
 }
 
 /// A changed or new object.
@@ -76,7 +74,6 @@ pub(super) fn add_diff(
                     is_new: own.is_none(),
                 });
             }
-            None if own.is_none() && after.kind() == "Namespace" => remaining.push((index, NoDiff::NewNamespace)),
             None => remaining.push((index, NoDiff::Generated)),
         }
     }
@@ -102,11 +99,12 @@ pub(super) fn add_diff(
 fn workload_of<'m>(new: &Value, manifests: &'m Manifests) -> Option<&'m Manifest> {
     let target = new.at_path(&["spec", "scaleTargetRef"]);
     let mut workloads = manifests.objects.iter().filter(|it| it.object.pod_labels().exists());
-    workloads.find(|Manifest { object, .. }| match new.kind() {
-        "Namespace" => false,
-        _ if object.namespace() != new.namespace() => false,
-        _ if target.exists() => (object.kind(), object.name()) == (target.kind(), target.get("name").text()),
-        _ => new.at_path(&["spec", "selector"]).selects(object.pod_labels()),
+    workloads.find(|Manifest { object, .. }| {
+        object.namespace() == new.namespace()
+            && match target.exists() {
+                true => (object.kind(), object.name()) == (target.kind(), target.get("name").text()),
+                false => new.at_path(&["spec", "selector"]).selects(object.pod_labels()),
+            }
     })
 }
 

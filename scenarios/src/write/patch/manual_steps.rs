@@ -408,18 +408,6 @@ fn load_balancer_step(name: &str, key: &str, setting: &SetArgument<'_>, model: &
         "check_interval" => ("--health-check-interval-seconds", "health check interval", setting.parse_seconds()),
         "check_timeout" => ("--health-check-timeout-seconds", "health check timeout", setting.parse_seconds()),
         "unhealthy_threshold" => ("--unhealthy-threshold-count", "unhealthy threshold", setting.parse_integer()),
-        "readiness_gate" if setting.value == "true" => {
-            let (group, other) = match model.has_auto_mode() {
-                true => {
-                    ("eks.amazonaws.com", " With your own AWS Load Balancer Controller, the prefix is elbv2.k8s.aws.")
-                }
-                false => ("elbv2.k8s.aws", " With EKS Auto Mode, the prefix is eks.amazonaws.com."),
-            };
-            return Some(text_only_instructions(format!(
-                "Label the namespace of the pods behind {name} with {group}/pod-readiness-gate-inject=enabled, \
-                 and restart them.{other}"
-            )));
-        }
         "type" if setting.value == "nlb" => {
             return Some(text_only_instructions(format!(
                 "Replace the load balancer {name} with a Network Load Balancer."
