@@ -119,8 +119,12 @@ impl Patches {
                     manual_steps::manual_step(change, &setting, after),
                     &setting,
                     extras.imported,
+                    after,
                 )
             };
+            if let Some(first) = manual_steps::prerequisite(change, &setting, after) {
+                add_or_merge_step(&mut patches.manual_steps, first);
+            }
             if setting.path().last() == Some(&"volume_zones") {
                 // This states where the volumes are, and is not a change.
                 patches.kept_assumptions.push(argument.clone());

@@ -246,3 +246,38 @@ fn namespace_that_is_not_in_the_input_is_labeled_by_a_command() {
         assert_eq!(step.sets, [set]);
     }
 }
+
+#[test]
+fn autoshift_needs_two_commands_even_with_an_eksctl_diff() {
+    let patches = patches_for_paths(&fixture_paths(), &["cluster.zonal_shift=true", "zonal_shift.autoshift=true"]);
+    assert!(patches.eksctl_file.is_some());
+    let commands = Vec::from_iter(patches.manual_steps.iter().map(|step| &step.command[2]));
+    assert_eq!(commands, ["create-practice-run-configuration", "update-zonal-autoshift-configuration"]);
+}
+
+#[test]
+fn autoscaler_tag_reaches_the_auto_scaling_group_of_a_managed_group() {
+    let tag = "k8s.io/cluster-autoscaler/node-template/resources/ephemeral-storage";
+    for tags in ["", "    tags:\n      owner: planted\n    minSize: 0\n"] {
+        let cluster = fs::read_to_string(&fixture_paths()[1]).expect("readable") + tags;
+        let patches = patches_for_text(&cluster, &[&format!("cluster.node_groups.general.tags.\"{tag}\"=71Gi")]);
+        let diff = file_content(&patches, "eksctl.diff");
+        assert!(diff.contains(&format!("+      {tag}: 71Gi\n")), "{diff}");
+        assert!(diff.contains("+    propagateASGTags: true\n"), "{diff}");
+        assert!(!diff.contains("planted"), "{diff}");
+        assert_eq!(patches.cluster_steps[0].command[2], "create-or-update-tags");
+    }
+}
+
+#[test]
+fn terraform_step_has_the_new_value() {
+    let paths = ["eks", "vpc"].map(|name| PathBuf::from(format!("../../tests/data/terraform/{name}.tfstate")));
+    for (set, value) in [
+        ("network.nat=HighlyAvailable", "single_nat_gateway = false and one_nat_gateway_per_az = true"),
+        ("network.access=public-and-private", "endpoint_private_access = true"),
+        ("cluster.node_groups.general.max=20", "max_size = 20"),
+    ] {
+        let steps = patches_for_paths(&paths, &[set]).manual_steps;
+        assert!(steps[0].text.contains(value), "{steps:?}");
+    }
+}

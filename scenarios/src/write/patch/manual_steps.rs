@@ -56,6 +56,25 @@ pub(super) fn manual_step(change: &str, setting: &SetArgument<'_>, model: &Model
     ManualStep { change: change.to_owned(), text, command, sets: vec![setting.text.to_owned()] }
 }
 
+/// Returns the step that must precede the manual step for `setting`, if there is one. It changes nothing in the model.
+///
+/// Source: <https://docs.aws.amazon.com/r53recovery/latest/dg/getting-started-cli-zonal-autoshift.html>.
+pub(super) fn prerequisite(change: &str, setting: &SetArgument<'_>, model: &Model) -> Option<ManualStep> {
+    if setting.path() != ["zonal_shift", "autoshift"] || setting.value != "true" {
+        return None;
+    }
+    let text = "Once the cluster (CLUSTER_ARN) has zonal shift, configure the practice runs that autoshift requires, with a \
+                CloudWatch alarm (ALARM_ARN) on your application's health. ARC then shifts traffic away from a zone every week.";
+    let alarm = ["--outcome-alarms", "type=CLOUDWATCH,alarmIdentifier=ALARM_ARN"];
+    let command = arc_command("create-practice-run-configuration", alarm, model);
+    Some(ManualStep { change: change.to_owned(), text: text.to_owned(), command, sets: Vec::new() })
+}
+
+fn arc_command(command: &str, option: [&str; 2], model: &Model) -> Vec<String> {
+    let start = ["aws", "arc-zonal-shift", command, "--region", &model.cluster.region];
+    to_command_line(&[&start[..], &["--resource-identifier", "CLUSTER_ARN"], &option].concat())
+}
+
 fn text_only_instructions(text: String) -> Instructions {
     (text, Vec::new())
 }
@@ -205,9 +224,14 @@ fn cluster_step(key: &str, setting: &SetArgument<'_>, model: &Model) -> Option<I
             "Enable zonal shift for the cluster.".to_owned(),
             update("--zonal-shift-config", &format!("enabled={value}")),
         ),
-        "autoshift" => ("Turn on zonal autoshift in ARC. It first needs a practice run with an alarm: aws arc-zonal-shift create-practice-run-configuration.".to_owned(),
-to_command_line(&["aws", "arc-zonal-shift", "update-zonal-autoshift-configuration", "--region", region, "--resource-identifier", "CLUSTER_ARN", "--zonal-autoshift-status", "ENABLED"])),
-"tier" => (
+        "autoshift" => {
+            let (state, status) = if value == "false" { ("off", "DISABLED") } else { ("on", "ENABLED") };
+            (
+                format!("Turn {state} zonal autoshift for the cluster (CLUSTER_ARN) in ARC."),
+                arc_command("update-zonal-autoshift-configuration", ["--zonal-autoshift-status", status], model),
+            )
+        }
+        "tier" => (
             format!("Move the control plane to the tier {value}."),
             update("--control-plane-scaling-config", &format!("tier={}", api_tier_name(value))),
         ),
