@@ -94,7 +94,7 @@ fn file_with_a_deep_schema_gets_its_diff() {
 #[test]
 fn readme_names_the_changes_that_get_no_diff() {
     for (old, new, reason) in [
-        ("replicas: 1", "replicas: 1 # planted", "may be secret"),
+        ("replicas: 1", "replicas: 1 # planted-4f9a", "may be secret"),
         ("# planted", "# Source: shop/templates/web.yaml", "rendered output"),
         ("'web'", "web, uid: a", "a cluster's state"),
         ("replicas: 1", "<<: {replicas: 1}", "anchors"),

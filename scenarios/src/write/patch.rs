@@ -12,6 +12,7 @@
 
 mod allow_list;
 mod autoscaling;
+mod comments;
 mod disruption_budgets;
 mod editor;
 mod eksctl;

@@ -2,6 +2,8 @@
 //! `tests/patch/expected.txt`. The script `tests/patch/real_kustomize.py` applies these patches with the real kubectl,
 //! and checks that the patched files give the same model as the overrides.
 
+mod diffs;
+
 use scenarios::patch::{COPY, Patches};
 use scenarios::{Extras, Filenames, Request, import_with_manifests, load_model};
 use std::fs;

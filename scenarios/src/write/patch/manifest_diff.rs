@@ -40,7 +40,7 @@ pub enum NoDiff {
     OutsideWorkingDirectory,
     /// The edited text does not give the expected object.
     Unsupported,
-    /// The diff would show a comment, or a value that is not on the allow-list.
+    /// The diff would show a comment or a value that is not on the allow-list.
     MayShowSecret,
 }
 

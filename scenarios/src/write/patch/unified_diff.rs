@@ -1,5 +1,6 @@
 //! Writes unified diffs that show no line that may hold a secret.
 
+use super::comments::is_plain_prose;
 use super::yaml_rewrite::strip_bom;
 use crate::text::source::needs_escape;
 use similar::{ChangeTag, TextDiff};
@@ -16,36 +17,51 @@ pub(super) struct DiffLine<'t> {
     is_shown: bool,
 }
 
-/// Returns for each line whether a diff may show it: it has no comment, and no part of the `hidden` byte ranges. Those
-/// count from after the byte order mark.
-pub(super) fn lines_outside(text: &str, hidden: &[Range<usize>]) -> Vec<bool> {
+/// Whether a diff may show a line.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Visibility {
+    Shown,
+    /// The line has a harmless comment. It is shown only if it changes or follows a change.
+    IfNeeded,
+    Hidden,
+}
+
+/// Classifies each line by its comment, and by whether it has a part of the `hidden` byte ranges. Those count from after
+/// the byte order mark.
+pub(super) fn lines_outside(text: &str, hidden: &[Range<usize>]) -> Vec<Visibility> {
     let (mut shown, mut start) = (Vec::new(), 0);
     for line in strip_bom(text).split_inclusive('\n') {
         let end = start + line.len();
-        let is_hidden = line.contains('#') || hidden.iter().any(|range| range.start < end && start < range.end);
-        shown.push(["", "---"].contains(&line.trim_end()) || !is_hidden);
+        shown.push(match line.split_once('#') {
+            _ if ["", "---"].contains(&line.trim_end()) => Visibility::Shown,
+            _ if hidden.iter().any(|range| range.start < end && start < range.end) => Visibility::Hidden,
+            None => Visibility::Shown,
+            Some((_, comment)) if is_plain_prose(comment) => Visibility::IfNeeded,
+            Some(_) => Visibility::Hidden,
+        });
         start = end;
     }
     shown
 }
 
-/// Returns the lines of `text` that are not `shown`.
-pub(super) fn hidden_lines<'t>(text: &'t str, shown: &[bool]) -> Vec<&'t str> {
-    strip_bom(text).lines().zip(shown).filter(|(_, is_shown)| !**is_shown).map(|(line, _)| line).collect()
+/// Returns the lines of `text` that an edit should keep out of its diff.
+pub(super) fn hidden_lines<'t>(text: &'t str, shown: &[Visibility]) -> Vec<&'t str> {
+    strip_bom(text).lines().zip(shown).filter(|(_, it)| **it != Visibility::Shown).map(|(line, _)| line).collect()
 }
 
 /// Compares two texts. `shown` has an entry for each line of each. Without one, a line may be shown.
-pub(super) fn compare<'t>(texts: [&'t str; 2], shown: [&[bool]; 2]) -> Vec<DiffLine<'t>> {
+pub(super) fn compare<'t>(texts: [&'t str; 2], shown: [&[Visibility]; 2]) -> Vec<DiffLine<'t>> {
     let sides = texts.map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
     let (mut lines, mut next) = (Vec::new(), [0, 0]);
     for change in TextDiff::from_slices(&sides[0], &sides[1]).iter_all_changes() {
         let tag = change.tag();
         let side = usize::from(tag == ChangeTag::Insert);
-        lines.push(DiffLine {
-            tag,
-            text: sides[side][next[side]],
-            is_shown: shown[side].get(next[side]) != Some(&false),
-        });
+        let is_shown = match shown[side].get(next[side]) {
+            None | Some(Visibility::Shown) => true,
+            Some(Visibility::IfNeeded) => tag != ChangeTag::Equal || lines.last().is_some_and(DiffLine::is_changed),
+            Some(Visibility::Hidden) => false,
+        };
+        lines.push(DiffLine { tag, text: sides[side][next[side]], is_shown });
         next[0] += usize::from(tag != ChangeTag::Insert);
         next[1] += usize::from(tag != ChangeTag::Delete);
     }

@@ -3,7 +3,7 @@
 
 use super::KIND;
 use crate::resolve::scenario::node_group_discovery::TAG_PREFIX;
-use crate::write::patch::unified_diff::{DiffLine, compare, lines_outside};
+use crate::write::patch::unified_diff::{DiffLine, Visibility, compare, lines_outside};
 use crate::write::patch::yaml_rewrite::{SyntaxKind, SyntaxNode, parse_syntax, strip_bom};
 use crate::write::redact::is_boolean_or_numeric;
 use std::ops::Range;
@@ -51,14 +51,14 @@ pub(super) fn diff_lines<'t>(original: &'t str, edited: &'t str) -> Option<Vec<D
     Some(compare([original, edited], [&classify_lines(original)?, &classify_lines(edited)?]))
 }
 
-/// Returns for each line whether a diff may show it. Comment lines and lines outside the ClusterConfig document are
-/// never shown.
-pub(super) fn classify_lines(text: &str) -> Option<Vec<bool>> {
+/// Returns for each line whether a diff may show it. Lines outside the ClusterConfig document are never shown.
+pub(super) fn classify_lines(text: &str) -> Option<Vec<Visibility>> {
     let text = strip_bom(text);
     let root = parse_syntax(text, KIND)?;
     let start = text[..root.range.start].rfind('\n').unwrap_or(0);
     let end = text[root.range.end..].find('\n').map_or(text.len(), |length| root.range.end + length + 1);
-    let mut hidden = vec![0..start, end..text.len()];
+    let last_comment = text[end..].split_inclusive('\n').next().filter(|line| line.trim_start().starts_with('#'));
+    let mut hidden = vec![0..start, end + last_comment.map_or(0, str::len)..text.len()];
     add_hidden_ranges(&root, &mut hidden);
     Some(lines_outside(text, &hidden))
 }

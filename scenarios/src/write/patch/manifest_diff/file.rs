@@ -2,7 +2,7 @@
 
 use super::{NoDiff, shown_lines};
 use crate::tables::manifests::value::Value;
-use crate::write::patch::unified_diff::{self, DiffLine};
+use crate::write::patch::unified_diff::{self, DiffLine, Visibility};
 use crate::write::patch::yaml_rewrite::{self, is_equivalent, parse_values};
 
 pub(super) struct ManifestFile<'t> {
@@ -14,7 +14,7 @@ struct Document<'t> {
     /// The text, from its `---` to the next one.
     original: &'t str,
     /// For each line of `original`, whether a diff may show it.
-    shown: Vec<bool>,
+    shown: Vec<Visibility>,
     original_root: Value,
     /// The edited text, with the new documents that follow it.
     edited: String,

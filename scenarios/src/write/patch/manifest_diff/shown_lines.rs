@@ -2,13 +2,17 @@
 
 use crate::tables::manifests::value::{Value, map};
 use crate::write::patch::allow_list::allowed_part;
-use crate::write::patch::unified_diff::lines_outside;
+use crate::write::patch::unified_diff::{Visibility, lines_outside};
 use crate::write::patch::yaml_rewrite::{SyntaxKind, SyntaxNode, parse_syntax};
 use crate::write::redact::{Redactor, is_boolean_or_numeric};
 use std::ops::Range;
 
+/// The fields of a `spec` that hold a name, an image or one of a few fixed words.
+const SHOWN_SPEC_FIELDS: [&str; 6] =
+    ["dockerImage", "imageName", "logLevel", "primaryUpdateMethod", "primaryUpdateStrategy", "serviceName"];
+
 /// Returns for each line of a document whether a diff may show it. `root` is the document's value.
-pub(super) fn classify_lines(text: &str, root: &Value) -> Vec<bool> {
+pub(super) fn classify_lines(text: &str, root: &Value) -> Vec<Visibility> {
     let mut hidden = Vec::new();
     match parse_syntax(text, None).filter(|_| root.exists()) {
         Some(syntax) => add_hidden_ranges(&syntax, "", &allowed_document(root), &mut hidden),
@@ -34,6 +38,13 @@ fn allowed_document(root: &Value) -> Value {
             if !selector.entries().is_empty() && allowed.pod_labels().has_labels(selector) {
                 allowed.set(&path, selector.clone());
             }
+            // These are not simulated, but often are the only possible context of `replicas` or `instances`.
+            for (key, value) in root.get("spec").entries().iter().filter(|(_, value)| !value.text().is_empty()) {
+                let is_flag_or_count = value.text().len() <= 5 && is_boolean_or_numeric(value.text());
+                if is_flag_or_count || SHOWN_SPEC_FIELDS.contains(&key.as_str()) {
+                    allowed.set(&["spec", key], value.clone());
+                }
+            }
             allowed
         }
     }
@@ -45,8 +56,6 @@ fn add_hidden_ranges(node: &SyntaxNode, field: &str, allowed: &Value, found: &mu
         _ if field == "env" && node.text().is_empty() => found.push(node.range.clone()),
         // An alias has no text, and stays hidden so that no edit expands it.
         (SyntaxKind::Scalar(text), _) if node.range.is_empty() || !text.is_empty() && text == allowed.text() => {}
-        // This count is not simulated, but often is the only possible context of `replicas`.
-        (SyntaxKind::Scalar(text), _) if field == "revisionHistoryLimit" && is_boolean_or_numeric(text) => {}
         (SyntaxKind::List(items), _) if items.len() == allowed.items().len() => {
             items.iter().zip(allowed.items()).for_each(|(item, allowed)| add_hidden_ranges(item, "", allowed, found));
         }
