@@ -108,6 +108,29 @@ impl Patches {
         changes: &[(&str, &[String])],
         after: &Model,
     ) -> Patches {
+        Patches::generate(request, extras, manifests, changes, after, true)
+    }
+
+    /// Like [`Patches::new`], without [`COPY`] and the kustomization that uses it. Not part of the API.
+    #[doc(hidden)]
+    pub fn without_copy(
+        request: &Request<'_>,
+        extras: Extras<'_>,
+        manifests: &Manifests,
+        changes: &[(&str, &[String])],
+        after: &Model,
+    ) -> Patches {
+        Patches::generate(request, extras, manifests, changes, after, false)
+    }
+
+    fn generate(
+        request: &Request<'_>,
+        extras: Extras<'_>,
+        manifests: &Manifests,
+        changes: &[(&str, &[String])],
+        after: &Model,
+        has_copy: bool,
+    ) -> Patches {
         let mut patches = Patches::default();
         let mut editor = ManifestEditor::new(manifests, extras.imported.map(Imported::tables), after);
         let mut cluster_file = EksctlFileEditor::find(request, extras);
@@ -147,6 +170,9 @@ impl Patches {
         patches.notes = edited.notes;
         patches.kept_assumptions.extend(edited.original_load_overrides);
         kustomize::add_kustomize_files(manifests, &edited.objects, &mut patches);
+        if has_copy {
+            kustomize::add_copy(manifests, &edited.objects, &mut patches);
+        }
         if let Some(file) = &cluster_file {
             file.add_diff(&mut patches);
         }

@@ -21,7 +21,11 @@ fn patches_for_paths(paths: &[PathBuf], sets: &[&str]) -> Patches {
     let node_group_sets: Vec<String> =
         sets.iter().filter(|set| set.starts_with("cluster.node_groups")).cloned().collect();
     let after = load_model(&Request { sets: &node_group_sets, ..request }, extras).expect("a model");
-    Patches::new(&request, extras, &manifests, &[("the change", &sets)], &after)
+    let [patches, without_copy] = [Patches::new, Patches::without_copy]
+        .map(|new| new(&request, extras, &manifests, &[("the change", &sets)], &after));
+    let others = patches.files.iter().filter(|(name, _)| name != COPY && name != "kustomization.yaml");
+    assert!(others.eq(&without_copy.files));
+    patches
 }
 
 fn fixture_paths() -> [PathBuf; 2] {

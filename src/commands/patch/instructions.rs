@@ -186,6 +186,10 @@ impl Instructions<'_> {
             self.git_command()
                 .map(|command| ("Change your files, unless a tool has generated them:".to_owned(), vec![command])),
         );
+        if self.patches.diffs.is_ambiguous && !items.is_empty() {
+            let text = "Do that before any other edit or patch. Once lines have moved, git may change a similar object instead.";
+            items.push((text.to_owned(), Vec::new()));
+        }
         if let Some(file) =
             self.patches.eksctl_file.as_ref().filter(|_| !self.patches.diffs.for_git.contains(&EKSCTL_DIFF))
         {

@@ -3,6 +3,7 @@
 mod shown_lines;
 
 use super::editor::SetArgument;
+use super::unified_diff::Hunks;
 use super::{EKSCTL_DIFF, Patches, SIGNATURE, unified_diff, yaml_rewrite};
 use crate::known::library::find_built_in;
 use crate::load::{Extras, Request};
@@ -141,7 +142,10 @@ impl EksctlFileEditor {
         // The user must pass the path of a file outside the working directory to `patch`.
         let file_name =
             self.path.file_name().and_then(|it| it.to_str()).filter(|it| !it.contains(source::needs_escape));
-        let diff = unified_diff::format(name.as_deref().or(file_name).unwrap_or("eksctl.yaml"), &lines);
+        let hunks =
+            if name.is_some() && !patches.diffs.lacks_context { Hunks::unique(&lines) } else { Hunks::usual(&lines) };
+        patches.diffs.is_ambiguous |= hunks.is_ambiguous;
+        let diff = unified_diff::format(name.as_deref().or(file_name).unwrap_or("eksctl.yaml"), &lines, &hunks);
         patches.files.push((EKSCTL_DIFF.to_owned(), format!("# {SIGNATURE}\n{diff}")));
         patches.eksctl_file = Some(self.path.clone());
     }

@@ -38,8 +38,8 @@ pub struct ObjectPatch {
     pub patch_type: Option<&'static str>,
 }
 
-/// Adds three things to `patches`: the Component's files, the copy of the user's manifests, and the kustomization that
-/// combines both. `edited` holds the edited objects in the order of `manifests`, followed by the new objects.
+/// Adds the files of the Components to `patches`. `edited` holds the edited objects in the order of `manifests`, followed
+/// by the new objects.
 pub(super) fn add_kustomize_files(manifests: &Manifests, edited: &[Value], patches: &mut Patches) {
     let mut changed = Vec::new();
     for (index, after) in edited.iter().enumerate() {
@@ -48,14 +48,20 @@ pub(super) fn add_kustomize_files(manifests: &Manifests, edited: &[Value], patch
             changed.push(add_patch_or_resource(before, after, edited, patches));
         }
     }
+    if !changed.is_empty() {
+        patches.files.push((format!("{COMPONENT}/kustomization.yaml"), component_of(&changed)));
+    }
+    sources::add_source_files(manifests, &changed, patches);
+}
+
+/// Adds the redacted copy of the user's manifests, and the kustomization that applies the Component to it.
+pub(super) fn add_copy(manifests: &Manifests, edited: &[Value], patches: &mut Patches) {
     let copy = allowed_manifests(manifests, edited, patches);
     let mut root = map([("apiVersion", "kustomize.config.k8s.io/v1beta1".into()), ("kind", "Kustomization".into())]);
     root.list_mut(&["resources"]).extend((!copy.is_empty()).then(|| COPY.into()));
     if !patches.objects.is_empty() {
         root.list_mut(&["components"]).push(COMPONENT.into());
-        patches.files.push((format!("{COMPONENT}/kustomization.yaml"), component_of(&changed)));
     }
-    sources::add_source_files(manifests, &changed, patches);
     patches.files.push(("kustomization.yaml".to_owned(), to_yaml_with_header(&root)));
     let warning = "# The simulated fields of your manifests, to preview the changes. Do not apply this to a cluster.";
     if !copy.is_empty() {

@@ -25,6 +25,8 @@ pub struct Diffs {
     pub for_git: Vec<&'static str>,
     /// Whether `git apply` needs `--unidiff-zero`.
     pub lacks_context: bool,
+    /// Whether a hunk may match several places. The diffs are then right only for files whose lines have not moved.
+    pub is_ambiguous: bool,
     /// The objects that [`MANIFESTS_DIFF`] lacks, as indices in [`Patches::objects`].
     pub remaining: Vec<(usize, NoDiff)>,
 }
@@ -61,7 +63,7 @@ pub(super) fn add_diff(
     cluster_file: Option<&EksctlFileEditor>,
     patches: &mut Patches,
 ) {
-    let remaining = &mut patches.diffs.remaining;
+    let diffs = &mut patches.diffs;
     let mut by_file: SortedMap<u32, Vec<Change<'_>>> = SortedMap::new();
     let pairs = edited.iter().enumerate().map(|(at, after)| (manifests.objects.get(at), after));
     for (index, (own, after)) in pairs.filter(|(own, after)| own.is_none_or(|it| it.object != **after)).enumerate() {
@@ -74,19 +76,16 @@ pub(super) fn add_diff(
                     is_new: own.is_none(),
                 });
             }
-            None => remaining.push((index, NoDiff::Generated)),
+            None => diffs.remaining.push((index, NoDiff::Generated)),
         }
     }
     let mut diff = String::new();
     for (number, changes) in by_file {
         let is_dump = manifests.objects.iter().any(|it| it.line.file == number && is_from_cluster(&it.object));
         let path = paths.get(number as usize - 1).filter(|_| !is_dump).ok_or(NoDiff::Generated);
-        match path.and_then(|path| diff_of_file(path, &changes, cluster_file)) {
-            Ok((text, left_out)) => {
-                diff.push_str(&text);
-                remaining.extend(left_out);
-            }
-            Err(reason) => remaining.extend(changes.iter().map(|change| (change.index, reason))),
+        match path.and_then(|path| diff_of_file(path, &changes, cluster_file, diffs)) {
+            Ok(text) => diff.push_str(&text),
+            Err(reason) => diffs.remaining.extend(changes.iter().map(|change| (change.index, reason))),
         }
     }
     if !diff.is_empty() {
@@ -113,12 +112,13 @@ fn is_from_cluster(object: &Value) -> bool {
         || ["observedGeneration", "readyReplicas"].iter().any(|key| object.at_path(&["status", key]).exists())
 }
 
-/// Returns the diff of one file, and the changes that it lacks.
+/// Returns the diff of one file, and records in `diffs` what it lacks.
 fn diff_of_file(
     path: &Path,
     changes: &[Change<'_>],
     cluster_file: Option<&EksctlFileEditor>,
-) -> Result<(String, Vec<(usize, NoDiff)>), NoDiff> {
+    diffs: &mut Diffs,
+) -> Result<String, NoDiff> {
     // A pipe cannot be read a second time.
     let text = path.is_file().then(|| std::fs::read_to_string(path).ok()).flatten().ok_or(NoDiff::NotATextFile)?;
     if path.with_file_name(SNAPSHOT_MARKER).exists() {
@@ -136,6 +136,11 @@ fn diff_of_file(
         };
         failed.extend(result.err().map(|reason| (change, reason)));
     }
-    let diff = if failed.len() < changes.len() { file.to_diff(&name)? } else { String::new() };
-    Ok((diff, failed.iter().map(|(change, reason)| (change.index, *reason)).collect()))
+    diffs.remaining.extend(failed.iter().map(|(change, reason)| (change.index, *reason)));
+    if failed.len() == changes.len() {
+        return Ok(String::new());
+    }
+    let (diff, is_ambiguous) = file.to_diff(&name);
+    diffs.is_ambiguous |= is_ambiguous;
+    Ok(diff)
 }

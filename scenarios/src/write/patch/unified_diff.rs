@@ -1,14 +1,14 @@
 //! Writes unified diffs that show no line that may hold a secret.
 
+mod hunks;
+
 use super::comments::is_plain_prose;
 use super::yaml_rewrite::strip_bom;
 use crate::text::source::needs_escape;
+pub(super) use hunks::Hunks;
 use similar::{ChangeTag, TextDiff};
 use std::ops::Range;
 use std::path::Path;
-
-/// The usual number of context lines in a unified diff.
-const CONTEXT_LINES_MAX: usize = 3;
 
 /// A line of the old text, the new text or both, with its line ending.
 pub(super) struct DiffLine<'t> {
@@ -68,8 +68,13 @@ pub(super) fn compare<'t>(texts: [&'t str; 2], shown: [&[Visibility]; 2]) -> Vec
     lines
 }
 
+/// Returns the lines of a text that neither changes nor is shown.
+pub(super) fn unchanged(text: &str) -> impl Iterator<Item = DiffLine<'_>> {
+    text.split_inclusive('\n').map(|text| DiffLine { tag: ChangeTag::Equal, text, is_shown: false })
+}
+
 impl DiffLine<'_> {
-    fn is_changed(&self) -> bool {
+    pub fn is_changed(&self) -> bool {
         self.tag != ChangeTag::Equal
     }
 }
@@ -99,43 +104,21 @@ pub(super) fn name_for_git(path: &Path) -> Option<String> {
 }
 
 /// Formats the diff of the file `name`.
-pub(super) fn format(name: &str, lines: &[DiffLine<'_>]) -> String {
+pub(super) fn format(name: &str, lines: &[DiffLine<'_>], hunks: &Hunks) -> String {
     // In a header, a file name that contains spaces must end with a tab.
     let end = if name.contains(' ') { "\t" } else { "" };
     let mut text = format!("--- a/{name}{end}\n+++ b/{name}{end}\n");
-    for hunk in hunks(lines) {
+    for hunk in &hunks.ranges {
         let [old, new] = [ChangeTag::Insert, ChangeTag::Delete].map(|other_side| {
             let [before, length] =
                 [0..hunk.start, hunk.clone()].map(|part| lines[part].iter().filter(|it| it.tag != other_side).count());
             format!("{},{length}", before + length.min(1))
         });
         text.push_str(&format!("@@ -{old} +{new} @@\n"));
-        for line in &lines[hunk] {
+        for line in &lines[hunk.clone()] {
             let end = if line.text.ends_with('\n') { "" } else { "\n\\ No newline at end of file\n" };
             text.push_str(&format!("{}{}{end}", line.tag, line.text));
         }
     }
     text
-}
-
-fn hunks(lines: &[DiffLine<'_>]) -> Vec<Range<usize>> {
-    let mut hunks: Vec<Range<usize>> = Vec::new();
-    for at in (0..lines.len()).filter(|at| lines[*at].is_changed()) {
-        match hunks.last_mut() {
-            Some(last)
-                if at - last.end <= 2 * CONTEXT_LINES_MAX && lines[last.end..at].iter().all(|it| it.is_shown) =>
-            {
-                last.end = at + 1;
-            }
-            _ => hunks.push(at..at + 1),
-        }
-    }
-    for hunk in &mut hunks {
-        let after = lines[hunk.end..].iter().take(CONTEXT_LINES_MAX).take_while(|line| line.is_shown).count();
-        hunk.end += after;
-        // GNU patch expects a hunk with more context before than after at the end of the file.
-        let before_max = if hunk.end == lines.len() { CONTEXT_LINES_MAX } else { after };
-        hunk.start -= lines[..hunk.start].iter().rev().take(before_max).take_while(|line| line.is_shown).count();
-    }
-    hunks
 }

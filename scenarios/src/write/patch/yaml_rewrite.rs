@@ -52,6 +52,17 @@ pub(super) fn parse_value(text: &str, kind: Option<&str>) -> Option<Value> {
 /// Edits `original` until the document that [`parse_value`] selects equals `desired`, or returns `None` if that fails.
 /// Where possible, a new key goes to a place whose diff needs none of the `hidden` lines.
 pub(super) fn rewrite(original: &str, kind: Option<&str>, desired: &Value, hidden: &[&str]) -> Option<String> {
+    rewrite_at(original, kind, desired, hidden, None)
+}
+
+/// Like [`rewrite`]. With a `position`, a new key goes to that one of the possible places in its mapping, from the top.
+pub(super) fn rewrite_at(
+    original: &str,
+    kind: Option<&str>,
+    desired: &Value,
+    hidden: &[&str],
+    position: Option<usize>,
+) -> Option<String> {
     let mut text = strip_bom(original).to_owned();
     let bom = &original[..original.len() - text.len()];
     for _ in 0..EDITS_MAX {
@@ -60,7 +71,8 @@ pub(super) fn rewrite(original: &str, kind: Option<&str>, desired: &Value, hidde
             return Some(format!("{bom}{text}"));
         }
         let root = parse_syntax(&text, kind)?;
-        let (range, new) = SourceText::new(&text, &root, hidden).next_edit(&root, &current, desired)?;
+        let source = SourceText { position, ..SourceText::new(&text, &root, hidden) };
+        let (range, new) = source.next_edit(&root, &current, desired)?;
         text.replace_range(range, &with_line_endings_of(original, new));
     }
     None
@@ -201,13 +213,15 @@ struct SourceText<'t> {
     is_json: bool,
     indentation: Indentation,
     hidden: &'t [&'t str],
+    /// See [`rewrite_at`].
+    position: Option<usize>,
 }
 
 impl<'t> SourceText<'t> {
     fn new(text: &'t str, root: &SyntaxNode, hidden: &'t [&'t str]) -> Self {
         let content = text[root.range.start..].trim_start_matches(['[', '{', ' ', '\t', '\r', '\n']);
         let is_json = root.is_flow_style && content.starts_with('"');
-        let mut source = SourceText { text, is_json, indentation: Indentation::KUBECTL, hidden };
+        let mut source = SourceText { text, is_json, indentation: Indentation::KUBECTL, hidden, position: None };
         source.adopt_indentation(root);
         source
     }
@@ -261,7 +275,8 @@ impl<'t> SourceText<'t> {
         let entries = node.entries();
         let Some((index, value)) = node.find_entry(key) else {
             let (last, addition) = (&entries.last()?.1, map([(key, desired.clone())]));
-            let earlier = self.append_shows_hidden_line(node, last).then(|| self.insert_edit(node, &addition));
+            let goes_earlier = self.position.is_some() || self.append_shows_hidden_line(node, last);
+            let earlier = goes_earlier.then(|| self.insert_edit(node, &addition));
             return earlier.flatten().or_else(|| self.append_edit(node, last, &addition));
         };
         if !desired.exists() {
@@ -294,9 +309,10 @@ impl<'t> SourceText<'t> {
         own == Some(true) && (mapping.is_flow_style || next.is_none()) || next == Some(true)
     }
 
-    /// Returns the edit that inserts an entry above the last key that starts a shown line and has no comment above it.
+    /// Returns the edit that inserts an entry above a key that starts a shown line and has no comment above it. Without a
+    /// `position`, that is the last such key.
     fn insert_edit(&self, mapping: &SyntaxNode, addition: &Value) -> Option<Replacement> {
-        mapping.entries().iter().rev().find_map(|(key, _)| {
+        let mut edits = mapping.entries().iter().filter_map(|(key, _)| {
             let (start, before) = (self.line_start(key.range.start), self.text_before(key));
             let has_comment = self.text[..start].lines().next_back().is_some_and(|it| it.trim().starts_with('#'));
             let is_hidden = self.hidden.contains(&&self.text[start..self.line_end(start)]);
@@ -304,7 +320,11 @@ impl<'t> SourceText<'t> {
                 true => (start..start, format!("{before}{},\n", self.flow_item(addition))),
                 false => (start..start, self.block_item(addition, before.len()) + "\n"),
             })
-        })
+        });
+        match self.position {
+            Some(position) => edits.nth(position),
+            None => edits.next_back(),
+        }
     }
 
     fn flow_item(&self, addition: &Value) -> String {

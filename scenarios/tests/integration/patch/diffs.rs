@@ -107,3 +107,33 @@ fn postgres_instances_get_a_diff_unless_free_text_follows() {
     }
     assert_eq!(Input::new(&format!("{start}description: planted\n")).patches(&sets).diffs.remaining.len(), 1);
 }
+
+#[test]
+fn diffs_for_similar_objects_apply_in_any_order() {
+    let names = ["one", "two", "three", "four", "five"];
+    let text = names.map(deployment).concat();
+    let keys = ["pdb_max_unavailable=1", "zone_skew=1", "replicas=2"];
+    let sets = Vec::from_iter(names.iter().flat_map(|name| keys.map(|key| format!("deployments.{name}.{key}"))));
+    // Some edits are left out, so that a misplaced one shows.
+    let sets = Vec::from_iter(sets.iter().map(String::as_str).filter(|set| !set.contains("three")));
+    let input = Input::new(&text);
+    let each = Vec::from_iter(sets.iter().map(|set| input.patches(&[set])));
+    assert!(each.iter().all(|patches| !patches.diffs.is_ambiguous));
+    let together = apply(&text, [&input.patches(&sets)]);
+    for stride in [1, 5, 7, 11] {
+        assert_eq!(apply(&text, (0..each.len()).map(|at| &each[at * stride % each.len()])), together);
+    }
+}
+
+#[test]
+fn diff_is_ambiguous_if_hidden_lines_surround_the_change() {
+    let text = ["one", "two"]
+        .map(deployment)
+        .concat()
+        .replace("\nspec:", "\nspec: # planted")
+        .replace("matchLabels:", "matchLabels: # planted");
+    let patches = Input::new(&text).patches(&["deployments.two.replicas=2"]);
+    assert!(patches.diffs.is_ambiguous);
+    let after = apply(&text, [&patches]);
+    assert!(after.find("replicas: 1") < after.find("replicas: 2"), "{after}");
+}

@@ -94,7 +94,13 @@ mod tests {
     /// Returns the number of context lines after the last change, if the changes may be shown.
     fn context_line_count(original: &str, edited: &str) -> Option<usize> {
         let lines = diff_lines(original, edited).filter(|lines| unified_diff::can_show_changes(lines))?;
-        Some(unified_diff::format("a", &lines).lines().rev().take_while(|line| line.starts_with(' ')).count())
+        Some(
+            unified_diff::format("a", &lines, &unified_diff::Hunks::usual(&lines))
+                .lines()
+                .rev()
+                .take_while(|line| line.starts_with(' '))
+                .count(),
+        )
     }
 
     #[test]

@@ -2,16 +2,22 @@
 
 use super::{NoDiff, shown_lines};
 use crate::tables::manifests::value::Value;
-use crate::write::patch::unified_diff::{self, DiffLine, Visibility};
+use crate::write::patch::unified_diff::{self, DiffLine, Hunks, Visibility};
 use crate::write::patch::yaml_rewrite::{self, is_equivalent, parse_values};
+use sim_kernel::internal::SortedMap;
+
+/// The number of other places that are tried for new keys, if the usual one gives an ambiguous hunk.
+const POSITIONS_MAX: usize = 8;
 
 pub(super) struct ManifestFile<'t> {
-    documents: Vec<Document<'t>>,
+    /// The text of each document, from its `---` to the next one.
+    texts: Vec<&'t str>,
+    /// The documents that have changed, by their index in `texts`.
+    edited: SortedMap<usize, Document<'t>>,
 }
 
 #[derive(Clone)]
 struct Document<'t> {
-    /// The text, from its `---` to the next one.
     original: &'t str,
     /// For each line of `original`, whether a diff may show it.
     shown: Vec<Visibility>,
@@ -26,45 +32,76 @@ impl<'t> ManifestFile<'t> {
     pub fn new(text: &'t str) -> Self {
         let mut starts = vec![0];
         starts.extend(text.match_indices("\n---").map(|(at, _)| at + 1).chain([text.len()]));
-        ManifestFile { documents: starts.windows(2).map(|pair| Document::new(&text[pair[0]..pair[1]])).collect() }
+        ManifestFile {
+            texts: starts.windows(2).map(|pair| &text[pair[0]..pair[1]]).collect(),
+            edited: SortedMap::new(),
+        }
     }
 
     /// Changes the object `before` to `after`. On error, the file is unchanged.
     pub fn replace(&mut self, before: &Value, after: &Value) -> Result<(), NoDiff> {
         let [before, after] = &self.as_written(before, after);
         let (index, item) = self.find(before)?;
-        let mut document = self.documents[index].clone();
+        let mut document = self.document(index);
         match item {
             Some(item) => document.items_mut()[item] = after.clone(),
             None => document.expected[0] = after.clone(),
         }
-        document.rewrite()?;
-        self.accept(index, document)
+        let mut best = self.checked(index, document.rewritten(None)?);
+        if !best.as_ref().is_ok_and(|usual| self.stands_alone(index, usual)) {
+            let mut others = (0..POSITIONS_MAX).flat_map(|at| self.checked(index, document.rewritten(Some(at))?));
+            best = others.find(|other| self.stands_alone(index, other)).map_or(best, Ok);
+        }
+        self.edited.insert(index, best?);
+        Ok(())
     }
 
     /// Adds an object after the document of `workload`, or at the end of its List. On error, the file is unchanged.
     pub fn add_after(&mut self, workload: &Value, new: &Value) -> Result<(), NoDiff> {
         let [workload, new] = &self.as_written(workload, new);
         let (index, item) = self.find(workload)?;
-        let mut document = self.documents[index].clone();
+        let mut document = self.document(index);
         if item.is_some() {
             document.items_mut().push(new.clone());
-            document.rewrite()?;
+            document = document.rewritten(None)?;
         } else {
             document.edited = yaml_rewrite::append_document(&document.edited, new).ok_or(NoDiff::Unsupported)?;
             document.expected.push(new.clone());
         }
-        self.accept(index, document)
+        self.edited.insert(index, self.checked(index, document)?);
+        Ok(())
     }
 
-    /// Returns the diff, provided that the whole edited file parses to the expected objects.
-    pub fn to_diff(&self, name: &str) -> Result<String, NoDiff> {
-        let edited: String = self.documents.iter().map(|document| document.edited.as_str()).collect();
-        let expected: Value = self.documents.iter().flat_map(|document| document.expected.clone()).collect();
-        if !parse_values(&edited).is_some_and(|found| is_equivalent(&Value::List(found), &expected)) {
-            return Err(NoDiff::Unsupported);
+    /// Returns the diff, and whether it is ambiguous.
+    pub fn to_diff(&self, name: &str) -> (String, bool) {
+        let lines = self.lines(|index| self.edited.get(&index));
+        let hunks = Hunks::unique(&lines);
+        (unified_diff::format(name, &lines, &hunks), hunks.is_ambiguous)
+    }
+
+    /// Returns the lines of the file with the documents that `edited` gives for their indices.
+    fn lines<'d>(&'d self, edited: impl Fn(usize) -> Option<&'d Document<'t>>) -> Vec<DiffLine<'d>> {
+        let mut lines = Vec::new();
+        for (index, text) in self.texts.iter().enumerate() {
+            match edited(index) {
+                Some(document) => lines.extend(document.lines()),
+                None if index > 0 && edited(index - 1).is_some() => {
+                    lines.extend(unified_diff::compare([text, text], [&Document::new(text).shown, &[]]));
+                }
+                None => lines.extend(unified_diff::unchanged(text)),
+            }
         }
-        Ok(unified_diff::format(name, &Vec::from_iter(self.documents.iter().flat_map(Document::lines))))
+        lines
+    }
+
+    fn document(&self, index: usize) -> Document<'t> {
+        self.edited.get(&index).cloned().unwrap_or_else(|| Document::new(self.texts[index]))
+    }
+
+    /// Whether git finds the place of a document's changes after lines have moved, or the file has grown.
+    fn stands_alone(&self, index: usize, document: &Document<'t>) -> bool {
+        let lines = self.lines(|at| (at == index).then_some(document));
+        !lines.last().is_some_and(DiffLine::is_changed) && !Hunks::unique(&lines).is_ambiguous
     }
 
     /// Removes the namespace from both objects if the file does not have `existing` with it, as with `--namespace`.
@@ -79,7 +116,10 @@ impl<'t> ManifestFile<'t> {
     /// Returns the document with the last definition of an object, and its index there if that document is a List. An
     /// object whose placeholders were filled in is not found.
     fn find(&self, object: &Value) -> Result<(usize, Option<usize>), NoDiff> {
-        for (index, Document { original_root: root, .. }) in self.documents.iter().enumerate().rev() {
+        let candidates = self.texts.iter().enumerate().rev();
+        for (index, text) in candidates.filter(|(_, text)| text.contains(object.name()) && text.contains(object.kind()))
+        {
+            let [root] = &parse_values(text).unwrap_or_default()[..] else { continue };
             let item = root.at_path(path_of_items(root)).items().iter().rposition(|it| is_equivalent(it, object));
             if item.is_some() || is_equivalent(root, object) {
                 return Ok((index, item));
@@ -88,17 +128,20 @@ impl<'t> ManifestFile<'t> {
         Err(NoDiff::Unsupported)
     }
 
-    fn accept(&mut self, index: usize, document: Document<'t>) -> Result<(), NoDiff> {
-        let mut lines = document.lines();
-        lines.extend(self.documents.get(index + 1).and_then(|next| next.lines().into_iter().next()));
+    /// Returns the document, provided that it parses to the expected objects and that a diff may show its changes.
+    fn checked(&self, index: usize, document: Document<'t>) -> Result<Document<'t>, NoDiff> {
+        let found = parse_values(&document.edited).ok_or(NoDiff::Unsupported)?;
+        if !is_equivalent(&Value::List(found), &Value::List(document.expected.clone())) {
+            return Err(NoDiff::Unsupported);
+        }
+        let lines = self.lines(|at| (at == index).then_some(&document));
         if !unified_diff::can_show_changes(&lines)
             || !unified_diff::has_trailing_context(&lines)
             || unified_diff::appends_without_context(&lines)
         {
             return Err(NoDiff::MayShowSecret);
         }
-        self.documents[index] = document;
-        Ok(())
+        Ok(document)
     }
 }
 
@@ -119,15 +162,14 @@ impl<'t> Document<'t> {
         self.expected[0].list_mut(path_of_items(&self.original_root))
     }
 
-    fn rewrite(&mut self) -> Result<(), NoDiff> {
+    fn rewritten(&self, position: Option<usize>) -> Result<Self, NoDiff> {
         // Overriding a key that a merge key supplies would copy its whole value, with any secrets in it.
         if yaml_rewrite::parse_syntax(self.original, None).is_none_or(|root| root.has_merge_key()) {
             return Err(NoDiff::Unsupported);
         }
         let hidden = unified_diff::hidden_lines(self.original, &self.shown);
-        self.edited =
-            yaml_rewrite::rewrite(&self.edited, None, &self.expected[0], &hidden).ok_or(NoDiff::Unsupported)?;
-        Ok(())
+        let edited = yaml_rewrite::rewrite_at(&self.edited, None, &self.expected[0], &hidden, position);
+        Ok(Document { edited: edited.ok_or(NoDiff::Unsupported)?, ..self.clone() })
     }
 
     /// New lines need no check: they have only text of the lines that they replace, and of the kustomize patch.
