@@ -98,7 +98,7 @@ fn fargate_pods_in_one_zone_are_not_blamed_on_a_spread_constraint() {
     let rest = "fargateProfiles: [{name: all, selectors: [{namespace: default}]}]\n---\napiVersion: apps/v1\n\
         kind: Deployment\nmetadata: {name: web}\nspec: {replicas: 2, template: {spec: {containers: [{name: web}]}}}\n";
     let (_, parts) =
-        diagnose(&[CLUSTER, rest].concat(), "zone-outage --set network.nat=HighlyAvailable --replications 4");
+        diagnose(&[CLUSTER, rest].concat(), "steady-state --fault zone.power_loss,zone=c --replications 12");
     let is_of_web = |part: &&Part| part.workload.as_deref() == Some("default/web");
     let part = parts.iter().filter(is_of_web).find(|it| it.cause == Cause::ReplicasInOneZone).expect("a lost replica");
     assert!(part.text.contains("because Fargate"), "{}", part.text);
