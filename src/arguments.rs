@@ -549,6 +549,10 @@ pub struct Advise {
     /// Write the fixes to DIR as diffs and Kustomize patches. Your files are not modified
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     pub patch: Option<PathBuf>,
+
+    /// Write only the patch of this weakness. NAME can be a kind, and can be a question (repeatable)
+    #[arg(long, value_name = "NAME", requires = "patch")]
+    pub only: Vec<String>,
 }
 
 /// Returns a function that reads environment variables, or `None` if `--env` is not set.

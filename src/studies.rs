@@ -37,7 +37,7 @@ pub use diff::{CostLimit, Diff, DiffScenarios, Limits};
 pub use headroom::{GrowthFix, GrowthLimit, Headroom, HeadroomReport};
 pub use reports::StudyResult;
 pub(crate) use shared::Runner;
-pub use shared::fixes::{Assessment, Recommendation};
+pub use shared::fixes::{Assessment, Recommendation, WeaknessPatch};
 pub use shared::remedies::{Remedy, remedies_for};
 pub use shared::{AssumptionCheck, Baseline, Combination, Depth, FitCheck, Growth, GrowthError, Source};
 pub use size::{Candidate, Size, Sizing, SizingError, SizingOptions};

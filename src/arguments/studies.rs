@@ -158,6 +158,10 @@ pub struct Audit {
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     pub patch: Option<PathBuf>,
 
+    /// Write only the patch of this weakness. NAME can be a kind, and can be a question (repeatable)
+    #[arg(long, value_name = "NAME", requires = "patch")]
+    pub only: Vec<String>,
+
     /// Also fail on, and fix, the weaknesses that need two failures or the loss of a whole node group
     #[arg(long)]
     pub fail_on_pairs: bool,
@@ -166,7 +170,7 @@ pub struct Audit {
     #[arg(long)]
     pub exhaustive: bool,
 
-    /// Report the weaknesses without searching for fixes. This takes less than half as long
+    /// Report the weaknesses without fixes. That saves the runs that test them
     #[arg(long, conflicts_with = "patch")]
     pub no_fixes: bool,
 

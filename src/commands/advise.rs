@@ -9,7 +9,9 @@ use crate::arguments::{Advise, Inputs};
 use crate::exit::{Completion, Failure};
 use crate::output;
 use crate::signals::Signals;
-use ekssim::studies::{self, Advice, Advisor, AssumptionCheck, Baseline, Depth, StudyDefinition, StudyResult};
+use ekssim::studies::{
+    self, Advice, Advisor, AssumptionCheck, Baseline, Depth, StudyDefinition, StudyResult, WeaknessPatch,
+};
 use ekssim::{Report, RunOptions};
 use sim_eks::spec::Spec;
 use sim_study::StudyError;
@@ -54,16 +56,13 @@ pub fn advise(arguments: &Advise) -> Result<Completion, Failure> {
         let seed = arguments.common.seed.wrapping_add(1);
         let verify = |inputs: &Inputs| format!("{} --seed {seed}", format_run_command(scenario, inputs));
         let changes = &Vec::from_iter(advice.changes.iter().map(Change::from));
-        let contents = Contents {
-            changes,
-            questions: &advice.questions,
-            details: &[],
-            remaining: &[],
-            after: &advice.result().model,
-        };
+        let contents =
+            Contents { changes, patches: WeaknessPatch::all_in(&result), only: &arguments.only, remaining: &[] };
         patcher.prepare(&loader, contents, &verify)
     });
-    execution.publish(result, Request { scenario: Some(scenario), patch: patch.as_ref(), ..Request::default() })
+    let request = Request { scenario: Some(scenario), patch: patch.iter().flatten().next(), ..Request::default() };
+    let completion = execution.publish(result, request)?;
+    patch.transpose().map(|_| completion)
 }
 
 /// Converts the advice to a study result, and adds a sensitivity analysis. That analysis checks whether the verdict

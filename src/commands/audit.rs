@@ -13,11 +13,10 @@ use crate::progress_bar::ProgressDisplay;
 use crate::signals::Signals;
 use crate::{output, terminal};
 use ekssim::RunOptions;
-use ekssim::studies::{Audit, AuditObserver, AuditPhase, AuditReport, StudyDefinition, StudyResult};
+use ekssim::studies::{Audit, AuditObserver, AuditPhase, AuditReport, StudyDefinition, StudyResult, WeaknessPatch};
 use reports::internal::audit::AuditData;
 use scenarios::Imported;
 use scenarios::internal::with_accepted_weaknesses;
-use sim_eks::Model;
 use sim_eks::quantity::counted;
 use std::io::ErrorKind;
 use std::path::Path;
@@ -106,13 +105,19 @@ pub fn audit(arguments: &arguments::Audit) -> Result<Completion, Failure> {
     if let Some(patcher) = patcher {
         let pairs = if arguments.fail_on_pairs { " --fail-on-pairs" } else { "" };
         let verify = |inputs: &Inputs| format!("{}{pairs}", super::run::format_command(&["audit"], inputs));
-        let (changes, after) = (&patch.changes, &changed_model(&loader, &patch.changes)?);
-        let (details, remaining) = (&result.details, &remaining_weaknesses(&result));
-        let contents = Contents { changes, questions: &patch.questions, details, remaining, after };
+        let patches = WeaknessPatch::all_in(&result);
+        let remaining = &weaknesses_without_patch(&result, &patches);
+        let contents = Contents { changes: &patch.changes, patches, only: &arguments.only, remaining };
         files = Some(patcher.prepare(&loader, contents, &verify));
     }
     let accept = || arguments.accept_all.iter().try_for_each(|file| accept_all(file, &newly_accepted));
-    execution.publish_with(result, Request { patch: files.as_ref(), ..Request::default() }, accept)
+    // The result is kept even if `--only` is wrong, so that the corrected command needs no runs.
+    let completion = execution.publish_with(
+        result,
+        Request { patch: files.iter().flatten().next(), ..Request::default() },
+        accept,
+    )?;
+    files.transpose().map(|_| completion)
 }
 
 fn simulate(
@@ -133,17 +138,11 @@ fn simulate(
     })
 }
 
-fn remaining_weaknesses(result: &StudyResult) -> Vec<String> {
+fn weaknesses_without_patch(result: &StudyResult, patches: &[WeaknessPatch]) -> Vec<String> {
     let all = AuditData::of(result).into_iter().flat_map(|audit| audit.weaknesses);
-    let left = all.filter(|weakness| weakness.decides && !weakness.is_fixed);
+    let left =
+        all.filter(|it| it.decides && !it.is_fixed && patches.iter().all(|patch| !patch.weaknesses.contains(&it.name)));
     left.map(|it| format!("{}: {}.", it.name, it.fix.trim_start_matches("none: "))).collect()
-}
-
-/// Loads the cluster with the changes, which a stored result does not hold.
-fn changed_model(loader: &ModelLoader<'_>, changes: &[Change]) -> Result<Model, Failure> {
-    let sets: Vec<String> = changes.iter().flat_map(|change| change.sets.clone()).collect();
-    // An audit of a cluster without workloads leaves out the example pods, which may not fit it.
-    loader.load_variation(&sets).or_else(|_| loader.load_variation(&[vec!["deployments=[]".to_owned()], sets].concat()))
 }
 
 /// Returns the text of the limits file with `names` accepted, and the number of new entries. The file need not exist.
@@ -181,10 +180,7 @@ fn show_phase(display: &ProgressDisplay, phase: AuditPhase) {
         AuditPhase::Simulating { done, planned } => {
             return display.show_phase("Simulating incidents", Some((done, planned)));
         }
-        AuditPhase::SearchingFixes { .. } => "Searching for fixes".to_owned(),
-        AuditPhase::SearchingDropFixes => "Searching for fixes to dropped requests".to_owned(),
-        AuditPhase::SearchingQuestions => "Testing changes that may not be safe".to_owned(),
-        AuditPhase::ConfirmingFixes { changes } => format!("Auditing again with {}", counted(changes, "change")),
+        AuditPhase::ConfirmingFixes { changes } => format!("Testing {}", counted(changes, "change")),
         _ => return,
     };
     display.show_phase(&name, None);

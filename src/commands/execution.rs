@@ -191,7 +191,7 @@ impl<'a> Execution<'a> {
 
     /// Returns the command that decides what the study finds.
     pub fn command_without_patch(&self) -> String {
-        shell::reproduction_command(&shell::remove_options(&self.result_arguments(), &["--patch"], &[]))
+        shell::reproduction_command(&shell::remove_options(&self.result_arguments(), &["--patch", "--only"], &[]))
     }
 
     /// Executes the runs of one shard, and writes their records to a shard file. All shards may use the same output

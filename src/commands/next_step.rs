@@ -44,7 +44,7 @@ pub(super) struct Request<'a> {
     /// The scenario, if the user names one.
     pub scenario: Option<&'a str>,
     /// What `--patch` writes.
-    pub patch: Option<&'a Patch<'a>>,
+    pub patch: Option<&'a Patch>,
     /// The files that `diff` compares.
     pub sides: &'a [PathBuf],
 }
@@ -94,12 +94,18 @@ pub(super) fn after_study(
     // `run` and `advise` lack these options, so they would simulate today's load.
     let scenario = request.scenario.filter(|_| !has_option(&["--traffic-grows", "--load"]));
     Some(match step {
-        NextStep::ApplyPatch => request.patch?.next.clone(),
+        NextStep::ApplyPatch => request.patch?.next.clone()?,
         NextStep::Edit => Next::default().with_note("Make the change above in your files."),
         // Standard input is used up, and `--accept-all` has written a file that the next command needs.
         _ if inputs.input_files.reads_stdin() || has_option(&["--accept-all"]) => return None,
         NextStep::WritePatch if request.patch.is_some() || !can_patch(inputs) => return None,
         NextStep::WritePatch => repeat(arguments, "--patch", &[PATCH_DIR]),
+        NextStep::ChoosePatch(_) if !can_patch(inputs) => {
+            Next::default().with_note("Make the change above, if its check holds.")
+        }
+        NextStep::ChoosePatch(name) => {
+            repeat_with(arguments, &["--patch", PATCH_DIR, "--only", name]).with_note("Once you have made that check:")
+        }
         NextStep::Run(sets) => Next::command(format_run_command(scenario?, &with_sets(inputs, sets)?))
             .with_note("To see the passing choice:"),
         NextStep::Advise(sets) => Next::command(advise(scenario?, &with_sets(inputs, sets)?)),
@@ -113,12 +119,7 @@ pub(super) fn after_study(
         NextStep::AcceptChanges(names) => {
             repeat(arguments, "--accept", names).with_note("Fix the cause or, if you intend it, accept it:")
         }
-        NextStep::AcceptGrowth(factor) => {
-            repeat(&shell::remove_options(arguments, &["--traffic-grows"], &[]), "--traffic-grows", &[factor])
-                .with_note("Fix it by hand, or accept it with less growth:")
-        }
-        NextStep::RelaxTargets(sets) => Next::command(format_run_command(scenario?, &with_sets(inputs, sets)?))
-            .with_note("Fix it by hand, or accept it with looser targets:"),
+        NextStep::AcceptGrowth(_) | NextStep::RelaxTargets(_) => return None,
     })
 }
 
@@ -128,9 +129,13 @@ fn with_sets(inputs: &Inputs, sets: &[String]) -> Option<Inputs> {
 
 /// Repeats a study with `option` for each of `values`.
 fn repeat(arguments: &[String], option: &str, values: &[impl AsRef<str>]) -> Next {
-    let mut words = shell::remove_options(arguments, &["--patch"], &["--no-fixes"]);
+    repeat_with(arguments, &Vec::from_iter(values.iter().flat_map(|value| [option, value.as_ref()])))
+}
+
+fn repeat_with(arguments: &[String], added: &[&str]) -> Next {
+    let mut words = shell::remove_options(arguments, &["--patch", "--only"], &["--no-fixes"]);
     let end = words.iter().position(|word| word == "--").unwrap_or(words.len());
-    words.splice(end..end, values.iter().flat_map(|value| [option, value.as_ref()].map(str::to_owned)));
+    words.splice(end..end, added.iter().map(|word| (*word).to_owned()));
     Next::command(shell::reproduction_command(&words))
 }
 

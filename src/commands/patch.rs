@@ -1,21 +1,22 @@
-//! `--patch DIR` of `ekssim advise` and `ekssim audit`: writes the recommended changes as files, with instructions.
+//! `--patch DIR` of `ekssim advise` and `ekssim audit`: writes a patch for each weakness, and the recommended ones together.
 
 mod directory;
 mod instructions;
-mod table;
+mod single;
 
 use super::model_loader::ModelLoader;
 use super::next_step::Next;
 use crate::arguments::{CommonArgs, Format, InputFiles, Inputs, OutputOptions, ScenarioArgs, env_lookup};
 use crate::exit::Failure;
 use crate::terminal;
-use ekssim::studies::Recommendation;
+use ekssim::studies::{Recommendation, WeaknessPatch};
 use instructions::Instructions;
-use reports::{Detail, Fix, Question};
-use scenarios::patch::{COPY, Manifests, Patches};
+use reports::Fix;
+use scenarios::patch::{COPY, Manifests, Patches, SIGNATURE};
 use scenarios::{Imported, Request};
 use serde::{Deserialize, Serialize};
 use sim_eks::Model;
+use sim_eks::quantity::counted;
 use std::path::{Path, PathBuf};
 
 /// What a patch needs of a [`Recommendation`].
@@ -45,29 +46,37 @@ impl From<&Recommendation> for Change {
 /// What a study has found for its patch.
 pub(super) struct Contents<'a> {
     pub changes: &'a [Change],
-    pub questions: &'a [Question],
-    /// The study's additional tables, which may include one of its fixes.
-    pub details: &'a [Detail],
-    /// A sentence for each deciding weakness that the changes leave.
+    pub patches: Vec<WeaknessPatch>,
+    /// The arguments of `--only`.
+    pub only: &'a [String],
+    /// A sentence for each deciding weakness that has no patch.
     pub remaining: &'a [String],
-    /// The model with the changes.
-    pub after: &'a Model,
+}
+
+/// Some changes that get a directory of their own.
+struct Bundle<'a> {
+    folder: PathBuf,
+    changes: Vec<(&'a str, &'a [String])>,
+    /// The start of the README.
+    introduction: String,
+    notes: Vec<String>,
+    remaining: &'a [String],
 }
 
 /// The files of a `--patch` directory, and what the terminal says about them.
-pub(super) struct Patch<'a> {
-    folder: &'a Path,
+pub(super) struct Patch {
+    folder: PathBuf,
     files: Vec<(String, String)>,
     summary: String,
     instructions: String,
-    /// How to apply the patch.
-    pub next: Next,
+    /// How to apply the patch; `None` if it has only questions.
+    pub next: Option<Next>,
 }
 
-impl Patch<'_> {
+impl Patch {
     /// Writes the files and prints the instructions: to stdout if the output format is text, and to stderr otherwise.
     pub fn write(&self, printing: OutputOptions) -> Result<(), Failure> {
-        directory::replace_generated_files(self.folder, &self.files)?;
+        directory::replace_generated_files(&self.folder, &self.files)?;
         match printing.format {
             // The brief summary already fills one screen, so print only the path of the README with the instructions.
             _ if printing.is_brief() => terminal::print_stderr(&self.summary),
@@ -107,21 +116,79 @@ impl<'a> PatchWriter<'a> {
         ))
     }
 
-    /// Builds the patch and its instructions. `verify` returns the command that checks patched inputs.
+    /// Builds the patches and their instructions. `verify` returns the command that checks patched inputs.
+    ///
+    /// # Errors
+    /// If `--only` names no patch, or patches that cannot be combined.
     pub fn prepare(
         &self,
         loader: &ModelLoader<'_>,
-        Contents { changes: recommended, questions, details, remaining, after }: Contents<'_>,
+        Contents { changes, patches, only, remaining }: Contents<'_>,
         verify: &dyn Fn(&Inputs) -> String,
-    ) -> Patch<'a> {
+    ) -> Result<Patch, Failure> {
+        let mut chosen = single::select(&patches, only)?;
+        WeaknessPatch::reconcile(&mut chosen);
+        let (patches, together): (_, Vec<_>) = match only {
+            [] => (&patches, changes.iter().map(|it| (&it.name, &it.sets, &it.check_first)).collect()),
+            _ => (&chosen, chosen.iter().map(|it| (&it.title, &it.sets, &it.conditions)).collect()),
+        };
+        let with_cautions = together.iter().filter(|(.., cautions)| !cautions.is_empty());
+        let all = Bundle {
+            folder: self.folder.to_owned(),
+            changes: together.iter().map(|(name, sets, _)| (name.as_str(), &sets[..])).collect(),
+            introduction: single::overview(patches, !only.is_empty()),
+            notes: with_cautions
+                .map(|(name, _, cautions)| format!("Before you {name}: {}.", cautions.join("; ")))
+                .collect(),
+            remaining,
+        };
+        let mut all = self.build(loader, all, verify)?;
+        for (patch, directory) in patches.iter().zip(single::directories(patches)) {
+            let (folder, changes) = (self.folder.join(&directory), vec![(patch.title.as_str(), &patch.sets[..])]);
+            let alone = Bundle {
+                folder,
+                changes,
+                introduction: single::introduction(patch),
+                notes: Vec::new(),
+                remaining: &[],
+            };
+            // A change for an objective can build on another one.
+            let Ok(alone) = self.build(loader, alone, verify) else {
+                let text = format!(
+                    "<!-- {SIGNATURE} -->\n\n{}\nIt applies only with the other patches.\n",
+                    single::introduction(patch)
+                );
+                all.files.push((format!("{directory}/README.md"), text));
+                continue;
+            };
+            all.files.extend(alone.files.into_iter().map(|(name, text)| (format!("{directory}/{name}"), text)));
+        }
+        let questions = patches.iter().filter(|patch| only.is_empty() && !patch.is_recommended).count();
+        if questions > 0 {
+            let text = format!(
+                "{} has {} for you to decide on.",
+                self.folder.join("patches").display(),
+                counted(questions, "change")
+            );
+            all.summary += &format!("\n{}", reports::harmless(&text));
+            all.instructions += &format!("{}\n", reports::harmless(&text));
+        }
+        Ok(all)
+    }
+
+    fn build(
+        &self,
+        loader: &ModelLoader<'_>,
+        Bundle { folder, changes, introduction, notes, remaining }: Bundle<'_>,
+        verify: &dyn Fn(&Inputs) -> String,
+    ) -> Result<Patch, Failure> {
         let (source, scenario) = (loader.source(), &self.scenario_args.scenario);
         let request = Request { scenario, cluster: source.cluster, sets: &[], still: false };
-        let changes: Vec<(&str, &[String])> = recommended.iter().map(|it| (it.name.as_str(), &it.sets[..])).collect();
-        let mut patches = Patches::new(&request, source.extras, &self.manifests, &changes, after);
-        let with_cautions = recommended.iter().filter(|change| !change.check_first.is_empty());
-        patches.notes.extend(
-            with_cautions.map(|change| format!("Before you {}: {}.", change.name, change.check_first.join("; "))),
-        );
+        let has_copy = folder == self.folder;
+        let generate = if has_copy { Patches::new } else { Patches::without_copy };
+        let mut patches =
+            generate(&request, source.extras, &self.manifests, &changes, &changed_model(loader, &changes)?);
+        patches.notes.extend(notes);
         if source.extras.imported.is_some_and(|imported| imported.check_writable().is_err()) {
             patches.notes.push(
                 "The eksctl file was read from standard input. Pass its path with -f to get a diff and to verify the \
@@ -130,26 +197,23 @@ impl<'a> PatchWriter<'a> {
             );
         }
         let inputs = self.verification_inputs(source.extras.imported, &patches, &changes);
-        let mut own_inputs = Inputs { sets: inputs.sets.clone(), ..self.scenario_args.inputs.clone() };
+        let own_inputs = Inputs { sets: inputs.sets.clone(), ..self.scenario_args.inputs.clone() };
         let guide = Instructions {
-            folder: self.folder,
+            folder: &folder,
             patches: &patches,
             changes: &changes,
-            questions,
             remaining,
-            table: table::to_markdown(recommended, details),
-            run_command: verify(&inputs),
+            introduction,
+            run_command: verify(if has_copy { &inputs } else { &own_inputs }),
             run_command_after_diffs: (!own_inputs.input_files.reads_stdin()).then(|| verify(&own_inputs)),
         };
-        // The next command judges the files as they then are, so it must not assume the manual steps.
-        own_inputs.sets.retain(|set| patches.manual_steps.iter().all(|step| !step.sets.contains(set)));
-        Patch {
-            folder: self.folder,
+        Ok(Patch {
             files: [&patches.files[..], &[("README.md".to_owned(), guide.to_markdown())]].concat(),
             summary: guide.to_summary_line(),
             instructions: guide.to_text(),
-            next: guide.next((!own_inputs.input_files.reads_stdin()).then(|| verify(&own_inputs))),
-        }
+            next: (!changes.is_empty()).then(|| guide.next()),
+            folder,
+        })
     }
 
     /// Returns the input options for an `ekssim run` command that verifies the patched files. A change that has no
@@ -184,4 +248,10 @@ impl<'a> PatchWriter<'a> {
         inputs.sets.extend(sets().filter(is_manual).cloned());
         inputs
     }
+}
+
+fn changed_model(loader: &ModelLoader<'_>, changes: &[(&str, &[String])]) -> Result<Model, Failure> {
+    let sets: Vec<String> = changes.iter().flat_map(|(_, sets)| sets.to_vec()).collect();
+    // An audit of a cluster without workloads leaves out the example pods, which may not fit it.
+    loader.load_variation(&sets).or_else(|_| loader.load_variation(&[vec!["deployments=[]".to_owned()], sets].concat()))
 }

@@ -7,7 +7,6 @@
 mod advisor;
 mod follow_up;
 mod output;
-mod relaxed_targets;
 mod variant_ranking;
 
 pub use advisor::{Advice, Advisor};

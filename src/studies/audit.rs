@@ -1,7 +1,7 @@
 //! `ekssim audit`: finds the smallest failure that takes each service down, and the changes that prevent it.
 //!
 //! ```text
-//! model -> incidents and pairs -> runs -> harm in each run -> findings -> weaknesses -> fixes -> a second audit
+//! model -> incidents and pairs -> runs -> harm in each run -> findings -> weaknesses -> fixes -> confirmation
 //!                    placements -----^
 //! ```
 //!
@@ -9,13 +9,14 @@
 //! replication. A service is *at risk* in a placement if the case removes its last pod, quorum or primary.
 //! *Harm* is an outage over the service's downtime limit, a blocked operation, or failed requests during an operation.
 //!
-//! `schedule`, `node_batches` and `follow_up` choose the runs, `survey` simulates them, `harm` reads one run, `naming`
-//! names its causes, and `findings` reduces the runs to findings. `dropped_requests`, `lost_data` and `lesser_harm` add those that do
-//! not decide, `margins` those that are measured, and `defects` those that the input shows. `weaknesses` groups them and ranks them by `audience`, `fixes` derives the edits for what is `editable`, and `fix_effect`
+//! `schedule`, `node_batches` and `follow_up` choose the runs, `survey` simulates them, `harm` reads one run,
+//! and `findings` reduces the runs to findings. `dropped_requests`, `lost_data` and `lesser_harm` add those that do
+//! not decide, `margins` those that are measured, and `defects` those that the input shows. `weaknesses` groups them and ranks them by `audience`, `fixes` derives the edits for what is `editable`, `confirmation` runs them, and `fix_effect`
 //! judges those. `location`, `wording`, `table` and `result` write the output. `progress` reports the phases.
 
 mod answer;
 mod audience;
+mod confirmation;
 mod defects;
 mod dropped_requests;
 mod editable;
@@ -31,7 +32,6 @@ mod lesser_harm;
 mod location;
 mod lost_data;
 mod margins;
-mod naming;
 mod node_batches;
 mod progress;
 mod report;
@@ -183,32 +183,40 @@ impl<'a> Audit<'a> {
             source: self.source,
             runner: &Runner::new(&counting)?,
             progress: &progress,
-            reports_runs: true,
+            focus: None,
             placements: placement_count(options),
             placements_max: Task::new(&self.cluster.model, options).max_runs(),
             is_exhaustive: self.is_exhaustive,
             rules: self.rules,
         };
-        let mut survey = Survey::run(&self.cluster, &simulator)?;
+        let no_fixes = fixes::Fixes { is_skipped: true, ..fixes::Fixes::default() };
+        let show = |mut survey: Survey| {
+            defects::add_findings(&mut survey, None);
+            let weaknesses = weaknesses::group(&survey.findings, &survey.dropped);
+            // A pass is decided only by the last run.
+            if let Some(on_findings) = observer.on_findings.filter(|_| weaknesses.iter().any(|it| it.decides)) {
+                on_findings(&result::build(self, &survey, &weaknesses, (&no_fixes, Vec::new()), options));
+            }
+        };
+        let mut survey = Survey::run(&self.cluster, &simulator, observer.on_findings.and(Some(&show)))?;
         defects::add_findings(&mut survey, None);
         let weaknesses = weaknesses::group(&survey.findings, &survey.dropped);
-        let no_fixes = fixes::Fixes { remaining: weaknesses.clone(), is_skipped: true, ..fixes::Fixes::default() };
-        if let Some(on_findings) = observer.on_findings.filter(|_| self.searches_fixes) {
-            on_findings(&result::build(self, &survey, &weaknesses, (&no_fixes, Vec::new()), options));
-        }
-        let fixes = match self.searches_fixes {
-            true => fixes::search(&survey, &weaknesses, &simulator)?,
-            false => no_fixes,
-        };
+        let fixes = if self.searches_fixes { fixes::Fixes::find(&survey, &weaknesses, &simulator)? } else { no_fixes };
         let replays = result::record_replays(self, &survey, &weaknesses, options)?;
         let result = result::build(self, &survey, &weaknesses, (&fixes, replays), options);
-        let changed_model = Arc::clone(&fixes.after.as_ref().unwrap_or(&survey).cluster.model);
+        let changed_model = Arc::clone(&fixes.recommended.as_ref().map_or(&survey, |it| &it.survey).cluster.model);
         let is_new = |finding: &findings::Finding| finding.accepted.as_deref() == Some(Audit::REASON_OF_ACCEPT_ALL);
         let new = weaknesses.iter().filter(|weakness| self.rules.accepts_all && weakness.findings.iter().any(is_new));
         let newly_accepted = new.map(|weakness| weakness.id.name()).collect();
-        let questions = fixes.questions.into_iter().map(|(question, _)| question).collect();
         let weaknesses = AuditWeakness::list(&weaknesses, &result);
-        Ok(AuditReport { result, weaknesses, changes: fixes.changes, changed_model, questions, newly_accepted })
+        Ok(AuditReport {
+            result,
+            weaknesses,
+            changes: fixes.changes,
+            changed_model,
+            questions: fixes.questions,
+            newly_accepted,
+        })
     }
 }
 

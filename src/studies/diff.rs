@@ -15,7 +15,7 @@
 //! | Files | Contents |
 //! | --- | --- |
 //! | `incidents`, `pinned_scenario` | the incidents, and their models before and after the change |
-//! | `reach`, `scarcity`, `derived_incidents` | the services and the incidents of an audit that the change can affect |
+//! | `derived_incidents` | the services and the incidents of an audit that the change can affect |
 //! | `existing_volumes`, `prefix_delegation`, `presence`, `renames` | what carries over from the running cluster |
 //! | `metric_selection`, `metric`, `impairment` | the metrics that are compared for an incident |
 //! | `incident_comparison`, `runs` | the runs of an incident |
@@ -53,11 +53,9 @@ mod output;
 mod pinned_scenario;
 mod prefix_delegation;
 mod presence;
-mod reach;
 mod removals;
 mod renames;
 mod runs;
-mod scarcity;
 mod statistics;
 mod table_lines;
 mod trade_offs;

@@ -1,4 +1,4 @@
-//! What the studies share: their input, incidents, limits, margins, growth, remedies and the search for fixes. Nothing here knows
+//! What the studies share: their input, incidents, limits, margins, growth, remedies and fixes. Nothing here knows
 //! a study, and no study knows another.
 
 pub(crate) mod cluster_incidents;
@@ -11,11 +11,14 @@ pub(crate) mod impact;
 pub(crate) mod limits;
 pub(crate) mod margins;
 pub(crate) mod missing_requests;
+pub(crate) mod naming;
 pub(crate) mod plan_study;
 pub(crate) mod pod_limit;
+pub(crate) mod reach;
 pub(crate) mod remedies;
 pub(crate) mod root_cause;
 pub(crate) mod runner;
+mod scarcity;
 mod sensitivity;
 pub(crate) mod settings;
 pub(crate) mod source;

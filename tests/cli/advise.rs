@@ -87,7 +87,8 @@ objectives = {{ 'traffic.failed' = '<= 0', 'deployments.rollout' = '<= 4m' }}"
     .assert_met_with_settings(&[
         "deployments.default/web.startup_probe.period=10s",
         "deployments.default/web.startup_probe.failures=30",
-        "deployments.default/web.pre_stop=15s",
+        "deployments.default/web.pre_stop=35s",
+"deployments.default/web.termination_grace=65s",
     ]);
 }
 
@@ -152,6 +153,7 @@ objectives = {{ 'workload.recovery' = '<= 10m' }}"
         "deployments.default/web.replicas=2",
         "deployments.default/web.topology_spread.0.topology_key=topology.kubernetes.io/zone",
         "deployments.default/web.topology_spread.0.node_taints_policy=Honor",
+        "deployments.default/web.topology_spread.0.same_revision=true",
     ]);
     let text = advice.summary_text();
     assert!(

@@ -32,10 +32,7 @@ fn unscalable_software_gets_no_more_replicas_and_unknown_software_is_named() {
     assert!(result["answer"].to_string().contains("its software is not safe to run twice"), "{}", result["answer"]);
     assert_eq!(sets.matches(".replicas=").count(), 1, "{sets}");
     let questions = result["questions"].to_string();
-    assert!(
-        questions.contains("check first that two copies of a, b") && questions.contains("what scales a,"),
-        "{questions}"
-    );
+    assert!(questions.contains("check first that a, b") && questions.contains("what scales a,"), "{questions}");
     assert!(!questions.contains("broker.replicas") && !sets.contains("broker.toleration"), "{questions}");
 }
 
@@ -45,7 +42,7 @@ fn short_summary_keeps_the_drawback() {
     dir.write("case.toml", &format!("{ZONE_OUTAGE}{NODES}deployments = [{{ name = 'web' }}]"));
     for command in ["advise case.toml --replications 2 --brief", "run case.toml --replications 6 --brief"] {
         let text = dir.run(command).1.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(text.contains("check first that two copies of web can run safely"), "{text}");
+        assert!(text.contains("check first that web can run twice"), "{text}");
     }
 }
 
@@ -79,15 +76,15 @@ objectives = {{ 'api.availability.admin' = '>= 99%' }}"
 }
 
 #[test]
-fn service_without_a_fix_does_not_hide_a_pair_of_changes() {
+fn weakness_behind_another_is_named_and_waits_for_its_own_patch() {
     // No replacement pod starts within this limit, so only a second replica in another zone can meet it.
     let outage = ZONE_OUTAGE.replace("'2m'", "'45s'");
     let (result, sets) = advise(&format!(
         "{outage}cluster.node_groups = [{{ name = 'general', desired = 3, zones = ['b'] }}]
 deployments = [{{ name = 'web', more_replicas = 'safe' }}, {{ name = 'db', more_replicas = 'unsafe' }}]"
     ));
-    assert!(sets.contains("general.zones=") && sets.contains("web.replicas=2"), "{sets}");
-    assert!(result["advised"]["kept_up"].to_string().contains("default/web"), "{}", result["answer"]);
+    assert!(sets.contains("general.zones=") && !sets.contains("web.replicas=2"), "{sets}");
+    assert!(result["answer"].to_string().contains("(single replica"), "{}", result["answer"]);
 }
 
 #[test]
@@ -192,7 +189,7 @@ fn manual_step_states_the_chosen_spread() {
     assert_eq!(code, 0, "{err}");
     let guide = dir.read("fix/README.md");
     assert_eq!(guide.matches("with topologyKey topology.kubernetes.io/zone, maxSkew 1").count(), 1, "{guide}");
-    assert!(guide.contains("It would help to run 2 replicas of job") && guide.contains("check first"), "{guide}");
+    assert!(guide.contains("| run 2 replicas of job") && guide.contains("check first"), "{guide}");
 }
 
 #[test]

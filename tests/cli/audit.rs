@@ -3,6 +3,7 @@
 mod edits;
 mod gate;
 mod ordinary_behavior;
+mod patches;
 mod planted;
 mod safe_fixes;
 mod stores;
@@ -13,7 +14,7 @@ use std::collections::BTreeSet;
 
 const ONE_PUBLIC_REPLICA: &str = "[network]\nnat = \"HighlyAvailable\"\n[cluster]\nregion = \"eu-west-1\"\n\
     [[cluster.node_groups]]\nname = \"general\"\ndesired = 3\n\
-    [[deployments]]\nname = \"web\"\nreplicas = 1\n[[load_balancers]]\nname = \"web\"\n";
+    [[deployments]]\nname = \"web\"\nreplicas = 1\nmore_replicas = 'safe'\n[[load_balancers]]\nname = \"web\"\n";
 
 /// Returns the exit code and the `result.json` of an audit.
 fn audit(dir: &TestDir, arguments: &str) -> (i32, Value) {
@@ -76,17 +77,17 @@ fn weakness_has_its_source_and_a_fix_that_a_new_audit_confirms() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn terminal_shows_the_findings_before_the_search_and_counts_the_runs_of_the_result() {
+fn terminal_shows_the_findings_as_they_are_decided_and_counts_the_runs_of_the_result() {
     let dir = with_one_public_replica();
     let screen = crate::short_summary::terminal_output(
         &dir,
         100,
         "audit -f cluster.toml --replications 1 --out out --color never",
     );
-    let phases =
-        ["Placing pods", "Simulating incidents", "has a single replica", "Searching for fixes", "Auditing again"];
+    let phases = ["Placing pods", "Simulating incidents", "has a single replica", "Testing "];
     let positions = phases.map(|text| screen.find(text).unwrap_or_else(|| panic!("no {text} in {screen}")));
     assert!(positions.is_sorted(), "{screen}");
+    assert!(Some(positions[2]) < screen.rfind("Simulating incidents"), "the weakness shows before the last run");
 
     let result: Value = serde_json::from_str(&dir.read("out/result.json")).expect("JSON");
     let (_, last_count) = screen.rsplit_once("Simulating incidents: ").expect("the phase counts runs");

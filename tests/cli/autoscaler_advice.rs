@@ -92,7 +92,7 @@ fn required_zone_spread_is_offered_only_if_the_autoscaler_can_satisfy_it() {
             &scenario_dir(&cluster, &format!("replicas = {replicas}")),
             "web.topology_spread.0",
         );
-        let policies = sets.iter().filter(|set| !set.contains("topology_key"));
+        let policies = sets.iter().filter(|set| !set.contains("topology_key") && !set.contains("same_revision"));
         let values: Vec<&str> = policies.filter_map(|set| set.rsplit('=').next()).collect();
         assert_eq!(values, expected, "{replicas} replicas in {cluster}");
     }

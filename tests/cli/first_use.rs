@@ -42,23 +42,30 @@ fn next_after(dir: &TestDir, command: &str) -> (i32, String) {
 pub fn assert_screens_lead_to_a_passing_audit(dir: TestDir, screen: &str) {
     assert!(screen.contains("\nNext     ekssim audit . --patch fix/\n"), "{screen}");
     assert!(screen.contains("Run 2 replicas of payments") && screen.contains("Add a NAT gateway"), "{screen}");
-    assert!(screen.contains("With 2 changes"), "the database needs no migration once both are made: {screen}");
-    let (code, next) = next_after(&dir, "audit . --patch fix/");
-    assert_eq!(code, 99);
-    let (apply, audit) = next.split_once(" && ").expect("two commands");
-    assert!(Command::new("sh").args(["-c", apply]).current_dir(dir.path()).status().expect("a shell").success());
-    assert_eq!(audit, "ekssim audit .");
-    assert_eq!(next_after(&dir, audit), (0, "Nothing more to run.".to_owned()));
+    let mut next = "ekssim audit . --patch fix/".to_owned();
+    for _ in 0..8 {
+        if let Some((apply, audit)) = next.split_once(" && ") {
+            assert!(
+                Command::new("sh").args(["-c", apply]).current_dir(dir.path()).status().expect("a shell").success()
+            );
+            next = audit.to_owned();
+        }
+        assert!(!next.contains("--accept-all") && !next.contains("orders-db"), "{next}");
+        let code;
+        (code, next) = next_after(&dir, &next);
+        if code == 0 {
+            break;
+        }
+    }
+    assert_eq!(next, "Nothing more to run.");
 }
 
 #[test]
 fn miss_without_a_fix_leads_to_an_acceptance_that_passes() {
-    for (command, option) in [("audit . --replications 1", "--accept-all"), ("advise .", "service_limits.services")] {
-        let dir = cluster_without_a_fix();
-        let (_, next) = next_after(&dir, command);
-        assert!(next.contains(option), "{command}: {next}");
-        assert_eq!(next_after(&dir, &next), (0, "Nothing more to run.".to_owned()), "{next}");
-    }
+    let dir = cluster_without_a_fix();
+    let (_, next) = next_after(&dir, "audit . --replications 1");
+    assert!(next.contains("--accept-all"), "{next}");
+    assert_eq!(next_after(&dir, &next), (0, "Nothing more to run.".to_owned()), "{next}");
 }
 
 #[test]

@@ -67,10 +67,10 @@ fn applied_diff_meets_the_objective_and_keeps_all_other_lines() {
         [WEB, &WEB.trim_end().replace('\n', "\r\n"), &list, &secret, JSON, &format!("---\n{}", JSON.replace('"', ""))]
     {
         let dir = dir_with_workload(before);
-        dir.run(&format!("advise {INCIDENT} -f in --patch fix"));
+        dir.run(&format!("advise {INCIDENT} -f in --patch fix --only single-replica"));
         let readme = dir.read("fix/README.md");
-        assert!(readme.contains("# Recommended changes\n\n    git apply fix/manifests.diff\n"), "{before}\n{readme}");
-        assert!(readme.contains("| cause | edit | price | drawback |"), "{readme}");
+        assert!(readme.contains("\n    git apply fix/manifests.diff\n"), "{before}\n{readme}");
+        assert!(readme.contains("| weakness | edit | effect"), "{readme}");
         apply_diffs(&dir);
         let after = dir.read("in/my web.yaml");
         let mut lines = after.split_inclusive('\n');
@@ -86,7 +86,7 @@ fn file_with_a_deep_schema_gets_its_diff() {
     let schema = format!("{}{{type: string}}{}", "{properties: ".repeat(50), "}".repeat(50));
     let definition = "apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nmetadata: {name: deep}";
     let dir = dir_with_workload(&format!("{definition}\nspec: {schema}\n---\n{WEB}"));
-    dir.run(&format!("advise {INCIDENT} -f in --patch fix"));
+    dir.run(&format!("advise {INCIDENT} -f in --patch fix --only single-replica"));
     apply_diffs(&dir);
     assert!(dir.read("in/my web.yaml").contains("replicas: 2"));
 }
@@ -100,7 +100,7 @@ fn readme_names_the_changes_that_get_no_diff() {
         ("replicas: 1", "<<: {replicas: 1}", "anchors"),
     ] {
         let dir = dir_with_workload(&WEB.replace(old, new));
-        dir.run(&format!("advise {INCIDENT} -f in --patch fix"));
+        dir.run(&format!("advise {INCIDENT} -f in --patch fix --only single-replica"));
         let readme = dir.read("fix/README.md");
         assert!(readme.lines().any(|it| it.contains(reason) && it.contains("deployment-web.yaml")), "{readme}");
         assert!(!dir.path().join("fix/manifests.diff").exists(), "{new}");
@@ -145,7 +145,7 @@ fn diff_lands_in_its_object_with_a_namespace_option_and_after_the_file_has_grown
     let appended = "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: notes}\ndata:\n  text: |\n    last\n";
     for option in ["", "--namespace shop"] {
         let dir = dir_with_workload(WEB);
-        dir.run(&format!("{AUDIT} {option} --patch fix"));
+        dir.run(&format!("{AUDIT} {option} --patch fix --only single-replica"));
         dir.write("in/my web.yaml", &format!("{WEB}{appended}"));
         apply_diffs(&dir);
         let after = dir.read("in/my web.yaml");

@@ -18,7 +18,7 @@ const EMPTY_GROUP: &str = "- name: batch
   labels: {pool: batch}
   taints: [{key: batch, value: only, effect: NoSchedule}]
 ";
-const AUTOSCALER: &str = "---
+pub const AUTOSCALER: &str = "---
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: cluster-autoscaler, namespace: kube-system}

@@ -290,7 +290,10 @@ fn webhook_that_is_down_rejects_exactly_the_releases_that_it_intercepts() {
 #[test]
 fn audit_adds_a_replica_to_a_webhook_that_releases_need() {
     let name = "admission-webhook:guard.example.com";
-    let audit = Output::of(&with_webhook(1, "services", &json!({})), AUDIT);
+    let audit = Output::of(
+        &with_webhook(1, "services", &json!({})),
+        &format!("{AUDIT} --set deployments.guard.more_replicas=safe"),
+    );
     assert!(audit.weaknesses().contains(&(name, true)), "{:?}", audit.weaknesses());
     let healthy = Output::of(&with_webhook(2, "services", &json!({})), "audit --replications 1 --no-fixes");
     assert!(!healthy.weaknesses().contains(&(name, false)));

@@ -1,6 +1,6 @@
-"""Follows `Next` from every study, and checks that each chain ends within four steps, without a repeat (rule 9).
+"""Follows `Next` from every study, and checks that each chain ends within ten steps, without a repeat (rule 9).
 
-An end is a patch that applies, an edit that the screen spells out, an acceptance whose command passes, or nothing to do.
+Patches are applied on the way. An end is an edit that is spelled out, an acceptance that passes, or nothing to do.
 """
 
 import random
@@ -18,7 +18,7 @@ import objects as k8s
 import patches
 
 KINDS = ["no fix", "well built", *(kind for kind in patches.KINDS if kind != "well built")]
-STEPS_MAX = 4
+STEPS_MAX = 10
 STUDIES = [
     "audit",
     "run zone-outage",
@@ -69,11 +69,16 @@ class Chains:
             self.screens[command] = Screen(done.stdout + done.stderr, done.returncode, " ".join(lines), following)
         return self.screens[command]
 
-    def check_end(self, screen: Screen) -> str | None:
+    def check_end(self, screen: Screen, steps: int) -> str | None:
         """Returns what is wrong with the last screen of a chain."""
         if screen.command.startswith("git apply "):
-            words = [*shlex.split(screen.command.partition(" && ")[0]), "--check"]
-            return "the diff does not apply" if subprocess.call(words, cwd=self.directory) else None
+            apply, _, following = screen.command.partition(" && ")
+            with tempfile.TemporaryDirectory() as name:
+                copy = shutil.copytree(self.directory, Path(name, "patched"))
+                if subprocess.call(shlex.split(apply), cwd=copy):
+                    return "the diff does not apply"
+                problem = Chains(self.program, copy).follow([following], steps)
+            return problem and f"{problem}, after {screen.command}"
         if screen.command.startswith("cat "):
             readme = (self.directory / shlex.split(screen.command)[1]).read_text()
             return None if "## Apply" in readme or "## Manual steps" in readme else "the patch is empty"
@@ -81,23 +86,25 @@ class Chains:
             return f"the acceptance fails: {screen.command}" if self.screen(screen.command).code else None
         if screen.note.startswith("Make the change above"):
             return None if re.search(r"^ *(Fix|Change) ", screen.text, re.MULTILINE) else "no change is shown"
+        if screen.note.startswith("Fix it by hand"):
+            return None if re.search(r"^ *(Left|Cause|Fix) ", screen.text, re.MULTILINE) else "no reason is shown"
         is_done = screen.note.startswith(("Nothing more to run", "No miss is confirmed", "Repeat this with --observed"))
         return None if is_done and not screen.text.startswith("MISSED") else "it ends without a way out"
 
-    def follow(self, chain: list[str]) -> str | None:
-        """Extends `chain` to its end, and returns what is wrong with it."""
+    def follow(self, chain: list[str], steps: int = 0) -> str | None:
+        """Extends `chain` to its end, and returns what is wrong with it. `steps` have come before it."""
         while True:
             screen = self.screen(chain[-1])
             if screen.code not in (0, 99):
                 return screen.text.strip()
             if not screen.command.startswith("ekssim ") or "accept it" in screen.note:
                 if chain[-1] not in self.ends:
-                    self.ends[chain[-1]] = self.check_end(screen)
+                    self.ends[chain[-1]] = self.check_end(screen, steps + len(chain))
                 return self.ends[chain[-1]]
             chain.append(screen.command)
             if screen.command in chain[:-1]:
                 return "it repeats a command"
-            if len(chain) > STEPS_MAX + 1:
+            if steps + len(chain) > STEPS_MAX + 1:
                 return "it takes too many steps"
             is_rerun_of_pass = screen.text.startswith("MET") and screen.command.startswith("ekssim run ")
             if is_rerun_of_pass and self.screen(screen.command).text.startswith("MISSED"):

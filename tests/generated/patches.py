@@ -1,11 +1,14 @@
-"""Checks that the patch of an audit keeps its promise, and that it needs each of its edits (rule 9).
+"""Checks that each patch of an audit keeps its promise, alone and with the others, and is the same for any seed (rule 9).
 
-Each cluster is well built but for up to three planted weaknesses. Its patch is applied with `git apply`, and the changed
-files are audited with another seed.
+Each cluster is well built but for up to three planted weaknesses. Its patches are applied with `git apply`, and the
+changed files are audited with another seed.
 """
 
 import json
 import random
+import re
+import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -19,8 +22,8 @@ from objects import Object
 
 OF_SERVICES = ["single replica", "no preStop", "no room to surge", "no spread", "no budget", "blocking budget"]
 KINDS = [*OF_SERVICES, "public endpoint", "one zone", "karpenter", "well built"]
-# The fix of these weakens a safeguard or may not be needed, so the patch can be empty.
-MAY_LACK_PATCH = ["blocking budget", "no spread", "no budget"]
+SEEDS = 5
+ROUNDS_MAX = 4
 
 
 def block_lines(value: Any) -> list[str]:
@@ -86,42 +89,72 @@ def audit(program: Path, directory: Path, *options: str) -> Any:
     return json.loads((directory / "out/result.json").read_text())
 
 
-def harms(result: Any) -> set[tuple[str, ...]]:
-    findings = {(it["service"], *it["incidents"]) for it in result["audit"]["findings"]}
-    return findings | {(it["name"],) for it in result["audit"]["weaknesses"]}
+def apply(directory: Path, patch: Path) -> list[str]:
+    """Runs the `git apply` of a patch's README, and returns the `--set` options with which it checks the result."""
+    readme = (patch / "README.md").read_text()
+    for command in re.findall(r"^    (git apply .*)$", readme, re.MULTILINE):
+        subprocess.run(shlex.split(command), cwd=directory, check=True)
+    words = shlex.split(re.findall(r"^    (ekssim audit .*)$", readme, re.MULTILINE)[0])
+    return [f"--set={words[at + 1]}" for at, word in enumerate(words) if word == "--set"]
+
+
+def broken_promises(patches: list[Object], before: Any, after: Any) -> list[str]:
+    gone = {name for it in patches if "gone" in it["effect"] for name in it["weaknesses"]}
+    announced = json.dumps([before["answer"], before["remaining"], [it["name"] for it in before["audit"]["weaknesses"]]])
+    return [
+        f"left without notice: {it['name']}. {it['effect']}"
+        for it in after["audit"]["weaknesses"]
+        if it["name"] in gone and not it["is_rare"] or it["decides"] and it["name"] not in announced
+    ]
+
+
+def check_each_alone(program: Path, directory: Path, result: Any) -> list[str]:
+    problems = []
+    for patch in result["patches"]:
+        name = patch["weaknesses"][0]
+        with tempfile.TemporaryDirectory() as scratch:
+            copy = shutil.copytree(directory, Path(scratch, "copy"))
+            sets = apply(copy, copy / "fix/patches" / re.sub(r"\W", "-", name))
+            after = audit(program, copy, "--no-fixes", "--seed", "77", *sets)
+        problems += [f"with {name} alone, {it}" for it in broken_promises([patch], result, after)]
+    return problems
+
+
+def check_seeds(program: Path, directory: Path, result: Any) -> list[str]:
+    edits: dict[str, set[str]] = {}
+    for each in [result, *(audit(program, directory, "--seed", str(seed)) for seed in range(2, SEEDS + 1))]:
+        for patch in each["patches"]:
+            for name in patch["weaknesses"]:
+                edits.setdefault(name, set()).add(" ".join(patch["set"]))
+    return [f"the edit of {name} depends on the seed: {sorted(it)}" for name, it in edits.items() if len(it) > 1]
+
+
+def check_chain(program: Path, directory: Path, result: Any) -> list[str]:
+    """Applies all patches that the runs do not speak against, until an audit has no more."""
+    problems, options = list[str](), list[str]()
+    for seed in range(77, 77 + ROUNDS_MAX):
+        patches = [it for it in result["patches"] if not it["objection"]]
+        if not patches:
+            return problems + ([f"it ends in {result['answer']}"] if result["verdict"] == "missed" else [])
+        audit(program, directory, *options, "--patch", "fix", *(f"--only={it['weaknesses'][0]}" for it in patches))
+        options = [*apply(directory, directory / "fix"), "--seed", str(seed)]
+        before, result = result, audit(program, directory, *options)
+        problems += broken_promises(patches, before, result)
+    return [*problems, "the chain of patches does not end"]
 
 
 def check(program: Path, seed: int) -> list[str]:
-    kind, problems = KINDS[seed % len(KINDS)], list[str]()
+    kind = KINDS[seed % len(KINDS)]
     with tempfile.TemporaryDirectory() as name:
         directory = Path(name)
         write_cluster(directory, kind, random.Random(seed))
         result = audit(program, directory, "--patch", "fix")
-        remedies = result["remedies"]
+        titles = [it["title"] for it in result["patches"]]
         if kind == "well built":
-            return [f"{result['verdict']} with {remedies}"] if remedies or result["verdict"] != "met" else []
-        if not remedies:
-            is_answered = result["verdict"] != "missed" or result["questions"]
-            return [] if kind in MAY_LACK_PATCH and is_answered else ["no fix"]
-
-        def harms_without(dropped: Object | None) -> set[tuple[str, ...]]:
-            sets = (f"--set={it}" for remedy in remedies if remedy is not dropped for it in remedy["set"])
-            return harms(audit(program, directory, "--no-fixes", *sets))
-
-        if len(remedies) > 1:
-            left = harms_without(None)
-            problems += [f"not needed: {it['name']}" for it in remedies if harms_without(it) <= left]
-        if kind != "karpenter":
-            problems += [f"edits a well-built service: {it['name']}" for it in remedies if "sound" in it["name"]]
-        for diff in sorted((directory / "fix").glob("*.diff")):
-            if subprocess.run(["git", "apply", diff], cwd=directory, check=False).returncode:
-                return [f"git does not apply {diff.name}"]
-        weaknesses, announced = result["audit"]["weaknesses"], {it["weakness"] for it in result["remaining"]}
-        announced |= {it["name"] for it in weaknesses if it["with_changes"] in ("unchanged", "improved")}
-        removed = {it["name"] for it in weaknesses if it["is_fixed"]}
-        for it in audit(program, directory, "--no-fixes", "--seed", "77")["audit"]["weaknesses"]:
-            if it["name"] not in announced and (it["decides"] or it["name"] in removed and not it["is_rare"]):
-                problems.append(f"left without notice: {it['name']}. {it['effect']}")
+            return [f"{result['verdict']} with {titles}"] if titles or result["verdict"] != "met" else []
+        problems = [f"edits a well-built service: {it}" for it in titles if "sound" in it and kind != "karpenter"]
+        for part in (check_each_alone, check_seeds, check_chain):
+            problems += part(program, directory, result)
     return problems
 
 

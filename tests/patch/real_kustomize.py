@@ -160,7 +160,7 @@ def component_applies_under_a_namespace(folder: Folder) -> None:
     def build() -> str:
         return "---\n".join(folder.run("kubectl", "kustomize", name) for name in ("shop", "blog"))
 
-    first = audit(folder, build(), "--patch", "fix")
+    first = audit(folder, build(), "--patch", "fix", "--only", "single-replica")
     for name in ("shop", "blog"):
         component = f"components: [../fix/by-source/namespace-{name}]\n"
         folder.write(f"{name}/kustomization.yaml", f"namespace: {name}\nresources: [web.yaml]\n{component}")
@@ -174,7 +174,7 @@ def each_release_has_a_post_renderer_and_values(folder: Folder) -> None:
     template = application(f'"{name}"', "{{ .Values.replicaCount }}", f'app.kubernetes.io/instance: "{name}"')
     folder.write("chart/templates/all.yaml", template)
     releases = ("shop", "blog")
-    first = audit(folder, "".join(folder.run("helm", "template", it, "chart") for it in releases), "--patch", "fix")
+    first = audit(folder, "".join(folder.run("helm", "template", it, "chart") for it in releases), "--patch", "fix", "--only", "single-replica")
     patched = ""
     for release in releases:
         folder.run("helm", "plugin", "install", f"fix/by-source/helm-{release}")

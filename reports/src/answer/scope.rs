@@ -44,7 +44,7 @@ impl Scope {
         answer.conclusion.insert(0, reason);
         // Only a miss can be accepted.
         if verdict != Some(VerdictStatus::Missed) {
-            answer.next_steps.retain(|step| !matches!(step, NextStep::AcceptWeaknesses | NextStep::RelaxTargets(_)));
+            answer.next_steps.retain(|step| *step != NextStep::AcceptWeaknesses);
         }
         true
     }

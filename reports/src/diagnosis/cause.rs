@@ -64,10 +64,6 @@ pub enum Trait {
     NeedsReplicas,
     /// Its remedies change only how requests are routed and drained, so even a loss within the limit justifies them.
     FixedByDraining,
-    /// It has no remedy of its own, so any edit of its object may remove it.
-    FixedByAnyOwnEdit,
-    /// Its first remedy is applied without a search, which could prefer a cheaper change that only masks it.
-    HasEvidentRemedy,
     /// It may do no harm if the workload has more replicas.
     DependsOnReplicas,
     /// It may do no harm if the autoscaler may add nodes.
@@ -78,8 +74,6 @@ pub enum Trait {
     IndependentOfNodes,
     /// It remains however many zones have nodes.
     RemainsWithMoreZones,
-    /// It is always in a service's configuration, but takes the service down only in some runs.
-    HarmsOnlySomeRuns,
     /// It leaves a pod without a node until a lost instance is replaced.
     WaitsForLostNode,
 }
@@ -211,12 +205,5 @@ mod tests {
     #[test]
     fn cause_of_a_later_version_is_read_as_other() {
         assert_eq!(serde_json::from_value::<Cause>("new-kind".into()).ok(), Some(Cause::Other));
-    }
-
-    #[test]
-    fn evident_remedy_exists() {
-        for cause in CAUSES.iter().filter(|cause| cause.has(Trait::HasEvidentRemedy)) {
-            assert!(!cause.info().remedies.is_empty(), "{cause:?}");
-        }
     }
 }

@@ -170,6 +170,8 @@ pub enum Harm {
     RefusedOperation,
     /// New pods may get requests before they can answer.
     EarlyRequests,
+    /// A rollout can leave all replicas in one zone.
+    LostSpread,
     /// A Job or bare pod fails permanently.
     LostWork,
     /// A node's CPU is saturated for long in normal operation.
@@ -200,6 +202,7 @@ impl Harm {
             Harm::LostWork => ("work", "loses its work"),
             Harm::SaturatedCpu => ("CPU", "saturates a node for over 5m"),
             Harm::MissingReplicas => ("replicas", "lacks replicas for over 10m"),
+            Harm::LostSpread => ("spread", "can end in one zone"),
             Harm::LostEgress => ("egress", "cannot reach the internet"),
             Harm::ProbableOutage => ("likely", "probably goes down"),
         }

@@ -67,6 +67,8 @@ pub enum NextStep {
     ApplyPatch,
     /// Repeat the study with fixes and `--patch`.
     WritePatch,
+    /// The same with `--only`, for a question.
+    ChoosePatch(String),
     /// `ekssim run` with the settings that the study has chosen.
     Run(Vec<String>),
     /// `ekssim advise` with further settings.
@@ -81,9 +83,9 @@ pub enum NextStep {
     AcceptWeaknesses,
     /// Repeat `diff` with `--accept` for each of these names.
     AcceptChanges(Vec<String>),
-    /// Repeat `headroom` with the growth that the cluster bears, such as `2x`.
+    /// A lower growth. Only stored results have this and the next step, and neither is offered.
     AcceptGrowth(String),
-    /// `ekssim run` with settings that relax the missed targets.
+    /// Settings that relax the missed targets.
     RelaxTargets(Vec<String>),
 }
 
@@ -150,6 +152,9 @@ pub struct Action {
     pub text: String,
     /// The cost, such as `at no extra cost`.
     pub cost: String,
+    /// Whether it is known to cost nothing.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_free: bool,
     /// The drawback, and what to check first.
     pub check: String,
     /// The services that the change helps.
@@ -362,9 +367,9 @@ impl Problem {
 }
 
 impl Action {
-    /// Returns the change with its drawback, as sentences. The cost of a problem's change is part of a total instead.
+    /// Returns the change with its drawback, as sentences. Under a problem, only a change that is not free has its cost.
     fn sentences(&self) -> String {
-        let has_cost = !self.cost.is_empty() && self.problem.is_none();
+        let has_cost = !self.cost.is_empty() && (self.problem.is_none() || !self.is_free);
         let change = if has_cost { format!("{}, {}", self.text, self.cost) } else { self.text.clone() };
         format!("{} {}", format_sentence(&capitalized(&change)), format_sentence(&self.check)).trim_end().to_owned()
     }

@@ -1,8 +1,7 @@
 //! Decides whether advice may give a workload more replicas. `check`, `run`, `advise` and `audit` all ask here.
 //!
-//! More replicas need positive evidence: several run already, an HPA may add them, the software is known to scale, or
-//! the workload is a Deployment that receives requests or webhook calls. A sign of local state or of a singleton
-//! outweighs that.
+//! More replicas need positive evidence: several run already, an HPA may add them, or the software is known to scale. A
+//! sign of local state or of a singleton outweighs that. Requests are no evidence, because a server may keep sessions.
 
 use crate::known::known_software::is_data_store_image;
 use sim_eks::Model;
@@ -16,7 +15,7 @@ const SINGLETON_NAME_HINTS: [&str; 10] =
     ["beat", "celerybeat", "clock", "cron", "migrate", "migration", "migrations", "migrator", "scheduler", "singleton"];
 
 /// Words in the names of workloads that are called for their status or metrics, while they do their real work on their
-/// own or keep it in memory. A call to such a workload is no evidence. The list is a heuristic.
+/// own or keep it in memory. The list is a heuristic.
 const BACKGROUND_NAME_HINTS: [&str; 11] = [
     "agent",
     "collector",
@@ -36,7 +35,9 @@ const BACKGROUND_NAME_HINTS: [&str; 11] = [
 pub enum ReplicaSafety {
     /// The evidence is positive, and nothing outweighs it.
     Safe,
-    /// Only the owner can tell.
+    /// It serves requests, and nothing speaks against more replicas. But only the owner knows the software.
+    Unproven,
+    /// Only the owner can tell, and there is a reason for doubt.
     Unknown(String),
     /// More replicas would probably do harm.
     Unsafe(String),
@@ -84,11 +85,12 @@ impl ReplicaSafety {
                 if may_autoscale { ReplicaSafety::Unknown(reason) } else { ReplicaSafety::Unsafe(reason) }
             }
             () if !software.more_replicas_reason.is_empty() => ReplicaSafety::Unknown(reason_or("")),
-            () if !is_alone || may_autoscale || has_stated_traffic(model, index) => ReplicaSafety::Safe,
+            () if !is_alone || may_autoscale => ReplicaSafety::Safe,
+            () if has_stated_traffic(model, index) => ReplicaSafety::Unproven,
             () if has_word(&BACKGROUND_NAME_HINTS) => {
                 ReplicaSafety::Unknown("its name suggests background work, which may have to run once".to_owned())
             }
-            () if graph.receives_requests(index) || serves_webhook => ReplicaSafety::Safe,
+            () if graph.receives_requests(index) || serves_webhook => ReplicaSafety::Unproven,
             () => ReplicaSafety::Unknown("no route or workload is known to send it requests".to_owned()),
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::commands::next_step::Next;
 use crate::shell;
-use reports::{Question, harmless, set_flags};
+use reports::harmless;
 use scenarios::internal::{MANIFESTS_DIFF, NoDiff};
 use scenarios::patch::{
     BY_SOURCE, COMPONENT, COPY, EKSCTL_DIFF, HELM_VALUES, ManualStep, ObjectPatch, POST_RENDERER, Patches, SIGNATURE,
@@ -17,15 +17,13 @@ pub(super) struct Instructions<'a> {
     pub patches: &'a Patches,
     /// The name and the settings of each change.
     pub changes: &'a [(&'a str, &'a [String])],
-    /// The tested changes that are not in the patches.
-    pub questions: &'a [Question],
     /// The command that simulates the patched files.
     pub run_command: String,
     /// The command that simulates the user's own files, once they have all changes. `None` with standard input.
     pub run_command_after_diffs: Option<String>,
-    /// The table of changes, as Markdown.
-    pub table: String,
-    /// A sentence for each deciding weakness that the changes leave.
+    /// The start of the README, as Markdown.
+    pub introduction: String,
+    /// A sentence for each deciding weakness that has no patch.
     pub remaining: &'a [String],
 }
 
@@ -52,31 +50,25 @@ impl Instructions<'_> {
         harmless(&format!("{} See {}", self.summary(), self.folder.join("README.md").display()))
     }
 
-    /// Returns the command that applies the diffs and runs `verify`, or shows the README if they lack an edit.
-    pub fn next(&self, verify: Option<String>) -> Next {
+    /// Returns the command that applies the diffs and checks the result, or shows the README if they lack an edit.
+    pub fn next(&self) -> Next {
         let (patches, readme) = (self.patches, self.path_in_folder("README.md"));
         let has_eksctl_edit = patches.eksctl_file.is_none() || patches.diffs.for_git.contains(&EKSCTL_DIFF);
         let apply = self.git_command().filter(|_| has_eksctl_edit && patches.diffs.remaining.is_empty());
-        let Some((apply, verify)) = apply.zip(verify) else {
+        let Some((apply, verify)) = apply.zip(self.run_command_after_diffs.as_ref()) else {
             return Next::command(shell::join_quoted(["cat", &readme]));
         };
-        let has_more = !patches.manual_steps.is_empty() || !patches.notes.is_empty();
-        Next {
-            note: has_more.then(|| format!("Read {readme} before you deploy.")),
-            command: Some(format!("{apply} && {verify}")),
-        }
+        let note = match patches.manual_steps[..] {
+            [] => (!patches.notes.is_empty()).then(|| format!("Read {readme} before you deploy.")),
+            _ => Some(format!("Do the manual steps in {readme}, which this check assumes:")),
+        };
+        Next { note, command: Some(format!("{apply} && {verify}")) }
     }
 
     pub fn to_markdown(&self) -> String {
-        let mut text = format!("<!-- {SIGNATURE} -->\n\n# Recommended changes\n\n");
-        if self.changes.is_empty() {
-            text.push_str("There are none.\n");
-        } else {
-            let is_complete = self.patches.diffs.remaining.is_empty() && self.patches.manual_steps.is_empty();
-            text.extend(
-                self.git_command().filter(|_| is_complete).map(|command| format!("    {}\n\n", harmless(&command))),
-            );
-            text.push_str(&format!("Run all commands from the directory where you ran ekssim.\n\n{}", self.table));
+        let mut text = format!("<!-- {SIGNATURE} -->\n\n{}", self.introduction);
+        if !self.changes.is_empty() {
+            text.push_str("\nRun all commands from the directory where you ran ekssim.\n");
         }
         for (heading, items) in self.sections(true) {
             text.push_str(&format!("\n## {heading}\n"));
@@ -104,7 +96,7 @@ impl Instructions<'_> {
         let parts: Vec<String> =
             counts.iter().filter(|(count, _)| *count > 0).map(|(count, noun)| counted(*count, noun)).collect();
         match parts.is_empty() {
-            true => format!("There is nothing to change, so {folder} contains no patches."),
+            true => format!("No change is recommended, so {folder} has no combined patch."),
             false => format!("Wrote {folder}: {}. Your files are unchanged.", parts.join(", ")),
         }
     }
@@ -142,10 +134,13 @@ impl Instructions<'_> {
                 ),
             );
             sections.push(("What remains", self.remaining.iter().map(|text| (text.clone(), Vec::new())).collect()));
-            sections.push(("Questions", self.questions.iter().map(question_instruction).collect()));
         }
         sections.retain(|(_, items)| !items.is_empty());
         sections
+    }
+
+    fn has_copy(&self) -> bool {
+        self.patches.files.iter().any(|(name, _)| name == COPY)
     }
 
     fn has_manifests_diff(&self) -> bool {
@@ -200,7 +195,7 @@ impl Instructions<'_> {
         items.extend(rendered.iter().map(|source| (self.edit_of_source(source), Vec::new())));
         if !self.patches.objects.is_empty() && rendered.is_empty() {
             let text = format!(
-                "{} {} to the components of your kustomization. To see the result:",
+                "{} {} to the components of your kustomization.",
                 if self.has_manifests_diff() {
                     format!("Instead of applying {MANIFESTS_DIFF}, you can add")
                 } else {
@@ -208,7 +203,10 @@ impl Instructions<'_> {
                 },
                 self.path_in_folder(COMPONENT)
             );
-            items.push((text, vec![self.kustomize_command()]));
+            items.push(match self.has_copy() {
+                true => (text + " To see the result:", vec![self.kustomize_command()]),
+                false => (text, Vec::new()),
+            });
             if is_readme {
                 let text = "If that kustomization renames these objects or sets the same fields, add the Component to an \
                             overlay of it instead. Kustomize skips a patch whose target it does not find.";
@@ -282,7 +280,7 @@ impl Instructions<'_> {
         }
         let is_all_in_diffs = !self.patches.diffs.for_git.is_empty() && self.patches.diffs.remaining.is_empty();
         let own_files = self.run_command_after_diffs.as_ref().filter(|_| is_all_in_diffs);
-        let has_copy = own_files.is_none() && self.patches.files.iter().any(|(name, _)| name == COPY);
+        let has_copy = own_files.is_none() && self.has_copy();
         let command = if has_copy {
             format!("{} | {}", self.kustomize_command(), self.run_command)
         } else {
@@ -315,16 +313,6 @@ impl Instructions<'_> {
     fn path_in_folder(&self, name: &str) -> String {
         path_argument(&self.folder.join(name))
     }
-}
-
-fn question_instruction(question: &Question) -> Instruction {
-    let Question { name, check_first, usd_a_month, .. } = question;
-    let price = if *usd_a_month >= 0.5 { format!(", {}", reports::Fix::price(*usd_a_month)) } else { String::new() };
-    let text = format!(
-        "It would help to {name}{price}, but {}. No patch has this. To simulate it, add:",
-        check_first.join(", and ")
-    );
-    (text, vec![set_flags(&question.sets)])
 }
 
 fn manual_step_instruction(step: &ManualStep, mentions_change: bool) -> Instruction {

@@ -8,12 +8,11 @@ use crate::studies::shared::fixes::modified_cluster::ModifiedCluster;
 use crate::studies::shared::fixes::paired::{Comparison, Effect, MIN_PAIRS_FOR_INTERVAL};
 use crate::studies::shared::fixes::recommendation::recommendations;
 use crate::studies::shared::fixes::search::{Alternative, ModelLoader, Search};
-use crate::studies::shared::fixes::{Assessment, Recommendation};
+use crate::studies::shared::fixes::{Assessment, Recommendation, WeaknessPatch};
 use crate::studies::{StudyDefinition, StudyResult};
 use crate::trial::Task;
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use reports::diagnosis::Diagnosis;
-use reports::internal::causes::RemedyId;
 use reports::{Question, VerdictStatus, judge_all};
 use sim_eks::Model;
 use sim_kernel::internal::CompactSort;
@@ -21,10 +20,7 @@ use sim_study::internal::worst_verdict;
 use sim_study::{Estimate, StudyError};
 use std::sync::Arc;
 
-/// The maximum number of rounds. Each round searches for changes and then confirms them.
-const SEARCH_ROUNDS_MAX: u64 = 3;
-/// The offset between the seeds of successive confirmation runs. The offset is large to avoid the small seeds that
-/// users typically choose.
+/// The offset of the seed of the confirming runs. It is large to avoid the small seeds that users typically choose.
 const CONFIRMATION_SEED_OFFSET: u64 = 1_000_003;
 
 /// Searches for changes that make a cluster meet its objectives and keep its services up.
@@ -57,6 +53,7 @@ pub struct Advice {
     pub(super) effects: Vec<Option<Effect>>,
     /// The paired difference in each objective's metric. Empty if there are no changes.
     pub(super) differences: Vec<Option<Estimate>>,
+    pub(super) patches: Vec<WeaknessPatch>,
     pub(super) alternatives: Vec<Alternative>,
     /// The services that still go down with the changes, but no longer exceed their limit.
     pub(super) brought_within_limit: Vec<String>,
@@ -78,40 +75,18 @@ impl<'a> Advisor<'a> {
         let runner = Runner::new(options)?;
         let before = Assessment::evaluate(&self.model, options.seed, &runner)?;
         let mut search = Search::new(&self.model, self.load_variation, &runner, u32::MAX);
-        let mut after: Option<Assessment> = None;
-        for attempt in 1..=SEARCH_ROUNDS_MAX {
-            let last = after.as_ref().unwrap_or(&before);
-            if !search.find_fixes(&last.evidence(), last.seed)? {
-                break;
-            }
-            after = Some(evaluate_changes(&search, &before, confirmation_seed(options.seed, attempt), &runner)?);
-        }
-        let run_unchanged = |after: &Option<Assessment>, search: &Search<'_>| {
-            after.as_ref().map(|after| self.run_without_changes(&before, after, search, &runner)).transpose()
-        };
-        let mut unchanged = run_unchanged(&after, &search)?;
-        if let (Some(without), Some(changed)) = (&unchanged, &after)
-            && search.drop_unconfirmed_changes(&Comparison { unchanged: without, changed })?
-        {
-            let seed = confirmation_seed(options.seed, SEARCH_ROUNDS_MAX + 1);
-            after = (!search.current_version.changes.is_empty())
-                .then(|| evaluate_changes(&search, &before, seed, &runner))
-                .transpose()?;
-            unchanged = run_unchanged(&after, &search)?;
-        }
-        if let Some(changed) = &mut after {
-            let is_missed_without = before.verdict == Some(VerdictStatus::Missed);
-            // The changes whose benefit was not confirmed are already dropped.
-            let fix = TestedFix { model: &changed.model, is_missed_without, verdict: changed.verdict, helps: true };
-            match fix.accept() {
-                Some(accepted) => changed.verdict = accepted.verdict,
-                None => {
-                    search.discard_changes();
-                    after = None;
-                }
+        let (mut after, mut unchanged) = (None, None);
+        if search.find_fixes(&before.evidence())? {
+            let changed = evaluate_changes(&search, &before, confirmation_seed(options.seed), &runner)?;
+            let without = self.run_without_changes(&before, &changed, &search, &runner)?;
+            let is_missed_without = [&before, &without].iter().any(|it| it.verdict == Some(VerdictStatus::Missed));
+            match (TestedFix { model: &changed.model, is_missed_without, verdict: changed.verdict, helps: true })
+                .accept()
+            {
+                Some(fix) => (after, unchanged) = (Some(Assessment { verdict: fix.verdict, ..changed }), Some(without)),
+                None => search.object_to_all(&changed.describe_new_miss()),
             }
         }
-        let is_applied = |remedy: &RemedyId| search.current_version.changes.iter().any(|it| it.remedy == *remedy);
         let (mut effects, mut kept_up, mut brought_within_limit) = (Vec::new(), Vec::new(), Vec::new());
         let mut differences = Vec::new();
         if let (Some(unchanged), Some(changed)) = (&unchanged, &after) {
@@ -132,6 +107,7 @@ impl<'a> Advisor<'a> {
         let mut advice = Advice {
             questions: search.find_questions(&last.evidence(), last.seed, u32::MAX)?,
             changes: recommendations(&search),
+            patches: std::mem::take(&mut search.patches),
             usd_a_month: search.added_monthly_cost_usd,
             kept_up,
             effects,
@@ -141,7 +117,7 @@ impl<'a> Advisor<'a> {
             rejected: search
                 .last_tested_by_kind
                 .iter()
-                .filter(|(remedy, _)| !is_applied(remedy))
+                .filter(|(remedy, _)| search.current_version.changes.iter().all(|it| it.remedy != **remedy))
                 .map(|(_, name)| name.clone())
                 .collect(),
             study_result: StudyResult::default(),
@@ -178,8 +154,8 @@ impl<'a> Advisor<'a> {
 
 /// Returns a new seed for the runs that confirm the search's changes. Reusing a seed would overstate the benefit,
 /// because the search has chosen the changes that did best with that seed.
-pub(super) fn confirmation_seed(seed: u64, attempt: u64) -> u64 {
-    seed.wrapping_add(attempt * CONFIRMATION_SEED_OFFSET)
+pub(super) fn confirmation_seed(seed: u64) -> u64 {
+    seed.wrapping_add(CONFIRMATION_SEED_OFFSET)
 }
 
 /// Evaluates the cluster with the search's current changes, using the full number of replications.

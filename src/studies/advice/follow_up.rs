@@ -200,11 +200,10 @@ fn find_fix(
         services_down: down,
     };
     let is_missed = reports::verdict(report).missed;
-    let is_found = search.find_fixes(&evidence, options.seed)?;
+    let is_found = search.find_fixes(&evidence)?;
     let not_found = (is_missed && !search.last_tested_by_kind.is_empty())
         .then_some(Fix::NotFound { tried: search.last_tested_by_kind.len() });
     let without_fix = |search: &mut Search<'_>| {
-        search.discard_changes();
         let questions = search.find_questions(&evidence, options.seed, affordable_runs)?;
         Ok((not_found.filter(|_| questions.is_empty()), questions))
     };
@@ -212,7 +211,7 @@ fn find_fix(
         return without_fix(&mut search);
     }
     let runs = FOLLOW_UP_RUNS.div_ceil(model.zones_judged() as u32);
-    let task = Task { seed: confirmation_seed(options.seed, 1), ..Task::new(&search.current_version.model, options) };
+    let task = Task { seed: confirmation_seed(options.seed), ..Task::new(&search.current_version.model, options) };
     let changed = Assessment::of_task(&task.with_exact_runs(runs).without_case_details(), &runner)?;
     let unchanged = changed.repeat_without_changes(model, runs, &runner)?;
     let comparison = Comparison { unchanged: &unchanged, changed: &changed };
@@ -225,18 +224,17 @@ fn find_fix(
         |goal: &Goal| goal.needs_improvement && comparison.effect_on(&goal.objective) == Some(Effect::Better);
     let is_confirmed = search.goals.iter().any(improves) || !comparison.brought_within_limit().is_empty();
     let prevents_outage = !comparison.kept_up().is_empty();
-    // A rare miss may not recur in so few runs. The fix is then offered without figures.
-    let mut targeted =
-        search.goals.iter().filter(|goal| goal.needs_improvement && goal.is_affected_by(&sets)).peekable();
-    let meets_targets = targeted.peek().is_some() && targeted.all(|goal| comparison.gaps(goal)[1] == 0.0);
     let fix = TestedFix {
         model: &changed.model,
         // So few runs can miss an objective by chance, which they then do without the fix too.
         is_missed_without: is_missed || unchanged.verdict == Some(VerdictStatus::Missed),
         verdict: changed.verdict,
-        helps: is_confirmed || prevents_outage || meets_targets,
+        helps: true,
     };
-    let Some(accepted) = fix.accept() else { return without_fix(&mut search) };
+    let Some(accepted) = fix.accept() else {
+        search.object_to_all(&changed.describe_new_miss());
+        return without_fix(&mut search);
+    };
     if prevents_outage && changes.iter().any(|change| !change.serves_objectives) {
         change.figures.extend(services_down_figure(&changed));
     }

@@ -4,17 +4,17 @@ use super::Advice;
 use crate::studies::shared::fixes::format_cost;
 use crate::studies::shared::fixes::goals::Goal;
 use crate::studies::shared::fixes::paired::Effect;
-use crate::studies::shared::fixes::{Assessment, Recommendation};
+use crate::studies::shared::fixes::patch::step_to_choose;
+use crate::studies::shared::fixes::{Assessment, Recommendation, WeaknessPatch};
 use crate::studies::shared::remedies::{format_names, quorums_in_too_few_zones};
+use crate::studies::shared::root_cause::RootCause;
 use crate::{PROGRAM, Report};
 use reports::diagnosis::{Cause, Diagnosis, Subject};
 use reports::internal::answer::{
     Answer, Entry, Label, NextStep, Table, TableRow, Weight, format_cell, format_chance, format_grouped_names,
 };
 use reports::internal::{chance_of_outage, difference_of, format_verdict_value, name_and_target};
-use reports::{
-    Cell, Column, Difference, Judgement, Question, Row, RunWarning, StudyResult, VerdictStatus, judge_all, set_flags,
-};
+use reports::{Cell, Column, Difference, Judgement, Row, RunWarning, StudyResult, VerdictStatus, judge_all, set_flags};
 use scenarios::internal::{ReplicaSafety, keeps_data};
 use serde_json::{Value, json};
 use sim_eks::Model;
@@ -37,6 +37,7 @@ pub(super) fn build_result(advice: &Advice) -> StudyResult {
     result.notes = notes(advice);
     result.named.insert("remedies".to_owned(), advice.changes.iter().map(change_as_json).collect());
     result.named.insert("questions".to_owned(), json!(advice.questions));
+    result.named.insert(WeaknessPatch::KEY.to_owned(), json!(advice.patches));
     let alternatives = advice.alternatives.iter();
     let alternatives = alternatives.map(|it| json!({ "name": it.name, "set": it.sets, "usd_a_month": it.usd_a_month }));
     result.named.insert("alternatives".to_owned(), alternatives.collect());
@@ -77,9 +78,11 @@ fn answer(advice: &Advice, result: &StudyResult) -> Answer {
         count => format!("{count} settings. They are listed in result.json, and --patch DIR writes them as patches"),
     };
     answer.extend((!sets.is_empty()).then(|| Label::Change.entry(settings).weighing(Weight::Background)));
-    answer.extend(advice.questions.iter().map(Question::entry));
+    let weight =
+        if advice.result().verdict == Some(VerdictStatus::Missed) { Weight::Essential } else { Weight::Important };
+    answer.extend(advice.questions.iter().map(|question| question.entry().weighing(weight)));
     answer.extend(describe_exposed_quorums(&advice.result().model));
-    answer.extend(describe_remaining_misses(advice.result()));
+    answer.extend(describe_remaining_misses(advice));
     let weights = std::iter::once(Weight::Important).chain(std::iter::repeat(Weight::Useful));
     answer.extend(describe_remaining_outages(advice).into_iter().zip(weights).map(|(it, weight)| it.weighing(weight)));
     let change = format!("{}{}", if advice.usd_a_month >= 0.5 { "+" } else { "" }, Cell::usd(advice.usd_a_month).text);
@@ -88,7 +91,7 @@ fn answer(advice: &Advice, result: &StudyResult) -> Answer {
         ("a month for the changes".to_owned(), change),
     ];
     answer.screen.next_steps = match sets.is_empty() {
-        true => super::relaxed_targets::settings(&advice.before).map(NextStep::RelaxTargets).into_iter().collect(),
+        true => [NextStep::ApplyPatch].into_iter().chain(step_to_choose(advice.patches.iter())).collect(),
         false => vec![NextStep::ApplyPatch, NextStep::WritePatch, NextStep::Confirm(sets), NextStep::Edit],
     };
     answer
@@ -209,6 +212,7 @@ fn no_change_summary(advice: &Advice) -> String {
         Some(VerdictStatus::Met) if goes_down => format!("every objective is met, but services go down and {tried}"),
         Some(VerdictStatus::Met) if has_caveat => "every objective is already met, but see the caveat below".to_owned(),
         Some(VerdictStatus::Met) => "every objective is already met, so no change is needed".to_owned(),
+        Some(VerdictStatus::Missed) if !advice.questions.is_empty() => "the fix needs your decision".to_owned(),
         Some(VerdictStatus::Missed) => format!("no fix was found, because {tried}"),
         _ => "no objective is missed, but some are inconclusive, and no change was found that helps".to_owned(),
     }
@@ -227,7 +231,8 @@ fn describe_exposed_quorums(model: &Model) -> Option<Entry> {
 
 /// Describes each objective that is still missed. Each sentence gives the main cause and, if known, the reason why no
 /// setting can remove that cause.
-fn describe_remaining_misses(result: &Assessment) -> Vec<Entry> {
+fn describe_remaining_misses(advice: &Advice) -> Vec<Entry> {
+    let result = advice.result();
     let missed = judgements(result).into_iter().filter(|judgement| judgement.outcome == VerdictStatus::Missed);
     let sentence = |judgement: Judgement| {
         let [name, target] = name_and_target(&judgement.objective);
@@ -235,7 +240,11 @@ fn describe_remaining_misses(result: &Assessment) -> Vec<Entry> {
         let diagnosis = Diagnosis::find(&result.diagnoses, &judgement.objective.measure);
         if let Some(main) = diagnosis.and_then(Diagnosis::main_cause) {
             text += &format!(", because {}", main.text());
-            text.extend(Some(main.cause.info().obstacle).filter(|it| !it.is_empty()).map(|it| format!(". {it}")));
+            let name = RootCause::of(main.parts[0]).id.name();
+            let has_patch = advice.patches.iter().any(|patch| patch.weaknesses.contains(&name));
+            text.extend(
+                Some(main.cause.info().obstacle).filter(|it| !it.is_empty() && !has_patch).map(|it| format!(". {it}")),
+            );
         }
         Label::RemainingProblem.entry(text)
     };

@@ -1,11 +1,14 @@
 //! Builds the answer of an audit: one entry for each cause, with its harm, its fix and what the fix leaves.
 
+use super::confirmation::Confirmation;
 use super::findings::Finding;
 use super::fixes::Fixes;
 use super::survey::Survey;
 use super::weaknesses::Weakness;
 use super::wording::{self, Obstacle};
-use crate::studies::shared::fixes::{Recommendation, format_cost};
+use crate::studies::shared::fixes::derivation::merged;
+use crate::studies::shared::fixes::patch::questions;
+use crate::studies::shared::fixes::recommendation::{format_cost, recommendation};
 use reports::internal::answer::{
     Action, Answer, DEPENDS_ON_REPLICAS, Entry, Label, Problem, Topic, Weight, capitalized, capitalized_unless_a_name,
     format_chance, format_grouped_names,
@@ -36,33 +39,28 @@ pub(super) fn add_causes_and_fixes(
     survey: &Survey,
     fixes: &Fixes,
 ) {
-    let (causes, all) = (causes(weaknesses, described, survey), weaknesses.iter().zip(described).collect());
-    let actions: Vec<Action> =
-        fixes.changes.iter().map(|change| action(change, (&causes, &all), survey, fixes)).collect();
-    let changes = || fixes.changes.iter().zip(&actions);
-    let fixes_of =
-        |problem| changes().filter(move |(_, it)| it.problem == problem).map(|(change, it)| change.entry(it.clone()));
+    let causes = causes(weaknesses, described, survey);
     for (index, cause) in causes.iter().enumerate() {
         answer.add(Entry::problem(problem(cause, &causes[..index], survey, fixes)));
-        answer.extend(fixes_of(Some(index)));
-        let helping = changes().filter(|(change, _)| cause.iter().any(|it| is_addressed(change, *it, fixes)));
-        let is_masked = cause.iter().all(|(_, it)| it.with_changes == FixEffect::Masked);
-        let earlier = helping.filter_map(|(_, it)| it.problem).max().filter(|owner| *owner < index && !is_masked);
-        let shared =
-            earlier.map(|owner| Entry::context(Topic::Fix, Weight::Important, format!("as for {}", owner + 1)));
-        for (number, entry) in shared.into_iter().chain(remainders(cause, survey, fixes)).enumerate() {
-            answer.add(entry.about(index).weighing(if number == 0 {
-                Problem::weight_at(index)
+        let members = Vec::from_iter(cause.iter().map(|(weakness, _)| *weakness));
+        let mut entries = recommended_fixes(&members, Some(index), survey, fixes);
+        for question in questions(members.iter().filter_map(|it| fixes.of(it)), |it| fixes.prices.of_fix(it)) {
+            let price = if question.usd_a_month < 0.5 {
+                String::new()
             } else {
-                Weight::Important
-            }));
+                format!(" ({})", format_cost(question.usd_a_month, false))
+            };
+            entries.push(Entry::context(Topic::Fix, Weight::Essential, question.summary + &price));
         }
+        entries.extend(remainders(cause, survey, fixes));
+        answer.extend(entries.into_iter().map(|entry| entry.about(index).weighing(Problem::weight_at(index))));
     }
-    answer.extend(fixes_of(None));
+    let others = weaknesses.iter().filter(|it| !it.decides && fixes.all.iter().any(|fix| fix.weakness == it.id));
+    answer.extend(recommended_fixes(&Vec::from_iter(others), None, survey, fixes));
     let weight = if causes.is_empty() { Weight::Useful } else { Weight::Essential };
-    answer.extend(fixes.after.iter().map(|after| Label::After.entry(describe_result(after, fixes)).weighing(weight)));
+    answer.extend(describe_result(weaknesses, fixes).map(|text| Label::After.entry(text).weighing(weight)));
     // The first screen has each question under its cause.
-    answer.extend(fixes.questions.iter().map(|(question, _)| question.entry().only_in_account()));
+    answer.extend(fixes.questions.iter().map(|question| question.entry().only_in_account()));
     let accepted = described.iter().filter_map(|it| Some(format!("{}: {}", it.name, it.accepted.as_ref()?)));
     answer.extend(accepted.map(|text| Label::Accepted.entry(text)));
     answer.screen.figures = figures(weaknesses, survey, fixes);
@@ -177,60 +175,53 @@ pub(super) fn describe_harm(weakness: &Weakness, survey: &Survey, states_limit: 
         .map_or_else(String::new, |limit| format!("; limit {}", show_value(Unit::Seconds, limit.as_secs_f64())))
 }
 
-fn is_addressed(change: &Recommendation, (weakness, described): (&Weakness, &data::Weakness), fixes: &Fixes) -> bool {
-    described.with_changes != FixEffect::Unchanged
-        && fixes.changes_for(weakness).iter().any(|it| std::ptr::eq(*it, change))
+/// Returns an entry for each remedy that is recommended for some of `weaknesses`.
+fn recommended_fixes(weaknesses: &[&Weakness], problem: Option<usize>, survey: &Survey, fixes: &Fixes) -> Vec<Entry> {
+    let fixed: Vec<_> =
+        weaknesses.iter().filter_map(|it| Some((*it, fixes.of(it).filter(|fix| fix.is_recommended())?))).collect();
+    let mut entries = Vec::new();
+    for change in merged(fixed.iter().map(|(_, fix)| *fix)) {
+        let own =
+            Vec::from_iter(fixed.iter().filter(|(_, fix)| fix.changes.iter().any(|it| it.remedy == change.remedy)));
+        let mut services = Vec::from_iter(own.iter().flat_map(|(it, _)| it.services()).collect::<SortedSet<_>>());
+        services.compact_sort_by_key(|service| !is_public(service, survey));
+        let usd = match own[..] {
+            [(_, only)] => fixes.prices.of_fix(&only.weakness),
+            _ => fixes.prices.by_remedy[&change.remedy],
+        };
+        let change = recommendation(&change, usd);
+        entries.push(change.entry(Action {
+            weight: problem.map_or(Weight::Useful, Problem::weight_at),
+            protects: format_grouped_names(&services),
+            before: super::fix_table::describe_worst(own[0].0, survey),
+            after: fixes.recommended.iter().map(|it| it.describe_effect(own[0].0, survey)).collect(),
+            problem,
+            ..change.to_action()
+        }));
+    }
+    entries
 }
 
-fn action(
-    change: &Recommendation,
-    (causes, all): (&[Cause<'_>], &Cause<'_>),
-    survey: &Survey,
-    fixes: &Fixes,
-) -> Action {
-    let members = |cause: &Cause<'_>| cause.iter().any(|member| is_addressed(change, *member, fixes));
-    let is_remedy = |cause: &Cause<'_>| members(cause) && change.cause == cause[0].0.id.kind;
-    // A change gets the credit for a weakness of another kind only if it is the remedy for none.
-    let mut helped: Vec<&Weakness> = all.iter().filter(|it| is_addressed(change, **it, fixes)).map(|it| it.0).collect();
-    let has_kind = |it: &&Weakness| change.is_remedy_for(it.id.kind);
-    if helped.iter().any(has_kind) {
-        helped.retain(has_kind);
-    } else if helped.iter().any(|it| it.id.kind != helped[0].id.kind) {
-        // Its share in the result of all changes is unknown.
-        helped.clear();
-    }
-    let mut services = Vec::from_iter(helped.iter().flat_map(|it| it.services()).collect::<SortedSet<_>>());
-    services.compact_sort_by_key(|service| !is_public(service, survey));
-    let [before, after] = super::fix_table::before_and_after(&helped, survey, fixes);
-    let problem = causes.iter().position(is_remedy).or_else(|| causes.iter().position(members));
-    Action {
-        weight: problem.map_or(Weight::Useful, Problem::weight_at),
-        protects: format_grouped_names(&services),
-        before,
-        after,
-        problem,
-        ..change.to_action()
-    }
-}
-
-/// Describes what the changes leave of a cause. Weaknesses that stay for the same reason share a sentence.
+/// Describes what the fixes leave of a cause. Weaknesses that stay for the same reason share a sentence.
 fn remainders(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Vec<Entry> {
     let mut groups: Vec<(&str, Vec<&str>, String)> = Vec::new();
     for (weakness, described) in cause.iter().filter(|(it, _)| !fixes.is_skipped || it.id.kind.is(Role::Defect)) {
-        let (reason, own_text) = match described.with_changes {
-            FixEffect::Removed => continue,
-            FixEffect::Masked => ("harmless with the other changes, but still there", None),
-            FixEffect::Improved => ("the harm is smaller, but not gone", None),
-            FixEffect::Unchanged if weakness.id.kind.is(Role::Defect) => {
+        let (reason, own_text) = match (fixes.of(weakness), described.with_changes) {
+            (Some(fix), _) => match fixes.runs_with(fix).and_then(|it| it.describe_rest(weakness, survey)) {
+                Some(rest) => ("some harm remains", rest),
+                None => continue,
+            },
+            (None, FixEffect::Removed) => ("gone with the other changes", "gone with the other changes".to_owned()),
+            (None, FixEffect::Masked) => (wording::MASKED, wording::MASKED.to_owned()),
+            _ if weakness.id.kind.is(Role::Defect) => {
                 let step = weakness.id.kind.info().by_hand;
-                (step, Some(capitalized(step)))
+                (step, capitalized(step))
             }
-            FixEffect::Unchanged => {
-                let Obstacle { summary, text } = wording::obstacle(weakness, survey, fixes);
-                (summary, Some(text))
+            _ => {
+                let Obstacle { summary, text } = wording::obstacle(weakness, survey);
+                (summary, text)
             }
         };
-        let own_text = own_text.unwrap_or_else(|| reason.to_owned());
         match groups.iter_mut().find(|(known, ..)| *known == reason) {
             Some((_, names, _)) => names.push(object(weakness)),
             None => groups.push((reason, vec![object(weakness)], own_text)),
@@ -258,18 +249,34 @@ fn total_cost(fixes: &Fixes) -> (f64, bool) {
     (fixes.changes.iter().map(|it| it.usd_a_month).sum(), fixes.changes.iter().any(|it| it.has_other_costs))
 }
 
-fn describe_result(after: &Survey, fixes: &Fixes) -> String {
-    let (down, public) = services_down(&fixes.remaining, after);
-    let result = match (down.len(), fixes.remaining.iter().filter(|it| it.decides).count()) {
-        (_, 0) => "a second audit finds no miss".to_owned(),
-        (0, count) => format!("a second audit still finds {}", wording::count_weaknesses(count)),
-        (count, _) if public == 0 => {
-            format!("{} (none public) can still be down for too long", counted(count, "service"))
-        }
+/// Says what is left with the recommended changes or, if the owner must check the fix of a miss, with all.
+fn describe_result(weaknesses: &[Weakness], fixes: &Fixes) -> Option<String> {
+    let needs_check = weaknesses.iter().any(|it| it.decides && fixes.of(it).is_some_and(|fix| fix.has_condition()));
+    let with_all = fixes.conditional.as_ref().filter(|_| needs_check);
+    let (confirmation, (mut usd, mut has_other_costs)) = (with_all.or(fixes.recommended.as_ref())?, total_cost(fixes));
+    for fix in with_all.iter().flat_map(|it| &it.tested) {
+        usd += fixes.prices.of_fix(&fix.weakness);
+        has_other_costs |= fix.has_other_costs();
+    }
+    let changes = if with_all.is_some() { "all fixes".to_owned() } else { counted(fixes.changes.len(), "change") };
+    let new = confirmation
+        .remaining
+        .iter()
+        .filter(|new| new.decides && !weaknesses.iter().any(|old| old.decides && old.id == new.id));
+    let new = wording::list(new.map(|weakness| weakness.id.name()));
+    let new = if new.is_empty() { new } else { format!(". Newly seen: {new}") };
+    Some(format!("with {changes}, {}, {}{new}", format_cost(usd, has_other_costs), describe_left(confirmation)))
+}
+
+fn describe_left(Confirmation { survey, remaining, .. }: &Confirmation) -> String {
+    let (down, public) = services_down(remaining, survey);
+    let public = if public == 0 { "none".to_owned() } else { public.to_string() };
+    match (down.len(), remaining.iter().filter(|it| it.decides).count()) {
+        (_, 0) if survey.findings.iter().any(|it| it.counts) => "only rare harm is left".to_owned(),
+        (_, 0) => "a retest finds no miss".to_owned(),
+        (0, count) => format!("a retest still finds {}", wording::count_weaknesses(count)),
         (count, _) => format!("{} ({public} public) can still be down for too long", counted(count, "service")),
-    };
-    let (usd, has_other_costs) = total_cost(fixes);
-    format!("with {}, {}, {result}", counted(fixes.changes.len(), "change"), format_cost(usd, has_other_costs))
+    }
 }
 
 fn figures(weaknesses: &[Weakness], survey: &Survey, fixes: &Fixes) -> Vec<(String, String)> {
@@ -279,10 +286,12 @@ fn figures(weaknesses: &[Weakness], survey: &Survey, fixes: &Fixes) -> Vec<(Stri
         ("public services over their limit", format!("{public} of {}", all(true))),
         ("other services over their limit", format!("{} of {}", down.len() - public, all(false))),
     ];
-    if let Some(after) = &fixes.after {
+    if let Some(after) = &fixes.recommended {
         let (usd, has_other_costs) = total_cost(fixes);
-        figures
-            .push(("over their limit after the changes", services_down(&fixes.remaining, after).0.len().to_string()));
+        figures.push((
+            "over their limit after the changes",
+            services_down(&after.remaining, &after.survey).0.len().to_string(),
+        ));
         let caption =
             if has_other_costs { "a month, plus costs that are not simulated" } else { "a month for the changes" };
         figures.push((caption, format!("{}{}", if usd >= 0.5 { "+" } else { "" }, Cell::usd(usd).text)));

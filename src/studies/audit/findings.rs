@@ -6,11 +6,11 @@
 //! is used only if every simulated loss of that kind harmed the service.
 
 use super::audience::Audience;
-use super::naming::usual_cause;
 use super::schedule::PlannedRun;
 use super::survey::{Cluster, Survey};
 use crate::studies::shared::cluster_incidents::{Event, Kind, Scope, node_failure_of};
 use crate::studies::shared::impact::Impact;
+use crate::studies::shared::naming::usual_cause;
 use crate::studies::shared::root_cause::{WeaknessId, service_object};
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
@@ -46,7 +46,7 @@ pub(super) struct Finding {
     /// Whether the harm occurred in exactly the runs in which the root-cause service lost its last pod, quorum or
     /// primary.
     pub is_predicted: bool,
-    /// The fix of a lesser harm, for which there is no search.
+    /// The fix of a lesser harm, in words.
     pub usual_fix: Option<String>,
     /// The evidence for this finding alone.
     own: Evidence,

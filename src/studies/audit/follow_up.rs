@@ -27,6 +27,9 @@ const SUSPICIOUS_OUTAGES_MAX: usize = 18;
 
 /// Returns the number of placements after each round, in ascending order.
 pub(super) fn rounds(simulator: &Simulator<'_>) -> SortedSet<u32> {
+    if simulator.focus.is_some() {
+        return SortedSet::from_iter([FIRST_PLACEMENTS, PLACEMENTS_MIN].map(|it| it.min(simulator.placements)));
+    }
     ROUNDS.into_iter().filter(|count| *count <= simulator.placements_max).chain([simulator.placements]).collect()
 }
 
@@ -51,12 +54,19 @@ pub(super) fn runs(survey: &Survey, findings: &[Finding], count: u32, simulator:
     let mut add_in_all_zones = |case: usize, sets: &[String]| {
         incidents.extend(survey.zones_of(case).into_iter().map(|zone| (case, sets.to_vec(), zone)));
     };
-    for finding in findings.iter().filter(|it| !it.is_predicted && is_undecided(it, &it.command.simulated, count)) {
+    let open =
+        || findings.iter().filter(|it| simulator.focus.is_none_or(|focus| !focus.known.contains(&it.impact.cause.id)));
+    // Many placements are worth their time only if they can add a service or a cause to the verdict.
+    let decided: SortedSet<_> =
+        findings.iter().filter(|it| it.decides()).map(|it| (&it.impact.cause.id, &it.impact.service)).collect();
+    let can_add = |it: &&Finding| it.counts && !decided.contains(&(&it.impact.cause.id, &it.impact.service));
+    let open = || open().filter(|it| count <= simulator.placements || can_add(it));
+    for finding in open().filter(|it| !it.is_predicted && is_undecided(it, &it.command.simulated, count)) {
         add_in_all_zones(finding.run.case, &finding.run.sets);
     }
     if count <= simulator.placements {
         suspicious_incidents(survey, findings).iter().for_each(|(case, sets)| add_in_all_zones(*case, sets));
-        let isolated = findings.iter().filter(|finding| finding.is_isolated && finding.is_tested());
+        let isolated = open().filter(|finding| finding.is_isolated && finding.is_tested());
         incidents.extend(isolated.map(|Finding { run, .. }| (run.case, run.sets.clone(), run.zone)));
     }
     let mut planned = Vec::new();

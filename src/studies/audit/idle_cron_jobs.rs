@@ -2,6 +2,8 @@
 
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
+use reports::internal::missing_tags;
+use sim_eks::internal::rejected_by_tag_templates;
 use sim_kernel::internal::SortedSet;
 
 use super::findings::Finding;
@@ -23,10 +25,12 @@ pub(super) fn findings(survey: &Survey, simulator: &Simulator<'_>) -> Vec<Findin
     else {
         return Vec::new();
     };
-    let mut findings = Vec::new();
+    let (mut findings, untagged) = (Vec::new(), rejected_by_tag_templates(&model));
     for (name, (workload, text)) in without_node(&model).into_iter().filter(|(name, _)| idle.contains(name)) {
         let cause = RootCause::new(Cause::NoSpareCapacity, Subject::Workload(name.clone()), text);
-        let cause = RootCause { source: source_of(&model, &name, Some(workload)), ..cause };
+        let groups = untagged.iter().filter(|(rejected, _)| *rejected == workload);
+        let missing_tags = groups.flat_map(|(_, group)| missing_tags(&model, workload, *group)).collect();
+        let cause = RootCause { source: source_of(&model, &name, Some(workload)), missing_tags, ..cause };
         let mut run = PlannedRun::first_of(Event::SteadyState, cluster);
         run.sets.push(make_due(&name));
         let mut finding =

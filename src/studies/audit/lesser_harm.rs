@@ -104,8 +104,7 @@ fn simulated(survey: &Survey) -> Vec<Finding> {
 
 /// Creates a finding whose fix is `fix`, or else the first sentence of its cause's usual fix.
 fn named(survey: &Survey, impact: Impact, run: PlannedRun, chance: f64, fix: Option<String>) -> Finding {
-    let usual = impact.cause.id.kind.info().fix;
-    let usual = usual.split_once(". ").map_or(usual, |(first, _)| first).trim_end_matches('.').replace('`', "");
+    let usual = super::wording::usual_fix(impact.cause.id.kind);
     let mut finding = Finding::observed(survey, impact, run, chance);
     finding.usual_fix = fix.or(Some(usual));
     finding

@@ -105,13 +105,16 @@ fn rehearse(
     Ok(outcomes)
 }
 
-fn weakness_id(cluster: &Cluster, workload: usize, kind: Cause) -> WeaknessId {
+pub(super) fn weakness_id(cluster: &Cluster, workload: usize, kind: Cause) -> WeaknessId {
     WeaknessId { kind, object: Subject::Workload(service_of(&cluster.model, &cluster.graph, workload)) }
 }
 
 fn root_cause(cluster: &Cluster, workload: usize, kind: Cause, text: String) -> RootCause {
     let id = weakness_id(cluster, workload, kind);
-    RootCause { source: source_of(&cluster.model, id.service().unwrap_or_default(), Some(workload)), id, text }
+    RootCause {
+        source: source_of(&cluster.model, id.service().unwrap_or_default(), Some(workload)),
+        ..RootCause::new(kind, id.object, text)
+    }
 }
 
 /// Returns the outages that start at the object of `cause` in its rehearsal. If that object does not exceed its limit,

@@ -12,15 +12,21 @@ pub enum AuditPhase {
     PlacingPods,
     /// The incidents are simulated. The last `done` is the number of runs in the result. `planned` grows as the audit
     /// learns what else to simulate.
-    Simulating { done: u32, planned: u32 },
-    /// Fixes are searched for the `number`th of `count` sets of weaknesses.
-    SearchingFixes { number: usize, count: usize },
-    /// Fixes are searched for the requests that rollouts and drains drop.
+    Simulating {
+        done: u32,
+        planned: u32,
+    },
+    /// Never reported, like the next two. They stay for the programs that match them.
+    SearchingFixes {
+        number: usize,
+        count: usize,
+    },
     SearchingDropFixes,
-    /// The audit tests the changes that only the owner can tell are safe.
     SearchingQuestions,
-    /// The cluster is audited again with a number of changes.
-    ConfirmingFixes { changes: usize },
+    /// The incidents that a number of fixes can reach are simulated with them.
+    ConfirmingFixes {
+        changes: usize,
+    },
 }
 
 /// The callbacks through which a caller follows an audit. Not part of the API.
@@ -29,7 +35,7 @@ pub enum AuditPhase {
 pub struct AuditObserver<'a> {
     /// Called at the start of each phase, and after each run of [`AuditPhase::Simulating`].
     pub on_phase: &'a (dyn Fn(AuditPhase) + Sync),
-    /// Called with the findings before the search for fixes.
+    /// Called with the findings so far, after each batch of runs once a weakness is decided.
     pub on_findings: Option<&'a (dyn Fn(&StudyResult) + Sync)>,
 }
 

@@ -6,12 +6,12 @@ use super::location::locate;
 use super::survey::{Cluster, Survey};
 use super::weaknesses::Weakness;
 use super::wording::{self, count_weaknesses, list};
-use super::{Audit, answer, incident_table, lesser_harm, table};
+use super::{Audit, answer, fix_table, incident_table, lesser_harm, table};
 use crate::RunOptions;
 use crate::replays::record_for_audit;
 use crate::studies::shared::REGRESSION_PREFIX;
+use crate::studies::shared::fixes::patch::{WeaknessPatch, step_to_choose};
 use crate::studies::shared::margins::{not_judged, thinnest_passing};
-use reports::diagnosis::{Cause, Subject};
 use reports::internal::answer::{Answer, Entry, Label, NextStep, Topic, Weight};
 use reports::internal::assumed_replicas_warning;
 use reports::internal::audit::{
@@ -81,11 +81,13 @@ pub(super) fn build(
         let detail = Detail { heading: heading.to_owned(), columns: table::columns(), rows };
         result.details.extend((!entries.is_empty()).then_some(detail));
     }
-    result.details.extend(super::fix_table::build(weaknesses, &data.weaknesses, survey, fixes));
+    let patches = fix_table::patches(weaknesses, survey, fixes);
+    result.details.extend(fix_table::build(&patches, (weaknesses, &data.weaknesses), survey));
+    result.named.insert(WeaknessPatch::KEY.to_owned(), json!(patches));
     let mut answer = Answer::naming_verdict(Some(verdict), conclusion, "");
     answer::add_causes_and_fixes(&mut answer, (weaknesses, &data.weaknesses), survey, fixes);
     add_remarks(&mut answer, weaknesses, survey, fixes);
-    answer.screen.next_steps = next_steps(weaknesses, fixes);
+    answer.screen.next_steps = next_steps(weaknesses, fixes, &patches);
     result.notes.push(format!("Not covered: {}.", data.not_covered.join("; ")));
     let pairs = survey.cluster.cases.iter().filter(|case| case.second.is_some()).count();
     let (incidents, runs) =
@@ -99,12 +101,13 @@ pub(super) fn build(
         result.notes.push("No Spot wave is simulated, because no node is a Spot instance.".to_owned());
     }
     let changes = fixes.changes.iter().map(|it| json!({ "name": it.name, "set": it.sets, "drawback": it.drawback }));
-    let remaining = describe_findings(audit, &fixes.remaining, fixes.after.as_ref().unwrap_or(survey));
+    let (left, after) = fixes.recommended.as_ref().map_or((weaknesses, survey), |it| (&it.remaining, &it.survey));
+    let remaining = describe_findings(audit, left, after);
     let remaining = remaining.iter().filter(|it| !it.is_rare);
     let remaining =
         remaining.map(|it| json!({ "service": it.service, "incidents": it.incidents, "weakness": it.weakness }));
     result.named.insert("remedies".to_owned(), changes.collect());
-    result.named.insert("questions".to_owned(), fixes.questions.iter().map(|(question, _)| json!(question)).collect());
+    result.named.insert("questions".to_owned(), json!(fixes.questions));
     result.named.insert("remaining".to_owned(), remaining.collect());
     result.named.insert(AuditData::KEY.to_owned(), json!(data));
     // Drop the warnings about single replicas and ephemeral data, because the findings already cover them.
@@ -155,17 +158,18 @@ fn undecided_limit(survey: &Survey) -> Option<String> {
     })
 }
 
-fn next_steps(weaknesses: &[Weakness], fixes: &Fixes) -> Vec<NextStep> {
-    let has_changes = !fixes.changes.is_empty();
-    let may_have_changes =
-        has_changes || fixes.is_skipped && weaknesses.iter().any(|it| it.decides && !it.id.kind.is(Role::Defect));
-    let steps = [
-        (has_changes, NextStep::ApplyPatch),
-        (may_have_changes, NextStep::WritePatch),
-        (has_changes, NextStep::Edit),
-        (weaknesses.iter().any(|weakness| weakness.decides), NextStep::AcceptWeaknesses),
-    ];
-    steps.into_iter().filter(|(applies, _)| *applies).map(|(_, step)| step).collect()
+fn next_steps(weaknesses: &[Weakness], fixes: &Fixes, patches: &[WeaknessPatch]) -> Vec<NextStep> {
+    let (deciding, mut steps) = (|| weaknesses.iter().filter(|weakness| weakness.decides), vec![NextStep::ApplyPatch]);
+    if !fixes.changes.is_empty() {
+        steps.extend([NextStep::WritePatch, NextStep::Edit]);
+    } else if fixes.is_skipped && deciding().any(|it| !it.id.kind.is(Role::Defect)) {
+        steps.push(NextStep::WritePatch);
+    }
+    steps.extend(step_to_choose(
+        patches.iter().filter(|patch| deciding().any(|it| patch.weaknesses.contains(&it.id.name()))),
+    ));
+    steps.extend(deciding().next().map(|_| NextStep::AcceptWeaknesses));
+    steps
 }
 
 /// Adds everything but the causes and their fixes.
@@ -181,24 +185,9 @@ fn add_remarks(answer: &mut Answer, weaknesses: &[Weakness], survey: &Survey, fi
     model.objects.service_limits.iter().for_each(|limits| answer.screen.add_limits(limits));
     answer.extend(lesser_harm::entries(survey, weaknesses, urgent));
     answer.extend(further_findings(weaknesses, survey, fixes).into_iter().map(|entry| entry.weighing(other)));
-    answer.extend(new_weaknesses_caveat(weaknesses, survey, fixes));
     answer.extend(caveats(survey, weaknesses).into_iter().map(|entry| entry.weighing(urgent)));
     answer.extend(not_judged(model, margins).map(|text| Label::InputToVerify.entry(text).only_in_account()));
     answer.extend(thinnest_passing(model, margins).map(|text| Label::InputToVerify.entry(text).weighing(other)));
-}
-
-/// Names the weaknesses that only the changed cluster has.
-fn new_weaknesses_caveat(weaknesses: &[Weakness], survey: &Survey, fixes: &Fixes) -> Option<Entry> {
-    let deciding = || weaknesses.iter().filter(|weakness| weakness.decides);
-    let improved = deciding().find(|weakness| fixes.effect_on(weakness, survey) == FixEffect::Improved);
-    let left = improved.map(|weakness| fixes.findings_left(weakness, survey)).unwrap_or_default();
-    let is_new = |new: &&Weakness| {
-        new.decides
-            && !deciding().any(|old| has_same_subject(old, new))
-            && left.iter().all(|it| it.impact.cause.id != new.id)
-    };
-    let new: Vec<String> = fixes.remaining.iter().filter(is_new).map(|weakness| weakness.id.name()).collect();
-    (!new.is_empty()).then(|| Label::Caveat.entry(format!("With the changes, an audit finds {}", list(new))))
 }
 
 /// Describes the harm that does not decide the verdict.
@@ -224,7 +213,7 @@ fn further_findings(weaknesses: &[Weakness], survey: &Survey, fixes: &Fixes) -> 
     let dropped = drops.first().map(|first| {
         let more = if drops.len() > 1 { format!(" ({} in all)", count_weaknesses(drops.len())) } else { String::new() };
         let question =
-            fixes.question_for(first).map(|(it, _)| format!(". It would help to {}", it.summary)).unwrap_or_default();
+            fixes.question_for(first).map(|it| format!(". It would help to {}", it.summary)).unwrap_or_default();
         format!("Rollouts or drains drop requests{more}: {}{question}", first.main().impact.cause.text)
     });
     let rarer = pairs.first().map(|first| {
@@ -232,14 +221,6 @@ fn further_findings(weaknesses: &[Weakness], survey: &Survey, fixes: &Fixes) -> 
         Entry::also(format!("Two failures, or the loss of a node group, expose {count}. {harm}")).under(Topic::Rarer)
     });
     lost_data.into_iter().chain(background).chain(dropped).map(Entry::also).chain(rarer).collect()
-}
-
-/// Returns whether two weaknesses have the same name, or are about the same object and `other` may be a form of `one`.
-fn has_same_subject(one: &Weakness, other: &Weakness) -> bool {
-    one.id == other.id
-        || one.id.object != Subject::Cluster
-            && one.id.object == other.id.object
-            && other.id.kind != Cause::FailoverTrigger
 }
 
 fn caveats(survey: &Survey, weaknesses: &[Weakness]) -> Vec<Entry> {

@@ -5,15 +5,18 @@ use super::findings::{self, Finding};
 use super::harm::Outcome;
 use super::progress::{AuditPhase, Progress};
 use super::schedule::{Case, FIRST_PLACEMENTS, PlannedRun, SCREENED_PLACEMENTS, Schedule};
-use super::{dropped_requests, follow_up, lesser_harm, lost_data, margins, naming, node_batches};
+use super::{dropped_requests, follow_up, lesser_harm, lost_data, margins, node_batches};
 use crate::prepared_cluster::PreparedCluster;
 use crate::run_source::with_metric_collection;
 use crate::studies::shared::cluster_incidents::{
     Event, InstancesInUse, Kind, Placement, SCENARIO, Scope, ZONE_OUTAGE, draw_placements, groups_with_nodes,
     incidents_of, rollout_of, running_workloads,
 };
+use crate::studies::shared::fixes::derivation::with_workloads;
 use crate::studies::shared::impact::Impact;
 use crate::studies::shared::margins::Margin;
+use crate::studies::shared::naming::{Disruption, Layout, blame_webhook_backend, name_by_configuration};
+use crate::studies::shared::reach::{Reach, keep_requests_to};
 use crate::studies::shared::root_cause::WeaknessId;
 use crate::studies::shared::{Runner, Source};
 use crate::trial::{Task, default_test_count};
@@ -65,8 +68,8 @@ pub(super) struct Simulator<'a> {
     pub source: Source<'a>,
     pub runner: &'a Runner<'a>,
     pub progress: &'a Progress<'a>,
-    /// Whether the runs are those that the result counts, and so make up [`AuditPhase::Simulating`].
-    pub reports_runs: bool,
+    /// What a confirmation is limited to. `None` for the runs that the result counts.
+    pub focus: Option<&'a Focus>,
     /// The initial number of pod placements to sample.
     pub placements: u32,
     /// The number of placements after which `ekssim run` stops with an inconclusive verdict.
@@ -75,7 +78,22 @@ pub(super) struct Simulator<'a> {
     pub rules: Rules,
 }
 
+/// The part of an audit that confirms some fixes.
+pub(super) struct Focus {
+    pub reach: Reach,
+    /// The cases to simulate, by index, each with its number of placements.
+    pub placements: SortedMap<usize, u32>,
+    /// The worst run of each fixed finding that the placement of the pods does not predict.
+    pub witnesses: Vec<PlannedRun>,
+    /// The weaknesses that no fix addresses, and that need no more evidence.
+    pub known: SortedSet<WeaknessId>,
+}
+
+/// Receives the survey so far.
+type Preview<'a> = Option<&'a dyn Fn(Survey)>;
+
 /// The runs and findings of one version of the cluster.
+#[derive(Clone)]
 pub(super) struct Survey {
     pub cluster: Cluster,
     pub rules: Rules,
@@ -147,21 +165,16 @@ impl Cluster {
         self.graph.find(service).map(|index| self.audiences[index]).unwrap_or_default()
     }
 
-    /// Returns the workloads of a service, as indices in `model.deployments`. A dependency has none.
+    fn layout(&self) -> Layout<'_> {
+        Layout { model: &self.model, graph: &self.graph, fitting_groups: &self.fitting_groups }
+    }
+
     pub fn workloads_of(&self, service: &str) -> Vec<usize> {
-        let members = self.graph.find(service).map_or(&[][..], |index| &self.graph.services()[index].members);
-        members.iter().copied().filter(|member| *member < self.model.deployments.len()).collect()
+        self.layout().workloads_of(service)
     }
 
-    /// Returns an object, followed by its workloads if it is a service.
     pub fn with_workloads(&self, object: Subject) -> Vec<Subject> {
-        let workloads = if let Subject::Workload(name) = &object { self.workloads_of(name) } else { Vec::new() };
-        let workloads = workloads.into_iter().map(|index| Subject::Workload(self.model.workload_full_name(index)));
-        std::iter::once(object).chain(workloads).collect()
-    }
-
-    pub fn replicas_of(&self, service: &str) -> u32 {
-        self.workloads_of(service).into_iter().map(|index| self.model.deployments[index].replicas).sum()
+        with_workloads(object, &self.model, &self.graph)
     }
 
     /// Returns the number of nodes in the node groups.
@@ -178,13 +191,6 @@ impl Cluster {
         (0..self.model.workload_count()).find(|workload| self.model.workload_full_name(*workload) == full_name)
     }
 
-    /// Returns the cluster with more changes, and with the same cases.
-    pub fn with_changes(&self, source: &Source<'_>, changes: Vec<String>) -> Option<Cluster> {
-        let model = Arc::new(load(source, &changes).ok()?);
-        let (graph, fitting_groups) = (ServiceGraph::of(&model), sim_eks::fitting_groups(&model));
-        Some(Cluster { changes, model, graph, fitting_groups, ..self.clone() })
-    }
-
     /// Loads this version of the cluster with the `--set` arguments of an incident.
     pub fn with_incident(&self, source: &Source<'_>, sets: &[String]) -> Result<Model, InputErrors> {
         load(source, &[&self.changes[..], sets].concat())
@@ -197,15 +203,6 @@ impl Simulator<'_> {
         Ok(self.simulate(cluster, &[run], &|| {})?.ok().and_then(|mut batch| batch.outcomes.pop()))
     }
 
-    /// Simulates runs that are sorted by their `sets`. Returns `None` if the cluster rejects any of those.
-    pub fn simulate_all(&self, cluster: &Cluster, runs: &[PlannedRun]) -> Result<Option<Vec<Outcome>>, StudyError> {
-        self.progress.expect_runs(runs.len() as u32);
-        let batches: Vec<Vec<&PlannedRun>> = runs.chunk_by(|a, b| a.sets == b.sets).map(Vec::from_iter).collect();
-        let results = self.runner.parallel_map(&batches, |runs| self.simulate(cluster, runs, &|| {}))?;
-        let batches: Option<Vec<Batch>> = results.into_iter().map(Result::ok).collect();
-        Ok(batches.map(|batches| batches.into_iter().flat_map(|batch| batch.outcomes).collect()))
-    }
-
     /// Simulates runs that have the same `sets`. Returns the problem instead if the cluster rejects those settings.
     fn simulate(
         &self,
@@ -214,10 +211,14 @@ impl Simulator<'_> {
         on_run: &dyn Fn(),
     ) -> Result<Result<Batch, String>, StudyError> {
         let options = self.runner.options;
-        let model = match cluster.with_incident(&self.source, &runs[0].sets) {
-            Ok(model) => Arc::new(model),
+        let mut model = match cluster.with_incident(&self.source, &runs[0].sets) {
+            Ok(model) => model,
             Err(errors) => return Ok(Err(errors.0.first().map(|error| error.problem.clone()).unwrap_or_default())),
         };
+        if let Some(focus) = self.focus.filter(|focus| !focus.reach.has_all_services()) {
+            keep_requests_to(&focus.reach.services, &mut model);
+        }
+        let model = Arc::new(model);
         let collection = Task::new(&model, options).metric_collection;
         let mut model = with_metric_collection(model, collection);
         // An incident can make the run longer, and so give it more Jobs of CronJobs and other workload indices.
@@ -243,7 +244,13 @@ impl Simulator<'_> {
             let unfinished = outcome.unfinished_rollouts.iter().map(|workload| model.workload_full_name(*workload));
             outcome.unfinished_rollouts = unfinished.filter_map(|name| cluster.find_workload(&name)).collect();
             for impact in &mut outcome.impacts {
-                naming::name_by_configuration(impact, &cluster.cases[run.case], run.zone, cluster);
+                let incident = &cluster.cases[run.case].first;
+                match incident.target.as_ref().filter(|_| incident.event == Event::WebhookNodeFailure) {
+                    Some(backend) => blame_webhook_backend(impact, backend, cluster.layout()),
+                    None => {
+                        name_by_configuration(impact, Disruption::of_incident(incident, run.zone), cluster.layout())
+                    }
+                }
             }
             outcomes.push(outcome);
             self.progress.finish_run();
@@ -255,7 +262,7 @@ impl Simulator<'_> {
 
 impl Survey {
     /// Simulates every incident and every pair.
-    pub fn run(cluster: &Cluster, simulator: &Simulator<'_>) -> Result<Survey, StudyError> {
+    pub fn run(cluster: &Cluster, simulator: &Simulator<'_>, preview: Preview<'_>) -> Result<Survey, StudyError> {
         let placements = draw_placements(&cluster.model, simulator.placements, simulator.runner)?;
         let in_use = InstancesInUse::of(&placements);
         let empty = groups_with_nodes(&cluster.model)
@@ -279,28 +286,45 @@ impl Survey {
                 && cluster.cases.iter().any(|case| case.first.scope == Scope::Spot),
         };
         survey.screen(&placements, FIRST_PLACEMENTS, simulator)?;
+        survey.show(preview);
         survey.repeat_rollouts_that_drop_requests(simulator)?;
-        survey.screen(&placements, SCREENED_PLACEMENTS, simulator)?;
-        survey.follow_up(simulator)?;
-        if survey.screened_placements < simulator.placements && !survey.findings.iter().any(Finding::decides) {
+        if let Some(focus) = simulator.focus {
+            survey.simulate(&focus.witnesses, simulator)?;
+        } else {
+            survey.screen(&placements, SCREENED_PLACEMENTS, simulator)?;
+            survey.show(preview);
+        }
+        survey.follow_up(simulator, preview)?;
+        let is_about_to_pass = simulator.focus.is_none() && !survey.findings.iter().any(Finding::decides);
+        if is_about_to_pass && survey.screened_placements < simulator.placements {
             survey.screen(&placements, simulator.placements, simulator)?;
-            survey.follow_up(simulator)?;
+            survey.follow_up(simulator, preview)?;
         }
         margins::add_findings(&mut survey, simulator)?;
         survey.findings.extend(super::idle_cron_jobs::findings(&survey, simulator));
         survey.dropped = [dropped_requests::findings(&survey), lost_data::findings(&survey)].concat();
         survey.dropped.extend(lesser_harm::findings(&survey, simulator));
-        if cluster.is_stand_in {
-            survey.findings.retain(|finding| finding.holds_in_any_cluster());
+        Ok(survey.without_findings_of_missing_input())
+    }
+
+    fn without_findings_of_missing_input(mut self) -> Survey {
+        if self.cluster.is_stand_in {
+            self.findings.retain(|finding| finding.holds_in_any_cluster());
         }
-        if !cluster.has_application {
+        if !self.cluster.has_application {
             // Whatever will run on the cluster, it needs the add-ons that are down without any incident.
-            for finding in &mut survey.findings {
-                let is_at_rest = cluster.cases[finding.run.case].first.kind == Kind::AtRest;
+            for finding in &mut self.findings {
+                let is_at_rest = self.cluster.cases[finding.run.case].first.kind == Kind::AtRest;
                 finding.counts &= is_at_rest || finding.impact.cause.id.kind.is_observed();
             }
         }
-        Ok(survey)
+        self
+    }
+
+    fn show(&self, preview: Preview<'_>) {
+        if let Some(show) = preview {
+            show(Survey { findings: findings::smallest(self), ..self.clone() }.without_findings_of_missing_input());
+        }
     }
 
     /// Simulates the cases in the first `count` of `placements`. Beyond the first few placements, only those cases are
@@ -312,7 +336,17 @@ impl Survey {
         for (index, case) in cluster.cases.iter().enumerate().filter(|(_, case)| !case.first.uses_up_margin()) {
             let can_decide = self.rules.fails_on_pairs || !case.is_secondary();
             if is_first || can_decide && case.needs_screening(disrupted.contains(&index)) {
-                let schedule = Schedule::of(cluster, index, placements, count, simulator.is_exhaustive);
+                let count = simulator.focus.map_or(Some(count), |focus| focus.placements.get(&index).copied());
+                let Some(count) = count else { continue };
+                let mut schedule = Schedule::of(cluster, index, placements, count, simulator.is_exhaustive);
+                if let Some(Focus { reach, .. }) = simulator.focus {
+                    let is_reached =
+                        |(service, _): &(usize, usize)| reach.has(&cluster.graph.services()[*service].name);
+                    let is_first = |run: &PlannedRun| {
+                        run.replication < count && (case.first.scope != Scope::Node || run.at_risk.is_empty())
+                    };
+                    schedule.runs.retain(|run| is_first(run) || run.at_risk.iter().any(is_reached));
+                }
                 planned.extend(schedule.runs);
                 self.exposure.entry(index).or_insert(schedule.exposure);
             }
@@ -335,13 +369,15 @@ impl Survey {
     }
 
     /// Adds runs until each finding is confirmed or dismissed, and updates `findings`.
-    fn follow_up(&mut self, simulator: &Simulator<'_>) -> Result<(), StudyError> {
+    fn follow_up(&mut self, simulator: &Simulator<'_>, preview: Preview<'_>) -> Result<(), StudyError> {
         for count in follow_up::rounds(simulator) {
             let found = findings::smallest(self);
             if count > self.drawn_placements && follow_up::needs_more_placements(&found, count) {
                 self.draw_more_placements(count, simulator)?;
             }
+            let done = self.runs.len();
             self.simulate(&follow_up::runs(self, &found, count, simulator), simulator)?;
+            self.show(preview.filter(|_| self.runs.len() > done));
         }
         self.findings = findings::smallest(self);
         Ok(())
@@ -389,15 +425,15 @@ impl Survey {
 
     /// Simulates those of `planned` that have not run yet.
     fn simulate(&mut self, planned: &[PlannedRun], simulator: &Simulator<'_>) -> Result<(), StudyError> {
-        let done: SortedSet<_> = self.runs.iter().map(|(run, _)| run.identity()).collect();
-        let planned: Vec<&PlannedRun> = planned.iter().filter(|run| !done.contains(&run.identity())).collect();
+        let mut done: SortedSet<_> = self.runs.iter().map(|(run, _)| run.identity()).collect();
+        let planned: Vec<&PlannedRun> = planned.iter().filter(|run| done.insert(run.identity())).collect();
         simulator.progress.expect_runs(planned.len() as u32);
         let (done, total) = (Mutex::new(self.runs.len() as u32), (self.runs.len() + planned.len()) as u32);
         let on_run = || {
             // The lock keeps the reports in order.
             let mut done = done.lock().unwrap_or_else(PoisonError::into_inner);
             *done += 1;
-            if simulator.reports_runs {
+            if simulator.focus.is_none() {
                 (simulator.progress.on_phase)(AuditPhase::Simulating { done: *done, planned: total });
             }
         };
@@ -470,6 +506,11 @@ impl Survey {
         }
         let first = if simulator.is_exhaustive { u32::MAX } else { FIRST_PLACEMENTS }.min(simulator.placements);
         let mut planned = Vec::new();
+        suspects.retain(|it, _| {
+            simulator
+                .focus
+                .is_none_or(|focus| focus.reach.has_other_rollouts() || focus.reach.has(&model.workload_full_name(*it)))
+        });
         for workload in running_workloads(model).filter(|it| simulator.is_exhaustive || suspects.contains_key(it)) {
             let sets = cases[case].sets_with(rollout_of(model, workload));
             if earlier.iter().any(|(run, outcome)| run.sets == sets && !outcome.impacts.is_empty()) {

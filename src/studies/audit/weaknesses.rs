@@ -46,7 +46,7 @@ pub(super) fn expected_harm_s(finding: &Finding) -> f64 {
 }
 
 impl Weakness {
-    /// Returns whether the weakness only drops requests, and a fix for it is searched for.
+    /// Returns whether the weakness only drops requests, and gets a fix.
     pub fn is_fixable_drop(&self) -> bool {
         self.stays_within_limits
             && self.accepted.is_none()

@@ -5,6 +5,7 @@ use super::fixes::Fixes;
 use super::survey::{Cluster, Survey};
 use super::weaknesses::Weakness;
 use crate::studies::shared::cluster_incidents::{Kind, Scope, groups_with_nodes, running_workloads};
+use crate::studies::shared::fixes::derivation::DerivedFix;
 use crate::studies::shared::impact::Impact;
 use crate::studies::shared::margins::unjudged_resources;
 use crate::studies::shared::root_cause::WeaknessId;
@@ -22,6 +23,7 @@ use sim_eks::spec::Spec;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::Unit;
 
+pub(super) const MASKED: &str = "harmless with the other changes, but still there";
 const LISTED_INCIDENTS_MAX: usize = 3;
 /// The probability with which the screening misses the rarest harm that an audit claims to cover.
 const MISS_PROBABILITY: f64 = 0.01;
@@ -127,53 +129,38 @@ pub(super) fn impact(services: &str, main: &Finding, worst: &Impact) -> String {
     }
 }
 
-/// Returns the changes that address a weakness and what they leave, or the reason why there are none.
+/// Returns the fix of a weakness and what it leaves, or the reason why there is none.
 pub(super) fn fix(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String {
-    let changes = fixes.changes_for(weakness);
-    let cautions = changes.iter().flat_map(|change| &change.check_first).map(|caution| format!("; {caution}"));
-    let names: Vec<String> = match &fixes.edits_of(&weakness.id)[..] {
-        [] => changes.iter().map(|change| change.name.clone()).collect(),
-        own => own.iter().map(|edit| edit.description()).collect(),
+    let effect = fixes.effect_on(weakness, survey);
+    let is_own_or_helps = |fix: &&DerivedFix| fix.weakness == weakness.id || effect != FixEffect::Unchanged;
+    let Some(fix) = fixes.of(weakness).filter(is_own_or_helps) else {
+        return match effect {
+            FixEffect::Removed => "make the changes for the other weaknesses".to_owned(),
+            FixEffect::Masked => format!("none: it is {MASKED}"),
+            _ => why_no_patch(weakness, fixes).unwrap_or_else(|| format!("none: {}", obstacle(weakness, survey).text)),
+        };
     };
-    let described = match changes.is_empty() {
-        true => "make the changes for the other weaknesses".to_owned(),
-        false => format!("{}{}", names.join(", and "), cautions.collect::<String>()),
+    let edit = match fixes.question_for(weakness) {
+        Some(question) => question.summary,
+        None => {
+            let cautions = fix.changes.iter().flat_map(|it| it.cautions(|names| names.join(", ")));
+            let changes = Vec::from_iter(fix.changes.iter().map(|change| change.description())).join(", and ");
+            cautions.fold(changes, |text, caution| format!("{text}; {caution}"))
+        }
     };
-    match fixes.effect_on(weakness, survey) {
-        FixEffect::Removed => described,
-        FixEffect::Masked | FixEffect::Improved => format!("{described}. Then {}", remainder(weakness, survey, fixes)),
-        FixEffect::Unchanged => match why_not_searched(weakness, fixes) {
-            Some(text) => text,
-            None => format!("none: {}", obstacle(weakness, survey, fixes).text),
-        },
+    match fixes.runs_with(fix).and_then(|it| it.describe_rest(weakness, survey)) {
+        Some(rest) => format!("{edit}. Then {rest}"),
+        None => edit,
     }
 }
 
-/// Returns a clause on what the changes leave of a weakness that they do not remove.
-fn remainder(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> String {
-    let left = fixes.findings_left(weakness, survey);
-    let worst = left.iter().max_by(|a, b| a.impact.downtime_s.total_cmp(&b.impact.downtime_s));
-    let Some((worst, after)) = worst.zip(fixes.after.as_ref()) else {
-        return "it is masked: the cause stays, and only did no harm in the confirming audit".to_owned();
-    };
-    let incident = after.case_of(worst).title();
-    let is_same =
-        |old: &&Finding| old.impact.root == worst.impact.root && survey.case_of(old).is_same_as(after.case_of(worst));
-    let (old, services) = (weakness.primary_findings().find(is_same), weakness.services().len());
-    let harmed: SortedSet<&str> = left.iter().map(|finding| &finding.impact.service[..]).collect();
-    let describe = |it: &Finding| match it.chance {
-        1.0.. => format!("{} (always)", harm(it)),
-        chance => format!("{} ({} of pod placements)", harm(it), format_chance(chance)),
-    };
-    let change = match old {
-        _ if harmed.len() < services => format!("it still harms {} of its {services} services", harmed.len()),
-        Some(old) => format!("it improves from {} to {}", describe(old), describe(worst)),
-        None => "it improves".to_owned(),
-    };
-    format!("{change} in {incident}, because {}", worst.impact.cause.text)
+/// Returns the first sentence of the usual fix for a cause, without its period.
+pub(super) fn usual_fix(cause: Cause) -> String {
+    let usual = cause.info().fix;
+    usual.split_once(". ").map_or(usual, |(first, _)| first).trim_end_matches('.').replace('`', "")
 }
 
-fn why_not_searched(weakness: &Weakness, fixes: &Fixes) -> Option<String> {
+fn why_no_patch(weakness: &Weakness, fixes: &Fixes) -> Option<String> {
     let main = weakness.main();
     let reason = match () {
         () if weakness.accepted.is_some() => ", because the weakness is accepted",
@@ -198,7 +185,7 @@ fn why_not_searched(weakness: &Weakness, fixes: &Fixes) -> Option<String> {
         () if !main.is_confirmed => ", because the harm is too rare to decide",
         () => "; add --fail-on-pairs",
     };
-    Some(format!("none was searched for{reason}"))
+    Some(format!("{}. There is no patch{reason}", usual_fix(weakness.id.kind)))
 }
 
 /// The reason why a weakness has no fix.
@@ -209,27 +196,16 @@ pub(super) struct Obstacle {
     pub text: String,
 }
 
-pub(super) fn obstacle(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> Obstacle {
+pub(super) fn obstacle(weakness: &Weakness, survey: &Survey) -> Obstacle {
     let (Cluster { model, graph, .. }, Impact { root, cause, .. }) = (&survey.cluster, &weakness.main().impact);
     let workload =
         survey.cluster.workloads_of(root).first().copied().filter(|_| weakness.main().impact.is_caused_by_root());
     let safety =
         workload.filter(|_| cause.id.kind == Cause::SingleReplica).map(|it| ReplicaSafety::of(model, graph, it));
     let workload = workload.map(|index| Spec::of(model).workload(index));
-    let (summary, text) = match (manual_fix(model, &cause.id), fixes.question_for(weakness), safety) {
+    let (summary, text) = match (manual_fix(model, &cause.id), safety) {
         (Some(step), ..) => ("each needs a change by hand, which the report describes", step),
-        _ if fixes.leaves_quorum_exposed(weakness, survey) => {
-            ("each quorum needs nodes in a third zone", format!("the quorum of {root} needs nodes in a third zone"))
-        }
-        (_, Some((_, Cause::SingleReplica)), Some(ReplicaSafety::Unknown(reason))) => (
-            "a second replica would help, but check first that each can run twice",
-            format!("a second replica would help, but may not be safe, because {reason}"),
-        ),
-        (_, Some((question, _)), _) => (
-            "a tested change would help, but only you can tell that it is safe",
-            format!("it would help to {}", question.summary),
-        ),
-        (_, _, Some(ReplicaSafety::Unsafe(reason))) => (
+        (_, Some(ReplicaSafety::Unsafe(reason))) => (
             "a second replica needs replication or leader election first",
             format!(
                 "more replicas of {root} are not safe, because {reason}. It needs replication, leader election or a managed service"
@@ -243,22 +219,15 @@ pub(super) fn obstacle(weakness: &Weakness, survey: &Survey, fixes: &Fixes) -> O
             "the data is on EBS in one zone, so the application must replicate it",
             format!("{root} keeps its data on an EBS volume in one zone, so the application itself must replicate it"),
         ),
-        _ if fixes.unconfirmed.contains(&weakness.id) => (
-            "a second audit did not confirm the fix",
-            "a change helped in a few runs, but a second audit found it futile or harmful".to_owned(),
+        _ => (
+            "no setting of your files removes it",
+            format!("no setting of your files removes it. {}", usual_fix(cause.id.kind)),
         ),
-        _ => match fixes.findings_left(weakness, survey).into_iter().find(|it| it.impact.cause.id != weakness.id) {
-            Some(next) if !fixes.edits_of(&weakness.id).is_empty() => (
-                "another cause takes its place",
-                format!("the harm stays after its fix, because {}", next.impact.cause.text),
-            ),
-            _ => ("no tested change helps", "no tested change removes it".to_owned()),
-        },
     };
     Obstacle { summary, text }
 }
 
-/// Returns instructions for a fix that the automatic search could not apply.
+/// Returns instructions for a fix that no setting expresses.
 fn manual_fix(model: &Model, id: &WeaknessId) -> Option<String> {
     let object = id.object_name()?;
     match id.kind {
@@ -277,6 +246,14 @@ fn manual_fix(model: &Model, id: &WeaknessId) -> Option<String> {
         Cause::AdmissionWebhook => {
             model.webhooks.iter().find(|it| it.name == object && it.deployment.is_some() && !it.exempts_itself)?;
             Some(format!("{object} must admit its own pods, so exclude them with a namespaceSelector"))
+        }
+        Cause::ReplicasInOneZone | Cause::ReplicasOnOneNode => {
+            model
+                .cluster
+                .fargate_profile_of(model.deployments.get(workloads_with_full_name(model, object).next()?)?)?;
+            Some(format!(
+                "Fargate ignores topology spread, so run {object} in each zone through a profile with only that subnet"
+            ))
         }
         Cause::DisruptionBudget => manual_fix_of_budget(model, workloads_with_full_name(model, id.service()?).next()?),
         kind => Some(kind.info().by_hand).filter(|text| !text.is_empty()).map(|text| text.replace("{}", object)),

@@ -3,10 +3,10 @@
 
 use super::existing_volumes::ExistingVolumes;
 use super::incidents::{Incident, IncidentKind, IncidentLoader};
-use super::reach::Reach;
 use crate::studies::shared::cluster_incidents::{
     self, Event, Kind, SCENARIO, Scope, incidents_of, node_failure_in, node_failure_of, rollout_of, running_workloads,
 };
+use crate::studies::shared::reach::Reach;
 use sim_eks::Model;
 use sim_eks::objects::ServiceLimits;
 use sim_eks::quantity::counted;
@@ -85,7 +85,10 @@ impl IncidentLoader<'_> {
         });
         let restarts = incidents.iter().flatten().filter(|incident| incident.event == Event::Restart);
         let components: Vec<&String> = restarts.flat_map(|incident| &incident.target).collect();
-        let mut reach = Reach::of(self.comparison, [&before, &after], &graphs, &components);
+        let mut reach = Reach::of(self.comparison.edited_parts(), [&before, &after], &graphs, &components);
+        let running = [&*before, &*after].map(super::presence::running_services);
+        reach.has_lasting_service = reach.services.iter().any(|it| running.iter().all(|side| side.contains(it)))
+            || !super::renames::former_names([&before, &after]).is_empty();
         reach.is_exhaustive = is_exhaustive;
         if reach.affects_failures() && !reach.is_cluster_wide {
             incidents.iter_mut().for_each(join_node_upgrades);

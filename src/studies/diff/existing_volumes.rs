@@ -4,8 +4,8 @@
 //! If the input does not give a volume's zone, the old cluster is started with it in each zone in turn. The zones in which
 //! its pod runs are the possible ones.
 
-use super::reach::Reach;
 use crate::studies::shared::cluster_incidents::Placement;
+use crate::studies::shared::reach::Reach;
 use sim_eks::Model;
 use sim_eks::objects::VolumeClaim;
 use sim_eks::spec::Spec;

@@ -5,10 +5,10 @@ use super::impairment::{Impairment, drain_blocking_workloads};
 use super::incidents::{Incident, IncidentKind};
 use super::metric::{Aggregation, FLOOR_DOWNTIME_S, FLOOR_FAILED_REQUEST_FRACTION, Metric, ValueSource};
 use super::presence::{present_services, running_services};
-use super::reach::Reach;
 use super::renames::former_names;
 use super::runs::{RunsByZone, ZoneRuns, is_suite_scenario};
 use crate::studies::shared::cluster_incidents::Event;
+use crate::studies::shared::reach::Reach;
 use sim_eks::internal::DiagnosticKind;
 
 use sim_eks::Model;

@@ -3,8 +3,8 @@
 
 use super::existing_volumes::ExistingVolumes;
 use super::incidents::IncidentKind;
-use super::reach::keep_requests_to;
 use crate::studies::shared::Source;
+use crate::studies::shared::reach::keep_requests_to;
 use scenarios::{Extras, Imported, InputErrors};
 use sim_eks::Model;
 use sim_eks::internal::{Diagnostic, DiagnosticKind};

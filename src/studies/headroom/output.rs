@@ -306,11 +306,8 @@ fn next_steps(verdict: VerdictStatus, fixes: &[(String, Vec<String>)], broken: O
         VerdictStatus::Missed if !fixes.is_empty() => {
             vec![NextStep::Confirm(fixes.iter().flat_map(|(_, sets)| sets.clone()).collect()), NextStep::Edit]
         }
-        VerdictStatus::Missed => {
-            let reach = broken.and_then(|limit| limit.breaks_at).filter(|growth| *growth > 1.0);
-            // No smaller growth avoids what is broken today, but an audit can fix or accept it.
-            vec![reach.map(format_reach).map_or(NextStep::Audit, NextStep::AcceptGrowth)]
-        }
+        // An audit can fix what is broken today, but not what only the growth breaks.
+        VerdictStatus::Missed if broken.and_then(|limit| limit.breaks_at).is_some_and(|it| it > 1.0) => Vec::new(),
         // The audit also deals with a defect that overrules this verdict.
         _ => vec![NextStep::Audit],
     }

@@ -3,7 +3,8 @@
 use super::cluster_incidents::FAILED_REQUESTS;
 use super::root_cause::{RootCause, WeaknessId, service_object};
 use crate::trial::{RunOutcomes, outages_by_root};
-use reports::diagnosis::{Cause, Diagnosis, OutageDiagnosis, Part, Subject, diagnose_outages};
+use reports::blast_radius::BlastRadius;
+use reports::diagnosis::{Cause, Diagnosis, OutageDiagnosis, Part, Stage, Subject, diagnose_outages};
 use reports::internal::audit::Harm;
 use reports::internal::causes::Role;
 use sim_eks::Model;
@@ -89,7 +90,10 @@ fn outage_impact(model: &Model, graph: &ServiceGraph, outage: &OutageDiagnosis<'
             own(Cause::FixedPrimary, format!("nothing replaces the primary of {root}"))
         }
         (_, _, Some(first)) if first.cause.is(Role::Unexplained) => own(Cause::Unavailable, first.text.clone()),
-        (_, _, Some(first)) => RootCause { source: first.source.clone(), ..own(first.cause, first.text.clone()) },
+        (_, _, Some(first)) => RootCause {
+            id: WeaknessId { kind: first.cause, object: service_object(graph, root) },
+            ..RootCause::of(first)
+        },
         _ => own(Cause::Unavailable, format!("{root} can go down")),
     };
     if cause.id.service() == Some(root) {
@@ -182,6 +186,33 @@ impl Impact {
             }
         }
         impacts
+    }
+
+    /// Returns the outages that no limit forbids, unless they are brief or a healthy cluster has them too.
+    pub fn of_tolerated_outages(
+        model: &Model,
+        graph: &ServiceGraph,
+        record: &DetailedRecord,
+        outcomes: &RunOutcomes,
+    ) -> Vec<Impact> {
+        let mut downtimes = record.details.service_downtimes.clone();
+        downtimes.retain(|it| {
+            it.down.as_secs_f64() >= BlastRadius::BRIEF_S
+                && outcomes.get(&it.service).is_none_or(|it| !it.is_bound_to_exceed_limit())
+        });
+        let mut outages = diagnose_outages(model, record, &downtimes);
+        outages.retain(|it| it.causes.iter().any(|part| part.stage == Stage::Precondition || !part.is_ordinary));
+        outages.iter().map(|outage| outage_impact(model, graph, outage)).collect()
+    }
+
+    /// Returns a clause such as `shop/web is down for 5m`.
+    pub fn describe(&self) -> String {
+        let (service, time) = (&self.service, reports::show_value(sim_study::Unit::Seconds, self.downtime_s.round()));
+        match self.harm {
+            Harm::Outage => format!("{service} is down for {}{time}", if self.is_unfinished { "over " } else { "" }),
+            Harm::BlockedOperation | Harm::RefusedOperation => format!("{service} blocks progress"),
+            other => format!("{service} {}", other.words().1),
+        }
     }
 
     /// Returns the seconds of downtime that the impact is worth.

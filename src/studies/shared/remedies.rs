@@ -7,6 +7,7 @@ mod api_access;
 mod autoscalers;
 mod batch_work;
 mod capacity;
+mod choice;
 mod containers;
 mod control_plane;
 mod demand;
@@ -26,16 +27,15 @@ mod zone_redundancy;
 mod zone_spread;
 
 pub(crate) use batch_work::Evictor;
+pub(crate) use choice::own_remedies;
 pub(crate) use demand::PeakDemand;
 pub(crate) use margins::proposals_for_margins;
 pub(crate) use margins::remedy_for_margin;
-pub(crate) use proposal::{Effort, Proposal};
+pub(crate) use proposal::{Effort, Proposal, raise_counts};
 pub(crate) use reports::internal::answer::format_names;
-pub(crate) use scenario_queries::possible_causes;
+pub(crate) use scenario_queries::{can_lose_nodes, has_node_drains, possible_causes};
 pub(crate) use target::Target;
-pub(crate) use zone_redundancy::{
-    MULTI_ZONE_PREREQUISITES, ZONE_SPREADS, propose, propose_for, quorums_in_too_few_zones,
-};
+pub(crate) use zone_redundancy::quorums_in_too_few_zones;
 
 use super::settings::quote_path_segment;
 pub(crate) use proposal::EditedObject;
@@ -88,6 +88,7 @@ pub(crate) fn definitions(remedy: RemedyId) -> &'static [RemedyKind] {
         RemedyId::SecondReplicaOnFargate => &[replicas::SECOND_REPLICA_ON_FARGATE],
         RemedyId::PreferredZoneSpread => &[placement::PREFERRED_ZONE_SPREAD],
         RemedyId::ZoneSpread => &[placement::ZONE_SPREAD],
+        RemedyId::SpreadByRevision => &[placement::SPREAD_BY_REVISION],
         RemedyId::NodeSpread => &[placement::NODE_SPREAD],
         RemedyId::RemoveZoneConstraint => &[placement::REMOVE_ZONE_CONSTRAINT],
         RemedyId::HonorTaintsInSpread => &[placement::HONOR_TAINTS_IN_SPREAD],
@@ -96,7 +97,7 @@ pub(crate) fn definitions(remedy: RemedyId) -> &'static [RemedyKind] {
         RemedyId::TolerateTaints => &[placement::TOLERATE_TAINTS],
         RemedyId::RemoveNodeConstraints => &[placement::REMOVE_NODE_CONSTRAINTS],
         RemedyId::OneUnavailable => &[disruption::ONE_UNAVAILABLE],
-        RemedyId::DrainedIpTargets => &[traffic::DRAINED_IP_TARGETS],
+        RemedyId::RouteThroughNodes => &[traffic::ROUTE_THROUGH_NODES],
         RemedyId::ShorterToleration => &[disruption::SHORTER_TOLERATION],
         RemedyId::AddDisruptionBudget => &[disruption::ADD_DISRUPTION_BUDGET],
         RemedyId::LooserDisruptionBudget => &[disruption::LOOSER_DISRUPTION_BUDGET],
@@ -235,11 +236,6 @@ pub(crate) fn proposals(target: &Target<'_>) -> Vec<Proposal> {
     kinds.filter_map(|(remedy, kind)| Proposal::new(remedy, target.cause, kind.edits_for(target))).collect()
 }
 
-/// Returns the change of one remedy in one of its sizes.
-pub(crate) fn proposal_of(remedy: RemedyId, size: usize, target: &Target<'_>) -> Option<Proposal> {
-    Proposal::new(remedy, target.cause, definitions(remedy)[size].edits_for(target))
-}
-
 /// Returns the changes that could help a model, without running or diagnosing the model. They are the remedies for
 /// every cause that is possible in the model's scenario.
 ///
@@ -251,9 +247,7 @@ pub fn remedies_for(model: &Model) -> Vec<Remedy> {
     let demand = PeakDemand::estimate(model);
     let mut remedies: Vec<Remedy> = Vec::new();
     for cause in possible_causes(model) {
-        for proposal in
-            proposals(&Target { model, demand: &demand, cause, diagnosed_subjects: &[], is_cluster_wide: true })
-        {
+        for proposal in proposals(&Target { is_cluster_wide: true, ..Target::new(model, &demand, cause, &[]) }) {
             let remedy = proposal.to_remedy();
             if !remedies.contains(&remedy) {
                 remedies.push(remedy);

@@ -1,6 +1,7 @@
 //! The setting that makes a service vulnerable, and the identity of the weakness that it is.
 
 use reports::diagnosis::{Cause, Part, Subject};
+use reports::internal::MissingTag;
 use sim_eks::spec::ServiceGraph;
 
 /// The identity of a weakness.
@@ -17,6 +18,8 @@ pub(crate) struct RootCause {
     pub id: WeaknessId,
     pub text: String,
     pub source: Option<String>,
+    /// The tags that the Cluster Autoscaler lacks.
+    pub missing_tags: Vec<MissingTag>,
 }
 
 impl WeaknessId {
@@ -46,7 +49,7 @@ impl WeaknessId {
 
 impl RootCause {
     pub fn new(kind: Cause, object: Subject, text: impl Into<String>) -> RootCause {
-        RootCause { id: WeaknessId { kind, object }, text: text.into(), source: None }
+        RootCause { id: WeaknessId { kind, object }, text: text.into(), source: None, missing_tags: Vec::new() }
     }
 
     pub fn of(part: &Part) -> RootCause {
@@ -54,7 +57,11 @@ impl RootCause {
             Subject::Call { from, .. } => Subject::Workload(from.clone()),
             subject => subject.clone(),
         };
-        RootCause { source: part.source.clone(), ..RootCause::new(part.cause, object, &part.text) }
+        RootCause {
+            source: part.source.clone(),
+            missing_tags: part.missing_tags.clone(),
+            ..RootCause::new(part.cause, object, &part.text)
+        }
     }
 }
 

@@ -4,14 +4,14 @@ use super::{audit, weakness};
 use crate::support::TestDir;
 use serde_json::Value;
 
-const CLUSTER: &str = "apiVersion: eksctl.io/v1alpha5
+pub(super) const CLUSTER: &str = "apiVersion: eksctl.io/v1alpha5
 kind: ClusterConfig
 metadata: {name: prod, region: eu-west-1, version: '1.35'}
 availabilityZones: [eu-west-1a, eu-west-1b, eu-west-1c]
 vpc: {nat: {gateway: HighlyAvailable}, clusterEndpoints: {publicAccess: true, privateAccess: true}}
 ";
-const NODES: &str = "managedNodeGroups: [{name: general, desiredCapacity: 3, privateNetworking: true}]\n";
-const WEB: &str = "---
+pub(super) const NODES: &str = "managedNodeGroups: [{name: general, desiredCapacity: 3, privateNetworking: true}]\n";
+pub(super) const WEB: &str = "---
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web}
@@ -26,10 +26,10 @@ spec:
         image: example.com/web:1
         resources: {requests: {cpu: 100m}}
 ";
-const SERVICE: &str = "---
+pub(super) const SERVICE: &str = "---
 {apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}
 ";
-const INGRESS: &str = "---
+pub(super) const INGRESS: &str = "---
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
@@ -38,7 +38,7 @@ metadata:
 spec: {ingressClassName: alb, defaultBackend: {service: {name: web, port: {number: 80}}}}
 ";
 
-fn audit_of(parts: &[&str]) -> (TestDir, Value) {
+pub(super) fn audit_of(parts: &[&str]) -> (TestDir, Value) {
     let dir = TestDir::new();
     dir.write("all.yaml", &[CLUSTER, &parts.concat()].concat());
     let (_, result) = audit(&dir, "-f all.yaml --replications 1 --out out");
@@ -46,8 +46,15 @@ fn audit_of(parts: &[&str]) -> (TestDir, Value) {
 }
 
 /// Returns whether the safe changes, and whether the questions, have a text.
-fn offered(result: &Value, text: &str) -> [bool; 2] {
+pub(super) fn offered(result: &Value, text: &str) -> [bool; 2] {
     ["remedies", "questions"].map(|list| result[list].to_string().contains(text))
+}
+
+/// Returns whether the question of a second replica comes with a reason for doubt.
+fn doubts_second_replica(parts: &[&str]) -> bool {
+    let (_, result) = audit_of(parts);
+    assert_eq!(offered(&result, "replicas=2"), [false, true]);
+    result["patches"].to_string().contains("in doubt for web")
 }
 
 #[test]
@@ -71,24 +78,17 @@ fn pod_whose_containers_share_files_is_doubled_only_by_its_owner() {
         let mount = |options| format!("        volumeMounts: [{{name: {name}, mountPath: /etc/flags{options}}}]\n");
         let volume = format!("      volumes: [{{name: {name}, emptyDir: {{}}}}]\n");
         let editor = "      - name: editor\n        image: example.com/editor:1\n";
-        offered(
-            &audit_of(&[NODES, WEB, &mount(""), editor, &mount(options), &volume, SERVICE, INGRESS]).1,
-            "replicas=2",
-        )
+        doubts_second_replica(&[NODES, WEB, &mount(""), editor, &mount(options), &volume, SERVICE, INGRESS])
     };
-    assert_eq!([shared("flags", ""), shared("upload-cache", "")], [[false, true]; 2]);
-    assert_eq!([shared("flags", ", readOnly: true"), shared("app-logs", "")], [[true, false]; 2]);
+    assert_eq!([shared("flags", ""), shared("upload-cache", "")], [true; 2]);
+    assert_eq!([shared("flags", ", readOnly: true"), shared("app-logs", "")], [false; 2]);
 }
 
 #[test]
 fn pod_with_an_identity_key_is_doubled_only_by_its_owner() {
-    for (name, is_edit) in [("identity", false), ("validator-key", false), ("wallet", false), ("tls-certs", true)] {
+    for (name, is_plain) in [("identity", false), ("validator-key", false), ("wallet", false), ("tls-certs", true)] {
         let volume = format!("      volumes: [{{name: {name}, secret: {{secretName: peer}}}}]\n");
-        assert_eq!(
-            offered(&audit_of(&[NODES, WEB, &volume, SERVICE, INGRESS]).1, "replicas=2"),
-            [is_edit, !is_edit],
-            "{name}"
-        );
+        assert_eq!(doubts_second_replica(&[NODES, WEB, &volume, SERVICE, INGRESS]), !is_plain, "{name}");
     }
 }
 
@@ -113,23 +113,23 @@ fn switch_to_recreate_clears_the_default_of_a_running_deployment() {
 fn patch_keeps_the_delay_of_a_probe() {
     let probe = "        readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 90, periodSeconds: 30}\n";
     let (_, result) = audit_of(&[NODES, WEB, probe, "  strategy: {type: Recreate}\n", SERVICE, INGRESS]);
-    assert_eq!(offered(&result, "readiness probe"), [false, true], "{}", result["answer"]);
+    assert_eq!(offered(&result, "readiness probe"), [false; 2], "{}", result["answer"]);
 }
 
 #[test]
 fn fargate_gets_replicas_but_no_spread() {
     let profile = "fargateProfiles: [{name: all, selectors: [{namespace: default}, {namespace: kube-system}]}]\n";
     let (_, result) = audit_of(&[profile, WEB, SERVICE, INGRESS]);
-    assert_eq!([offered(&result, "replicas=2"), offered(&result, "spread")], [[true, false], [false; 2]]);
+    assert_eq!([offered(&result, "replicas=2"), offered(&result, "spread")], [[false, true], [false; 2]]);
 }
 
 #[test]
-fn replacing_an_nlb_is_one_question_with_all_its_parts() {
+fn nlb_gets_a_question_with_a_short_sleep_instead_of_one_of_minutes() {
     let nlb = SERVICE
         .replace("{name: web}", "{name: web, annotations: {service.beta.kubernetes.io/aws-load-balancer-type: nlb}}")
         .replace("spec: {", "spec: {type: LoadBalancer, externalTrafficPolicy: Local, ");
     let (_, result) = audit_of(&[NODES, &WEB.replace("replicas: 1", "replicas: 2"), &nlb]);
-    for part in ["target_type=ip", "readiness_gate=true"] {
+    for part in ["external_traffic_policy=Cluster", "pre_stop=5s"] {
         assert_eq!(offered(&result, part), [false, true], "{}", result["answer"]);
     }
 }

@@ -49,17 +49,15 @@ fn single_nat_gateway_is_removed_by_more_gateways() {
 }
 
 #[test]
-fn weakness_whose_cause_stays_is_masked() {
+fn lone_worker_keeps_its_toleration() {
     let worker =
         "[[deployments]]\nname = 'worker'\nreplicas = 1\ntoleration_seconds = 900\n[service_limits]\nother = '10m'\n";
     let cluster = healthy_with(worker).replace("public-and-private", "public").replace("private = true", "");
-    // Where only other workloads receive requests, this one may run long jobs, and keeps its toleration.
     let (_, result) = audit_of(&cluster, "--replications 1");
     assert_eq!(weakness(&result, "single-replica:default/worker")["with_changes"], "unchanged");
 
     let (_, result) = audit_of(&cluster.replace("[[load_balancers]]\nname = \"web\"\n", ""), "--replications 1");
-    let found = weakness(&result, "single-replica:default/worker");
-    assert_eq!((&found["with_changes"], &found["is_fixed"]), (&"masked".into(), &false.into()), "{found}");
+    assert!(!result["patches"].to_string().contains("toleration_seconds"), "{}", result["patches"]);
 }
 
 #[test]
@@ -103,8 +101,7 @@ fn duration_belongs_to_the_incident_of_the_command() {
 
 #[test]
 fn recreate_and_anti_affinity_are_kept() {
-    let singleton =
-        ONE_PUBLIC_REPLICA.replace("replicas = 1", "replicas = 1\nstrategy = 'Recreate'\nanswers_after = '2m'");
+    let singleton = ONE_PUBLIC_REPLICA.replace("more_replicas = 'safe'", "strategy = 'Recreate'\nanswers_after = '2m'");
     let apart =
         "[[deployments]]\nname = 'api'\nreplicas = 3\npod_anti_affinity = ['api host']\npdb_max_unavailable = '1'\n";
     let (_, result) = audit_of(&(singleton + apart), "--replications 1");

@@ -5,7 +5,7 @@
 use super::RemedyId::*;
 use super::Trait::*;
 use super::{Area, CauseInfo, Role};
-use crate::results::audit::Harm::{BlockedOperation, Outage};
+use crate::results::audit::Harm::{BlockedOperation, LostWork, Outage};
 use serde::{Deserialize, Serialize};
 
 /// Defines [`Cause`] and [`Cause::info`] from rows of the form `Variant(name, area, role) { fields of CauseInfo }`.
@@ -50,7 +50,7 @@ causes! {
         fix: "Run 2 replicas in different zones, if the software can run twice. If it cannot, raise its limit or \
             accept the weakness.",
         remedies: &[SecondReplica, SecondReplicaOnFargate, ThreeVoters, Standby],
-        traits: &[IndependentOfNodes, NeedsReplicas, HarmsOnlySomeRuns, DependsOnReplicas],
+        traits: &[IndependentOfNodes, NeedsReplicas, DependsOnReplicas],
         fields: &["replicas"],
         obstacle: "A StatefulSet, a database or a pod with a volume must replicate its data before it can run a second \
             replica",
@@ -58,11 +58,11 @@ causes! {
     ReplicasInOneZone("replicas-in-one-zone", Replicas, Root) {
         meaning: "All replicas can run in one zone, so that zone's failure takes them down together. The scheduler's \
             default spread is only a preference.",
-        fix: "Add a topology spread constraint on `topology.kubernetes.io/zone`, and remove any fixed zone. With \
-            Karpenter, use `ScheduleAnyway`. A spread moves no running pod and no volume.",
-        remedies: &[PreferredZoneSpread, ZoneSpread, RemoveZoneConstraint, ThreeVoters, NodesInAllZones],
+        fix: "Add a topology spread constraint on `topology.kubernetes.io/zone`, and remove any fixed zone. \
+            `matchLabelKeys: [pod-template-hash]` makes it last. With Karpenter, use `ScheduleAnyway`. A spread moves no running pod and no volume.",
+        remedies: &[RemoveZoneConstraint, PreferredZoneSpread, ZoneSpread, ThreeVoters, NodesInAllZones],
         label: "all replicas in one zone",
-        traits: &[HarmsOnlySomeRuns, DependsOnReplicas],
+        traits: &[DependsOnReplicas],
         fields: SPREAD_FIELDS,
     }
     NoDisruptionBudget("no-disruption-budget", Rollouts, Root) {
@@ -70,7 +70,7 @@ causes! {
         fix: "Add a PodDisruptionBudget with `maxUnavailable: 1`. Drains then take longer.",
         remedies: &[AddDisruptionBudget],
         label: "no PodDisruptionBudget",
-        traits: &[FixedByDraining, HarmsOnlySomeRuns, DependsOnReplicas],
+        traits: &[FixedByDraining, DependsOnReplicas],
         fields: &["PodDisruptionBudget"],
         former: &[(Outage, Cause::TargetRegistration)],
     }
@@ -79,14 +79,14 @@ causes! {
         fix: "Spread them over zones or nodes. Replicas that share an EBS volume need a volume each first.",
         remedies: &[PreferredZoneSpread, ZoneSpread, NodeSpread, ThreeVoters],
         label: "all replicas on the affected nodes",
-        traits: &[HarmsOnlySomeRuns, DependsOnReplicas],
+        traits: &[DependsOnReplicas],
         fields: SPREAD_FIELDS,
     }
     DisruptionBudget("disruption-budget", Rollouts, Root) {
         meaning: "A PodDisruptionBudget refuses evictions, so drains wait and node upgrades can fail.",
         fix: "Allow one disruption, with `maxUnavailable: 1` or one more replica. If unready pods block the drain, set \
             `unhealthyPodEvictionPolicy: AlwaysAllow`.",
-        remedies: &[LooserDisruptionBudget, AlwaysEvictUnhealthyPods, Standby],
+        remedies: &[Standby, SecondReplica, AlwaysEvictUnhealthyPods, LooserDisruptionBudget],
         label: "PodDisruptionBudget",
         fields: &["PodDisruptionBudget", "replicas"],
         traits: &[DependsOnReplicas],
@@ -163,7 +163,7 @@ causes! {
         meaning: "A `DoNotSchedule` spread constraint leaves the pod Pending, often because it still counts the failed \
             zone.",
         fix: "Set `nodeTaintsPolicy: Honor`, or use `ScheduleAnyway`. With Karpenter, only the latter helps.",
-        remedies: &[HonorTaintsInSpread, ScheduleAnyway, MoreNodes, OneUnavailable],
+        remedies: &[HonorTaintsInSpread, OneUnavailable, ScheduleAnyway, MoreNodes],
         traits: &[WaitsForLostNode, HoldsInAnyCluster],
         fields: SPREAD_FIELDS,
     }
@@ -192,26 +192,26 @@ causes! {
     NoSpareCapacity("no-spare-capacity", Scheduling, Root) {
         meaning: "The remaining nodes are full, and no autoscaler adds any.",
         fix: "Add nodes or a node autoscaler. `ekssim size` finds the cheapest size that is enough.",
-        remedies: &[OneUnavailable, ClusterAutoscalerTags, MoreNodes, LargerNodes, ClusterAutoscaler, NodesInAllZones, ThirdZone],
+        remedies: &[ClusterAutoscalerTags, OneUnavailable, LargerNodes, ClusterAutoscaler, MoreNodes, NodesInAllZones, ThirdZone],
         traits: &[WaitsForLostNode, DependsOnReplicas, DependsOnMaximum],
         fields: &["requests", "priorityClassName"],
     }
     NodeGroupMaximum("node-group-maximum", Scheduling, Root) {
         meaning: "The node group is at its maximum size, or the NodePool at its limits.",
         fix: "Raise the maximum, also in the Cluster Autoscaler's flags.",
-        remedies: &[HigherMaxSize, NoClusterWideLimits],
+        remedies: &[NoClusterWideLimits, HigherMaxSize],
         traits: &[WaitsForLostNode, DependsOnReplicas, DependsOnMaximum],
     }
     AutoscalerUnavailable("autoscaler-unavailable", Scheduling, Root) {
         meaning: "The node autoscaler is down or cannot act, so Pending pods get no nodes.",
         fix: "Run a standby replica in another zone, set its `dnsPolicy: Default`, or keep spare nodes.",
-        remedies: &[MoreNodes, CapacityBuffer, StandbyAutoscaler, NodeDns, NodesInAllZones],
+        remedies: &[StandbyAutoscaler, NodeDns, NodesInAllZones, MoreNodes, CapacityBuffer],
         traits: &[DependsOnReplicas],
     }
     InstanceCapacity("instance-capacity", Scheduling, Root) {
         meaning: "EC2 has no capacity for the allowed instance types, or Fargate has none.",
         fix: "Allow more instance types and On-Demand, or keep spare nodes.",
-        remedies: &[MoreNodes, CapacityBuffer, NodesInAllZones, SecondInstanceType, OnDemandInsteadOfSpot],
+        remedies: &[SecondInstanceType, NodesInAllZones, MoreNodes, CapacityBuffer, OnDemandInsteadOfSpot],
         label: "no instance capacity",
         obstacle: "Only a Capacity Reservation or nodes that are already running guarantee capacity",
         traits: &[DependsOnReplicas],
@@ -233,7 +233,7 @@ causes! {
         meaning: "A subnet or node has no free IP addresses for pods, nodes or load balancers.",
         fix: "Keep fewer warm addresses, or use larger subnets. If `maxPods` exceeds a node's addresses, lower it or \
             use prefix delegation.",
-        remedies: &[FewerWarmIpAddresses, LowerPodLimit, PrefixDelegation, LargerVpc],
+        remedies: &[PrefixDelegation, LowerPodLimit, FewerWarmIpAddresses, LargerVpc],
         label: "no free IP addresses",
     }
     ImagePullTime("image-pull-time", Replacement, ReplacementStage) {
@@ -295,6 +295,7 @@ causes! {
         meaning: "An Auto Scaling group terminates healthy instances to even out its zones.",
         fix: "Suspend AZRebalance, or use one group for each zone.",
         remedies: &[SuspendAzRebalance],
+        former: &[(LostWork, Cause::EvictedWork)],
         traits: &[DependsOnReplicas],
     }
     CpuLimit("cpu-limit", Resources, Root) {
@@ -336,7 +337,7 @@ causes! {
     HpaDelay("hpa-delay", Load, Root) {
         meaning: "The HorizontalPodAutoscaler scales out too late, or scales in too early.",
         fix: "Lower its target, use the default scale-up policy, or lengthen its scale-down window.",
-        remedies: &[LongerHpaStabilization, DefaultHpaScaleUp, LowerHpaCpuTarget, MoreReplicas],
+        remedies: &[DefaultHpaScaleUp, LowerHpaCpuTarget, LongerHpaStabilization, MoreReplicas],
         label: "HPA scales too late",
         traits: &[NeedsReplicas],
     }
@@ -359,8 +360,9 @@ causes! {
     }
     PreStop("pre-stop", Rollouts, Root) {
         meaning: "A terminating pod exits while load balancers and clients still send it requests.",
-        fix: "Add a preStop sleep that outlasts deregistration, and a grace period that covers it.",
-        remedies: &[PreStop, GracefulShutdown, DrainedIpTargets],
+        fix: "Add a preStop sleep that outlasts deregistration, and a grace period that covers it. Behind an NLB that \
+            takes minutes, so prefer instance targets with `externalTrafficPolicy: Cluster`.",
+        remedies: &[RouteThroughNodes, PreStop, GracefulShutdown],
         label: "preStop too short",
         traits: &[IndependentOfNodes, FixedByDraining],
         fields: &["preStop"],
@@ -461,7 +463,6 @@ causes! {
             one.",
         remedies: &[NatInEachZone, PrivateAccess, VpcEndpoints],
         label: "NAT gateway has failed",
-        traits: &[HasEvidentRemedy],
     }
     MissingVpcEndpoint("missing-vpc-endpoint", Network, Root) {
         meaning: "A private subnet has no route to an AWS service that nodes or pods need.",
@@ -531,7 +532,7 @@ causes! {
         meaning: "An admission webhook does not respond, so pod creations or releases are rejected or delayed.",
         fix: "Run 2 replicas, exempt the webhook's own pods, and let the control plane reach its port. `failurePolicy: \
             Ignore` also helps, but skips the check.",
-        remedies: &[SecondReplica, SecondReplicaOnFargate, WebhookInboundRule, WebhookExemptsItself, WebhookFailsOpen],
+        remedies: &[WebhookInboundRule, WebhookExemptsItself, SecondReplica, SecondReplicaOnFargate, WebhookFailsOpen],
         traits: &[NeedsReplicas, DependsOnReplicas, HoldsInAnyCluster],
     }
     Preemption("preemption", Scheduling, Root) {
@@ -580,7 +581,7 @@ causes! {
             healthy.",
         fix: "Keep another replica serving meanwhile, with a second replica, a PodDisruptionBudget and a readiness \
             gate.",
-        remedies: &[DrainedIpTargets],
+        remedies: &[RouteThroughNodes],
         traits: &[DependsOnReplicas],
     }
     BarePod("bare-pod", Replicas, Root) {
@@ -649,7 +650,6 @@ causes! {
         fix: "Give the DaemonSet a PriorityClass above the applications, such as `system-node-critical`.",
         remedies: &[DaemonSetPriority],
         label: "DaemonSet priority too low",
-        traits: &[HasEvidentRemedy],
         former: &[(Outage, Cause::Unavailable)],
         fields: &["priorityClassName"],
     }
@@ -680,6 +680,14 @@ causes! {
         fix: "Tolerate only the taints that the pods need.",
         remedies: &[],
         fields: &["tolerations"],
+    }
+    SpreadDecay("spread-decay", Rollouts, Root) {
+        meaning: "A zone spread counts the old pods during a rollout, so both new replicas can end in one zone. That \
+            depends on chance, and does not decide.",
+        fix: "Add `matchLabelKeys: [pod-template-hash]` to the constraint.",
+        remedies: &[SpreadByRevision],
+        fields: SPREAD_FIELDS,
+        traits: &[IndependentOfNodes],
     }
     LaunchInFailedZone("launch-in-failed-zone", Scheduling, Root) {
         meaning: "Karpenter keeps asking a failed zone for nodes, because the pods' topology spread prefers that zone.",
@@ -735,7 +743,6 @@ causes! {
         fix: "Give the group nodes in more zones, or add a group for each zone. Existing volumes stay where they \
             are.",
         remedies: &[NodesInAllZones],
-        traits: &[HasEvidentRemedy],
         by_hand: "add a node group like {} in each other zone",
     }
     OneNodeGroup("one-node-group", Replicas, Root) {
@@ -748,8 +755,7 @@ causes! {
     Quorum("quorum", Stores, Root) {
         meaning: "The service can lose the majority of its voters.",
         fix: "Run three voters in three zones. Two zones cannot keep a majority through the loss of either.",
-        remedies: &[],
-        traits: &[FixedByAnyOwnEdit],
+        remedies: &[ThreeVoters, ThirdZone, NodesInAllZones, PreferredZoneSpread, ZoneSpread, AddDisruptionBudget],
         fields: &["replicas", "topologySpreadConstraints", "podAntiAffinity"],
     }
     WriteCopies("write-copies", Stores, Root) {
@@ -757,7 +763,7 @@ causes! {
         fix: "Keep more copies than a write needs, and place them in different zones with the store's rack or zone \
             awareness.",
         remedies: &[],
-        traits: &[IndependentOfNodes, FixedByAnyOwnEdit],
+        traits: &[IndependentOfNodes],
         former: &[(Outage, Cause::Quorum)],
         by_hand: "{} needs more copies than a write waits for, and must keep them in different zones",
         fields: &["replicas", "topologySpreadConstraints", "podAntiAffinity"],
@@ -766,13 +772,13 @@ causes! {
         meaning: "One pod is always the primary, and no replica takes over from it.",
         fix: "Use an operator or Sentinel that fails over, or a managed database. More replicas alone do not help.",
         remedies: &[],
-        traits: &[IndependentOfNodes, FixedByAnyOwnEdit],
+        traits: &[IndependentOfNodes],
     }
     SlowFailover("slow-failover", Stores, Root) {
         meaning: "A replica takes over from the primary, but later than the service's limit allows.",
         fix: "Shorten the store's failure detection. Check that `failover_time` matches your setup.",
         remedies: &[],
-        traits: &[IndependentOfNodes, FixedByAnyOwnEdit],
+        traits: &[IndependentOfNodes],
     }
     FailoverTrigger("failover-trigger", Stores, Root) {
         meaning: "A primary that is cut off from its clients still reaches the Kubernetes API, so its operator starts \
@@ -793,7 +799,6 @@ causes! {
         meaning: "The service goes down, and no single setting explains it.",
         fix: "Run the finding's command, and open the replay in its report.",
         remedies: &[],
-        traits: &[FixedByAnyOwnEdit],
     }
     NotReady("not-ready", Defects, Defect) {
         meaning: "Pods in the dump are not Ready, and are not merely starting. It decides if a service has no Ready pod.",
@@ -918,6 +923,5 @@ causes! {
         meaning: "The diagnosis found no known cause, or a later version of ekssim wrote the result.",
         fix: "Run the scenario with `--verbose`, and read the timeline in its report.",
         remedies: &[],
-        traits: &[FixedByAnyOwnEdit],
     }
 }

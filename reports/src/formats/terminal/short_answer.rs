@@ -91,9 +91,14 @@ fn ranked_entries(answer: &ShortAnswer) -> Vec<(Weight, usize, Entry)> {
     for (at, remark) in answer.remarks.iter().enumerate() {
         let earlier = *counts.entry((remark.topic, remark.weight)).and_modify(|count| *count += 1).or_default();
         // The first caveats that could overturn a pass rank with the first fix, and so does what the fixes achieve.
-        let is_urgent = matches!(remark.topic, Topic::Input | Topic::Tested | Topic::After | Topic::Left)
-            || remark.topic.is_caveat() && !has_miss;
+        let is_urgent =
+            matches!(remark.topic, Topic::Input | Topic::Tested | Topic::After | Topic::Left | Topic::Question)
+                || remark.topic.is_caveat() && !has_miss;
         let mut rank = (remark.weight, remark.problem.unwrap_or(if is_urgent { earlier / 2 } else { earlier + 1 }));
+        // The second problem with its fix comes before the result of all fixes.
+        if remark.topic == Topic::After && !answer.problems.is_empty() {
+            rank.1 = 1;
+        }
         // Beside a miss, the fixes of its problems and their prices matter more than a caveat.
         if remark.topic.is_caveat() && !is_urgent {
             rank = last_fix.map_or(rank, |(weight, position)| rank.max((weight, position.saturating_add(earlier))));
@@ -129,8 +134,8 @@ impl Screen<'_> {
                 continue;
             }
             let before = self.shown.clone();
-            self.shown.extend([entry].into_iter().chain(self.caveat_on(entry)));
-            if !self.fits() {
+            self.shown.extend([entry].into_iter().chain(self.caveat_on(entry)).chain(self.remedy_of(entry)));
+            if !self.fits() && entry != Entry::Problem(0) {
                 self.shown = before;
                 closed.push((weight, entry));
             }
@@ -138,6 +143,14 @@ impl Screen<'_> {
                 break;
             }
         }
+    }
+
+    /// Returns the first fix, question and remainder of `entry`, if it is a problem. They are one entry with it.
+    fn remedy_of(&self, entry: Entry) -> Vec<Entry> {
+        let Entry::Problem(at) = entry else { return Vec::new() };
+        let remark = |topic| self.answer.remarks.iter().position(|it| it.problem == Some(at) && it.topic == topic);
+        let action = self.answer.actions.iter().position(|it| it.problem == Some(at)).map(Entry::Action);
+        action.into_iter().chain([Topic::Fix, Topic::Left].into_iter().filter_map(remark).map(Entry::Remark)).collect()
     }
 
     /// Returns the first remark on what the changes leave, if `entry` is a change. It is never shown without that.
@@ -153,7 +166,7 @@ impl Screen<'_> {
     fn has_subject(&self, entry: Entry) -> bool {
         let problem = match entry {
             Entry::Remark(at) if self.answer.remarks[at].topic == Topic::After => {
-                return self.shown.iter().any(|other| matches!(other, Entry::Action(_)));
+                return self.shown.iter().any(|other| matches!(other, Entry::Action(_) | Entry::Problem(_)));
             }
             Entry::Action(at) => self.answer.actions[at].problem,
             Entry::Remark(at) => self.answer.remarks[at].problem,

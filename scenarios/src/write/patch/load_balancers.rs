@@ -21,6 +21,10 @@ impl ManifestEditor<'_> {
         if target.key_path == ["readiness_gate"] && target.setting.value == "true" {
             return self.enable_readiness_gates(target.namespace());
         }
+        // The label of the namespace has no effect on instance targets, and other Services may need it.
+        if target.key_path == ["readiness_gate"] && target.table_after.text("target_type") == Some("instance") {
+            return Ok(());
+        }
         if matches!(target.key_path[..], ["capacity" | "zones" | "zone_count" | "target_zones"]) {
             return Err(PatchError::NoManifestField);
         }
@@ -31,12 +35,28 @@ impl ManifestEditor<'_> {
         };
         let source = self.source_object_index(target.table_before, is_source)?;
         if kind != "alb" {
+            if target.key_path == ["external_traffic_policy"] && target.setting.value == "Cluster" {
+                let service = &mut self.objects[source];
+                if service.at_path(&["spec", "externalTrafficPolicy"]).exists() {
+                    service.set(&["spec", "externalTrafficPolicy"], "Cluster");
+                }
+                // Instance targets need node ports.
+                if service.at_path(&["spec", "allocateLoadBalancerNodePorts"]).exists() {
+                    service.set(&["spec", "allocateLoadBalancerNodePorts"], true);
+                }
+                return Ok(());
+            }
             if matches!((target.key_path[0], target.setting.value), ("type", "nlb") | ("target_type", "ip")) {
                 return self.use_controller_nlb(
                     source,
                     kind,
                     target.table_after.text("target_type").unwrap_or("instance"),
                 );
+            }
+            let owner = ["metadata", "annotations", &format!("{SERVICE_ANNOTATION_PREFIX}type")];
+            // The legacy type overrules the annotation of the target type.
+            if target.key_path == ["target_type"] && self.objects[source].at_path(&owner).text() == "nlb-ip" {
+                self.objects[source].set(&owner, "external");
             }
             for annotation in service_annotation_edits(&self.objects[source], kind, target.key_path[0], target.setting)?
             {

@@ -82,6 +82,15 @@ impl Assessment {
         })
     }
 
+    /// Returns the objection to changes with which the cluster misses its first objective.
+    pub(crate) fn describe_new_miss(&self) -> String {
+        let judgements = reports::judge_all(&self.model.objectives, &self.findings);
+        let missed = judgements.iter().filter(|it| it.outcome == VerdictStatus::Missed);
+        let targets: Vec<String> =
+            missed.map(|it| reports::internal::name_and_target(&it.objective).join(" ")).collect();
+        format!("with all changes, the cluster misses the target {}", targets.join(" and "))
+    }
+
     pub(crate) fn evidence(&self) -> FullRunResults<'_> {
         FullRunResults {
             findings: &self.findings,

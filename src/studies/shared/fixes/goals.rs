@@ -31,10 +31,6 @@ pub(crate) struct Goal {
     /// Whether the search must improve the objective. If false, the search only checks that the objective does not get
     /// worse.
     pub needs_improvement: bool,
-    /// Whether the objective is still missed after the search has tested every remedy for it.
-    pub is_unattainable: bool,
-    /// Whether the runs that confirm the chosen changes showed no improvement of the objective.
-    pub showed_no_improvement: bool,
     /// The fraction of the objective's allowed loss that the search aims for. A value below 1 leaves a safety margin.
     allowed_loss_factor: f64,
 }
@@ -52,8 +48,6 @@ impl Goal {
         let goal = |objective: &Objective| Goal {
             objective: objective.clone(),
             needs_improvement: false,
-            is_unattainable: false,
-            showed_no_improvement: false,
             allowed_loss_factor: 1.0,
         };
         plan.objectives.iter().map(goal).collect()
@@ -73,8 +67,7 @@ impl Goal {
                 goal.allowed_loss_factor *= INCONCLUSIVE_TIGHTENING_FACTOR;
             }
             let is_mean_beyond_target = is_inconclusive && goal.gap_to_objective(plan, findings, 1.0) > 0.0;
-            goal.needs_improvement =
-                (judgement.outcome == VerdictStatus::Missed || is_mean_beyond_target) && !goal.is_unattainable;
+            goal.needs_improvement = judgement.outcome == VerdictStatus::Missed || is_mean_beyond_target;
         }
     }
 
@@ -202,13 +195,7 @@ mod tests {
             share_of_runs: None,
             variant: None,
         };
-        Goal {
-            objective,
-            needs_improvement: true,
-            is_unattainable: false,
-            showed_no_improvement: false,
-            allowed_loss_factor: 1.0,
-        }
+        Goal { objective, needs_improvement: true, allowed_loss_factor: 1.0 }
     }
 
     #[test]

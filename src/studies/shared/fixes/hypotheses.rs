@@ -2,12 +2,11 @@
 
 use crate::studies::shared::remedies::{Effort, PeakDemand, Proposal, Remedy, Target, possible_causes, proposals};
 use crate::trial::Trial;
-use reports::blast_radius::BlastRadius;
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
+use reports::internal::MissingTag;
 use reports::{VerdictStatus, judge_all};
 use sim_eks::Model;
-use sim_eks::record::{DOWNTIME, SERVICE_DOWNTIME, SERVICES_OVER_LIMIT};
-use sim_eks::spec::Spec;
+use sim_eks::record::SERVICES_OVER_LIMIT;
 use sim_kernel::internal::{CompactSort, SortedMap};
 
 /// The minimum fraction of a metric's loss, such as its downtime or its failed requests, that a cause must explain. A
@@ -34,8 +33,6 @@ pub(crate) enum Urgency {
     NormalBehavior,
     /// The cause is only a guess. It is possible in this scenario, and no diagnosis explains the missed objective.
     Guess,
-    /// The cause takes a service down, but the outage violates no objective.
-    ServiceOutage,
 }
 
 /// A suspected cause to address, aggregated over all zones and metrics.
@@ -44,6 +41,7 @@ pub(crate) struct Hypothesis {
     pub cause: Cause,
     pub urgency: Urgency,
     pub affected_objects: Vec<Subject>,
+    missing_tags: Vec<MissingTag>,
     /// The metrics whose diagnoses contain the cause.
     metrics: Vec<String>,
     /// The priority of the hypothesis. It is the sum, over `metrics`, of the fraction of the metric's loss (such as its
@@ -71,15 +69,12 @@ impl Hypothesis {
             .sum()
     }
 
-    /// Adds affected objects, and returns whether any of them is new.
-    fn add_objects<'s>(&mut self, objects: impl IntoIterator<Item = &'s Subject>) -> bool {
-        let known = self.affected_objects.len();
+    fn add_objects<'s>(&mut self, objects: impl IntoIterator<Item = &'s Subject>) {
         for object in objects {
             if !self.affected_objects.contains(object) {
                 self.affected_objects.push(object.clone());
             }
         }
-        self.affected_objects.len() > known
     }
 
     /// Adds the workloads that the hypothesis's metrics measure to `affected_objects`, such as `web` for
@@ -109,26 +104,12 @@ impl Hypothesis {
 }
 
 impl Hypotheses {
-    /// Collects the causes that `diagnoses` give for the metrics in `missed`, which miss their objectives. If `includes_outages`
-    /// is set, also collects the causes of service outages.
-    pub fn new<'d>(
-        model: &Model,
-        diagnoses: impl Iterator<Item = &'d Diagnosis>,
-        missed: &[&str],
-        includes_outages: bool,
-    ) -> Hypotheses {
+    /// Collects the causes that `diagnoses` give for the metrics in `missed`, which miss their objectives.
+    pub fn new<'d>(model: &Model, diagnoses: impl Iterator<Item = &'d Diagnosis>, missed: &[&str]) -> Hypotheses {
         let (mut hypotheses, mut explained) = (Hypotheses::default(), Vec::new());
         for diagnosis in diagnoses {
             if missed.contains(&diagnosis.metric.as_str()) && hypotheses.add_causes_of_miss(diagnosis) {
                 explained.push(diagnosis.metric.as_str());
-            }
-            if includes_outages && diagnosis.metric == DOWNTIME {
-                hypotheses.add_causes_of_outages(diagnosis, |_| true);
-            }
-            // A service that loses its quorum still has serving pods, so only the service graph shows that outage.
-            if includes_outages && diagnosis.metric == SERVICE_DOWNTIME {
-                let quorums = workloads_with_quorum(model);
-                hypotheses.add_causes_of_outages(diagnosis, |subject| quorums.contains(subject));
             }
         }
         hypotheses.0.values_mut().for_each(|hypothesis| hypothesis.narrow_to_metric_workloads(model));
@@ -165,53 +146,39 @@ impl Hypotheses {
                 part.impact > min_impact
                     || masked_workloads.get(&part.subject).is_some_and(|loss| part.amount >= MIN_CAUSE_FRACTION * loss)
             };
-            let subjects: Vec<&Subject> =
-                ranked.parts.iter().filter(is_significant).map(|part| &part.subject).collect();
-            if ranked.share >= min_fraction && !subjects.is_empty() {
+            let parts: Vec<&Part> = ranked.parts.iter().filter(is_significant).copied().collect();
+            if ranked.share >= min_fraction && !parts.is_empty() {
                 let urgency = if ranked.is_ordinary { Urgency::NormalBehavior } else { Urgency::MissedObjective };
-                self.add(urgency, ranked.cause, &diagnosis.metric, &subjects, ranked.share);
+                self.add(urgency, ranked.cause, &diagnosis.metric, &parts, ranked.share);
             }
         }
         !causes.is_empty() && unexplained <= MAX_UNEXPLAINED_FRACTION
     }
 
-    /// Adds a hypothesis for each service outage. The cause is the weakness that made the outage possible, such as a
-    /// single replica. If the diagnosis names no such weakness, the direct cause is used. Causes that only prolong an
-    /// outage are skipped.
-    fn add_causes_of_outages(&mut self, diagnosis: &Diagnosis, includes: impl Fn(&Subject) -> bool) {
-        let exposures = diagnosis.parts.iter().filter(|part| part.stage == Stage::Precondition);
-        let exposed: Vec<&Subject> = exposures.map(|part| &part.subject).collect();
-        for part in diagnosis.parts.iter().filter(|part| includes(&part.subject)) {
-            let is_workload = matches!(part.subject, Subject::Workload(_));
-            let is_direct_cause = is_workload && !part.is_ordinary && !exposed.contains(&&part.subject);
-            let seconds = part.amount * f64::from(diagnosis.runs) / f64::from(part.runs.max(1));
-            if (part.stage == Stage::Precondition || is_direct_cause) && seconds >= BlastRadius::BRIEF_S {
-                self.add(Urgency::ServiceOutage, part.cause, &diagnosis.metric, &[&part.subject], 1.0);
-            }
-        }
-    }
-
-    fn add(&mut self, urgency: Urgency, cause: Cause, metric: &str, subjects: &[&Subject], weight: f64) {
-        let empty = || Hypothesis { cause, urgency, affected_objects: Vec::new(), metrics: Vec::new(), priority: 0.0 };
+    fn add(&mut self, urgency: Urgency, cause: Cause, metric: &str, parts: &[&Part], weight: f64) {
+        let empty = || Hypothesis {
+            cause,
+            urgency,
+            affected_objects: Vec::new(),
+            missing_tags: Vec::new(),
+            metrics: Vec::new(),
+            priority: 0.0,
+        };
         let hypothesis = self.0.entry((urgency, cause)).or_insert_with(empty);
         hypothesis.priority += weight;
         if !hypothesis.metrics.iter().any(|known| known == metric) {
             hypothesis.metrics.push(metric.to_owned());
         }
-        hypothesis.add_objects(subjects.iter().copied());
+        hypothesis.add_objects(parts.iter().map(|part| &part.subject));
+        hypothesis.missing_tags.extend(parts.iter().flat_map(|part| part.missing_tags.clone()));
     }
 
     /// Extends the affected objects of each hypothesis with those that `others` lists for the same cause. `others` is
     /// based on more runs, so it may list more objects.
-    ///
-    /// If `others` adds an object, the service that misses the objective varies from run to run. All services that go
-    /// down for the same cause are then added too.
     pub fn add_affected_objects_from(&mut self, others: &Hypotheses) {
-        let objects_of = |urgency, cause| others.0.get(&(urgency, cause)).map_or(&[][..], |it| &it.affected_objects);
         for hypothesis in self.0.values_mut() {
-            if hypothesis.add_objects(objects_of(hypothesis.urgency, hypothesis.cause)) {
-                hypothesis.add_objects(objects_of(Urgency::ServiceOutage, hypothesis.cause));
-            }
+            let other = others.0.get(&(hypothesis.urgency, hypothesis.cause));
+            hypothesis.add_objects(other.into_iter().flat_map(|it| &it.affected_objects));
         }
     }
 
@@ -224,10 +191,13 @@ impl Hypotheses {
     pub fn proposal_batches(&self, model: &Model, demand: &PeakDemand) -> Vec<ProposalBatch> {
         let mut ranked = Vec::new();
         for hypothesis in self.0.values() {
-            let (cause, subjects, is_cluster_wide) =
-                (hypothesis.cause, &hypothesis.affected_objects[..], hypothesis.is_cluster_wide());
+            let target = Target {
+                is_cluster_wide: hypothesis.is_cluster_wide(),
+                missing_tags: &hypothesis.missing_tags,
+                ..Target::new(model, demand, hypothesis.cause, &hypothesis.affected_objects)
+            };
             let mut by_effort: SortedMap<Effort, Vec<Proposal>> = SortedMap::new();
-            for proposal in proposals(&Target { model, demand, cause, diagnosed_subjects: subjects, is_cluster_wide }) {
+            for proposal in proposals(&target) {
                 // Put the remedies that add capacity and those that need engineering work into one batch. The search
                 // then compares them by price.
                 let effort =
@@ -235,12 +205,7 @@ impl Hypotheses {
                 by_effort.entry(effort).or_default().push(proposal);
             }
             for (effort, proposals) in by_effort {
-                let rank = (
-                    hypothesis.urgency == Urgency::ServiceOutage,
-                    effort == Effort::Workaround,
-                    hypothesis.urgency,
-                    effort,
-                );
+                let rank = (effort == Effort::Workaround, hypothesis.urgency, effort);
                 ranked.push((rank, ProposalBatch { hypothesis: hypothesis.clone(), proposals }));
             }
         }
@@ -251,18 +216,13 @@ impl Hypotheses {
     }
 }
 
-fn workloads_with_quorum(model: &Model) -> Vec<Subject> {
-    let indices = (0..model.deployments.len()).filter(|index| Spec::of(model).workload(*index).quorum().is_some());
-    indices.map(|index| Subject::Workload(model.workload_full_name(index))).collect()
-}
-
 /// Returns the safe remedies for the causes of the objectives that `trial` misses, without duplicates.
 pub(crate) fn remedies_for_misses(trial: &Trial) -> Vec<Remedy> {
     let (model, judgements) = (&trial.model, judge_all(&trial.model.objectives, &trial.findings));
     let missed = judgements.iter().filter(|judgement| judgement.outcome == VerdictStatus::Missed);
     let metrics: Vec<&str> = missed.map(|judgement| judgement.objective.measure.as_str()).collect();
-    let batches = Hypotheses::new(model, trial.all_diagnoses(), &metrics, false)
-        .proposal_batches(model, &PeakDemand::estimate(model));
+    let batches =
+        Hypotheses::new(model, trial.all_diagnoses(), &metrics).proposal_batches(model, &PeakDemand::estimate(model));
     let mut remedies: Vec<Remedy> = Vec::new();
     for remedy in batches.iter().flat_map(|batch| &batch.proposals).filter_map(|it| Some(it.part(false)?.to_remedy())) {
         if !remedies.contains(&remedy) {

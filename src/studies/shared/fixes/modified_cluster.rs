@@ -4,19 +4,16 @@
 
 use super::goals::Goal;
 use super::paired::worst_per_placement;
-use super::search::{MarginalEffect, ModelLoader};
+use super::search::ModelLoader;
 use crate::studies::shared::Runner;
 use crate::studies::shared::limits::needs_higher_quota;
-use crate::studies::shared::remedies::Effort;
 use crate::studies::shared::remedies::{PeakDemand, Proposal};
 use crate::trial::{Task, Trial};
 use reports::diagnosis::Diagnosis;
-use reports::internal::causes::RemedyId;
 use scenarios::internal::ReplicaSafety;
 use sim_eks::Model;
 use sim_eks::record::DEADLOCKED_ROLLOUTS;
 use sim_eks::spec::ServiceGraph;
-use sim_kernel::internal::SortedMap;
 use sim_kernel::internal::SortedSet;
 use sim_study::{Findings, StudyError};
 use std::cell::OnceCell;
@@ -44,8 +41,6 @@ pub(crate) struct ClusterRunResults {
     /// The mean number of services that go down per run. A mean is computed for each zone in which the faults were
     /// placed, and these means are added up.
     pub outages_per_run: f64,
-    /// The services that exceeded their limit in any run.
-    over_limit: SortedSet<String>,
     demand: OnceCell<PeakDemand>,
 }
 
@@ -70,14 +65,14 @@ pub(crate) fn with_proposal_merged(changes: &[Proposal], proposal: &Proposal) ->
     others
 }
 
-/// Returns the part of `proposal` that the user's files accept, and the model with it. `load` adds settings to `current`.
+/// Returns the part of `proposal` that the user's files accept. `load` adds settings to `current`.
 /// Returns `None` if the model stays the same, or needs a higher quota.
 pub(crate) fn applicable_part(
     proposal: &Proposal,
     original: &Model,
     current: &Model,
     load: ModelLoader<'_>,
-) -> Option<(Proposal, Model)> {
+) -> Option<Proposal> {
     // An earlier change may have removed the sign that a workload must run alone, so ask the original model.
     let graph = OnceCell::new();
     let must_run_alone = |index| {
@@ -91,34 +86,7 @@ pub(crate) fn applicable_part(
     let (proposal, model) =
         with_model(proposal.clone()).or_else(|| with_model(proposal.filter_accepted(|sets| load(sets).is_some())?))?;
     let differs = model.cluster != current.cluster || !current.differences(&model).is_empty();
-    (differs && !needs_higher_quota(original, &model)).then_some((proposal, model))
-}
-
-/// Returns what each change adds to the monthly cost, on top of those before it.
-pub(crate) fn prices(
-    changes: &[Proposal],
-    load: ModelLoader<'_>,
-    runner: &Runner<'_>,
-) -> Result<SortedMap<RemedyId, MarginalEffect>, StudyError> {
-    let (mut prices, mut last) = (SortedMap::new(), 0.0);
-    for count in (0..=changes.len()).filter(|_| !changes.is_empty()) {
-        let Some(mut model) = load(&set_arguments_of(&changes[..count])) else { continue };
-        // The monthly cost is that before the fault, so one zone is enough.
-        model.objects.every_zone.clear();
-        let task = Task::new(&Arc::new(model), runner.options).with_exact_runs(1).without_case_details();
-        let usd = reports::month(&runner.run_task(&task)?.findings).unwrap_or(last);
-        if let Some(change) = changes[..count].last() {
-            // A setting that seems to save money has only led an autoscaler to other nodes.
-            let lowest = if change.kind().effort == Effort::Setting { 0.0 } else { f64::MIN };
-            let effect =
-                MarginalEffect { added_monthly_cost_usd: (usd - last).max(lowest), is_required_by_objective: true };
-            prices.insert(change.remedy, effect);
-            last += effect.added_monthly_cost_usd;
-        } else {
-            last = usd;
-        }
-    }
-    Ok(prices)
+    (differs && !needs_higher_quota(original, &model)).then_some(proposal)
 }
 
 impl ClusterRunResults {
@@ -136,7 +104,6 @@ impl ClusterRunResults {
             diagnoses: Vec::new(),
             services_down: SortedSet::new(),
             outages_per_run: 0.0,
-            over_limit: SortedSet::new(),
             demand: OnceCell::new(),
         };
         for Trial { findings, diagnoses, outcomes, .. } in zones {
@@ -146,7 +113,6 @@ impl ClusterRunResults {
             let runs_down: u32 = outages.iter().map(|outage| outage.runs_down).sum();
             results.outages_per_run += f64::from(runs_down) / f64::from(task.max_runs());
             results.services_down.extend(outages.into_iter().map(|outage| outage.name));
-            results.over_limit.extend(outcomes.over_limit().map(|it| it.name.clone()));
         }
         results
     }
@@ -163,12 +129,6 @@ impl ClusterRunResults {
         }
         let gaps = self.findings_by_zone.iter().map(|findings| goal.gap_to_objective(&self.model, findings, margin));
         gaps.sum::<f64>() / self.findings_by_zone.len() as f64
-    }
-
-    /// Returns whether a service that exceeds its limit in `other` never does so in these runs, while no service
-    /// newly exceeds its limit. Services without a fix therefore cannot hide the progress of another service.
-    pub fn brings_service_within_limit(&self, other: &ClusterRunResults) -> bool {
-        self.over_limit.len() < other.over_limit.len() && self.over_limit.is_subset(&other.over_limit)
     }
 
     /// Returns whether a rollout or an update fails or does not finish within a run.

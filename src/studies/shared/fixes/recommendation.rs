@@ -1,11 +1,10 @@
-//! A change that a search recommends.
+//! A change that is recommended.
 
-use super::search::{MarginalEffect, Search};
-use crate::studies::shared::remedies::{EditedObject, Proposal, Trait};
+use super::search::Search;
+use crate::studies::shared::remedies::{Proposal, Trait};
 use reports::Fix;
 use reports::diagnosis::Cause;
 use reports::internal::answer::{Action, Entry, Label};
-use reports::internal::causes::RemedyId;
 
 /// One recommended change.
 #[derive(Clone, Debug, PartialEq)]
@@ -30,22 +29,21 @@ pub struct Recommendation {
     pub check_first: Vec<String>,
     /// Whether the change is needed to meet an objective. If false, the change only prevents service outages.
     pub serves_objectives: bool,
-    pub(crate) remedy: RemedyId,
-    pub(crate) edited: Vec<EditedObject>,
     /// The same as `name`, unless that lists very many objects.
     short_name: String,
 }
 
 impl Recommendation {
-    /// Returns whether this kind of change can remove `cause`.
-    pub(crate) fn is_remedy_for(&self, cause: Cause) -> bool {
-        cause.info().remedies.contains(&self.remedy)
-    }
-
     /// Returns the change as it is on a first screen.
     pub(crate) fn to_action(&self) -> Action {
         let cost = crate::studies::shared::fixes::format_cost(self.usd_a_month, self.has_other_costs);
-        Action { text: self.short_name.clone(), cost, check: self.drawback.clone(), ..Action::default() }
+        Action {
+            text: self.short_name.clone(),
+            cost,
+            is_free: self.usd_a_month.abs() < 0.5 && !self.has_other_costs,
+            check: self.drawback.clone(),
+            ..Action::default()
+        }
     }
 
     /// Returns the entry for `action`, which is this change. Its account names every object.
@@ -56,24 +54,28 @@ impl Recommendation {
 }
 
 pub(crate) fn recommendations(search: &Search<'_>) -> Vec<Recommendation> {
-    let changes = search.current_version.changes.iter();
-    changes.map(|change| recommendation(change, search.effects_by_kind.get(&change.remedy))).collect()
+    let describe = |change: &Proposal| match search.effects_by_kind.get(&change.remedy) {
+        Some(it) => Recommendation {
+            serves_objectives: it.is_required_by_objective,
+            ..recommendation(change, it.added_monthly_cost_usd)
+        },
+        None => recommendation(change, 0.0),
+    };
+    search.current_version.changes.iter().map(describe).collect()
 }
 
-pub(crate) fn recommendation(change: &Proposal, effect: Option<&MarginalEffect>) -> Recommendation {
+pub(crate) fn recommendation(change: &Proposal, usd_a_month: f64) -> Recommendation {
     Recommendation {
         name: change.description(),
         short_name: change.short_description(),
         sets: change.sets(),
         cause: change.cause,
-        usd_a_month: effect.map_or(0.0, |effect| effect.added_monthly_cost_usd),
+        usd_a_month,
         has_other_costs: change.kind().has(Trait::UnsimulatedCost),
         drawback: change.drawback(),
         objects: change.object_names(),
         check_first: change.cautions(|names| names.join(", ")),
-        serves_objectives: effect.is_none_or(|effect| effect.is_required_by_objective),
-        remedy: change.remedy,
-        edited: change.edited_objects(),
+        serves_objectives: true,
     }
 }
 

@@ -6,18 +6,19 @@
 //! confirm the result with the full number of replications.
 
 mod change_impact;
-mod combinations;
 mod pruning;
 mod questions;
 mod weaknesses;
 
 pub(crate) use pruning::MarginalEffect;
-pub(crate) use questions::to_question;
 
+use super::derivation::DerivedFix;
 use super::goals::Goal;
 use super::hypotheses::{Hypotheses, Hypothesis, ProposalBatch, Urgency};
 use super::modified_cluster::{ClusterRunResults, ModifiedCluster, set_arguments_of};
 use super::modified_cluster::{applicable_part, with_proposal_merged};
+use super::patch::WeaknessPatch;
+use super::prices::Prices;
 use crate::studies::shared::Runner;
 use crate::studies::shared::limits::needs_higher_quota;
 use crate::studies::shared::remedies::{Effort, PeakDemand, Proposal, Trait};
@@ -25,7 +26,7 @@ use crate::trial::Task;
 pub(crate) use change_impact::Alternative;
 use change_impact::ChangeImpact;
 use reports::diagnosis::Diagnosis;
-use reports::internal::causes::{self, RemedyId};
+use reports::internal::causes::RemedyId;
 use sim_eks::{Collection, Model};
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::{Findings, StudyError};
@@ -39,8 +40,6 @@ const SCREENING_RUNS: u32 = 2;
 /// The number of runs for testing the accepted changes in combination, and for finding the unnecessary ones among them.
 /// The runs are divided among the zones in which the faults are placed.
 const COMBINED_TEST_RUNS: u32 = 6;
-/// The same, for a last test when no change has helped against an outage.
-const THOROUGH_TEST_RUNS: u32 = 18;
 /// The maximum number of changes that one greedy pass applies.
 const APPLIED_CHANGES_MAX: usize = 16;
 /// The maximum number of changes that the whole search tests.
@@ -72,6 +71,11 @@ pub(crate) struct Search<'a> {
     pub asks_questions: bool,
     /// The cluster with all changes that the search has accepted so far.
     pub current_version: ModifiedCluster,
+    /// The fix of each weakness.
+    derived: Vec<DerivedFix>,
+    prices: Prices,
+    /// The changes and the questions, each as a patch.
+    pub patches: Vec<WeaknessPatch>,
     seed: u64,
     /// The number of runs of a version of the cluster for each zone in which the faults are placed.
     runs_per_zone: u32,
@@ -115,6 +119,9 @@ impl<'a> Search<'a> {
             asks_questions: false,
             current_version: ModifiedCluster { changes: Vec::new(), model: Arc::clone(model) },
             seed: runner.options.seed,
+            derived: Vec::new(),
+            prices: Prices::default(),
+            patches: Vec::new(),
             runs_per_zone: 1,
             runs_left: budget,
             cached_results: SortedMap::new(),
@@ -129,41 +136,70 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Searches for fixes to the problems that `evidence` shows. The runs use `seed`, and start at replication 0.
-    /// Returns whether the search added or removed any change.
-    pub fn find_fixes(&mut self, evidence: &FullRunResults<'_>, seed: u64) -> Result<bool, StudyError> {
+    /// Finds the fixes for the problems that `evidence` shows. Returns whether there is any change.
+    pub fn find_fixes(&mut self, evidence: &FullRunResults<'_>) -> Result<bool, StudyError> {
         Goal::update_all(&mut self.goals, &self.current_version.model, evidence.findings);
-        (self.seed, self.cached_results) = (seed, SortedMap::new());
-        let has_derived = self.fix_weaknesses(evidence)?;
-        let (start, model) = (self.current_version.clone(), Arc::clone(&self.current_version.model));
-        let has_new_outages = evidence.services_down.iter().any(|service| !self.services_down_after.contains(service));
-        let failing: Vec<&Goal> =
-            self.goals.iter().filter(|goal| goal.needs_improvement && !is_derived(goal)).collect();
-        let hypotheses_for = |goals: &[&Goal], outages| {
-            let metrics: Vec<&str> = goals.iter().map(|goal| goal.objective.measure.as_str()).collect();
-            Hypotheses::new(&model, evidence.diagnoses.iter().copied(), &metrics, outages)
-        };
-        let (mut known, demand) = (hypotheses_for(&failing, has_new_outages), PeakDemand::estimate(&model));
-        let is_promising = |hypotheses: &Hypotheses| {
-            hypotheses.proposal_batches(&model, &demand).iter().any(|it| !self.untried_proposals(it).is_empty())
-        };
-        let services_down: SortedSet<String> = evidence.services_down.iter().cloned().collect();
-        let can_add_redundancy = || has_new_outages && self.with_zone_redundancy(&services_down).is_some();
-        if !has_derived && !is_promising(&known) && !can_add_redundancy() {
+        self.services_down_before.extend(evidence.services_down.iter().cloned());
+        if !self.asks_questions {
+            self.fix_weaknesses(evidence)?;
+        }
+        let start = self.current_version.clone();
+        let goals = self.goals.clone();
+        self.leave_goals_to_questions(evidence)?;
+        self.approach_targets(evidence, &start)?;
+        self.goals = goals;
+        if self.current_version.changes.is_empty() {
             return Ok(false);
         }
-        // An objective may be missed in only some runs. So keep adding runs until they reproduce every missed objective
-        // that has a remedy to test.
-        let mut unreproduced_goals: Vec<Goal> =
-            failing.iter().filter(|it| is_promising(&hypotheses_for(&[it], false))).copied().cloned().collect();
+        self.runs_left = u32::MAX;
+        self.prune(&start.changes)?;
+        self.record_overall_effect()?;
+        self.add_patches_for_objectives(&start.changes);
+        Ok(!self.current_version.changes.is_empty())
+    }
+
+    /// Keeps other edits from standing in for a fix that awaits the owner's decision, and that meets a goal.
+    fn leave_goals_to_questions(&mut self, evidence: &FullRunResults<'_>) -> Result<(), StudyError> {
+        if self.asks_questions || self.goals.iter().all(|it| !it.needs_improvement || is_derived(it)) {
+            return Ok(());
+        }
+        let Some(agreed) = self.with_conditional_fixes().filter(|it| it.sets() != self.current_version.sets()) else {
+            return Ok(());
+        };
+        self.runs_per_zone =
+            COMBINED_TEST_RUNS.div_ceil(agreed.model.zones_judged() as u32).min(evidence.findings.replications.max(1));
+        if let Some(sample) = self.run_version(&agreed)? {
+            self.goals.iter_mut().for_each(|goal| goal.needs_improvement &= sample.gap_to_goal(goal, 1.0) > 0.0);
+        }
+        Ok(())
+    }
+
+    /// Adds changes to `start` for the missed objectives that are not about harm to services.
+    fn approach_targets(&mut self, evidence: &FullRunResults<'_>, start: &ModifiedCluster) -> Result<(), StudyError> {
+        let (model, demand) = (&start.model, PeakDemand::estimate(&start.model));
+        let hypotheses_for = |goals: &[Goal]| {
+            let metrics: Vec<&str> = goals.iter().map(|goal| goal.objective.measure.as_str()).collect();
+            Hypotheses::new(model, evidence.diagnoses.iter().copied(), &metrics)
+        };
+        let mut unreproduced_goals = self.goals.clone();
+        unreproduced_goals.retain(|goal| goal.needs_improvement && !is_derived(goal));
+        let mut known = hypotheses_for(&unreproduced_goals);
+        // The fixes of the weaknesses may have uncovered other causes.
+        let has_more_to_see = !start.changes.is_empty() && !unreproduced_goals.is_empty();
+        unreproduced_goals.retain(|goal| {
+            let batches = hypotheses_for(std::slice::from_ref(goal)).proposal_batches(model, &demand);
+            batches.iter().any(|batch| !self.untried_proposals(batch).is_empty())
+        });
+        if unreproduced_goals.is_empty() && !has_more_to_see {
+            return Ok(());
+        }
         let (zones, max_runs) = (model.zones_judged() as u32, evidence.findings.replications.max(1));
         let checking = COMBINED_TEST_RUNS.div_ceil(zones).min(max_runs);
         self.runs_per_zone = SCREENING_RUNS.div_ceil(zones).min(max_runs);
+        // An objective may be missed in only some runs. So keep adding runs until they reproduce every missed objective
+        // that has a remedy to test.
         while let Some(sample) = self.run_version(&self.current_version.clone())? {
             unreproduced_goals.retain(|goal| sample.gap_to_goal(goal, 1.0) == 0.0);
-            if self.current_version.changes.is_empty() {
-                self.services_down_before.extend(sample.services_down.iter().cloned());
-            }
             self.apply_greedily(sample, &mut known)?;
             let has_changed = self.current_version.sets() != start.sets();
             if self.runs_per_zone >= max_runs
@@ -173,57 +209,6 @@ impl<'a> Search<'a> {
             }
             self.runs_per_zone =
                 (3 * self.runs_per_zone).min(if self.runs_per_zone < checking { checking } else { max_runs });
-        }
-        // A few runs may lack the outage, or show noise as harm. So look again before saying that nothing helps.
-        let thorough = THOROUGH_TEST_RUNS.div_ceil(zones).min(max_runs);
-        let has_budget = self.runs_left / THOROUGH_TEST_RUNS >= TESTED_CHANGES_MAX as u32;
-        if has_budget
-            && has_new_outages
-            && !self.asks_questions
-            && self.current_version.changes.is_empty()
-            && self.runs_per_zone < thorough
-        {
-            (self.runs_per_zone, self.rejected_changes) = (thorough, SortedSet::new());
-            if let Some(sample) = self.run_version(&start)? {
-                self.apply_greedily(sample, &mut known)?;
-            }
-        }
-        self.runs_left = u32::MAX;
-        self.prune(&start.changes)?;
-        self.fix_rarely_triggered_weaknesses(known)?;
-        self.record_overall_effect()?;
-        Ok(has_derived || self.current_version.sets() != start.sets())
-    }
-
-    /// Discards all changes.
-    pub fn discard_changes(&mut self) {
-        self.current_version = ModifiedCluster { changes: Vec::new(), model: Arc::clone(&self.original_model) };
-        self.added_monthly_cost_usd = 0.0;
-    }
-
-    /// Fixes the configuration weaknesses that caused outages in the full set of replications, but not in the search's
-    /// few runs. Those few runs cannot show the benefit of such a fix, so the fix is accepted if it does no harm.
-    fn fix_rarely_triggered_weaknesses(&mut self, mut known: Hypotheses) -> Result<(), StudyError> {
-        let Some(mut sample) = self.run_version(&self.current_version.clone())? else { return Ok(()) };
-        known.retain(|hypothesis| {
-            hypothesis.cause.has(causes::Trait::HarmsOnlySomeRuns)
-                && hypothesis.attributed_loss(&sample.diagnoses) == 0.0
-        });
-        for batch in known.proposal_batches(&sample.model, sample.demand()) {
-            let is_new = |it: &Proposal| self.current_version.changes.iter().all(|applied| applied.remedy != it.remedy);
-            let first =
-                self.untried_proposals(&batch).into_iter().find(|it| it.kind().effort == Effort::Setting && is_new(it));
-            let Some(proposal) = first.filter(|_| batch.hypothesis.urgency == Urgency::ServiceOutage) else { continue };
-            let remedy = proposal.remedy;
-            let steps = self.try_each(&self.current_version.clone(), &[proposal], &batch.hypothesis, &sample)?;
-            if let Some(step) = steps.into_iter().find(|step| !step.impact.is_harmful()) {
-                let added_cost_usd = step.results.monthly_cost_usd() - sample.monthly_cost_usd();
-                self.effects_by_kind.insert(
-                    remedy,
-                    MarginalEffect { added_monthly_cost_usd: added_cost_usd, is_required_by_objective: false },
-                );
-                (self.current_version, sample) = (step.version, step.results);
-            }
         }
         Ok(())
     }
@@ -238,10 +223,6 @@ impl<'a> Search<'a> {
             // `known` has the causes that were suspected from the full set of replications. Drop each cause that an
             // applied change addresses, because that change was already applied to all objects affected by the cause.
             known.retain(|hypothesis| step.version.changes.iter().all(|change| change.cause != hypothesis.cause));
-            // A change that did not help, such as a second replica, may help once another zone is usable.
-            if combinations::makes_another_zone_usable(&self.current_version, &step.version) {
-                self.rejected_changes = SortedSet::new();
-            }
             (self.current_version, sample) = (step.version, step.results);
         }
         Ok(())
@@ -253,7 +234,7 @@ impl<'a> Search<'a> {
             .iter()
             .filter(|goal| goal.needs_improvement && !is_derived(goal) && sample.gap_to_goal(goal, 1.0) > 0.0);
         let metrics: Vec<&str> = missed.map(|goal| goal.objective.measure.as_str()).collect();
-        Hypotheses::new(&sample.model, sample.diagnoses.iter(), &metrics, sample.outages_per_run > 0.0)
+        Hypotheses::new(&sample.model, sample.diagnoses.iter(), &metrics)
     }
 
     /// Finds the next change to apply. Each batch has the proposals for one suspected cause, and the batches are tested
@@ -292,23 +273,38 @@ impl<'a> Search<'a> {
             let is_diagnosed = matches!(batch.hypothesis.urgency, Urgency::MissedObjective | Urgency::NormalBehavior);
             failed.extend(first.filter(|it| is_diagnosed && it.kind().effort != Effort::Workaround));
         }
-        if let Some(step) = self.try_zone_redundancy(sample)? {
-            return Ok(Some(step));
-        }
         Ok(self.try_together(&failed, sample)?.or(unblocking))
+    }
+
+    /// Tests the combination of changes that had no effect individually. Pruning later drops its unnecessary parts.
+    fn try_together(
+        &mut self,
+        proposals: &[Proposal],
+        before: &ClusterRunResults,
+    ) -> Result<Option<CandidateStep>, StudyError> {
+        let changes =
+            proposals.iter().fold(self.current_version.changes.clone(), |all, it| with_proposal_merged(&all, it));
+        let Some(version) = (proposals.len() > 1).then(|| self.load_version(changes)).flatten() else {
+            return Ok(None);
+        };
+        let Some(results) = self.run_version(&version)? else { return Ok(None) };
+        let impact = self.measure_impact(before, &results, &set_arguments_of(proposals), None);
+        Ok(impact.is_improvement().then_some(CandidateStep { version, results, impact }))
     }
 
     /// Returns the proposals of a batch that have not been rejected and can affect a failing metric.
     fn untried_proposals(&self, batch: &ProposalBatch) -> Vec<Proposal> {
-        let can_help = |sets: &[String]| {
-            batch.hypothesis.urgency == Urgency::ServiceOutage
-                || self.goals.iter().any(|it| it.needs_improvement && it.is_affected_by(sets))
-        };
+        let can_help = |sets: &[String]| self.goals.iter().any(|it| it.needs_improvement && it.is_affected_by(sets));
         let is_new =
             |proposal: &&Proposal| !self.rejected_changes.contains(&proposal.sets()) && can_help(&proposal.sets());
         // A question may unmask a problem that a safe change solves.
         let allows_safe = !self.asks_questions || !self.current_version.changes.is_empty();
         let to_test = |proposal: &Proposal| {
+            // A weakness whose fix awaits the owner's decision gets no other edit for the same cause.
+            let proposal = proposal.without_exempt(&|cause, edited| {
+                let mut asked = self.derived.iter().filter(|fix| fix.has_condition() && fix.weakness.kind == cause);
+                asked.any(|fix| edited.concerns_any(std::slice::from_ref(&fix.weakness.object)))
+            })?;
             let question = proposal.part(true).filter(|_| self.asks_questions);
             question.or_else(|| proposal.part(false).filter(|_| allows_safe))
         };
@@ -325,7 +321,7 @@ impl<'a> Search<'a> {
     ) -> Result<Option<CandidateStep>, StudyError> {
         let missed = self.goals.iter().filter(|goal| step.results.gap_to_goal(goal, 1.0) > 0.0);
         let metrics: Vec<&str> = missed.map(|goal| goal.objective.measure.as_str()).collect();
-        let mut hypotheses = Hypotheses::new(&step.results.model, step.results.diagnoses.iter(), &metrics, false);
+        let mut hypotheses = Hypotheses::new(&step.results.model, step.results.diagnoses.iter(), &metrics);
         hypotheses
             .retain(|new| new.attributed_loss(&step.results.diagnoses) > 2.0 * new.attributed_loss(&before.diagnoses));
         for batch in
@@ -375,7 +371,7 @@ impl<'a> Search<'a> {
     fn apply_proposal(&self, from: &ModifiedCluster, proposal: &Proposal) -> Option<ModifiedCluster> {
         let proposal = if self.asks_questions { proposal.clone() } else { proposal.part(false)? };
         let load = |sets: &[String]| self.load(&[&from.sets(), sets].concat());
-        let (proposal, _) = applicable_part(&proposal, &self.original_model, &from.model, &load)?;
+        let proposal = applicable_part(&proposal, &self.original_model, &from.model, &load)?;
         self.load_version(with_proposal_merged(&from.changes, &proposal))
     }
 

@@ -3,13 +3,8 @@
 use super::capacity::node_group_edit;
 use super::{Edit, Effort, RemedyKind, Target, Trait, format_list_value};
 use sim_eks::Model;
-use sim_eks::objects::NodeTemplate;
 use sim_eks::plan::{AutoscalerKind, NodeGroup};
 use sim_eks::spec::Spec;
-use sim_kernel::internal::SortedSet;
-
-/// The prefix of the tags that the Cluster Autoscaler reads.
-const TAG_PREFIX: &str = "k8s.io/cluster-autoscaler/";
 
 /// The maximums of `--cores-total` and `--memory-total` if the flags are not set (`DefaultMaxClusterCores` and
 /// `DefaultMaxClusterMemory` in the Cluster Autoscaler).
@@ -36,8 +31,10 @@ pub(super) const CLUSTER_AUTOSCALER_TAGS: RemedyKind = RemedyKind {
     title: "add the Cluster Autoscaler's tags to",
     traits: &[Trait::UnsimulatedCost],
     effort: Effort::Setting,
-    drawback: "The tags must be kept equal to the group's labels, and the new nodes are not included in this cost",
-    compute_edits: |target| target.node_groups().into_iter().filter_map(|group| missing_tags(target, group)).collect(),
+    drawback: "The tags must be kept equal to the group's labels and resources, and the new nodes are not included in this cost",
+    compute_edits: |target| {
+        target.model.cluster.node_groups.iter().map(|group| add_missing_tags(target, group)).collect()
+    },
 };
 
 /// Makes each autoscaler that depends on cluster DNS use its node's resolver instead.
@@ -53,25 +50,9 @@ fn node_dns(target: &Target<'_>) -> Vec<Edit> {
     edits
 }
 
-/// Adds the usual discovery tags to a group that the Cluster Autoscaler does not find. A self-managed group also gets a
-/// node-template tag for each of its labels that pods select.
-fn missing_tags(target: &Target<'_>, group: &NodeGroup) -> Option<Edit> {
-    let discovery = target.model.objects.node_autoscaling.groups.get(&group.name).filter(|_| !group.managed)?;
-    if group.max == group.min || !discovery.is_undiscovered && (discovery.template.is_none() || group.min > 0) {
-        return None;
-    }
-    let mut tags: Vec<(String, &str)> = Vec::new();
-    if discovery.is_undiscovered {
-        tags.extend([("enabled".to_owned(), "true"), (target.model.cluster.name.clone(), "owned")]);
-    }
-    let untagged = NodeTemplate::default();
-    let template = discovery.template.as_ref().unwrap_or(&untagged);
-    let labels: SortedSet<&str> =
-        target.all_workloads().flat_map(|workload| workload.spec().labels_missing_from(template)).collect();
-    for label in labels {
-        tags.extend(group.labels.get(label).map(|value| (format!("node-template/label/{label}"), value.as_str())));
-    }
-    Some(node_group_edit(group, tags.iter().map(|(key, value)| format!("tags.\"{TAG_PREFIX}{key}\"={value}"))))
+fn add_missing_tags(target: &Target<'_>, group: &NodeGroup) -> Edit {
+    let own = target.missing_tags.iter().filter(|tag| tag.group == group.name);
+    node_group_edit(group, own.map(|tag| format!("tags.{:?}={}", tag.key, tag.value)))
 }
 
 /// Removes the Cluster Autoscaler's upper limits on the nodes, vCPUs and memory of the whole cluster. Minimums are kept.

@@ -322,6 +322,15 @@ fn load_sensitive_probes(workload: Workload<'_>) -> [Option<Probe>; 2] {
         .unwrap_or_default()
 }
 
+impl Workload<'_> {
+    /// Returns whether a probe that kills the pods may do so while they start, and not only under load.
+    pub fn may_be_killed_at_start(self) -> bool {
+        let allowed =
+            self.main_container().and_then(Container::probe_at_start).map(|(probe, _)| probe.start_allowance());
+        load_sensitive_probes(self)[0].is_none() || self.control.start.readiness.map(|it| it.answers_after) >= allowed
+    }
+}
+
 fn relax_probe(workload: Workload<'_>, key: &str, probe: Probe) -> Option<Edit> {
     let timeout =
         (probe.timeout.as_secs_f64() < TOLERANT_TIMEOUT_S).then(|| format!("{key}.timeout={TOLERANT_TIMEOUT_S}s"));

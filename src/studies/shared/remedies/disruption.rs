@@ -111,7 +111,11 @@ fn shorter_toleration(target: &Target<'_>) -> Vec<Edit> {
         let set = is_long.then(|| format!("node_lifecycle.toleration={SHORT_TOLERATION_S}s"));
         return vec![Edit::for_object("all pods", set)];
     }
-    let running = target.workloads_at_risk().into_iter().filter(|workload| workload.peak_replicas() > 0);
+    // An eviction erases a store that has no volume.
+    let running = target
+        .workloads_at_risk()
+        .into_iter()
+        .filter(|it| it.peak_replicas() > 0 && !it.spec().software().has_ephemeral_data);
     // Where the input shows who is called, a workload that is not may be in the middle of a long job.
     let graph = ServiceGraph::of(model);
     let shows_requests = (0..model.deployments.len()).any(|index| graph.receives_requests(index));
@@ -127,7 +131,7 @@ fn shorter_toleration(target: &Target<'_>) -> Vec<Edit> {
             && !workload.keeps_data();
         (workload.edit(shorter_toleration_settings(workload)))
             .with_caution_if(is_singleton, Caution::OverlappingPods, workload)
-            .with_caution_if(is_worker && !is_singleton, Caution::InterruptsWork, workload)
+            .with_caution_if((is_worker || workload.keeps_data()) && !is_singleton, Caution::InterruptsWork, workload)
     };
     running.map(edit).collect()
 }
@@ -158,14 +162,15 @@ struct WorkloadPdb<'m> {
     selected_pod_count: u32,
     standalone_pdb: Option<&'m PodDisruptionBudget>,
     evicts_unhealthy: bool,
-    /// Whether an operator owns the budget, and would undo any edit.
-    is_owned_by_operator: bool,
+    /// Whether an edit is of no use, because an operator would undo it, or a second budget blocks every eviction.
+    is_beyond_edits: bool,
 }
 
 impl<'m> WorkloadPdb<'m> {
     fn for_workload(workload: Workload<'m>) -> Option<WorkloadPdb<'m>> {
         let model = workload.model;
-        let budget = Spec::of(model).disruption_budgets_of(workload.index).next()?;
+        let mut budgets = Spec::of(model).disruption_budgets_of(workload.index);
+        let budget = budgets.next()?;
         let listed = budget.pdb_object().filter(|object| !matches!(object.selector, PodSelector::Workload(_)));
         let selected =
             listed.map_or_else(|| vec![workload.index], |object| model.label_index().select(&object.selector));
@@ -175,7 +180,8 @@ impl<'m> WorkloadPdb<'m> {
             selected_pod_count: pods,
             standalone_pdb: listed,
             evicts_unhealthy: budget.always_evicts_unhealthy_pods(),
-            is_owned_by_operator: budget.pdb_object().is_some_and(|object| object.operator.is_some()),
+            is_beyond_edits: budgets.next().is_some()
+                || budget.pdb_object().is_some_and(|object| object.operator.is_some()),
         })
     }
 
@@ -186,7 +192,7 @@ impl<'m> WorkloadPdb<'m> {
 
     fn edit(&self, workload: Workload<'_>, keys: &[String]) -> Edit {
         match self.standalone_pdb {
-            _ if self.is_owned_by_operator => Edit::default(),
+            _ if self.is_beyond_edits => Edit::default(),
             Some(budget) => {
                 Edit::for_list_entry("disruption_budgets", &format!("{}/{}", workload.namespace, budget.name), keys)
                     .serving(workload.model, workload.model.label_index().select(&budget.selector))
@@ -241,6 +247,12 @@ fn looser_budget(workload: Workload<'_>) -> Option<Edit> {
     let edit = budget.max_unavailable_edit(workload, desired).with_display_value(format!("maxUnavailable {desired}"));
     let needs_each_pod = budget.selected_pod_count < 2 || workload.keeps_data();
     (desired > allowed).then(|| edit.with_caution_if(needs_each_pod, Caution::EvictsNeededPod, workload))
+}
+
+/// Returns whether a workload's budget would allow an eviction if it had a second pod.
+pub(super) fn budget_needs_second_pod(workload: Workload<'_>) -> bool {
+    let budget = WorkloadPdb::for_workload(workload).filter(|it| it.selected_pod_count == 1 && !it.is_beyond_edits);
+    budget.and_then(|it| it.limit).is_some_and(|it| disruptions_allowed(it, 1, 1) < disruptions_allowed(it, 2, 2))
 }
 
 fn evict_unhealthy(workload: Workload<'_>) -> Option<Edit> {

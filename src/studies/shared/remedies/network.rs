@@ -5,6 +5,7 @@ use super::placement::failure_domain_spread_settings;
 use super::replicas::replica_count_settings;
 use super::scenario_queries::{impairs_zone_network, zone_count};
 use super::{Edit, Effort, RemedyKind, Target, Trait, format_list_value};
+use crate::studies::shared::limits::{limit::Kind, usage_today};
 use crate::studies::shared::pod_limit::{LowerPodLimit, lacks_addresses};
 use reports::diagnosis::Subject;
 use sim_eks::Model;
@@ -245,7 +246,9 @@ fn may_run_out_of_ip_addresses(model: &Model) -> bool {
 
 fn add_coredns_replicas(target: &Target<'_>) -> Option<Edit> {
     let coredns = target.all_workloads().find(|workload| workload.full_name() == "kube-system/coredns")?;
-    let replicas = (2 * coredns.replicas).max(zone_count(target.model) as u32);
+    let usage = usage_today(target.model).into_iter().filter(|it| matches!(it.kind, Kind::CoreDns | Kind::VpcResolver));
+    let needed = usage.map(|it| it.needed).fold(0.0, f64::max) / super::demand::TARGET_UTILIZATION;
+    let replicas = (2 * coredns.replicas).max(needed.ceil() as u32).max(zone_count(target.model) as u32);
     Some(
         coredns
             .edit([replica_count_settings(coredns, replicas), failure_domain_spread_settings(coredns)].concat())

@@ -150,7 +150,8 @@ fn extend_to_all_zones(target: &Target<'_>) -> Vec<Edit> {
     let min_nodes = if has_quorum { zones.min(3) } else { 2 };
     let has_too_few_nodes = groups.iter().all(|group| group.pool.is_none())
         && groups.iter().map(|group| group.desired).sum::<u32>() < min_nodes;
-    let applies = affects_a_zone(model) && (covered.len() < zones as usize || has_too_few_nodes);
+    let is_exposed = affects_a_zone(model) || target.cause == super::Cause::NodesInOneZone;
+    let applies = is_exposed && (covered.len() < zones as usize || has_too_few_nodes);
     let used = groups.into_iter().filter(|group| applies && (group.desired > 0 || group.pool.is_some()));
     let must_stay_zonal = |group: &NodeGroup| {
         let mut zonal = target.all_workloads().filter(|workload| workload.needs_specific_zone());

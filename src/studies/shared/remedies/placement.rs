@@ -1,10 +1,10 @@
 //! Remedies for pod placement: topology spread, affinity, node selectors and taints.
 
-use super::scenario_queries::{affects_a_zone, can_lose_nodes, has_node_drains, zone_count};
+use super::scenario_queries::{affects_a_zone, can_lose_nodes, has_node_drains};
 use super::target::Workload;
 use super::{Caution, Edit, Effort, RemedyKind, Target, Trait, format_list_value};
-use sim_eks::Model;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL, canonical_label};
+use sim_eks::plan::WorkloadKind;
 use sim_eks::spec::{AffinitySpec, SpreadSpec};
 
 /// The settings that reset the label selector of a topology spread constraint, so that it selects the workload's own
@@ -42,6 +42,14 @@ pub(super) const NODE_SPREAD: RemedyKind = RemedyKind {
     compute_edits: |target| {
         add_topology_spread(target, HOSTNAME_LABEL, |workload| Some(required_spread_settings(workload, HOSTNAME_LABEL)))
     },
+};
+
+pub(super) const SPREAD_BY_REVISION: RemedyKind = RemedyKind {
+    title: "add matchLabelKeys pod-template-hash to the zone spread of",
+    traits: &[],
+    effort: Effort::Setting,
+    drawback: "The change starts one rollout",
+    compute_edits: |target| target.workload_edits(|workload| Some(spread_by_revision(workload))),
 };
 
 pub(super) const REMOVE_ZONE_CONSTRAINT: RemedyKind = RemedyKind {
@@ -100,14 +108,13 @@ pub(super) const REMOVE_NODE_CONSTRAINTS: RemedyKind = RemedyKind {
 ///
 /// `settings` returns the constraint for a workload, or `None` if this kind of constraint does not suit the workload.
 fn add_topology_spread(target: &Target<'_>, key: &str, settings: fn(Workload<'_>) -> Option<Vec<String>>) -> Vec<Edit> {
-    if key != failure_domain_topology_key(target.model) {
-        return Vec::new();
-    }
     let max_replicas = target.diagnosed_workloads().iter().map(|workload| workload.replicas).max().unwrap_or(0);
     let diagnosed: Vec<usize> = target.diagnosed_workloads().iter().map(|workload| workload.index).collect();
     let is_exposed = |workload: &Workload<'_>| {
         // Fargate ignores topology spread constraints.
-        if target.model.cluster.fargate_profile_of(workload).is_some() {
+        if target.model.cluster.fargate_profile_of(workload).is_some()
+            || key == ZONE_LABEL && !workload.can_use_several_zones()
+        {
             return false;
         }
         let is_alike = workload.replicas <= max_replicas.min(2) && !workload.spec().has_zonal_volume();
@@ -121,21 +128,18 @@ fn add_topology_spread(target: &Target<'_>, key: &str, settings: fn(Workload<'_>
     exposed.filter_map(edit).collect()
 }
 
-/// Returns the settings that spread a workload's replicas across zones if the scenario fails a zone, and across nodes
-/// otherwise.
+/// Returns the settings that spread a workload's replicas across zones, or across nodes if it has only one zone.
 pub(super) fn failure_domain_spread_settings(workload: Workload<'_>) -> Vec<String> {
-    match failure_domain_topology_key(workload.model) {
-        // Fargate does not support topology spread constraints.
-        _ if workload.model.cluster.fargate_profile_of(&workload).is_some() => Vec::new(),
-        ZONE_LABEL if workload.suits_preferred_zone_spread() => preferred_zone_spread_settings(workload),
-        key => required_spread_settings(workload, key),
+    // Fargate does not support topology spread constraints.
+    if workload.model.cluster.fargate_profile_of(&workload).is_some() {
+        Vec::new()
+    } else if !workload.can_use_several_zones() {
+        required_spread_settings(workload, HOSTNAME_LABEL)
+    } else if workload.suits_preferred_zone_spread() {
+        preferred_zone_spread_settings(workload)
+    } else {
+        required_spread_settings(workload, ZONE_LABEL)
     }
-}
-
-/// Returns the topology key to spread pods by: the zone label if the scenario affects one of several zones, and the
-/// hostname label otherwise.
-fn failure_domain_topology_key(model: &Model) -> &'static str {
-    if affects_a_zone(model) && zone_count(model) > 1 { ZONE_LABEL } else { HOSTNAME_LABEL }
 }
 
 /// Returns the settings for a `DoNotSchedule` topology spread constraint. They include `nodeTaintsPolicy: Honor`,
@@ -148,12 +152,16 @@ fn required_spread_settings(workload: Workload<'_>, key: &str) -> Vec<String> {
         return new_spread_settings(workload, key, "node_taints_policy=Honor");
     };
     if !spec.is_selected_by_spread(&spread) {
-        return prefix_settings(&spread.setting_path(), &[RESET_SELECTOR_SETTINGS, REQUIRED].concat());
+        return spread_settings(workload, &spread.setting_path(), &[RESET_SELECTOR_SETTINGS, REQUIRED].concat());
     }
     match spread.shorthand_key() {
         _ if spread.is_required() && spread.max_skew() == 1 => Vec::new(),
-        Some(shorthand) => vec![format!("{shorthand}=1")],
-        None => prefix_settings(&spread.setting_path(), &REQUIRED),
+        Some(_) => {
+            // A shorthand has no field for the other settings, and its position follows that of the earlier ones.
+            let expanded = spec.topology_spread().flat_map(|spread| spread.shorthand_expansion_args());
+            expanded.chain(spread_settings(workload, &spread.setting_path(), &REQUIRED)).collect()
+        }
+        None => spread_settings(workload, &spread.setting_path(), &REQUIRED),
     }
 }
 
@@ -166,9 +174,11 @@ fn preferred_zone_spread_settings(workload: Workload<'_>) -> Vec<String> {
     }
     let preferred = spec.topology_spread().find(|spread| spread.topology_key() == ZONE_LABEL && !spread.is_required());
     match preferred {
-        Some(spread) if spec.is_selected_by_spread(&spread) => prefix_settings(&spread.setting_path(), &["max_skew=1"]),
+        Some(spread) if spec.is_selected_by_spread(&spread) => {
+            spread_settings(workload, &spread.setting_path(), &["max_skew=1"])
+        }
         Some(spread) => {
-            prefix_settings(&spread.setting_path(), &[&RESET_SELECTOR_SETTINGS[..], &["max_skew=1"]].concat())
+            spread_settings(workload, &spread.setting_path(), &[&RESET_SELECTOR_SETTINGS[..], &["max_skew=1"]].concat())
         }
         None => new_spread_settings(workload, ZONE_LABEL, "when_unsatisfiable=ScheduleAnyway"),
     }
@@ -178,7 +188,7 @@ fn preferred_zone_spread_settings(workload: Workload<'_>) -> Vec<String> {
 /// field of the new constraint.
 fn new_spread_settings(workload: Workload<'_>, key: &str, setting: &str) -> Vec<String> {
     let listed = workload.spec().topology_spread().filter(|spread| spread.shorthand_key().is_none()).count();
-    prefix_settings(&format!("topology_spread.{listed}"), &[&format!("topology_key={key}"), setting])
+    spread_settings(workload, &format!("topology_spread.{listed}"), &[&format!("topology_key={key}"), setting])
 }
 
 /// Sets `nodeTaintsPolicy: Honor` on the required topology spread constraints of the diagnosed workloads.
@@ -216,9 +226,20 @@ fn relax_spread(workload: Workload<'_>, setting: &str) -> Edit {
     if has_min_domains { edit.with_display_value("without minDomains") } else { edit }
 }
 
-/// Prefixes settings with a `--set` path.
-fn prefix_settings(path: &str, settings: &[&str]) -> Vec<String> {
-    settings.iter().map(|setting| format!("{path}.{setting}")).collect()
+/// Returns `settings` for the constraint at `path`, and makes it survive the rollouts of a Deployment. Without
+/// `matchLabelKeys`, the old pods count while the new ones are placed, which can then all end in one zone.
+fn spread_settings(workload: Workload<'_>, path: &str, settings: &[&str]) -> Vec<String> {
+    let of_revision = (workload.control.kind == WorkloadKind::Deployment).then_some(&"same_revision=true");
+    settings.iter().chain(of_revision).map(|setting| format!("{path}.{setting}")).collect()
+}
+
+fn spread_by_revision(workload: Workload<'_>) -> Edit {
+    let mut keys = Vec::new();
+    for spread in workload.spec().topology_spread().filter(|spread| spread.topology_key() == ZONE_LABEL) {
+        keys.extend(spread.shorthand_expansion_args());
+        keys.extend(spread_settings(workload, &spread.setting_path(), &[]));
+    }
+    workload.edit(keys)
 }
 
 fn make_pod_affinity_preferred(workload: Workload<'_>) -> Edit {

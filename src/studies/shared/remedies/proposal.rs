@@ -4,6 +4,7 @@ use super::target::Workload;
 use super::{Remedy, RemedyId, RemedyKind, Trait, definitions, quote_path_segment};
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::answer::format_names;
+use scenarios::internal::{EditEffect, EditedObject as EditedPart};
 use sim_eks::Model;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -43,7 +44,10 @@ pub(super) enum Caution {
     OtherOperatingSystem,
     /// It buys capacity, although a lack of capacity is not the cause.
     CoversAnotherCause,
-    ReplacesLoadBalancer,
+    HidesClientAddress,
+    LongSleep,
+    /// It costs money or work, and the verdict does not need it.
+    Optional,
 }
 
 impl Caution {
@@ -53,7 +57,7 @@ impl Caution {
 
     fn describe(self, names: &str) -> String {
         match self {
-            Caution::MayBeSingleton => format!("check first that two copies of {names} can run safely"),
+            Caution::MayBeSingleton => format!("check first that {names} can run twice"),
             Caution::AssumedReplicas => {
                 format!("check first what scales {names}, because one replica is assumed without spec.replicas")
             }
@@ -71,9 +75,11 @@ impl Caution {
             Caution::CoversAnotherCause => {
                 format!("decide first whether a shorter outage is worth a higher bill for {names}")
             }
-            Caution::ReplacesLoadBalancer => format!(
-                "check first that the AWS Load Balancer Controller runs, and plan the move of the DNS names of {names}"
-            ),
+            Caution::HidesClientAddress => {
+                format!("check first that nothing behind {names} needs the client's IP address")
+            }
+            Caution::Optional => "decide first whether it is worth its cost, because no limit needs it".to_owned(),
+            Caution::LongSleep => format!("decide first whether each pod of {names} may take minutes to stop"),
             Caution::RepeatsWork => format!("check first that the work of {names} is safe to repeat"),
             Caution::OtherOperatingSystem => {
                 format!("check first that the user data and the pods of {names} work there")
@@ -113,6 +119,11 @@ impl EditedObject {
         self.subject.as_ref().map_or(!self.workloads.is_empty(), |subject| matches!(subject, Subject::Workload(_)))
     }
 
+    fn workload_names(&self) -> impl Iterator<Item = &String> {
+        let subjects = self.subject.iter().chain(&self.workloads);
+        subjects.filter_map(|subject| if let Subject::Workload(name) = subject { Some(name) } else { None })
+    }
+
     fn is_same_as(&self, other: &EditedObject) -> bool {
         (&self.subject, &self.label) == (&other.subject, &other.label)
     }
@@ -137,6 +148,8 @@ pub(crate) struct Edit {
     cautions: Vec<(Caution, String)>,
     /// The index of the workload that gets more replicas.
     scaled_workload: Option<usize>,
+    /// What the input says against more replicas, as a clause.
+    doubt: Option<String>,
 }
 
 /// A change to the cluster that the search can test: a kind of remedy, applied to specific objects.
@@ -201,6 +214,10 @@ impl Edit {
     pub(super) fn with_caution(mut self, caution: Caution) -> Edit {
         self.cautions.push((caution, self.object.label.clone()));
         self
+    }
+
+    pub(super) fn with_doubt(self, reason: String) -> Edit {
+        Edit { doubt: Some(reason), ..self }
     }
 
     /// Adds a caution about `workload` if `applies` is true.
@@ -281,23 +298,42 @@ impl Proposal {
         self.filter(|edit| !edit.scaled_workload.is_some_and(&is_barred))
     }
 
-    /// Returns the edits of `own`, and those that are common to `all` the objects that the proposal was made for.
-    pub fn concerning(&self, own: &[Subject], all: &[Subject]) -> Option<Proposal> {
-        let names_none = !self.edits.iter().any(|edit| edit.object.concerns_any(all));
-        let is_shared =
-            |it: &EditedObject| !it.belongs_to_workloads() && it.workloads.is_empty() && !it.concerns_any(all);
-        self.filter(|edit| names_none || edit.object.concerns_any(own) || is_shared(&edit.object))
+    /// Returns whether it edits something that all workloads share, such as nodes or the network.
+    pub fn edits_cluster(&self) -> bool {
+        self.edits.iter().any(|edit| edit.object.workload_names().next().is_none())
     }
 
-    /// Returns whether it edits something that workloads share, or takes more of their nodes.
-    pub fn affects_other_workloads(&self) -> bool {
-        let is_shared = |edit: &Edit| edit.scaled_workload.is_some() || !edit.object.belongs_to_workloads();
-        self.kind().has(Trait::RaisesRequests) || self.edits.iter().any(is_shared)
+    /// Returns whether it leaves less of the nodes to other pods.
+    pub fn takes_capacity(&self) -> bool {
+        self.kind().has(Trait::RaisesRequests) || self.edits.iter().any(|edit| edit.scaled_workload.is_some())
     }
 
-    /// Returns the edits of the objects that `other` edits.
-    pub fn on_objects_of(&self, other: &Proposal) -> Option<Proposal> {
-        self.filter(|edit| other.edits.iter().any(|it| it.object.is_same_as(&edit.object)))
+    /// Returns what it edits, and in which situations that can matter.
+    pub fn edited_parts(&self) -> Vec<(EditedPart, EditEffect)> {
+        let effect = match self.remedy {
+            RemedyId::OneUnavailable
+            | RemedyId::ZeroMaxUnavailable
+            | RemedyId::Recreate
+            | RemedyId::SpreadByRevision => EditEffect::Rollouts,
+            RemedyId::AddDisruptionBudget | RemedyId::LooserDisruptionBudget => EditEffect::Evictions,
+            RemedyId::PreStop | RemedyId::ReadinessGate => EditEffect::Shutdown,
+            _ if self.edits.iter().all(|edit| edit.object.belongs_to_workloads()) => EditEffect::PodLoss,
+            _ => EditEffect::Requests,
+        };
+        let workloads =
+            self.edits.iter().flat_map(|edit| edit.object.workload_names()).cloned().map(EditedPart::Workload);
+        workloads.chain(self.edits_cluster().then_some(EditedPart::Cluster)).map(|part| (part, effect)).collect()
+    }
+
+    pub fn raise_counts_to(&mut self, all: &[String]) {
+        self.edits.iter_mut().for_each(|edit| raise_counts(&mut edit.sets, all));
+    }
+
+    /// Turns a change that the verdict does not need into a question, if it costs money or work.
+    pub fn ask_unless_a_setting(&mut self) {
+        if self.kind().effort != Effort::Setting && !self.is_question() {
+            self.edits.iter_mut().for_each(|edit| edit.cautions.push((Caution::Optional, String::new())));
+        }
     }
 
     /// Turns a purchase of capacity into a question.
@@ -348,6 +384,35 @@ impl Proposal {
         names.into_iter().map(|(caution, names)| caution.describe(&format_names(&names))).collect()
     }
 
+    /// Returns what the owner must know to be true: the cautions, and what even a recommended edit takes for granted.
+    pub fn conditions(&self) -> Vec<String> {
+        let mut conditions = self.cautions(|names| names.join(", "));
+        for Edit { object, doubt, .. } in &self.edits {
+            conditions
+                .extend(doubt.iter().map(|reason| format!("that is in doubt for {}, because {reason}", object.label)));
+        }
+        let premise = match self.remedy {
+            RemedyId::SecondReplica | RemedyId::SecondReplicaOnFargate => {
+                "two copies can run at once: no session, file, lock or schedule lives in one pod alone"
+            }
+            RemedyId::NatInEachZone => {
+                "every allow list that has the present gateway's address gets the new ones first"
+            }
+            RemedyId::PrivateAccess => "the cluster's security groups admit every client inside the VPC on port 443",
+            RemedyId::PullIfNotPresent => "no image tag is ever pushed again with other contents",
+            RemedyId::OneUnavailable | RemedyId::LooserDisruptionBudget => {
+                "the other pods can carry the load meanwhile"
+            }
+            RemedyId::RouteThroughNodes => {
+                "the NLB can reach the Service's node ports, and no health check names a port of the pods. Otherwise use IP targets, with a readiness gate and a preStop sleep of 3 minutes"
+            }
+            RemedyId::Recreate => "the service may be down during each of its rollouts",
+            RemedyId::ZonalAutoshift | RemedyId::ZonalShiftInKarpenter => "the other zones can carry the whole load",
+            _ => return conditions,
+        };
+        [conditions, vec![premise.to_owned()]].concat()
+    }
+
     /// Returns the drawback and the cautions as one sentence, without a final period.
     pub fn drawback(&self) -> String {
         [vec![self.kind().drawback.to_owned()], self.cautions(format_names)].concat().join("; ")
@@ -395,6 +460,21 @@ impl Proposal {
             }
         }
         self.edits = edits;
+    }
+}
+
+/// Gives each count of pods or nodes in `sets` the highest value that it has in `all`.
+pub(crate) fn raise_counts(sets: &mut [String], all: &[String]) {
+    const COUNTS: [&str; 6] = [".replicas", ".hpa_min", ".hpa_max", ".desired", ".min", ".max"];
+    for set in sets {
+        let Some((path, _)) = set.rsplit_once('=').filter(|(path, _)| COUNTS.iter().any(|it| path.ends_with(it)))
+        else {
+            continue;
+        };
+        let values = all.iter().filter_map(|other| other.strip_prefix(path)?.strip_prefix('=')?.parse::<u32>().ok());
+        if let Some(highest) = values.max() {
+            *set = format!("{path}={highest}");
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! Remedies for the number of pods: replicas, HorizontalPodAutoscalers and quotas.
 
+use super::disruption::budget_needs_second_pod;
 use super::placement::failure_domain_spread_settings;
 use super::target::Workload;
 use super::{Cause, Caution, Edit, Effort, RemedyKind, Target, Trait};
@@ -167,13 +168,14 @@ fn add_voters(workload: Workload<'_>) -> Option<Edit> {
 
 /// Returns an edit that applies the replica settings in `keys`, or `None` if more replicas would do harm.
 fn more_replicas_edit(workload: Workload<'_>, keys: Vec<String>) -> Option<Edit> {
-    let is_unproven = match workload.replica_safety() {
-        ReplicaSafety::Safe => false,
-        ReplicaSafety::Unknown(_) => true,
-        ReplicaSafety::Unsafe(_) => return None,
-    };
+    let edit = workload.edit(keys).scaling(workload);
     let caution = if workload.keeps_data() { Caution::NewMembers } else { Caution::MayBeSingleton };
-    Some(workload.edit(keys).scaling(workload).with_caution_if(is_unproven, caution, workload))
+    match workload.replica_safety() {
+        ReplicaSafety::Safe => Some(edit),
+        ReplicaSafety::Unproven => Some(edit.with_caution(caution)),
+        ReplicaSafety::Unknown(reason) => Some(edit.with_caution(caution).with_doubt(reason)),
+        ReplicaSafety::Unsafe(_) => None,
+    }
 }
 
 /// Raises a workload's replicas by at least 50 %. If the diagnosed cause is the HPA's `maxReplicas`, the new count is
@@ -276,6 +278,7 @@ fn second_replicas(target: &Target<'_>, on_fargate: bool) -> Vec<Edit> {
     let workloads = target.workloads_at_risk().into_iter();
     workloads
         .filter(|it| target.model.cluster.fargate_profile_of(it).is_some() == on_fargate)
+        .filter(|it| target.cause != Cause::DisruptionBudget || budget_needs_second_pod(*it))
         .filter_map(add_second_replica)
         .collect()
 }

@@ -28,18 +28,23 @@ pub(super) fn surviving_fraction(model: &Model) -> f64 {
 }
 
 /// Returns whether the scenario can make nodes NotReady while pods run on them.
-pub(super) fn can_lose_nodes(model: &Model) -> bool {
+pub(crate) fn can_lose_nodes(model: &Model) -> bool {
     Spec::of(model).steps().any(StepSpec::can_make_nodes_not_ready)
 }
 
 /// Returns whether the scenario drains nodes. PodDisruptionBudgets matter only if it does.
-pub(super) fn has_node_drains(model: &Model) -> bool {
+pub(crate) fn has_node_drains(model: &Model) -> bool {
     Spec::of(model).steps().any(StepSpec::can_drain_nodes)
 }
 
 /// Returns whether the scenario rolls out a new pod template for a workload.
 pub(super) fn has_rollout_of(model: &Model, workload: usize) -> bool {
     Spec::of(model).steps().any(|step| step.updated_workload() == Some(workload))
+}
+
+/// Returns whether the scenario adds pods.
+pub(super) fn scales_out(model: &Model) -> bool {
+    model.pod_trace.is_some() || has_scheduled_change(model, Change::resizes)
 }
 
 /// Returns whether a fault degrades or partitions the network of a zone.
@@ -110,7 +115,7 @@ pub(crate) fn possible_causes(model: &Model) -> Vec<Cause> {
     let has_rollout = Spec::of(model).steps().any(|step| step.updated_workload().is_some());
     let (has_traffic, replaces_pods) = (model.has_traffic(), has_rollout || has_node_drains(model));
     let has_hpa = Spec::of(model).workloads().any(|workload| workload.has_hpa());
-    let grows = has_hpa || model.pod_trace.is_some() || has_scheduled_change(model, Change::resizes);
+    let grows = has_hpa || scales_out(model);
     // If only external dependencies fail, no pod has to be rescheduled. But scheduling can still explain the missed
     // objective, because pods may be unschedulable from the start.
     let has_only_dependency_faults = Spec::of(model).steps().all(StepSpec::is_dependency_fault);

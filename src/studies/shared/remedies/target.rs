@@ -2,6 +2,7 @@
 
 use super::{Edit, PeakDemand, quote_path_segment};
 use reports::diagnosis::{Cause, Subject};
+use reports::internal::MissingTag;
 use scenarios::internal::{ReplicaSafety, keeps_data};
 use sim_eks::Model;
 use sim_eks::internal::workloads_with_full_name;
@@ -22,6 +23,8 @@ pub(crate) struct Target<'m> {
     pub diagnosed_subjects: &'m [Subject],
     /// Whether the metric of the missed objective covers all workloads, not just one.
     pub is_cluster_wide: bool,
+    /// The tags that the diagnosis has found the Cluster Autoscaler to lack.
+    pub missing_tags: &'m [MissingTag],
 }
 
 /// A Deployment or StatefulSet of a model.
@@ -33,6 +36,10 @@ pub(super) struct Workload<'m> {
 }
 
 impl<'m> Target<'m> {
+    pub fn new(model: &'m Model, demand: &'m PeakDemand, cause: Cause, diagnosed_subjects: &'m [Subject]) -> Self {
+        Target { model, demand, cause, diagnosed_subjects, is_cluster_wide: false, missing_tags: &[] }
+    }
+
     /// Returns the workloads that a remedy may change. DaemonSets and bare pods are left out, because replicas, spread
     /// constraints and PodDisruptionBudgets do not apply to them.
     pub(super) fn all_workloads(&self) -> impl Iterator<Item = Workload<'m>> + use<'m> {

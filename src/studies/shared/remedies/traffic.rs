@@ -4,11 +4,10 @@ use super::demand::{ASSUMED_RESPONSE_TIME_S, TARGET_UTILIZATION, round_up};
 use super::disruption::DEFAULT_GRACE_PERIOD_S;
 use super::scenario_queries::{has_node_drains, has_rollout_of};
 use super::target::{Workload, workloads_behind_server};
-use super::{Edit, Effort, RemedyKind, Target, Trait, quote_path_segment};
+use super::{Caution, Edit, Effort, RemedyKind, Target, Trait, quote_path_segment};
 use reports::diagnosis::Subject;
 use sim_eks::Model;
 use sim_eks::plan::traffic::{ClientPolicy, LoadBalancer, LoadBalancerKind, OnSigterm, Reuse, TargetType};
-use sim_eks::record::SYNTHETIC_LOSS;
 
 /// After a pod is deleted, it keeps receiving requests for a random time, until load balancers and proxies stop routing
 /// to it. The recommended preStop sleep is longer than this quantile of that time.
@@ -16,18 +15,20 @@ const PRE_STOP_DELAY_QUANTILE: f64 = 0.999;
 /// The time in seconds for which the load balancer controller has no leader after a drain evicts it: the Lease of 15 s,
 /// and the intervals at which a standby reads the Lease.
 const CONTROLLER_HANDOVER_S: f64 = 20.0;
+/// The longest preStop sleep that is recommended, in seconds. The value is an assumption.
+const PRE_STOP_MAX_S: f64 = 60.0;
 /// The shortest interval of health checks that AWS allows, in seconds.
 const MIN_HEALTH_CHECK_INTERVAL_S: f64 = 5.0;
 /// The margin by which the recommended keep-alive timeout of a server exceeds the idle timeouts of its clients, in
 /// seconds.
 const KEEP_ALIVE_MARGIN_S: f64 = 15.0;
 
-pub(super) const DRAINED_IP_TARGETS: RemedyKind = RemedyKind {
-    title: "use an NLB with IP targets, readiness gates, a longer preStop hook and a disruption budget for",
+pub(super) const ROUTE_THROUGH_NODES: RemedyKind = RemedyKind {
+    title: "use instance targets with externalTrafficPolicy Cluster, and a short preStop sleep, for",
     traits: &[Trait::AppliesToSyntheticRequests],
-    effort: Effort::Rework,
-    drawback: "The load balancer is replaced and gets a new address, pods no longer see the client's, and rollouts take minutes",
-    compute_edits: |target| load_balancer_edits(target, |balancer| drained_ip_targets_edit(target, balancer)),
+    effort: Effort::Setting,
+    drawback: "Requests take one more hop, often to another zone, and the target group changes, so deploy it at a quiet time",
+    compute_edits: |target| load_balancer_edits(target, |balancer| route_through_nodes_edit(target, balancer)),
 };
 
 pub(super) const IP_TARGETS: RemedyKind = RemedyKind {
@@ -270,15 +271,15 @@ fn pre_stop_edit(target: &Target<'_>, workload: Workload<'_>) -> Option<Edit> {
         return None;
     }
     // Without a readiness gate, an old pod occasionally exits before the load balancer considers its replacement
-    // healthy. The search has too few runs to observe this, so always add the readiness gate together with the preStop
-    // hook.
+    // healthy. A few runs may not show that, so the gate always comes with the hook.
     let gates: Vec<String> = (target.load_balancers().into_iter())
         .filter(|balancer| balancer.server == server && lacks_readiness_gate(balancer))
         .map(|balancer| format!("load_balancers.{}.readiness_gate=true", quote_path_segment(&balancer.name)))
         .collect();
     let extras = [(native.is_some(), ", with a native sidecar"), (!gates.is_empty(), ", with a readiness gate")];
     let extras: String = extras.into_iter().filter(|(is_set, _)| *is_set).map(|(_, text)| text).collect();
-    Some(workload.edit(keys).with_sets(native).with_sets(gates).with_display_value(format!("{sleep}s{extras}")))
+    let edit = workload.edit(keys).with_sets(native).with_sets(gates).with_display_value(format!("{sleep}s{extras}"));
+    Some(edit.with_caution_if(needed > PRE_STOP_MAX_S, Caution::LongSleep, workload))
 }
 
 /// Returns whether a load balancer lacks a readiness gate and can have one, which requires IP targets.
@@ -292,9 +293,8 @@ fn seconds_until_traffic_ends(model: &Model, server: usize) -> f64 {
     let may_select = |service: usize| service == server || model.traffic.is_shared_service(service);
     let direct =
         layout.groups.iter().filter(|group| may_select(group.service.index()) && group.target_type == TargetType::Ip);
-    // A fix for dropped requests is searched for in a rollout, but has to hold in drains too.
-    let has_drains = has_node_drains(model) || model.objectives.iter().any(|it| it.measure == SYNTHETIC_LOSS);
-    let handover = if has_drains && !model.has_auto_mode() { CONTROLLER_HANDOVER_S } else { 0.0 };
+    // The sleep must hold in drains too, whichever incident has shown the need for it.
+    let handover = if model.has_auto_mode() { 0.0 } else { CONTROLLER_HANDOVER_S };
     let reconcile = handover + layout.controller.reconcile.quantile(PRE_STOP_DELAY_QUANTILE);
     let times = direct.map(|group| {
         reconcile + layout.balancers[group.balancer.index()].deregistration.quantile(PRE_STOP_DELAY_QUANTILE)
@@ -388,27 +388,25 @@ fn prefer_close_edits(model: &Model) -> Vec<Edit> {
     servers.map(|(index, _)| service_edit(model, index, "traffic_distribution=PreferClose")).collect()
 }
 
-/// An NLB with instance targets notices only by health checks that a node has lost its pod, which no hook can wait for.
-fn drained_ip_targets_edit(target: &Target<'_>, balancer: &LoadBalancer) -> Option<Edit> {
-    use sim_eks::plan::traffic::LoadBalancerKind::{Nlb, NlbInTree};
-    (matches!(balancer.kind, Nlb | NlbInTree) && balancer.targets() != TargetType::Ip).then_some(())?;
-    let mut model = target.model.clone();
-    let changed = model.plan.traffic.load_balancers.iter_mut().find(|it| it.name == balancer.name)?;
-    (changed.kind, changed.target_type, changed.readiness_gate) = (Nlb, Some(TargetType::Ip), true);
-    let workload = Workload {
-        model: &model,
-        demand: target.demand,
-        index: model.traffic.servers.get(balancer.server)?.deployment,
+/// An NLB keeps sending to a pod, or to a node that has lost its pod, for up to minutes. kube-proxy stops within seconds.
+fn route_through_nodes_edit(target: &Target<'_>, balancer: &LoadBalancer) -> Option<Edit> {
+    let index = target.model.traffic.servers.get(balancer.server)?.deployment;
+    let has_nodes = target.model.cluster.fargate_profile_of(target.model.deployments.get(index)?).is_none();
+    let key = match balancer.targets() {
+        _ if !has_nodes || !matches!(balancer.kind, LoadBalancerKind::Nlb | LoadBalancerKind::NlbInTree) => {
+            return None;
+        }
+        TargetType::Instance => return None,
+        TargetType::InstanceLocal => None,
+        TargetType::Ip => Some("target_type=instance"),
     };
-    let lacks_budget =
-        workload.replicas > 1 && sim_eks::spec::Spec::of(&model).disruption_budgets_of(workload.index).next().is_none();
-    let keys = ["type=nlb", "target_type=ip", "external_traffic_policy=null", "readiness_gate=true"];
-    let others = pre_stop_edit(&Target { model: &model, ..*target }, workload)
-        .into_iter()
-        .chain(lacks_budget.then(|| workload.edit(["pdb_max_unavailable=1"])));
-    Some(
-        others
-            .fold(edit_balancer(balancer, keys), Edit::followed_by)
-            .with_caution(super::proposal::Caution::ReplacesLoadBalancer),
-    )
+    let mut model = target.model.clone();
+    model.plan.traffic.load_balancers.iter_mut().find(|it| it.name == balancer.name)?.target_type =
+        Some(TargetType::Instance);
+    let sleep =
+        pre_stop_edit(&Target { model: &model, ..*target }, Workload { model: &model, demand: target.demand, index });
+    let gate = balancer.readiness_gate.then_some("readiness_gate=null");
+    let keys = key.into_iter().chain(gate).chain(["external_traffic_policy=Cluster"]);
+    let edit = Edit::for_list_entry("load_balancers", &balancer.name, keys).with_caution(Caution::HidesClientAddress);
+    Some(sleep.into_iter().fold(edit, Edit::followed_by))
 }

@@ -1,57 +1,14 @@
-//! The remedies that let a service survive the loss of a zone, and that often help only in combination. For example, a
-//! spread needs nodes in another zone, and those nodes are useless while all replicas stay in one zone.
+//! Finds the quorums that no remedy can carry through the loss of a zone.
 
+use super::PeakDemand;
 use super::scenario_queries::{affects_a_zone, zone_count};
 use super::target::Workload;
-use super::{Cause, PeakDemand, Proposal, Target, definitions};
-use reports::diagnosis::Subject;
-use reports::internal::causes::RemedyId;
 use sim_eks::Model;
 use sim_eks::plan::ZoneId;
 use sim_kernel::internal::SortedSet;
 
 /// The number of zones that a majority needs to survive the loss of any one of them.
 const QUORUM_ZONES: usize = 3;
-
-/// The remedies that make other zones usable, in the order in which to apply them.
-pub(crate) const MULTI_ZONE_PREREQUISITES: [(RemedyId, Cause); 3] = [
-    (RemedyId::ThirdZone, Cause::ReplicasInOneZone),
-    (RemedyId::NodesInAllZones, Cause::ReplicasInOneZone),
-    (RemedyId::NatInEachZone, Cause::SingleNatGateway),
-];
-/// The remedies that put replicas into those zones.
-pub(crate) const ZONE_SPREADS: [(RemedyId, Cause); 5] = [
-    (RemedyId::SecondReplica, Cause::SingleReplica),
-    (RemedyId::Standby, Cause::SingleReplica),
-    (RemedyId::ThreeVoters, Cause::SingleReplica),
-    (RemedyId::PreferredZoneSpread, Cause::ReplicasInOneZone),
-    (RemedyId::ZoneSpread, Cause::ReplicasInOneZone),
-];
-
-/// Returns a proposal that applies `remedy` to the workloads of `services`. A third zone is
-/// proposed only if one of the workloads needs a quorum.
-pub(crate) fn propose(remedy: RemedyId, cause: Cause, model: &Model, services: &SortedSet<String>) -> Option<Proposal> {
-    let affected = model.monitored_services().into_iter().filter(|service| services.contains(&service.name));
-    let daemon_sets = model.deployments.len()..model.workload_count();
-    let daemon_sets = daemon_sets.filter(|index| services.contains(&model.workload_full_name(*index)));
-    let workloads = affected.flat_map(|service| service.workloads).chain(daemon_sets);
-    let subjects: Vec<Subject> = workloads.map(|index| Subject::Workload(model.workload_full_name(index))).collect();
-    propose_for(remedy, cause, model, &subjects)
-}
-
-/// Like [`propose`], for some objects.
-pub(crate) fn propose_for(remedy: RemedyId, cause: Cause, model: &Model, subjects: &[Subject]) -> Option<Proposal> {
-    if subjects.is_empty() || !affects_a_zone(model) {
-        return None;
-    }
-    let demand = PeakDemand::estimate(model);
-    let is_third_zone = remedy == RemedyId::ThirdZone;
-    let target = Target { model, demand: &demand, cause, diagnosed_subjects: subjects, is_cluster_wide: false };
-    if is_third_zone && !target.diagnosed_workloads().into_iter().any(Workload::needs_three_zones) {
-        return None;
-    }
-    Proposal::new(remedy, cause, (definitions(remedy)[0].compute_edits)(&target))
-}
 
 /// Returns the workloads, as `namespace/name`, whose voters cannot keep a majority in the scenario's zone failure,
 /// because they can run in fewer than three zones.

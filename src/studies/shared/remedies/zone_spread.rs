@@ -10,7 +10,8 @@
 //! pod that needs a specific zone.
 
 use super::target::Workload;
-use sim_eks::plan::{NodeGroup, ZoneId};
+use sim_eks::objects::{ZONE_LABEL, canonical_label};
+use sim_eks::plan::{NodeGroup, Operator, ZoneId};
 use sim_eks::spec::Spec;
 use sim_kernel::internal::SortedSet;
 
@@ -18,6 +19,19 @@ impl<'m> Workload<'m> {
     /// Returns the node groups and NodePools that the pods fit on.
     pub fn eligible_node_groups(self) -> impl Iterator<Item = &'m NodeGroup> {
         self.demand.eligible_node_groups[self.index].iter().map(move |index| &self.model.cluster.node_groups[*index])
+    }
+
+    /// Returns whether the pods' own node selector or affinity keeps them in one zone.
+    pub fn names_one_zone(self) -> bool {
+        let is_zone = |key: &str| canonical_label(key) == ZONE_LABEL;
+        let rules = self.spec().node_affinity_by_setting_path().flat_map(|(_, rules)| rules);
+        let named = rules.filter(|it| is_zone(&it.key) && it.operator == Operator::In).flat_map(|it| &it.values);
+        self.node_selector.keys().any(|key| is_zone(key)) || SortedSet::from_iter(named).len() == 1
+    }
+
+    pub fn can_use_several_zones(self) -> bool {
+        let zones: SortedSet<&ZoneId> = self.eligible_node_groups().flat_map(|group| &group.zones).collect();
+        zones.len() > 1 && !self.names_one_zone()
     }
 
     /// Returns whether Karpenter launches nodes for the pods.

@@ -41,8 +41,6 @@ pub(super) struct ChangeImpact {
     gap_increase: f64,
     /// The decrease in the number of services that go down.
     outages_avoided: f64,
-    /// Whether the change brings a service within its limit, and takes none over its limit.
-    brings_service_within_limit: bool,
     /// Whether the change removes the cause that it targets. The objectives may not improve yet, if another cause
     /// remains.
     removes_cause: bool,
@@ -74,7 +72,7 @@ impl ChangeImpact {
     }
 
     pub fn is_improvement(&self) -> bool {
-        self.brings_service_within_limit || self.is_effective() && !self.is_harmful()
+        self.is_effective() && !self.is_harmful()
     }
 
     /// Returns whether the change unblocks a stalled update without taking a service down. Harm to other objectives is
@@ -97,7 +95,7 @@ impl Search<'_> {
             self.effects_by_kind.get(&change.remedy).map_or(0.0, |it| it.added_monthly_cost_usd);
         self.record_alternative(
             change,
-            ChangeImpact { brings_service_within_limit: true, added_monthly_cost_usd, ..ChangeImpact::default() },
+            ChangeImpact { removes_cause: true, added_monthly_cost_usd, ..ChangeImpact::default() },
         );
     }
 
@@ -130,7 +128,6 @@ impl Search<'_> {
         let mut impact = ChangeImpact {
             fixes_all_objectives: true,
             outages_avoided: before.outages_per_run - after.outages_per_run,
-            brings_service_within_limit: after.brings_service_within_limit(before),
             removes_cause: loss_after < REMOVED_CAUSE_LOSS_FRACTION * loss_before,
             completes_stalled_update: before.has_stalled_update() && !after.has_stalled_update(),
             added_monthly_cost_usd: after.monthly_cost_usd() - before.monthly_cost_usd(),
@@ -158,9 +155,8 @@ impl Search<'_> {
 /// effective as the most effective one, the cheapest is chosen.
 pub(super) fn best_step_index(steps: &[CandidateStep]) -> Option<usize> {
     let mut chosen: Vec<usize> = (0..steps.len()).filter(|at| steps[*at].impact.is_improvement()).collect();
-    let criteria: [fn(&ChangeImpact) -> f64; 4] = [
+    let criteria: [fn(&ChangeImpact) -> f64; 3] = [
         |impact| f64::from(impact.fixes_all_objectives),
-        |impact| f64::from(impact.brings_service_within_limit),
         |impact| if impact.improves_objectives() { impact.gap_reduction } else { 0.0 },
         |impact| impact.outages_avoided.max(0.0),
     ];

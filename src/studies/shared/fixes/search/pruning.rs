@@ -3,9 +3,7 @@
 use super::Search;
 use crate::studies::shared::fixes::goals::{MIN_GAP_REDUCTION, MIN_IMPROVEMENT};
 use crate::studies::shared::fixes::modified_cluster::{ClusterRunResults, ModifiedCluster};
-use crate::studies::shared::fixes::paired::Comparison;
 use crate::studies::shared::remedies::Proposal;
-use sim_eks::record::SERVICES_OVER_LIMIT;
 use sim_kernel::internal::CompactSort;
 use sim_study::StudyError;
 
@@ -52,15 +50,9 @@ impl Search<'_> {
             let relative_cost_increase = (added_cost_usd / without_change.monthly_cost_usd().max(1.0)).max(0.0);
             let is_required_by_objective =
                 self.is_needed_for_objectives(&change, with_change, without_change, relative_cost_increase);
-            let prevents_outages = !without_change.services_down.is_subset(&with_change.services_down)
-                && without_change.outages_per_run - with_change.outages_per_run
-                    > relative_cost_increase * without_change.outages_per_run;
-            if is_required_by_objective || prevents_outages {
+            if is_required_by_objective {
                 let before = earlier.and_then(|_| self.effects_by_kind.get(&remedy).copied()).unwrap_or_default();
-                let (added_cost_usd, is_required_by_objective) = (
-                    added_cost_usd + before.added_monthly_cost_usd,
-                    is_required_by_objective || before.is_required_by_objective,
-                );
+                let added_cost_usd = added_cost_usd + before.added_monthly_cost_usd;
                 self.effects_by_kind.insert(
                     remedy,
                     MarginalEffect { added_monthly_cost_usd: added_cost_usd, is_required_by_objective },
@@ -80,11 +72,7 @@ impl Search<'_> {
         relative_cost_increase: f64,
     ) -> bool {
         let sets = change.sets();
-        self.goals.iter().filter(|goal| goal.is_affected_by(&sets) && !goal.showed_no_improvement).any(|goal| {
-            if goal.objective.measure == SERVICES_OVER_LIMIT && with_change.brings_service_within_limit(without_change)
-            {
-                return true;
-            }
+        self.goals.iter().filter(|goal| goal.is_affected_by(&sets)).any(|goal| {
             let rise = without_change.gap_to_goal(goal, SAFE_ERROR_BUDGET_FRACTION)
                 - with_change.gap_to_goal(goal, SAFE_ERROR_BUDGET_FRACTION);
             match with_change.gap_to_goal(goal, 1.0) == 0.0 {
@@ -99,34 +87,7 @@ impl Search<'_> {
         })
     }
 
-    /// Drops the changes whose benefit is not confirmed with all replications. Returns whether any were dropped.
-    ///
-    /// If the cluster misses an objective by about the same amount with and without the changes, on the same seed, the
-    /// search's few runs were misleading. The changes that were kept only for that objective are then dropped.
-    pub(crate) fn drop_unconfirmed_changes(&mut self, comparison: &Comparison<'_>) -> Result<bool, StudyError> {
-        let sets = self.current_version.sets();
-        let mut is_any_unimproved = false;
-        for goal in self.goals.iter_mut().filter(|goal| goal.is_affected_by(&sets)) {
-            let [gap_before, gap_after] = comparison.gaps(goal);
-            let helps_a_service =
-                goal.objective.measure == SERVICES_OVER_LIMIT && !comparison.brought_within_limit().is_empty();
-            goal.showed_no_improvement =
-                gap_before > MIN_GAP_REDUCTION && gap_before - gap_after < MIN_GAP_REDUCTION && !helps_a_service;
-            is_any_unimproved |= goal.showed_no_improvement;
-        }
-        if is_any_unimproved {
-            let is_required_by_objective =
-                |it: &Proposal| self.effects_by_kind.get(&it.remedy).is_none_or(|it| it.is_required_by_objective);
-            let others: Vec<Proposal> =
-                self.current_version.changes.iter().filter(|it| !is_required_by_objective(it)).cloned().collect();
-            self.prune(&others)?;
-            self.record_overall_effect()?;
-        }
-        Ok(self.current_version.sets() != sets)
-    }
-
-    /// Runs the cluster with and without all changes, and records the added cost and the services that go down in each
-    /// case. An objective that is still clearly missed is marked as unattainable, so later searches skip it.
+    /// Runs the cluster with and without all changes, and records the added cost and the services that go down.
     pub(super) fn record_overall_effect(&mut self) -> Result<(), StudyError> {
         let original = ModifiedCluster { changes: Vec::new(), model: self.original_model.clone() };
         let Some(after) = self.run_version(&self.current_version.clone())? else { return Ok(()) };
@@ -139,9 +100,6 @@ impl Search<'_> {
         }
         self.services_down_before.extend(before.services_down.iter().cloned());
         self.services_down_after.clone_from(&after.services_down);
-        for goal in self.goals.iter_mut().filter(|goal| goal.needs_improvement) {
-            goal.is_unattainable = after.gap_to_goal(goal, 1.0) > MIN_GAP_REDUCTION;
-        }
         Ok(())
     }
 }

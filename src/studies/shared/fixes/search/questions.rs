@@ -1,57 +1,87 @@
-//! The second search, for the changes that would help but that only the cluster's owner can tell are safe. It starts
-//! from the cluster with the safe changes, so that no question stands in for a safe fix.
+//! The changes that only the cluster's owner can decide on, and the patches of all changes.
 
-use super::{FullRunResults, MarginalEffect, Search};
-use crate::studies::shared::remedies::{Proposal, format_names};
+use super::{FullRunResults, Search};
+use crate::studies::shared::fixes::derivation::{DerivedFix, merged};
+use crate::studies::shared::fixes::modified_cluster::{ModifiedCluster, with_proposal_merged};
+use crate::studies::shared::fixes::patch::{WeaknessPatch, questions};
+use crate::studies::shared::remedies::Proposal;
+use crate::studies::shared::root_cause::WeaknessId;
 use reports::Question;
-use reports::internal::causes::RemedyId;
-use sim_kernel::internal::SortedMap;
+use reports::diagnosis::Subject;
 use sim_study::StudyError;
 
 impl Search<'_> {
-    /// Searches for questions about the problems that `evidence` shows. It must come from runs of the current version
-    /// with `seed`. The search may use up to `budget` runs.
+    /// Returns the questions: those of the weaknesses, and then those that help the other objectives on top of them.
+    /// `evidence` must come from runs of the current version with `seed`. The search may use up to `budget` runs.
     pub(crate) fn find_questions(
-        &self,
+        &mut self,
         evidence: &FullRunResults<'_>,
         seed: u64,
         budget: u32,
     ) -> Result<Vec<Question>, StudyError> {
-        let safe_sets = self.current_version.sets();
-        let load = |sets: &[String]| (self.load_model)(&[&safe_sets, sets].concat());
-        let mut search = Search::new(&self.current_version.model, &load, self.runner, budget);
-        search.asks_questions = true;
-        search.original_collection = self.original_collection.filter(|_| safe_sets.is_empty());
-        search.find_fixes(evidence, seed)?;
+        let mut all = questions(&self.derived, |weakness| self.prices.of_fix(weakness));
+        let Some(start) = self.with_conditional_fixes() else { return Ok(all) };
+        let (load_model, earlier) = (self.load_model, start.sets());
+        let load = |sets: &[String]| load_model(&[&earlier, sets].concat());
+        let mut search = Search::new(&start.model, &load, self.runner, budget);
+        (search.asks_questions, search.seed, search.derived) = (true, seed, self.derived.clone());
+        search.original_collection = self.original_collection.filter(|_| earlier.is_empty());
+        search.find_fixes(evidence)?;
         // A safe change helps only with the questions, and so becomes part of each.
         let changes = &search.current_version.changes;
-        let parts = |asked: &Proposal| {
-            Vec::from_iter(changes.iter().filter(|it| std::ptr::eq(*it, asked) || !it.is_question()))
-        };
-        Ok(changes
-            .iter()
-            .filter(|it| it.is_question())
-            .map(|asked| to_question(&parts(asked), &search.effects_by_kind))
-            .collect())
+        for asked in changes.iter().filter(|it| it.is_question()) {
+            let parts = changes.iter().filter(|it| std::ptr::eq(*it, asked) || !it.is_question());
+            let (fix, usd) = search.as_fix(asked, parts.cloned().collect());
+            all.extend(questions([&fix], |_| usd));
+            patch_for_objectives(&fix, usd).add_to(&mut self.patches);
+        }
+        Ok(all)
+    }
+
+    /// Returns the current version as it is if the owner agrees to the fixes of all weaknesses.
+    pub(super) fn with_conditional_fixes(&self) -> Option<ModifiedCluster> {
+        let agreed = merged(self.derived.iter().filter(|fix| fix.has_condition() && fix.objection.is_none()));
+        self.load_version(
+            agreed.iter().fold(self.current_version.changes.clone(), |all, it| with_proposal_merged(&all, it)),
+        )
+    }
+
+    /// Adds a patch for each current change that the fixes of the weaknesses do not cover.
+    pub(super) fn add_patches_for_objectives(&mut self, derived: &[Proposal]) {
+        for change in &self.current_version.changes {
+            if derived.iter().all(|it| it.sets() != change.sets()) {
+                let (fix, usd) = self.as_fix(change, vec![change.clone()]);
+                patch_for_objectives(&fix, usd).add_to(&mut self.patches);
+            }
+        }
+    }
+
+    /// Turns the current changes into questions, for a harm that the runs do not attribute to one of them.
+    pub(crate) fn object_to_all(&mut self, objection: &str) {
+        let changes = std::mem::take(&mut self.current_version.changes);
+        self.derived.retain(|fix| !fix.is_recommended());
+        for change in changes {
+            let (fix, usd) = self.as_fix(&change, vec![change.clone()]);
+            self.prices.by_weakness.insert(fix.weakness.clone(), usd);
+            self.derived.push(DerivedFix { objection: Some(objection.to_owned()), ..fix });
+        }
+        for patch in self.patches.iter_mut().filter(|patch| patch.is_recommended) {
+            (patch.is_recommended, patch.objection) = (false, Some(objection.to_owned()));
+        }
+        (self.current_version.model, self.added_monthly_cost_usd) = (self.original_model.clone(), 0.0);
+    }
+
+    /// Returns `changes` as the fix of the cause that `main` addresses, with their price.
+    fn as_fix(&self, main: &Proposal, changes: Vec<Proposal>) -> (DerivedFix, f64) {
+        let object = if let [only] = &main.edited_objects()[..] { only.subject.clone() } else { None };
+        let weakness = WeaknessId { kind: main.cause, object: object.unwrap_or(Subject::Cluster) };
+        let effects = changes.iter().filter_map(|change| self.effects_by_kind.get(&change.remedy));
+        let usd = effects.fold(0.0, |sum, effect| sum + effect.added_monthly_cost_usd);
+        (DerivedFix { weakness, changes, objection: None }, usd)
     }
 }
 
-/// Combines changes that help together into one question.
-pub(crate) fn to_question(parts: &[&Proposal], effects_by_kind: &SortedMap<RemedyId, MarginalEffect>) -> Question {
-    let asked = || parts.iter().filter(|it| it.is_question());
-    let mut question = Question::default();
-    question.name = Vec::from_iter(parts.iter().map(|it| it.description())).join(", and ");
-    question.sets = parts.iter().flat_map(|it| it.sets()).collect();
-    question.objects = asked().flat_map(|it| it.object_names()).collect();
-    question.check_first = asked().flat_map(|it| it.cautions(|names| names.join(", "))).collect();
-    question.condition = Vec::from_iter(asked().flat_map(|it| it.cautions(format_names))).join(", and ");
-    let change = Vec::from_iter(parts.iter().map(|it| it.short_description())).join(", and ");
-    let is_all = |names: &[String]| names.len() > 1 && names.len() == question.objects.len();
-    let conditions =
-        asked().flat_map(|it| it.cautions(|names| if is_all(names) { "each".to_owned() } else { format_names(names) }));
-    question.summary = format!("{change}, but {}", Vec::from_iter(conditions).join(", and "));
-    question.drawback = Vec::from_iter(asked().map(|it| it.kind().drawback)).join(". ");
-    let effects = parts.iter().filter_map(|part| effects_by_kind.get(&part.remedy));
-    question.usd_a_month = effects.fold(0.0, |sum, effect| sum + effect.added_monthly_cost_usd);
-    question
+fn patch_for_objectives(fix: &DerivedFix, usd_a_month: f64) -> WeaknessPatch {
+    let problem = fix.weakness.kind.info().meaning.trim_end_matches('.').replace('`', "");
+    WeaknessPatch::new(fix, problem, "it brings a missed objective closer to its target".to_owned(), usd_a_month)
 }

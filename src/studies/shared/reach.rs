@@ -3,10 +3,8 @@
 //! An edit of applications reaches the edited services and those that need them. It reaches the others if capacity
 //! becomes scarce. Their pods always stay in the model, because they decide which nodes exist and where a pod fits.
 
-use super::presence::running_services;
 use super::scarcity::{Pressure, pressure};
 use crate::studies::shared::cluster_incidents::{Event, Incident, Scope};
-use scenarios::Comparison;
 use scenarios::internal::{EditEffect, EditedObject, replica_floors};
 use sim_eks::Model;
 use sim_eks::internal::RequestPaths;
@@ -14,7 +12,7 @@ use sim_eks::spec::{ServiceGraph, Spec};
 use sim_kernel::internal::SortedSet;
 
 #[derive(Clone, Default)]
-pub(super) struct Reach {
+pub(crate) struct Reach {
     /// The edited workloads, including those of an edited budget, claim or route.
     pub workloads: SortedSet<String>,
     pub edited_services: SortedSet<String>,
@@ -23,31 +21,28 @@ pub(super) struct Reach {
     /// Whether the change edits more than applications, such as nodes, the network, an add-on or a proxy.
     pub is_cluster_wide: bool,
     pressure: Pressure,
-    /// Whether the user asks for every incident on every service.
+    /// Whether every incident is to run on every service.
     pub is_exhaustive: bool,
     effects: SortedSet<EditEffect>,
     /// Whether one of `services` runs both before and after the change.
-    has_lasting_service: bool,
+    pub has_lasting_service: bool,
 }
 
 impl Reach {
     /// `components` are the add-ons, proxies, webhooks and autoscalers of either side.
     pub fn of(
-        comparison: &Comparison,
+        edits: Vec<(EditedObject, EditEffect)>,
         models: [&Model; 2],
         graphs: &[ServiceGraph; 2],
         components: &[&String],
     ) -> Reach {
-        let (objects, effects): (Vec<EditedObject>, Vec<EditEffect>) = comparison.edited_parts().into_iter().unzip();
-        let mut reach = Reach { effects: effects.into_iter().collect(), ..Reach::default() };
+        let (objects, effects): (Vec<EditedObject>, Vec<EditEffect>) = edits.into_iter().unzip();
+        let mut reach = Reach { effects: effects.into_iter().collect(), has_lasting_service: true, ..Reach::default() };
         for (model, graph) in models.into_iter().zip(graphs) {
             for workload in (0..model.deployments.len()).filter(|index| is_edited(model, *index, &objects)) {
                 reach.add_workload(workload, model, graph);
             }
         }
-        let [before, after] = models.map(running_services);
-        reach.has_lasting_service = reach.services.iter().any(|it| before.contains(it) && after.contains(it))
-            || !super::renames::former_names(models).is_empty();
         reach.is_cluster_wide =
             objects.contains(&EditedObject::Cluster) || components.iter().any(|name| reach.workloads.contains(*name));
         reach.pressure = pressure(models);
@@ -165,7 +160,7 @@ fn is_edited(model: &Model, index: usize, objects: &[EditedObject]) -> bool {
 }
 
 /// Stops the synthetic requests to all other services.
-pub(super) fn keep_requests_to(services: &SortedSet<String>, model: &mut Model) {
+pub(crate) fn keep_requests_to(services: &SortedSet<String>, model: &mut Model) {
     let Some(with_requests) = model.with_synthetic_traffic() else { return };
     let graph = ServiceGraph::of(model);
     let paths = RequestPaths::of(&with_requests, &graph);

@@ -4,22 +4,22 @@
 //! whatever took longest in that run. A name must instead follow from the configuration, because teams accept
 //! weaknesses by name. The diagnosed name still accepts the finding.
 
-use super::schedule::Case;
-use super::survey::Cluster;
-use crate::studies::shared::cluster_incidents::{Event, Scope};
+use super::remedies::{can_lose_nodes, has_node_drains};
+use crate::studies::shared::cluster_incidents::{Event, Incident, Scope};
 use crate::studies::shared::impact::{Impact, source_of};
 use crate::studies::shared::root_cause::{RootCause, WeaknessId};
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
 use reports::internal::causes::{Role, Trait};
+use sim_eks::Model;
 use sim_eks::internal::workloads_with_full_name;
 use sim_eks::objects::ZONE_LABEL;
 use sim_eks::plan::{NodeGroup, ZoneId};
-use sim_eks::spec::Spec;
+use sim_eks::spec::{ServiceGraph, Spec};
 use sim_kernel::internal::SortedMap;
 
 /// Chooses the cause of a finding from those of its runs: the most frequent one that is more than a symptom.
-pub(super) fn usual_cause<'i>(causes: impl Iterator<Item = &'i WeaknessId>) -> Option<&'i WeaknessId> {
+pub(crate) fn usual_cause<'i>(causes: impl Iterator<Item = &'i WeaknessId>) -> Option<&'i WeaknessId> {
     let mut counts: SortedMap<&WeaknessId, usize> = SortedMap::new();
     causes.for_each(|cause| *counts.entry(cause).or_default() += 1);
     let explains = |cause: &WeaknessId| matches!(cause.kind.info().role, Role::Root | Role::SharedRoot | Role::Margin);
@@ -42,36 +42,72 @@ struct Configuration<'c> {
     source: Option<String>,
 }
 
-/// Renames the cause of an impact in a run of `case`, whose fault is in `zone`.
-pub(super) fn name_by_configuration(impact: &mut Impact, case: &Case, zone: Option<ZoneId>, cluster: &Cluster) {
-    if let Some(backend) = case.first.target.as_ref().filter(|_| case.first.event == Event::WebhookNodeFailure) {
-        return blame_webhook_backend(impact, backend, cluster);
+/// A cluster, with what follows from its configuration.
+#[derive(Clone, Copy)]
+pub(crate) struct Layout<'c> {
+    pub model: &'c Model,
+    pub graph: &'c ServiceGraph,
+    /// For each workload, the node groups and NodePools that can run its pods.
+    pub fitting_groups: &'c [Vec<usize>],
+}
+
+impl Layout<'_> {
+    /// Returns the workloads of a service, as indices in `model.deployments`. A dependency has none.
+    pub fn workloads_of(self, service: &str) -> Vec<usize> {
+        let members = self.graph.find(service).map_or(&[][..], |index| &self.graph.services()[index].members);
+        members.iter().copied().filter(|member| *member < self.model.deployments.len()).collect()
     }
-    let (model, workloads) = (&*cluster.model, cluster.workloads_of(&impact.root));
+}
+
+/// What a run does to the pods.
+#[derive(Clone, Copy)]
+pub(crate) struct Disruption {
+    scope: Scope,
+    zone: Option<ZoneId>,
+    evicts_pods: bool,
+    is_in_quiet_hour: bool,
+}
+
+impl Disruption {
+    pub fn of_incident(
+        &Incident { scope, event, is_in_quiet_hour, .. }: &Incident,
+        zone: Option<ZoneId>,
+    ) -> Disruption {
+        let evicts_pods = matches!(scope, Scope::Zone | Scope::Spot | Scope::Drain(_)) || event == Event::Consolidation;
+        Disruption { scope, zone, evicts_pods, is_in_quiet_hour }
+    }
+
+    pub fn of_scenario(model: &Model) -> Disruption {
+        let zone = model.struck_zone();
+        let scope = match (can_lose_nodes(model), zone) {
+            (true, Some(_)) => Scope::Zone,
+            (true, None) => Scope::Node,
+            (false, _) => Scope::Cluster,
+        };
+        Disruption { scope, zone, evicts_pods: scope == Scope::Zone || has_node_drains(model), is_in_quiet_hour: false }
+    }
+}
+
+/// Renames the cause of an impact in one run.
+pub(crate) fn name_by_configuration(impact: &mut Impact, disruption: Disruption, cluster: Layout<'_>) {
+    let Disruption { scope, zone, evicts_pods, is_in_quiet_hour } = disruption;
+    let (model, workloads) = (cluster.model, cluster.workloads_of(&impact.root));
     if impact.harm != Harm::Outage || workloads.is_empty() {
         return;
     }
-    let floors = SortedMap::from_iter(if case.first.is_in_quiet_hour {
-        scenarios::internal::replica_floors(model)
-    } else {
-        Vec::new()
-    });
+    let floors =
+        SortedMap::from_iter(if is_in_quiet_hour { scenarios::internal::replica_floors(model) } else { Vec::new() });
     let configuration = Configuration {
-        confining_group: match (case.first.scope, Confinement::of(&impact.root, cluster)) {
+        confining_group: match (scope, Confinement::of(&impact.root, cluster)) {
             (Scope::Zone, Some(Confinement { group, zone: Some(only) })) if zone == Some(only) => {
                 Some((&group.name, Some(&model.cluster.zones[only.index()].name)))
             }
             (Scope::Zone | Scope::Node, Some(Confinement { group, zone: None })) => Some((&group.name, None)),
             _ => None,
         },
-        lost_group: if let Scope::NodeGroup(it) = case.first.scope {
-            Some(&model.cluster.node_groups[it].name)
-        } else {
-            None
-        },
+        lost_group: if let Scope::NodeGroup(it) = scope { Some(&model.cluster.node_groups[it].name) } else { None },
         loses_only_nat_gateway: matches!(&model.cluster.network.nat_gateways[..], [only] if Some(only.zone) == zone),
-        evicts_pods: matches!(case.first.scope, Scope::Zone | Scope::Spot | Scope::Drain(_))
-            || case.first.event == Event::Consolidation,
+        evicts_pods,
         replicas: workloads.iter().map(|it| floors.get(it).unwrap_or(&model.deployments[*it].replicas)).sum(),
         has_budget: workloads.iter().any(|it| Spec::of(model).disruption_budgets_of(*it).next().is_some()),
         shares_volume: !Spec::of(model).workload(workloads[0]).shared_volume_claims().is_empty(),
@@ -81,7 +117,7 @@ pub(super) fn name_by_configuration(impact: &mut Impact, case: &Case, zone: Opti
     if let Some(cause) = configured_cause(impact, configuration) {
         impact.diagnosed_cause = Some(std::mem::replace(&mut impact.cause, cause).id);
     }
-    if case.first.is_in_quiet_hour && impact.cause.id.kind == Cause::SingleReplica && impact.is_caused_by_root() {
+    if is_in_quiet_hour && impact.cause.id.kind == Cause::SingleReplica && impact.is_caused_by_root() {
         impact.cause.text = format!("the HPA of {} can scale it in to a single replica", impact.root);
     }
 }
@@ -126,12 +162,12 @@ fn configured_cause(Impact { cause, root, lacks_image, .. }: &Impact, it: Config
 
 /// Makes the service of the workload `backend` the root of a release that its webhook rejects. A team that accepts the
 /// single replica of that service accepts this too.
-fn blame_webhook_backend(impact: &mut Impact, backend: &str, cluster: &Cluster) {
-    let workload = workloads_with_full_name(&cluster.model, backend).next();
+pub(crate) fn blame_webhook_backend(impact: &mut Impact, backend: &str, cluster: Layout<'_>) {
+    let workload = workloads_with_full_name(cluster.model, backend).next();
     let Some(service) = workload.and_then(|workload| cluster.graph.services_of(workload).first()) else { return };
     impact.root.clone_from(&cluster.graph.services()[*service].name);
-    impact.cause.source = source_of(&cluster.model, &impact.root, workload);
-    if cluster.replicas_of(&impact.root) == 1 {
+    impact.cause.source = source_of(cluster.model, &impact.root, workload);
+    if cluster.workloads_of(&impact.root).iter().map(|it| cluster.model.deployments[*it].replicas).sum::<u32>() == 1 {
         impact
             .other_causes
             .push(WeaknessId { kind: Cause::SingleReplica, object: Subject::Workload(impact.root.clone()) });
@@ -139,7 +175,7 @@ fn blame_webhook_backend(impact: &mut Impact, backend: &str, cluster: &Cluster) 
 }
 
 /// Returns the zone of a service's volumes, if the model has several of them and all are known to be in one zone.
-fn only_zone_of_volumes<'c>(workloads: &[usize], cluster: &'c Cluster) -> Option<&'c String> {
+fn only_zone_of_volumes<'c>(workloads: &[usize], cluster: Layout<'c>) -> Option<&'c String> {
     let names: Vec<String> = workloads.iter().map(|index| cluster.model.workload_full_name(*index)).collect();
     let claims = cluster.model.objects.volume_claims.iter();
     let mut own = claims.filter(|claim| claim.stateful_pod.as_ref().is_some_and(|(set, _)| names.contains(set)));
@@ -148,7 +184,7 @@ fn only_zone_of_volumes<'c>(workloads: &[usize], cluster: &'c Cluster) -> Option
 }
 
 /// The node groups of a service, if they keep all its pods in one zone.
-pub(super) struct Confinement<'c> {
+struct Confinement<'c> {
     /// The first of those groups by name.
     group: &'c NodeGroup,
     /// The only zone of the groups; `None` if there is a single node, which may be in any zone.
@@ -157,8 +193,8 @@ pub(super) struct Confinement<'c> {
 
 impl<'c> Confinement<'c> {
     /// Returns `None` if the service can use several zones, or if its own node selector or affinity chooses the zone.
-    pub fn of(service: &str, cluster: &'c Cluster) -> Option<Confinement<'c>> {
-        let (model, workloads) = (&*cluster.model, cluster.workloads_of(service));
+    pub fn of(service: &str, cluster: Layout<'c>) -> Option<Confinement<'c>> {
+        let (model, workloads) = (cluster.model, cluster.workloads_of(service));
         let spec = Spec::of(model);
         let chooses_zone = |index: &usize| {
             let mut rules = spec.workload(*index).node_affinity_by_setting_path().flat_map(|(_, rules)| rules);
@@ -183,11 +219,11 @@ impl<'c> Confinement<'c> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::findings::Finding;
     use super::*;
 
     fn outage(kind: Cause) -> Impact {
-        Finding::own_example(kind, "shop/web", 600.0).impact
+        let cause = RootCause::new(kind, Subject::Workload("shop/web".to_owned()), "");
+        Impact::without_downtime("shop/web".to_owned(), Harm::Outage, cause)
     }
 
     fn name(diagnosed: Cause, configuration: Configuration<'_>) -> String {

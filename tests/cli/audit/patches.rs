@@ -1,0 +1,161 @@
+//! Tests that each weakness has one patch, which stands alone, and that the confirmation reports instead of discarding.
+
+use super::edits::{CLUSTER, INGRESS, NODES, SERVICE, WEB, audit_of, offered};
+use super::{audit, weakness};
+use crate::support::TestDir;
+use serde_json::Value;
+
+const DATABASE: &str = "---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db}
+spec: {replicas: 1, template: {spec: {containers: [{name: db, image: 'postgres:16'}]}}}
+";
+const OPTIONS: &str = "-f all.yaml --replications 1 --out out";
+
+fn patch<'r>(result: &'r Value, name: &str) -> &'r Value {
+    let mut all = result["patches"].as_array().expect("a list").iter();
+    all.find(|it| it["weaknesses"][0] == name).unwrap_or_else(|| panic!("no {name} in {:#}", result["patches"]))
+}
+
+fn with_one_nat_gateway() -> TestDir {
+    let (dir, cluster) = (
+        TestDir::new(),
+        CLUSTER.replace("HighlyAvailable", "Single").replace("privateAccess: true", "privateAccess: false"),
+    );
+    dir.write("all.yaml", &[&cluster, NODES, WEB, SERVICE, INGRESS, DATABASE].concat());
+    dir
+}
+
+#[test]
+fn weakness_gets_only_the_remedy_of_its_cause_from_every_command_and_seed() {
+    let dir = with_one_nat_gateway();
+    let mut edits = Vec::new();
+    for command in ["audit", "audit --seed 2", "advise zone-outage"] {
+        let (_, out, err) = dir.run(&format!("{command} -f all.yaml --replications 3 --format json"));
+        let result: Value = serde_json::from_str(&out).expect(&err);
+        assert_eq!(patch(&result, "single-nat-gateway")["set"], serde_json::json!(["network.nat=HighlyAvailable"]));
+        assert_eq!(offered(&result, "db.toleration"), [false; 2], "{command}");
+        edits.push(patch(&result, "single-replica:default/web")["set"].to_string());
+    }
+    assert!(edits.iter().all(|edit| *edit == edits[0]), "{edits:#?}");
+    let (_, out, _) = dir.run("run zone-outage -f all.yaml --replications 6 --sensitivity off --format json");
+    let record: Value = serde_json::from_str(&out).expect("JSON");
+    assert!(record.to_string().contains(&edits[0]));
+    assert!(out.contains("network.nat=HighlyAvailable"));
+}
+
+#[test]
+fn problem_is_on_the_screen_only_with_its_remedy() {
+    let (_, screen, _) = with_one_nat_gateway().run(&format!("audit {OPTIONS} --brief"));
+    let problems: Vec<&str> = screen.split("\n\n").filter(|block| block.starts_with(char::is_numeric)).collect();
+    assert!(!problems.is_empty(), "{screen}");
+    for problem in problems {
+        assert!(
+            problem.contains(if problem.contains("NAT") { "Fix   Add a NAT" } else { "Fix   Run 2 replicas" }),
+            "{screen}"
+        );
+    }
+}
+
+#[test]
+fn unknown_software_is_doubled_only_if_its_owner_chooses_that() {
+    let (dir, result) = audit_of(&[NODES, WEB, SERVICE, INGRESS]);
+    assert_eq!(offered(&result, "replicas=2"), [false, true]);
+    audit(&dir, &format!("{OPTIONS} --patch fix"));
+    assert!(!dir.read("fix/manifests.diff").contains("replicas: 2"));
+    let own = dir.read("fix/patches/single-replica-default-web/README.md");
+    for text in
+        ["# Run 2 replicas of web", "**Effect", "**Price:** at no extra cost", "**Drawback", "web can run twice"]
+    {
+        assert!(own.contains(text), "no {text} in {own}");
+    }
+    for name in ["single-replica", "single-replica:default/web"] {
+        audit(&dir, &format!("{OPTIONS} --patch fix --only {name}"));
+        let diff = dir.read("fix/manifests.diff");
+        assert_eq!(["replicas: 2", "pod-template-hash", "preStop"].map(|it| diff.contains(it)), [true, true, false]);
+    }
+    let (code, _, err) = dir.run(&format!("audit {OPTIONS} --patch fix --only web"));
+    assert_eq!(code, 2);
+    assert!(err.contains("--only web: no patch has this name. Expected one of single-replica:default/web"), "{err}");
+}
+
+#[test]
+fn edit_that_brings_harm_becomes_a_question_and_the_others_stay() {
+    // The quota has room for a rollout of one replica, but not of two.
+    let quota = "---\n{apiVersion: v1, kind: ResourceQuota, metadata: {name: pods}, spec: {hard: {pods: 2}}}\n";
+    // A rollout that is blocked already must not hide that of another workload.
+    let blocked = WEB.replace("web", "batch").replace("{name: batch}", "{name: batch, namespace: other}")
+        + &quota.replace("{name: pods}", "{name: pods, namespace: other}").replace("pods: 2", "pods: 1");
+    let dir = TestDir::new();
+    dir.write("all.yaml", &[CLUSTER, NODES, WEB, SERVICE, INGRESS, quota, &blocked].concat());
+    let (_, result) = audit(&dir, &format!("{OPTIONS} --set deployments.web.more_replicas=safe"));
+    assert_eq!([offered(&result, "replicas=2"), offered(&result, "pre_stop")], [[false, true], [true, false]]);
+    let objection = patch(&result, "single-replica:default/web")["objection"].to_string();
+    assert!(objection.contains("in a rollout") && objection.contains("uota"), "{objection}");
+}
+
+#[test]
+fn spread_that_counts_old_pods_is_named_and_its_patch_makes_it_last() {
+    let spread =
+        "      topologySpreadConstraints:\n      - maxSkew: 1\n        topologyKey: topology.kubernetes.io/zone
+        whenUnsatisfiable: DoNotSchedule\n        labelSelector: {matchLabels: {app: web}}\n";
+    let web = WEB.replace("replicas: 1", "replicas: 2");
+    let (dir, result) = audit_of(&[NODES, &web, spread, SERVICE, INGRESS]);
+    assert_eq!(weakness(&result, "spread-decay:default/web")["decides"], false);
+    audit(&dir, &format!("{OPTIONS} --patch fix --only spread-decay"));
+    let diff = dir.read("fix/manifests.diff");
+    assert_eq!(diff.lines().filter(|line| line.starts_with("+ ") || line.starts_with("- ")).count(), 2, "{diff}");
+    let (_, lasting) =
+        audit_of(&[NODES, &web, spread, "        matchLabelKeys: [pod-template-hash]\n", SERVICE, INGRESS]);
+    assert!(!lasting["audit"]["weaknesses"].to_string().contains("spread-decay"));
+}
+
+#[test]
+fn check_after_a_patch_assumes_its_manual_steps() {
+    let (dir, _) = audit_of(&[NODES, WEB, SERVICE, INGRESS]);
+    let (_, screen, _) = dir.run(&format!("audit {OPTIONS} --patch fix --brief"));
+    let next = screen.split("\nNext").nth(1).expect("a next step");
+    assert!(
+        next.contains("Do the manual steps") && next.contains("--set load_balancers.web.readiness_gate=true"),
+        "{next}"
+    );
+}
+
+#[test]
+fn group_that_cannot_scale_from_zero_gets_the_missing_tag() {
+    let groups =
+        NODES.replace("}]", "}, {name: big, desiredCapacity: 0, minSize: 0, maxSize: 3, labels: {pool: big}}]");
+    let web = WEB.replace("100m", "100m, ephemeral-storage: 1Gi") + "      nodeSelector: {pool: big}\n";
+    let dir = TestDir::new();
+    dir.write("all.yaml", &[CLUSTER, &groups, &web, crate::remedy_data::AUTOSCALER].concat());
+    for command in ["audit", "advise steady-state"] {
+        let (_, out, err) = dir.run(&format!("{command} {OPTIONS} --format json"));
+        let result: Value = serde_json::from_str(&out).expect(&err);
+        assert_eq!(
+            [offered(&result, "resources/ephemeral-storage"), offered(&result, "desired")],
+            [[true, false], [false; 2]],
+            "{}",
+            result["answer"]
+        );
+    }
+}
+
+#[test]
+fn miss_without_a_fix_gets_no_looser_target() {
+    let dir = TestDir::new();
+    dir.write("all.yaml", &[CLUSTER, NODES].concat());
+    let (_, screen, _) = dir.run(&format!("advise private-endpoint-switch {OPTIONS} --brief"));
+    assert!(screen.starts_with("MISSED") && !screen.contains("objectives."), "{screen}");
+}
+
+#[test]
+fn no_other_edit_stands_in_for_a_fix_that_awaits_its_owner() {
+    let pinned =
+        WEB.replace("replicas: 1", "replicas: 2") + "      nodeSelector: {topology.kubernetes.io/zone: eu-west-1a}\n";
+    let dir = TestDir::new();
+    dir.write("all.yaml", &[CLUSTER, NODES, &pinned, SERVICE, INGRESS].concat());
+    let (_, screen, _) = dir.run(&format!("advise zone-outage {OPTIONS} --brief"));
+    assert!(screen.contains("remove the zone constraint"), "{screen}");
+    assert!(!screen.contains("\nFix"), "{screen}");
+}
