@@ -86,7 +86,14 @@ impl<'a> Simulation<'a> {
                 self.replicas.insert(expect_str(subject), expect_number(argument));
                 ("changes", "deployment.scale", format!("deployment = {subject}\nreplicas = {argument}"), 60)
             }
-            "update" => ("changes", "deployment.update", format!("deployment = {subject}"), ROLLOUT_TIMEOUT_SECONDS),
+            "update" => {
+                for name in &step.as_array().expect("a step is a list")[1..] {
+                    let keys = format!("deployment = {name}");
+                    self.steps_toml += &step_table("changes", "deployment.update", self.end_seconds, &keys);
+                }
+                self.end_seconds += ROLLOUT_TIMEOUT_SECONDS;
+                return;
+            }
             "load" => ("changes", "workload.load", format!("deployment = {subject}\ncpu = \"{argument}m\""), 90),
             "drain" => {
                 let nodes = self.case.node_zone_letters(expect_str(subject)).len();
