@@ -146,3 +146,23 @@ fn downtime_without_traffic_agrees_with_that_of_20_requests_a_second() {
     assert!(disagreements * 20 <= clusters, "{disagreements} of {clusters} clusters disagree");
     assert!(window_disagreements * 20 <= clusters, "{window_disagreements} of {clusters} disagree with the windows");
 }
+
+#[test]
+fn downtime_in_a_crash_loop_agrees_with_that_of_20_requests_a_second() {
+    for balancer in [r#"type = "alb", readiness_gate = true"#, r#"type = "nlb", target_type = "instance""#] {
+        let scenario = format!(
+            r#"duration = "15m"
+warm_up = "30s"
+cluster = {{ region = "eu-west-1", zones = ["a", "b", "c"], node_groups = [{{ name = "main", desired = 3 }}] }}
+deployments = [{{ name = "web", replicas = 2 }}]
+load_balancers = [{{ name = "web", {balancer} }}]
+faults = [{{ kind = "pod.crash_loop", deployment = "web", at = "1m", duration = "4m" }}]"#
+        );
+        let [synthetic, stated] = ["", TRAFFIC].map(|traffic| {
+            let record = run_detailed(&load(&[], &format!("{scenario}\n{traffic}")), 0);
+            metric(&record, "service.web.downtime")
+        });
+        assert!(synthetic >= 240.0, "{balancer}: {synthetic}");
+        assert!((synthetic - stated).abs() <= TOLERANCE_S, "{balancer}: {synthetic} and {stated}");
+    }
+}

@@ -74,6 +74,12 @@ impl<'a> Reader<'a> {
         self.0.senders.get(flow).and_then(|sender| sender.upstream.as_ref()).map_or(0, |upstream| upstream.ejections)
     }
 
+    /// Returns only [`PodLoad::probe`], which is `None` also if the pod was never added.
+    #[doc(hidden)]
+    pub fn probe_wait(self, pod: PodId) -> Option<SimDuration> {
+        self.0.probe_wait(&self.0.servers[self.0.server_ids_by_pod.get(&pod)?.index()])
+    }
+
     /// Returns a pod's load, or `None` if the pod was never added.
     pub fn pod(self, pod: PodId) -> Option<PodLoad> {
         let (server, now) =

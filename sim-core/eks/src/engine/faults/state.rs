@@ -249,6 +249,14 @@ impl Faults {
         self.active.iter().any(ActiveFault::can_affect_pods)
     }
 
+    /// Returns whether any active fault may make a running container fail its probes. A crash loop cannot, because the
+    /// kubelet sees the container exit.
+    pub fn can_fail_probes(&self) -> bool {
+        let is_crash_loop =
+            |fault: &ActiveFault| matches!((&fault.target, &fault.effect), (Target::Pods(_), Effect::CrashLoop));
+        self.active.iter().any(|fault| fault.can_affect_pods() && !is_crash_loop(fault))
+    }
+
     /// Returns whether a fault keeps an API server or etcd member down.
     pub fn is_process_held_down(&self, process: ControlPlaneProcess) -> bool {
         matches!(process, ControlPlaneProcess::ApiServer(server) if self.terminated_api_servers.contains(&server))

@@ -19,6 +19,11 @@ impl TrafficState {
     /// Keeps the pods on nodes with Ready=Unknown registered as IP targets, as long as the pods' Service has no ready
     /// endpoint.
     pub(super) fn update_fail_open_targets(&mut self, now: SimTime, cluster: &ClusterState) {
+        if !cluster.nodes.iter().any(|node| node.ready() == Some(Ready::Unknown))
+            && !self.pods.values().any(|entry| entry.is_kept_by_fail_open)
+        {
+            return;
+        }
         let mut has_ready = vec![false; self.frontends.len()];
         self.pods.values().for_each(|entry| has_ready[entry.server_index] |= entry.endpoint == Endpoint::Ready);
         let has_no_ready_endpoint =

@@ -133,6 +133,6 @@ impl World {
         let has_balancers = !self.traffic[kind].model.traffic.load_balancers.is_empty();
         self.sample_service_pod_counts(now, kind, !has_balancers || self.is_lb_controller_working(now, kind));
         self.traffic[kind].record_target_health(now);
-        self.traffic[kind].plan_next_sync(now, self.faults.can_affect_pods());
+        self.traffic[kind].plan_next_sync(now, self.faults.can_fail_probes());
     }
 }

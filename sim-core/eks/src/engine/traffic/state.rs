@@ -13,8 +13,8 @@ use crate::engine::metrics::service_outages::SimulatedRequests;
 use crate::engine::node_autoscaling::lease_owner::LeaseOwner;
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::model::Model;
-use crate::objects::SyntheticTraffic;
-use crate::plan::traffic::Probe;
+use crate::objects::{LoadBalancerSettings, SyntheticTraffic};
+use crate::plan::traffic::{LoadBalancerKind, Probe};
 use sim_kernel::{SimDuration, SimTime, StreamId};
 use sim_traffic::{Change, Endpoint, Flow, GroupId, Process, Traffic};
 use std::collections::{BTreeMap, BTreeSet};
@@ -52,6 +52,10 @@ pub(crate) struct TrafficState {
     /// For each entry of `traffic.servers`, the entries that clients call to reach its pods. This is the inverse of
     /// `backends`.
     pub(super) frontends: Vec<Vec<usize>>,
+    /// The entries of `traffic.load_balancers` that use only some zones, by index.
+    pub balancers_with_limited_zones: Vec<(usize, LoadBalancerSettings)>,
+    /// The kind of each AWS load balancer, indexed by `BalancerId`.
+    pub(super) balancer_kinds: Vec<LoadBalancerKind>,
     /// The gateway or sidecar proxy in the pods of each entry of `traffic.servers`.
     pub(super) proxies: Vec<Option<PodProxy>>,
     /// Whether nodes with Ready=Unknown stay registered as instance targets of load balancers.
@@ -124,6 +128,8 @@ impl TrafficState {
         for (index, server) in model.traffic.servers.iter().enumerate() {
             server_by_workload[server.deployment] = Some(index);
         }
+        let balancers = model.traffic.load_balancers.iter().enumerate();
+        let limited = balancers.filter_map(|(index, it)| Some((index, model.limited_zones_of(it)?.clone())));
         TrafficState {
             kind,
             simulation,
@@ -136,6 +142,8 @@ impl TrafficState {
             server_by_workload,
             backends,
             frontends,
+            balancers_with_limited_zones: limited.collect(),
+            balancer_kinds: model.traffic.distinct_load_balancers().map(|balancer| balancer.kind).collect(),
             proxies: PodProxy::of_all_servers(&model),
             keeps_unknown_nodes_as_targets: false,
             lacks_subnet_addresses: false,
@@ -157,9 +165,9 @@ impl TrafficState {
 
     /// Sets the time of the next sync. Synthetic requests need the usual period only while faults can make probes fail,
     /// and an earlier sync only to poll a readiness gate.
-    pub(super) fn plan_next_sync(&mut self, now: SimTime, has_pod_faults: bool) {
+    pub(super) fn plan_next_sync(&mut self, now: SimTime, can_probes_fail: bool) {
         let earliest = now + self.model.parameters.server.sync_period;
-        let latest = if has_pod_faults { earliest } else { now + self.longest_sync_period() };
+        let latest = if can_probes_fail { earliest } else { now + self.longest_sync_period() };
         let polls = self.pods.values().filter_map(|entry| match entry.readiness_gate {
             ReadinessGate::NextPollAt(due) if due > now => Some(due.max(earliest)),
             _ => None,
@@ -207,6 +215,11 @@ impl TrafficState {
     /// Returns a workload's index in the plan's `traffic.servers`, or `None` if the workload receives no requests.
     pub(super) fn server_index_of(&self, workload: WorkloadId) -> Option<usize> {
         self.server_by_workload.get(workload.index()).copied().flatten()
+    }
+
+    /// Returns an empty list with capacity for the states that [`Self::report_infrastructure`] takes.
+    pub(super) fn new_infrastructure_list(&self) -> Vec<Change> {
+        Vec::with_capacity(self.reported_infrastructure.len())
     }
 
     /// Reports each of `states` to the traffic simulation if it has changed since the previous call.

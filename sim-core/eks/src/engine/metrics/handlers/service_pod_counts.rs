@@ -39,8 +39,8 @@ impl World {
             }
         };
         let mut states: Vec<ServerState> = traffic_state.backends.iter().map(state_of).collect();
-        for balancer in &traffic.load_balancers {
-            let Some(zones) = model.limited_zones_of(balancer) else { continue };
+        for (index, zones) in &traffic_state.balancers_with_limited_zones {
+            let balancer = &traffic.load_balancers[*index];
             if states[balancer.server].answering > 0 && !self.has_target_in_zones(kind, balancer, zones) {
                 for &server in traffic_state.backends[balancer.server].iter().chain([&balancer.server]) {
                     states[server].is_outside_load_balancer_zones = true;

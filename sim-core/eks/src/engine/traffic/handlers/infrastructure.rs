@@ -70,7 +70,7 @@ impl World {
     /// Reports the state of zones, network links, DNS and load balancer controllers to a traffic simulation.
     pub(super) fn report_infrastructure(&mut self, now: SimTime, kind: TrafficKind) {
         let traffic = &self.traffic[kind].model.traffic;
-        let mut states = Vec::new();
+        let mut states = self.traffic[kind].new_infrastructure_list();
         for zone in (0..self.model.cluster.zones.len() as u8).map(ZoneId) {
             states.push(Change::Zone { zone: sim_traffic::ZoneId(zone.0), dark: !self.zones.has_power(zone) });
             states.push(link_state_to_load_balancers(&self.zones, &self.vpc, zone));
@@ -87,13 +87,14 @@ impl World {
             self.is_lb_controller_working(now, kind),
         );
         let lacks_addresses = self.traffic[kind].lacks_subnet_addresses;
-        for (balancer, config) in (0..).map(BalancerId).zip(traffic.distinct_load_balancers()) {
+        let check_error_rate = self.faults.health_check_error_rate();
+        for (balancer, balancer_kind) in (0..).map(BalancerId).zip(&self.traffic[kind].balancer_kinds) {
             states.push(Change::Controller {
                 balancer,
-                works: if config.kind.is_in_tree() { in_tree } else { out_of_tree },
+                works: if balancer_kind.is_in_tree() { in_tree } else { out_of_tree },
             });
-            states.push(Change::CanGrow(balancer, !(lacks_addresses && config.kind.grows_by_nodes())));
-            states.push(Change::ChecksFail(balancer, self.faults.health_check_error_rate()));
+            states.push(Change::CanGrow(balancer, !(lacks_addresses && balancer_kind.grows_by_nodes())));
+            states.push(Change::ChecksFail(balancer, check_error_rate));
         }
         for (service, config) in (0..).map(ServiceId).zip(&traffic.servers) {
             let mut impairment = self.faults.workload_impairment(config.deployment);

@@ -44,7 +44,7 @@ impl World {
     /// Returns the delay that faults add to the kubelet's probes, for each affected pod that serves requests. A delay
     /// of `None` means that the pod does not respond.
     pub(super) fn probe_delays(&self, now: SimTime, kind: TrafficKind) -> BTreeMap<PodId, Option<SimDuration>> {
-        let affected = self.faults.can_affect_pods().then(|| &self.traffic[kind]);
+        let affected = self.faults.can_fail_probes().then(|| &self.traffic[kind]);
         let pods = affected.into_iter().flat_map(|traffic| traffic.pods.keys().copied());
         pods.filter(|pod| self.faults_on_pod(*pod).next().is_some())
             .map(|pod| (pod, self.draw_probe_network_delay(now, pod)))

@@ -83,7 +83,7 @@ impl World {
                 continue;
             }
             let delay = || delays.get(&pod).copied().unwrap_or(Some(SimDuration::ZERO));
-            let mut wait = || Some(traffic.simulation.at(now).pod(sim_traffic::PodId(pod.0))?.probe? + delay()?);
+            let mut wait = || Some(traffic.simulation.at(now).probe_wait(sim_traffic::PodId(pod.0))? + delay()?);
             let has_changed = entry.readiness_prober.run_if_due(now, config.readiness_probe, &mut wait);
             let fails = entry.readiness_prober.is_failing(config.readiness_probe);
             unready.extend((has_changed && fails).then_some(entry.server_index));
