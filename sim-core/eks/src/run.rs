@@ -245,8 +245,9 @@ impl Run {
         series.extend(more_series);
         balances.extend(more_balances);
         let mut cost = RunCost::of(&world.bill, world.baseline_usage.as_deref(), &world.model, now);
-        let flows: Vec<_> =
-            world.traffic.kinds().map(|kind| world.traffic[kind].simulation.drained_flows(now)).collect();
+        // Only the simulation of stated traffic is read again.
+        let mut flows = Vec::from_iter(world.traffic.stated.as_mut().map(|it| it.simulation.drained_flows(now)));
+        flows.extend(world.traffic.synthetic.as_mut().map(|it| it.simulation.take_drained_flows(now)));
         let traffic = world.finish_traffic(now, flows.first(), &mut cost, &mut balances, &mut digest, &mut measured);
         let simulations = std::mem::take(&mut world.traffic);
         let requests: Vec<_> =

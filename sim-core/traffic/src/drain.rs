@@ -19,19 +19,25 @@ impl Traffic {
         if self.at(now).in_flight() == 0 && self.requests_paused_at().is_none() && self.intermittent.is_none() {
             return self.flows.clone();
         }
-        let mut copy = self.clone();
-        copy.stop_aggregating(now);
-        (copy.is_draining, copy.aggregator.next_tick_at) = (true, None);
-        (0..copy.arrivals.len() as u16).for_each(|source| copy.count_failures_of_pause(now, SourceId(source)));
-        for arrivals in &mut copy.arrivals {
+        self.clone().take_drained_flows(now)
+    }
+
+    /// Like [`Traffic::drained_flows`], but without the copy. The simulation must not be used afterwards.
+    #[doc(hidden)]
+    pub fn take_drained_flows(&mut self, now: SimTime) -> Vec<Flow> {
+        self.catch_up(now);
+        self.stop_aggregating(now);
+        (self.is_draining, self.aggregator.next_tick_at) = (true, None);
+        (0..self.arrivals.len() as u16).for_each(|source| self.count_failures_of_pause(now, SourceId(source)));
+        for arrivals in &mut self.arrivals {
             arrivals.set_rate(now, arrivals.configured_rate, 0.0);
         }
         let mut waited = SimDuration::from_millis(100);
-        while copy.at(now + waited).in_flight() > 0 && waited < MAX_DRAIN_TIME {
+        while self.at(now + waited).in_flight() > 0 && waited < MAX_DRAIN_TIME {
             waited = (waited * 2).min(MAX_DRAIN_TIME);
         }
-        copy.time_out_remaining_requests();
-        copy.flows
+        self.time_out_remaining_requests();
+        std::mem::take(&mut self.flows)
     }
 
     fn time_out_remaining_requests(&mut self) {
