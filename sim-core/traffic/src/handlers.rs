@@ -137,14 +137,15 @@ impl Traffic {
         }
     }
 
-    pub(crate) fn handle_control_event(&mut self, now: SimTime, control: ControlEvent) {
+    /// Handles an event. The cluster reports no change before `unchanged_until`.
+    pub(crate) fn handle_control_event(&mut self, now: SimTime, control: ControlEvent, unchanged_until: SimTime) {
         match control {
             ControlEvent::RateChange(source) => self.advance_rate_curve(now, source),
             ControlEvent::IntermittentRequests => self.send_intermittent_requests(now),
             ControlEvent::TargetDiffComputed(group) => self.on_target_diff_computed(now, group),
             ControlEvent::Reconciled(group) => self.on_reconciled(now, group),
             ControlEvent::RegistrationPropagated(target) => self.on_registration_propagated(now, target),
-            ControlEvent::HealthCheck(target) => self.start_health_check(now, target),
+            ControlEvent::HealthCheck(target) => self.start_health_check(now, target, unchanged_until),
             ControlEvent::HealthCheckResult(target, passed) => self.on_health_check_result(now, target, passed),
             ControlEvent::TargetEjected(target) => self.on_target_ejected(now, target),
             ControlEvent::DeregistrationPropagated(target) => self.on_deregistration_propagated(now, target),

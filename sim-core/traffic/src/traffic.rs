@@ -311,7 +311,7 @@ impl Traffic {
         while let Some((at, control)) = self.control_events.pop_until(now - MIN_STEP_DELAY) {
             let first_reset = self.connection_reset_times.range(at..).next().copied().unwrap_or(SimTime::MAX);
             self.run_requests(at, now.min(first_reset).min(at + RESET_LEAD_TIME));
-            self.handle_control_event(at, control);
+            self.handle_control_event(at, control, now);
         }
         self.run_requests(now, now);
     }

@@ -67,6 +67,13 @@ impl TargetState {
         }
     }
 
+    /// Returns whether a passed check that cannot reach the target from `zones` would leave its state as it is.
+    pub fn is_confirmed_by_passed_check(&self, zones: ZoneSet) -> bool {
+        self.health == TargetHealth::Healthy
+            && self.unreachable_from == zones
+            && (self.checks_toward_health_change, self.checks_toward_reachability_change) == (0, 0)
+    }
+
     /// Records the result of a health check. Returns whether the target's health changed.
     pub fn record_check(&mut self, check: &HealthCheck, passed: bool) -> bool {
         let (threshold, next) = match (self.health, passed) {

@@ -15,7 +15,7 @@ use super::routing::ConnectError;
 use super::{ControlEvent, RESET_LEAD_TIME};
 use crate::components::pool::Route;
 use crate::components::target_group::{TargetBackend, TargetHealth, TargetState};
-use crate::ids::{GroupId, PodId, TargetId};
+use crate::ids::{GroupId, PodId, TargetId, ZoneId, ZoneSet};
 use crate::layout::{BalancerKind, TargetType};
 use crate::outcomes::{BalancerEvent, Cause, GroupHealth, TargetEvent};
 use crate::traffic::Traffic;
@@ -33,7 +33,7 @@ impl Traffic {
         }
     }
 
-    pub(super) fn start_health_check(&mut self, now: SimTime, id: TargetId) {
+    pub(super) fn start_health_check(&mut self, now: SimTime, id: TargetId, unchanged_until: SimTime) {
         if self.targets[id.index()].health == TargetHealth::Draining {
             return self.check_draining_target(now, id);
         }
@@ -43,7 +43,15 @@ impl Traffic {
             Err(ConnectError::Refused(_)) => (SimDuration::ZERO, false),
             _ => (check.timeout, false),
         };
-        self.control_events.schedule(now + after, ControlEvent::HealthCheckResult(id, passed));
+        // Most checks only confirm a healthy target. Their result needs no event, unless the cluster can change before
+        // it arrives, or the result of an earlier check is still due.
+        let changes_nothing = passed
+            && now + after < unchanged_until
+            && check.timeout < check.interval
+            && self.targets[id.index()].is_confirmed_by_passed_check(self.zones_cut_off_from(id));
+        if !changes_nothing {
+            self.control_events.schedule(now + after, ControlEvent::HealthCheckResult(id, passed));
+        }
         self.control_events.schedule(now + check.interval, ControlEvent::HealthCheck(id));
     }
 
@@ -105,16 +113,19 @@ impl Traffic {
         Ok(path.round_trip * 2 + wait)
     }
 
-    pub(super) fn on_health_check_result(&mut self, now: SimTime, id: TargetId, passed: bool) {
-        let (check, zones) =
-            (self.target_group_of(id).check, self.balancers[self.target_group_of(id).balancer.index()].zones);
+    /// Returns the zones whose load balancer nodes the network separates from a target.
+    fn zones_cut_off_from(&self, id: TargetId) -> ZoneSet {
         let target = &self.targets[id.index()];
-        let (group, was_new) = (target.group, target.health == TargetHealth::Initial);
-        let partitioned = zones.iter().filter(|&from| {
+        let is_cut_off = |&from: &ZoneId| {
             matches!(self.fabric.path(from, target.zone), Err(Cause::Network)) || self.is_target_denied(from, target)
-        });
-        let partitioned = partitioned.collect();
+        };
+        self.balancers[self.target_group_of(id).balancer.index()].zones.iter().filter(is_cut_off).collect()
+    }
+
+    pub(super) fn on_health_check_result(&mut self, now: SimTime, id: TargetId, passed: bool) {
+        let (check, partitioned) = (self.target_group_of(id).check, self.zones_cut_off_from(id));
         let target = &mut self.targets[id.index()];
+        let (group, was_new) = (target.group, target.health == TargetHealth::Initial);
         let reachability_changed = target.record_unreachable_zones(&check, partitioned);
         let health_changed = target.record_check(&check, passed);
         if health_changed && passed {

@@ -168,7 +168,7 @@ impl Traffic {
             // The target group need not be rebuilt here. It is rebuilt when the target's first health check has a
             // result.
             self.target_groups[group.index()].propagated_targets.push(id);
-            self.start_health_check(now, id);
+            self.start_health_check(now, id, now);
         }
     }
 

@@ -271,10 +271,10 @@ impl Traffic {
             // Endpoint changes in the same second share one delay. Each update also contains all earlier changes. If
             // each change had its own random delay, a burst of changes would take effect after the shortest of those
             // delays, which is too early.
-            let mut draw =
-                self.run_key.draw(KUBE_PROXY_DELAY_STREAM, node.0.into(), written_at.as_nanos() / 1_000_000_000);
+            let draw =
+                || self.run_key.draw(KUBE_PROXY_DELAY_STREAM, node.0.into(), written_at.as_nanos() / 1_000_000_000);
             let age = now - written_at;
-            age >= self.max_kube_proxy_delay || age >= self.layout.network.proxy_delay.duration(&mut draw)
+            age >= self.max_kube_proxy_delay || age >= self.layout.network.proxy_delay.duration(&mut draw())
         })
     }
 
