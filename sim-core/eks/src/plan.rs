@@ -378,8 +378,10 @@ impl Plan {
 
     /// Returns `namespace/name` for a workload, or only the name for a DaemonSet.
     pub fn workload_full_name(&self, index: usize) -> String {
-        let namespace = self.deployments.get(index).map(|deployment| format!("{}/", deployment.namespace));
-        namespace.unwrap_or_default() + self.workload_name(index)
+        match self.deployments.get(index) {
+            Some(deployment) => [&deployment.namespace, "/", self.workload_name(index)].concat(),
+            None => self.workload_name(index).to_owned(),
+        }
     }
 
     /// Whether the cluster uses EKS Auto Mode, in which EKS runs Karpenter.

@@ -109,7 +109,7 @@ pub const REPLICA_MEASURES: [&str; 2] = ["replicas.peak", "replicas.end"];
 
 /// Returns the names of one workload's replica metrics.
 pub(crate) fn replica_metric_names(name: &str) -> [String; 2] {
-    REPLICA_MEASURES.map(|suffix| format!("workload.{name}.{suffix}"))
+    REPLICA_MEASURES.map(|suffix| ["workload.", name, ".", suffix].concat())
 }
 
 /// Returns the names of the replica metrics of all Deployments and StatefulSets.

@@ -97,6 +97,9 @@ pub(crate) fn read(
     errors: &mut Errors,
 ) -> Vec<VariantSource> {
     let tables = file.tables("variants").map_or(&[][..], Vec::as_slice);
+    if tables.is_empty() {
+        return Vec::new();
+    }
     if tables.len() > VARIANTS_MAX {
         errors.add(
             file.line_of("variants"),

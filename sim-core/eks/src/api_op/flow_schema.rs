@@ -111,6 +111,7 @@ pub enum FlowSchema {
 
 impl FlowSchema {
     /// Returns the first flow schema that matches a request.
+    #[inline]
     pub fn of(user: User, verb: Verb, resource: Resource) -> Self {
         let is_leader_election =
             resource == Resource::Leases && matches!(verb, Verb::Get | Verb::Create | Verb::Update);
@@ -190,7 +191,7 @@ impl Caller {
 impl ApiOp {
     /// Returns the flow schema of a request. `kubectl exec` is a long-running request, so it is exempt from API
     /// Priority and Fairness.
-    #[inline]
+    #[inline(always)]
     pub fn flow_schema(self, caller: Caller) -> FlowSchema {
         if let ApiOp::Exec(_) = self {
             return FlowSchema::Exempt;

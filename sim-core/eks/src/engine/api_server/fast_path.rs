@@ -299,7 +299,7 @@ impl FastPathState {
 
     /// Picks a random sample whose latency and cost a new request can reuse. Returns `None` if the new request must be
     /// fully simulated and become a sample itself.
-    #[inline]
+    #[inline(always)]
     pub(super) fn pick_sample(
         &mut self,
         key: RunKey,

@@ -341,7 +341,7 @@ fn level_config(level: Level, parameters: &FlowControlParameters) -> LevelConfig
 }
 
 /// Returns the priority level of a request.
-#[inline]
+#[inline(always)]
 pub(super) fn priority_level(parameters: &Parameters, caller: Caller, op: ApiOp) -> Level {
     match op.flow_schema(caller).level() {
         level if parameters.flow_control.enabled || level == Level::Exempt => level,

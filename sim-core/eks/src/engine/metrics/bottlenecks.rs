@@ -148,7 +148,7 @@ impl BottleneckMetrics {
             self.record_utilization(window_end, resource, utilization, is_measured, timeline);
         }
         for &(resource, utilization) in peak_usage {
-            self.previous_demands[resource as usize] = vec![utilization];
+            [utilization][..].clone_into(&mut self.previous_demands[resource as usize]);
             self.record_utilization(window_end, resource, utilization, is_measured, timeline);
         }
     }

@@ -119,6 +119,9 @@ pub fn serve(offered: OfferedLoad, replicas: &[Replica], settings: &DnsSettings)
 /// Returns the packets per second that the VPC resolver drops because of its per-node `limit`, if every running replica
 /// sends `rate` packets per second.
 fn resolver_drops_per_second(rate: f64, replicas: &[Replica], limit: f64) -> f64 {
+    if replicas.len() as f64 * rate <= limit {
+        return 0.0; // even if all replicas share a node
+    }
     let mut nodes: Vec<NodeId> =
         replicas.iter().filter(|replica| replica.answers).map(|replica| replica.node).collect();
     nodes.sort_unstable();

@@ -36,7 +36,7 @@ pub struct Site {
 }
 
 /// The network location of the hosts of a [`Site`].
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub enum SiteLocation {
     /// The hosts are on the internet, at this address.
     Internet(IpAddr),
@@ -532,8 +532,16 @@ impl Vpc {
     }
 
     fn recompute_access(&mut self) {
-        let all = 0..self.sites.len() as u16;
-        self.access_by_host_set = all.map(|site| self.compute_access(SiteId(site))).collect();
+        let mut all: Vec<SiteAccess> = Vec::with_capacity(self.sites.len());
+        for (index, site) in self.sites.iter().enumerate() {
+            // Node groups usually share their subnets and security groups, and then also their access.
+            let access = match self.sites[..index].iter().position(|earlier| earlier.at == site.at) {
+                Some(earlier) => all[earlier],
+                None => self.compute_access(SiteId(index as u16)),
+            };
+            all.push(access);
+        }
+        self.access_by_host_set = all;
         for webhook in 0..self.webhook_access.len() {
             let port = self.webhook_access[webhook].port;
             let is_reachable =

@@ -22,6 +22,7 @@ use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
 use crate::spec::Spec;
 use sim_kernel::{SimDuration, SimTime};
+use std::borrow::Cow;
 
 /// Converts name lookups per second to the queries per second that reach CoreDNS and the VPC resolver.
 pub fn offered(lookups: f64, parameters: &CorednsParameters) -> OfferedLoad {
@@ -57,11 +58,11 @@ impl World {
 
     /// Returns the CoreDNS parameters, adjusted for active faults. If the upstream resolver is down, all forwarded
     /// packets are dropped. The cache hit rate is then also zero, because the cached external names soon expire.
-    fn effective_coredns_parameters(&self) -> CorednsParameters {
-        let configured = self.model.parameters.coredns.clone();
+    fn effective_coredns_parameters(&self) -> Cow<'_, CorednsParameters> {
+        let configured = &self.model.parameters.coredns;
         match self.faults.find(Target::UpstreamDns, Effect::Stop) {
-            Some(_) => CorednsParameters { resolver_packets: 0, cache_hits: 0.0, ..configured },
-            None => configured,
+            Some(_) => Cow::Owned(CorednsParameters { resolver_packets: 0, cache_hits: 0.0, ..configured.clone() }),
+            None => Cow::Borrowed(configured),
         }
     }
 
@@ -207,13 +208,12 @@ impl World {
         // that.
         let window = self.model.window().as_nanos();
         let now = SimTime::from_nanos(now.as_nanos() / window * window);
-        let parameters = &self.effective_coredns_parameters();
         if clients == 0 {
             return; // no serving pod sends queries
         }
-        let lookups = f64::from(clients) * parameters.names_per_second;
+        let lookups = f64::from(clients) * self.model.parameters.coredns.names_per_second;
         let (replicas, outcome) = self.evaluate_dns_load(lookups);
-        let lookups = split_lookups(lookups, parameters);
+        let lookups = split_lookups(lookups, &self.effective_coredns_parameters());
         let (delay, errors) = (self.dns_delay_and_loss().delay, self.dns_error_rate());
         // A fault that drops queries also multiplies them, because clients retry.
         let is_overloaded = (outcome.dropped > 0.0 || outcome.utilization > 1.0)

@@ -42,7 +42,7 @@ impl World {
         let window = self.model.window().as_nanos();
         let now = SimTime::from_nanos(now.as_nanos() / window * window);
         let sites: Vec<SiteId> = self.vpc.sites().map(|(site, _)| site).skip(1).collect();
-        let mut cache = Vec::new();
+        let mut cache = Vec::with_capacity(sites.len());
         self.metrics.ways.client_locations.resize_with(sites.len(), LocationReachability::default);
         for (index, site) in sites.into_iter().enumerate() {
             let place = self.network_view().representative_origin(site).place;
