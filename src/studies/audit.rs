@@ -37,6 +37,7 @@ mod progress;
 mod report;
 mod result;
 mod schedule;
+mod spread_decay;
 mod survey;
 mod table;
 mod weaknesses;

@@ -67,6 +67,12 @@ pub(super) static GROUPS: &[Group] = &[
             )
             .also(&["az-failure", "zone-lost", "zone.power_loss"]),
             entry(
+                "zone-outage-after-rollout",
+                "A zone loses power 10 minutes after a rollout. An audit runs this for the Deployments whose zone spread \
+                 counts old pods and so lets all new ones into one zone, such as two replicas in two zones.",
+                "--change deployment.update,deployment=NAME --fault zone.power_loss,zone=every,at=15m,duration=30m",
+            ),
+            entry(
                 "subnet-cut",
                 "A network ACL cuts off the node subnets of each zone in turn for 30 minutes, as an AWS FIS drill \
                  does. Nodes can stay Ready, so their pods serve no other zone and are not replaced. Databases are \

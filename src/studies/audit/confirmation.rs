@@ -55,12 +55,17 @@ impl Confirmation {
         if !fixes.iter().any(is_tested) {
             return Ok(None);
         }
-        let Some(cluster) = load(fixes) else {
+        let Some(mut cluster) = load(fixes) else {
             let failing = (0..fixes.len()).find(|at| load(&fixes[..=*at]).is_none()).unwrap_or(0);
             let Some(last) = fixes[..=failing].iter_mut().rfind(|fix| is_tested(fix)) else { return Ok(None) };
             last.objection = Some(CONFLICT.to_owned());
             return Confirmation::run(fixes, has_condition, base, simulator);
         };
+        // The rollouts of the spreads that now last must be tested too.
+        if let Some(earlier) = base.cluster.cases.iter().find(|it| it.first.event == Event::ZoneOutageAfterRollout) {
+            cluster.cases.retain(|case| !case.is_same_as(earlier));
+            cluster.cases.push(earlier.clone());
+        }
         let tested: Vec<DerivedFix> = fixes.iter().filter(|fix| is_tested(fix)).cloned().collect();
         (simulator.progress.on_phase)(AuditPhase::ConfirmingFixes { changes: tested.len() });
         let focus = focus(&tested, base, &cluster);
@@ -172,7 +177,7 @@ fn carry_over(before: &Survey, after: &mut Survey, fixes: &[DerivedFix]) {
                 continue;
             };
             let is_own = fixes.iter().any(|fix| fix.weakness == finding.impact.cause.id);
-            if !is_own && !(simulated[case] && is_addressed(finding, fixes, before)) {
+            if !(is_own || simulated[case] && is_addressed(finding, fixes, before)) {
                 let (id, service) = (&finding.impact.cause.id, &finding.impact.service);
                 let is_worse = |it: &Finding| {
                     it.decides()

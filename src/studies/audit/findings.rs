@@ -8,7 +8,7 @@
 use super::audience::Audience;
 use super::schedule::PlannedRun;
 use super::survey::{Cluster, Survey};
-use crate::studies::shared::cluster_incidents::{Event, Kind, Scope, node_failure_of};
+use crate::studies::shared::cluster_incidents::{Event, Incident, Kind, Scope, node_failure_of};
 use crate::studies::shared::impact::Impact;
 use crate::studies::shared::naming::usual_cause;
 use crate::studies::shared::root_cause::{WeaknessId, service_object};
@@ -182,7 +182,10 @@ pub(super) fn smallest(survey: &Survey) -> Vec<Finding> {
     }
     let is_smallest = |finding: &&Finding| {
         let (case, impact) = (survey.case_of(finding), &finding.impact);
-        let halves = case.incidents().filter(|_| case.second.is_some());
+        let is_part =
+            |it: &&Incident| (it.event, case.first.event) == (Event::ZoneOutage, Event::ZoneOutageAfterRollout);
+        let halves =
+            case.incidents().filter(|_| case.second.is_some()).chain(cases.iter().map(|it| &it.first).find(is_part));
         let incidents = halves.chain((finding.run.case > 0).then(|| &cases[0].first));
         // Lost requests have other causes than those in normal operation, so only an outage can make them redundant.
         let harm = if impact.harm == Harm::LostRequests { Harm::Outage } else { impact.harm };

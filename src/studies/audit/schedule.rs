@@ -208,8 +208,8 @@ fn possible_runs(
     let in_zone = |zone: &ZoneId| (run(case.sets(), Some(*zone), at_risk_from(&|pod| pod.zone == *zone)), false);
     match case.first.scope {
         scope if !can_affect(scope) => Vec::new(),
-        // The placements are those of the present replicas, so they predict nothing about fewer.
-        Scope::Zone if case.first.is_in_quiet_hour => {
+        // The placements are those of the present pods, so they predict nothing about fewer or newer ones.
+        Scope::Zone if case.first.is_in_quiet_hour || case.first.event == Event::ZoneOutageAfterRollout => {
             cluster.zones.iter().map(|zone| (run(case.sets(), Some(*zone), Vec::new()), false)).collect()
         }
         _ if case.first.is_in_quiet_hour => whole(Vec::new()),

@@ -5,7 +5,7 @@ use super::findings::{self, Finding};
 use super::harm::Outcome;
 use super::progress::{AuditPhase, Progress};
 use super::schedule::{Case, FIRST_PLACEMENTS, PlannedRun, SCREENED_PLACEMENTS, Schedule};
-use super::{dropped_requests, follow_up, lesser_harm, lost_data, margins, node_batches};
+use super::{dropped_requests, follow_up, lesser_harm, lost_data, margins, node_batches, spread_decay};
 use crate::prepared_cluster::PreparedCluster;
 use crate::run_source::with_metric_collection;
 use crate::studies::shared::cluster_incidents::{
@@ -146,6 +146,7 @@ impl Cluster {
         let (mut cases, margins) = (Case::all(&incidents_of(&model, &graph)), Margin::all(&model));
         cases.extend(margins::incidents(&margins).map(|first| Case { first, second: None }));
         let (audiences, fitting_groups) = (Audience::of_all(&model, &graph), sim_eks::fitting_groups(&model));
+        cases.extend(spread_decay::incident(&model, &fitting_groups).map(|first| Case { first, second: None }));
         Ok(Cluster {
             changes,
             is_stand_in: source.lacks_cluster(),
@@ -231,11 +232,12 @@ impl Simulator<'_> {
             let cache = stored.as_ref().map(|stored| stored as &dyn RunCache<DetailedRecord>);
             let record = recorded::<ModelRun>((&model, options.seed), run.replication, cache, options.stop)?;
             let mut outcome = Outcome::of(&model, &graph, &record);
-            if cluster.cases[run.case].first.event == Event::WebhookNodeFailure {
+            let incident = &cluster.cases[run.case].first;
+            if incident.event == Event::WebhookNodeFailure {
                 outcome = outcome.into_rejected_releases();
             }
             outcome.lesser.extend(lesser_harm::impacts(&model, &graph, &record, &cluster.cases[run.case], &outcome));
-            if cluster.cases[run.case].first.is_in_quiet_hour {
+            if incident.is_in_quiet_hour {
                 let is_scaled_in = |index| {
                     model.objects.replicas_outside_quiet_hour.contains_key(&cluster.model.workload_full_name(index))
                 };
@@ -244,13 +246,15 @@ impl Simulator<'_> {
             let unfinished = outcome.unfinished_rollouts.iter().map(|workload| model.workload_full_name(*workload));
             outcome.unfinished_rollouts = unfinished.filter_map(|name| cluster.find_workload(&name)).collect();
             for impact in &mut outcome.impacts {
-                let incident = &cluster.cases[run.case].first;
                 match incident.target.as_ref().filter(|_| incident.event == Event::WebhookNodeFailure) {
                     Some(backend) => blame_webhook_backend(impact, backend, cluster.layout()),
                     None => {
                         name_by_configuration(impact, Disruption::of_incident(incident, run.zone), cluster.layout())
                     }
                 }
+            }
+            if incident.event == Event::ZoneOutageAfterRollout {
+                outcome = spread_decay::own_harm(outcome, incident, cluster);
             }
             outcomes.push(outcome);
             self.progress.finish_run();

@@ -32,6 +32,8 @@ const INCIDENT_DELAY: SimDuration = SimDuration::from_mins(1);
 /// The time from the failure of a webhook's node until a release. By then, the node's pods are no longer endpoints, so
 /// any other replica would answer.
 const RELEASE_DELAY: SimDuration = SimDuration::from_mins(2);
+/// The time that a rollout gets before a failure follows it: the default of `progressDeadlineSeconds`.
+const ROLLOUT_TIME: SimDuration = SimDuration::from_mins(10);
 
 /// A failure or a routine operation.
 #[derive(Clone, Debug)]
@@ -65,6 +67,7 @@ pub(crate) enum Event {
     NodeFailure,
     SpotWave,
     ZoneOutage,
+    ZoneOutageAfterRollout,
     SubnetCut,
     NatOutage,
     RegistryOutage,
@@ -132,6 +135,7 @@ impl Event {
             Event::NodeFailure => "one node stops without warning",
             Event::SpotWave => "EC2 reclaims all Spot Instances",
             Event::ZoneOutage => "one zone loses power for 30m",
+            Event::ZoneOutageAfterRollout => "workloads replace their pods, and then one zone loses power",
             Event::SubnetCut => "one zone's subnets are cut off for 30m",
             Event::NatOutage => "one NAT gateway fails for 30m",
             Event::RegistryOutage => "no image can be pulled for 30m",
@@ -159,6 +163,9 @@ impl Event {
             Event::NodeFailure => ("node-failure", "a node failure", Kind::Failure),
             Event::SpotWave => ("spot-wave", "a Spot wave", Kind::Failure),
             Event::ZoneOutage => ("zone-outage", "a zone outage", Kind::Failure),
+            Event::ZoneOutageAfterRollout => {
+                ("zone-outage-after-rollout", "a zone outage after a rollout", Kind::Failure)
+            }
             Event::SubnetCut => ("subnet-cut", "a subnet cut", Kind::Failure),
             Event::NatOutage => ("nat-outage", "a NAT gateway outage", Kind::Failure),
             Event::RegistryOutage => ("registry-outage", "a registry outage", Kind::Failure),
@@ -218,6 +225,12 @@ impl Incident {
     /// Returns the incident that uses up a margin. Its `--set` arguments are those of the margin's rehearsal.
     pub fn of_margin(event: Event) -> Incident {
         Incident::new(event, Scope::Cluster, &[])
+    }
+
+    /// Returns the zone outage that follows `rollouts`, which are `--set` arguments.
+    pub fn zone_outage_after(mut rollouts: Vec<String>, model: &Model) -> Incident {
+        rollouts.push(format!("{ZONE_OUTAGE},at={}", show_duration(model.warm_up + INCIDENT_DELAY + ROLLOUT_TIME)));
+        Incident { sets: rollouts, ..Incident::new(Event::ZoneOutageAfterRollout, Scope::Zone, &[]) }
     }
 
     pub fn uses_up_margin(&self) -> bool {

@@ -118,7 +118,7 @@ impl Reach {
             _ if self.is_cluster_wide || self.is_exhaustive => true,
             // Even a workload that is not compared can block a drain, or keep other pods off its nodes.
             Event::NodeUpgrade => in_drains,
-            Event::ZoneOutage => in_failures,
+            Event::ZoneOutage | Event::ZoneOutageAfterRollout => in_failures,
             Event::Rollout if self.has_other_rollouts() => true,
             _ if !self.has_lasting_service && !self.is_capacity_scarce() => false,
             Event::Rollout => in_failures || has(EditEffect::Rollouts) || has(EditEffect::Shutdown),

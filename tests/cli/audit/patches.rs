@@ -112,6 +112,33 @@ fn spread_that_counts_old_pods_is_named_and_its_patch_makes_it_last() {
 }
 
 #[test]
+fn spread_that_a_rollout_undoes_fails_the_audit_and_one_that_lasts_passes() {
+    let nodes = "managedNodeGroups:
+- {name: large, instanceType: m6i.2xlarge, desiredCapacity: 1, availabilityZones: [eu-west-1a]}
+- {name: small, instanceType: m6i.large, desiredCapacity: 1, availabilityZones: [eu-west-1b]}\n";
+    for (replicas, key, decays) in [(2, "", true), (2, "matchLabelKeys: [pod-template-hash],", false), (4, "", false)] {
+        let web = WEB.replace("replicas: 1", &format!("replicas: {replicas}")).replace("100m", "250m");
+        let spread = format!(
+            "      topologySpreadConstraints: [{{maxSkew: 1, topologyKey: topology.kubernetes.io/zone, {key} \
+             whenUnsatisfiable: ScheduleAnyway, labelSelector: {{matchLabels: {{app: web}}}}}}]\n"
+        );
+        let dir = TestDir::new();
+        dir.write("all.yaml", &[CLUSTER, nodes, &web, &spread, SERVICE, INGRESS].concat());
+        let (code, result) = audit(&dir, "-f all.yaml --replications 3 --out out");
+        assert_eq!(code, if decays { 99 } else { 0 }, "{}", result["answer"]);
+        if decays {
+            assert_eq!(weakness(&result, "spread-decay:default/web")["with_changes"], "removed");
+        }
+    }
+}
+
+#[test]
+fn lone_pod_that_must_stop_first_gets_no_sleep() {
+    let (_, result) = audit_of(&[NODES, WEB, "  strategy: {type: Recreate}\n", SERVICE, INGRESS]);
+    assert_eq!(offered(&result, "pre_stop"), [false; 2]);
+}
+
+#[test]
 fn check_after_a_patch_assumes_its_manual_steps() {
     let (dir, _) = audit_of(&[NODES, WEB, SERVICE, INGRESS]);
     let (_, screen, _) = dir.run(&format!("audit {OPTIONS} --patch fix --brief"));

@@ -682,12 +682,10 @@ causes! {
         fields: &["tolerations"],
     }
     SpreadDecay("spread-decay", Rollouts, Root) {
-        meaning: "A zone spread counts the old pods during a rollout, so both new replicas can end in one zone. That \
-            depends on chance, and does not decide.",
+        meaning: "A zone spread counts the old pods during a rollout, so all new replicas can end in one zone.",
         fix: "Add `matchLabelKeys: [pod-template-hash]` to the constraint.",
         remedies: &[SpreadByRevision],
         fields: SPREAD_FIELDS,
-        traits: &[IndependentOfNodes],
     }
     LaunchInFailedZone("launch-in-failed-zone", Scheduling, Root) {
         meaning: "Karpenter keeps asking a failed zone for nodes, because the pods' topology spread prefers that zone.",

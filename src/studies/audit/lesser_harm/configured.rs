@@ -4,6 +4,7 @@
 use super::named;
 use crate::studies::audit::findings::Finding;
 use crate::studies::audit::schedule::PlannedRun;
+use crate::studies::audit::spread_decay;
 use crate::studies::audit::survey::{Cluster, Simulator, Survey};
 use crate::studies::shared::cluster_incidents::{Event, groups_with_nodes, rollout_of, running_workloads};
 use crate::studies::shared::cron_jobs::make_due;
@@ -15,8 +16,7 @@ use reports::internal::audit::Harm;
 use sim_eks::Model;
 use sim_eks::internal::DiagnosticKind;
 use sim_eks::internal::disruptions_allowed;
-use sim_eks::objects::{UpdateStrategy, ZONE_LABEL};
-use sim_eks::plan::{RouteTarget, WorkloadKind};
+use sim_eks::plan::RouteTarget;
 use sim_eks::spec::Spec;
 use sim_kernel::internal::SortedSet;
 
@@ -151,36 +151,17 @@ fn tolerated_cordon(survey: &Survey, workload: usize) -> Option<Finding> {
     Some(named(survey, Impact::without_downtime(name, Harm::BlockedOperation, cause), run, 1.0, None))
 }
 
-/// Finds a user-facing Deployment whose two replicas a rollout can put into one zone, although it has a zone spread.
-/// The incidents start from pods that were placed afresh, so they do not show that.
+/// Finds a user-facing Deployment whose spread can decay. With a third zone that is rare, and no incident tests it.
 fn decaying_spread(survey: &Survey, workload: usize) -> Option<Finding> {
     let Cluster { model, graph, audiences, .. } = &survey.cluster;
-    let (planned, spec) = (&model.deployments[workload], Spec::of(model).workload(workload));
-    let listed = model.workload(workload).map_or(&[][..], |it| &it.template.scheduling.topology_spread);
-    let counts_old_pods =
-        spec.topology_spread().any(|it| it.topology_key() == ZONE_LABEL && spec.is_selected_by_spread(&it))
-            && !listed.iter().any(|it| it.topology_key == ZONE_LABEL && it.same_revision);
-    let surges = planned.control.kind == WorkloadKind::Deployment
-        && spec.rollout_settings().strategy == UpdateStrategy::RollingUpdate
-        && spec.declared_max_surge() != Some(0);
-    let stays_apart =
-        spec.pod_affinity_terms().any(|it| it.is_anti() && it.weight().is_none() && it.topology_key() == ZONE_LABEL);
-    if planned.replicas != 2
-        || !counts_old_pods
-        || !surges
-        || stays_apart
-        || model.cluster.fargate_profile_of(planned).is_some()
-    {
+    if model.deployments[workload].replicas != 2 || !spread_decay::can_decay(model, workload, 1) {
         return None;
     }
     let service = graph.services_of(workload).iter().find(|index| audiences[**index].is_user_facing)?;
     let name = graph.services()[*service].name.clone();
-    let text =
-        format!("a rollout can put both replicas of {name} into one zone, because its spread counts the old pods");
-    let cause = RootCause::new(Cause::SpreadDecay, Subject::Workload(name.clone()), text);
-    let cause = RootCause { source: source_of(model, &name, Some(workload)), ..cause };
+    let cause = spread_decay::cause(model, &name, workload);
     let mut run = PlannedRun::first_of(Event::Rollout, &survey.cluster);
     run.sets.insert(0, rollout_of(model, workload));
-    scenarios::internal::is_application(model, workload)
-        .then(|| named(survey, Impact::without_downtime(name, Harm::LostSpread, cause), run, 1.0, None))
+    let is_simulated = survey.findings.iter().any(|it| it.impact.cause.id == cause.id && it.decides());
+    (!is_simulated).then(|| named(survey, Impact::without_downtime(name, Harm::LostSpread, cause), run, 1.0, None))
 }
