@@ -39,6 +39,8 @@ pub enum ReplicaSafety {
     Unproven,
     /// Only the owner can tell, and there is a reason for doubt.
     Unknown(String),
+    /// It runs alone, and shows a sign of state that a second pod would not share.
+    Unlikely(String),
     /// More replicas would probably do harm.
     Unsafe(String),
 }
@@ -83,6 +85,9 @@ impl ReplicaSafety {
             () if is_alone && has_word(&SINGLETON_NAME_HINTS) => {
                 let reason = "its name suggests that it must not run twice".to_owned();
                 if may_autoscale { ReplicaSafety::Unknown(reason) } else { ReplicaSafety::Unsafe(reason) }
+            }
+            () if !software.more_replicas_reason.is_empty() && is_alone && !may_autoscale => {
+                ReplicaSafety::Unlikely(reason_or(""))
             }
             () if !software.more_replicas_reason.is_empty() => ReplicaSafety::Unknown(reason_or("")),
             () if !is_alone || may_autoscale => ReplicaSafety::Safe,

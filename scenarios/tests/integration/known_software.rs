@@ -414,7 +414,8 @@ fn replica_safety(image: &str, settings: &[&str], is_routed: bool, edit: fn(&mut
     let model = load_with(&[vec![deployment], Vec::from_iter(service)].concat(), "");
     match ReplicaSafety::of(&model, &ServiceGraph::of(&model), index_of(&model, "it")) {
         ReplicaSafety::Safe => "safe",
-        ReplicaSafety::Unknown(_) => "unknown",
+        ReplicaSafety::Unproven => "unproven",
+        ReplicaSafety::Unknown(_) | ReplicaSafety::Unlikely(_) => "unknown",
         ReplicaSafety::Unsafe(_) => "unsafe",
     }
 }
@@ -428,7 +429,7 @@ fn more_replicas_need_positive_evidence_that_nothing_outweighs() {
         spec["template"]["spec"]["volumes"] = json!([{"name": "d", "emptyDir": {}}]);
     };
     for (image, settings, is_routed, edit, expected) in [
-        ("shop", &[][..], true, plain, "safe"),
+        ("shop", &[][..], true, plain, "unproven"),
         ("shop", &[], false, plain, "unknown"),
         ("nginx", &[], false, plain, "safe"),
         ("shop", &[], true, recreate, "unsafe"),
@@ -438,7 +439,7 @@ fn more_replicas_need_positive_evidence_that_nothing_outweighs() {
         ("shop", &[":9092"], true, plain, "unknown"),
         ("shop", &["--dev"], true, plain, "unknown"),
         ("shop", &["DATABASE_URL=sqlite:///shop.db"], true, plain, "unknown"),
-        ("shop", &["NODE_ENV=production"], true, plain, "safe"),
+        ("shop", &["NODE_ENV=production"], true, plain, "unproven"),
         ("ghcr.io/dexidp/dex", &[], true, plain, "unknown"),
         ("thanos", &["compact"], true, plain, "unsafe"),
     ] {
@@ -463,9 +464,9 @@ fn call_to_a_worker_is_no_evidence_for_more_replicas() {
     let workloads =
         ["web", "worker", "cart"].map(|name| workload("Deployment", name, 1, single_container("shop", &[])));
     let model = load_with(&workloads, &calls);
-    let is_safe =
-        |name| ReplicaSafety::of(&model, &ServiceGraph::of(&model), index_of(&model, name)) == ReplicaSafety::Safe;
-    assert_eq!(["worker", "cart"].map(is_safe), [false, true]);
+    let is_plain =
+        |name| ReplicaSafety::of(&model, &ServiceGraph::of(&model), index_of(&model, name)) == ReplicaSafety::Unproven;
+    assert_eq!(["worker", "cart"].map(is_plain), [false, true]);
 }
 
 #[test]

@@ -214,6 +214,9 @@ fn no_change_summary(advice: &Advice) -> String {
         Some(VerdictStatus::Met) => "every objective is already met, so no change is needed".to_owned(),
         Some(VerdictStatus::Missed) if !advice.questions.is_empty() => "the fix needs your decision".to_owned(),
         Some(VerdictStatus::Missed) => format!("no fix was found, because {tried}"),
+        _ if !advice.questions.is_empty() => {
+            "some objectives are inconclusive, and the change that helps needs your decision".to_owned()
+        }
         _ => "no objective is missed, but some are inconclusive, and no change was found that helps".to_owned(),
     }
 }
@@ -274,6 +277,7 @@ fn describe_remaining_outages(advice: &Advice) -> Vec<Entry> {
         let workloads = || service.workloads.iter().flat_map(|name| workloads_with_full_name(model, name));
         let of_data = [Cause::ZonalVolume, Cause::SingleReplica].into_iter().find(has).map(|it| it.info().obstacle);
         let of_singleton = |index| match ReplicaSafety::of(model, &graph, index) {
+            ReplicaSafety::Unlikely(reason) => Some(format!("A second replica may not be safe, because {reason}")),
             ReplicaSafety::Unsafe(reason) => Some(format!("A second replica is not safe, because {reason}")),
             _ => None,
         };

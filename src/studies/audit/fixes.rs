@@ -18,6 +18,7 @@ use crate::studies::shared::fixes::recommendation::recommendation;
 use crate::studies::shared::fixes::search::ModelLoader;
 use crate::studies::shared::remedies::{Proposal, proposals_for_margins};
 use reports::Question;
+use reports::diagnosis::Cause;
 use reports::internal::audit::{FixEffect, Harm};
 use sim_kernel::internal::{CompactSort, SortedMap};
 use sim_study::StudyError;
@@ -40,7 +41,7 @@ pub(super) struct Fixes {
 }
 
 impl Fixes {
-    /// Fixes the weaknesses that fail the audit or may do so, and those that lose requests, work, egress or a spread.
+    /// Fixes the weaknesses that fail the audit or may do so, and the lesser ones with a plain remedy.
     pub fn find(survey: &Survey, weaknesses: &[Weakness], simulator: &Simulator<'_>) -> Result<Fixes, StudyError> {
         let load = |sets: &[String]| survey::load(&simulator.source, sets).ok();
         let symptoms: Vec<Symptom<'_>> = weaknesses.iter().flat_map(|it| symptoms(it, survey)).collect();
@@ -57,8 +58,12 @@ impl Fixes {
         }
         if let Some(confirmation) = &recommended {
             // Nothing needs to be bought for a weakness that the recommended changes have made harmless.
-            let masked = weaknesses.iter().filter(|it| confirmation.effect_on(it, survey) == FixEffect::Masked);
-            masked.for_each(|weakness| all.retain(|fix| fix.weakness != weakness.id || !fix.has_other_costs()));
+            let masked = weaknesses
+                .iter()
+                .filter(|it| it.decides && !confirmation.findings_left(it, survey).iter().any(|left| left.decides()));
+            masked.for_each(|weakness| {
+                all.retain(|fix| fix.weakness != weakness.id || fix.is_recommended() || !fix.has_other_costs())
+            });
         }
         let base = recommended.as_ref().map_or(survey, |it| &it.survey);
         let conditional = Confirmation::run(&mut all, true, base, simulator)?;
@@ -105,7 +110,8 @@ fn symptoms<'w>(weakness: &'w Weakness, survey: &Survey) -> Vec<Symptom<'w>> {
         let recurs = finding.decides() || finding.counts && !finding.is_isolated;
         let is_minor = weakness.is_fixable_drop()
             || weakness.accepted.is_none()
-                && matches!(finding.impact.harm, Harm::LostEgress | Harm::LostSpread | Harm::LostWork);
+                && (matches!(finding.impact.harm, Harm::LostEgress | Harm::LostSpread)
+                    || weakness.id.kind == Cause::ZoneRebalancing);
         if !weakness.id.kind.is_observed() && (is_minor || recurs && !weakness.stays_within_limits) {
             groups.entry((finding.context.incident != Kind::Failure, finding.impact.harm)).or_default().push(finding);
         }

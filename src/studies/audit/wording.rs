@@ -211,6 +211,12 @@ pub(super) fn obstacle(weakness: &Weakness, survey: &Survey) -> Obstacle {
                 "more replicas of {root} are not safe, because {reason}. It needs replication, leader election or a managed service"
             ),
         ),
+        (_, Some(ReplicaSafety::Unlikely(reason))) => (
+            "a second replica needs replication or leader election first",
+            format!(
+                "more replicas of {root} may not be safe, because {reason}. If they are, set its more_replicas to safe"
+            ),
+        ),
         _ if workload.as_ref().is_some_and(|it| !it.shared_volume_claims().is_empty()) => (
             "give each pod its own volume, or use EFS",
             format!("give each pod of {root} its own volume, or use a shared file system such as EFS"),

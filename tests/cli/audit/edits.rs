@@ -50,11 +50,12 @@ pub(super) fn offered(result: &Value, text: &str) -> [bool; 2] {
     ["remedies", "questions"].map(|list| result[list].to_string().contains(text))
 }
 
-/// Returns whether the question of a second replica comes with a reason for doubt.
+/// Returns whether a reason against a second replica takes the place of its patch.
 fn doubts_second_replica(parts: &[&str]) -> bool {
     let (_, result) = audit_of(parts);
-    assert_eq!(offered(&result, "replicas=2"), [false, true]);
-    result["patches"].to_string().contains("in doubt for web")
+    let has_reason = result["answer"].to_string().contains("may not be safe, because");
+    assert_eq!(offered(&result, "replicas=2"), [false, !has_reason]);
+    has_reason
 }
 
 #[test]

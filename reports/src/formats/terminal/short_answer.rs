@@ -44,6 +44,8 @@ struct Screen<'a> {
     /// Whether the result is complete, and the screen ends with the next command and the report.
     has_footer: bool,
     shown: BTreeSet<Entry>,
+    /// The problem that fits only without the sentence on its harm.
+    shortened: Option<Entry>,
 }
 
 impl View {
@@ -62,7 +64,7 @@ pub fn brief_without_footer(view: &View, style: Style) -> String {
 
 fn render(answer: &ShortAnswer, style: Style, page: Option<&Path>, has_footer: bool) -> String {
     let narrow = Style { colour: false, width: style.width.clamp(WIDTHS[0], WIDTHS[2]) };
-    let mut screen = Screen { answer, style: narrow, page, has_footer, shown: BTreeSet::new() };
+    let mut screen = Screen { answer, style: narrow, page, has_footer, shown: BTreeSet::new(), shortened: None };
     screen.choose_entries();
     screen.style = Style { width: style.width.clamp(WIDTHS[0], WIDTHS[1]), ..style };
     screen.lines().into_iter().map(|line| line + "\n").collect()
@@ -135,6 +137,9 @@ impl Screen<'_> {
             }
             let before = self.shown.clone();
             self.shown.extend([entry].into_iter().chain(self.caveat_on(entry)).chain(self.remedy_of(entry)));
+            if matches!(entry, Entry::Problem(1)) && !self.fits() {
+                self.shortened = Some(entry);
+            }
             if !self.fits() && entry != Entry::Problem(0) {
                 self.shown = before;
                 closed.push((weight, entry));
@@ -234,7 +239,9 @@ impl Screen<'_> {
         let title = wrap_breaking_words(&harmless(&problem.heading()), self.style.width - PROBLEM_INDENT);
         let title = title.iter().map(|line| Tone::Strong.paint(line, self.style.colour)).collect();
         let mut lines = self.with_heading(&(index + 1).to_string(), Tone::Strong, [0, PROBLEM_INDENT], title);
-        lines.extend(self.paragraph("", Tone::Plain, [PROBLEM_INDENT, 0], &format_sentence(&problem.harm)));
+        if self.shortened != Some(Entry::Problem(index)) {
+            lines.extend(self.paragraph("", Tone::Plain, [PROBLEM_INDENT, 0], &format_sentence(&problem.harm)));
+        }
         lines.extend(self.remark_lines(Some(index), PROBLEM_INDENT, PROBLEM_HEADING_WIDTH));
         lines
     }

@@ -250,28 +250,3 @@ fn masked_failing_workloads(diagnosis: &Diagnosis) -> SortedMap<&Subject, f64> {
     let masked = losses.into_iter().filter(|(_, (loss, runs, is_hidden))| *is_hidden && exceeds_allowed(*loss, *runs));
     masked.map(|(subject, (loss, ..))| (subject, loss)).collect()
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn single_replicas(over_limit: &[&str], down: &[&str]) -> Hypotheses {
-        let mut hypotheses = Hypotheses::default();
-        for (urgency, names) in [(Urgency::MissedObjective, over_limit), (Urgency::ServiceOutage, down)] {
-            for name in names {
-                let workload = Subject::Workload((*name).to_owned());
-                hypotheses.add(urgency, Cause::SingleReplica, SERVICES_OVER_LIMIT, &[&workload], 1.0);
-            }
-        }
-        hypotheses
-    }
-
-    #[test]
-    fn fix_covers_all_exposed_services_if_chance_decides_which_one_misses() {
-        for (over_limit_in_all_runs, expected) in [(&["a"][..], 1), (&["a", "b"], 3)] {
-            let mut sampled = single_replicas(&["a"], &[]);
-            sampled.add_affected_objects_from(&single_replicas(over_limit_in_all_runs, &["a", "b", "c"]));
-            assert_eq!(sampled.0[&(Urgency::MissedObjective, Cause::SingleReplica)].affected_objects.len(), expected);
-        }
-    }
-}

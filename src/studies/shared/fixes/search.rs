@@ -25,7 +25,7 @@ use crate::studies::shared::remedies::{Effort, PeakDemand, Proposal, Trait};
 use crate::trial::Task;
 pub(crate) use change_impact::Alternative;
 use change_impact::ChangeImpact;
-use reports::diagnosis::Diagnosis;
+use reports::diagnosis::{Diagnosis, Subject};
 use reports::internal::causes::RemedyId;
 use sim_eks::{Collection, Model};
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -73,6 +73,8 @@ pub(crate) struct Search<'a> {
     pub current_version: ModifiedCluster,
     /// The fix of each weakness.
     derived: Vec<DerivedFix>,
+    /// The services that miss a limit for a cause of their own, which has no fix.
+    unfixable: Vec<Subject>,
     prices: Prices,
     /// The changes and the questions, each as a patch.
     pub patches: Vec<WeaknessPatch>,
@@ -120,6 +122,7 @@ impl<'a> Search<'a> {
             current_version: ModifiedCluster { changes: Vec::new(), model: Arc::clone(model) },
             seed: runner.options.seed,
             derived: Vec::new(),
+            unfixable: Vec::new(),
             prices: Prices::default(),
             patches: Vec::new(),
             runs_per_zone: 1,
@@ -223,6 +226,10 @@ impl<'a> Search<'a> {
             // `known` has the causes that were suspected from the full set of replications. Drop each cause that an
             // applied change addresses, because that change was already applied to all objects affected by the cause.
             known.retain(|hypothesis| step.version.changes.iter().all(|change| change.cause != hypothesis.cause));
+            for goal in &mut self.goals {
+                goal.needs_improvement |=
+                    sample.gap_to_goal(goal, 1.0) == 0.0 && step.results.gap_to_goal(goal, 1.0) > 0.0;
+            }
             (self.current_version, sample) = (step.version, step.results);
         }
         Ok(())
@@ -233,7 +240,17 @@ impl<'a> Search<'a> {
             .goals
             .iter()
             .filter(|goal| goal.needs_improvement && !is_derived(goal) && sample.gap_to_goal(goal, 1.0) > 0.0);
-        let metrics: Vec<&str> = missed.map(|goal| goal.objective.measure.as_str()).collect();
+        let mut metrics: Vec<&str> = missed.map(|goal| goal.objective.measure.as_str()).collect();
+        // No edit of something else may stand in for a fix that does not exist.
+        for diagnosis in &sample.diagnoses {
+            if diagnosis
+                .causes()
+                .first()
+                .is_some_and(|main| main.parts.iter().all(|it| self.unfixable.contains(&it.subject)))
+            {
+                metrics.retain(|metric| *metric != diagnosis.metric);
+            }
+        }
         Hypotheses::new(&sample.model, sample.diagnoses.iter(), &metrics)
     }
 

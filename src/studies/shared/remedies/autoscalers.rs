@@ -31,7 +31,7 @@ pub(super) const CLUSTER_AUTOSCALER_TAGS: RemedyKind = RemedyKind {
     title: "add the Cluster Autoscaler's tags to",
     traits: &[Trait::UnsimulatedCost],
     effort: Effort::Setting,
-    drawback: "The tags must be kept equal to the group's labels and resources, and the new nodes are not included in this cost",
+    drawback: "The tags must be kept equal to the group's labels and resources, and AWS bills the nodes that it then adds",
     compute_edits: |target| {
         target.model.cluster.node_groups.iter().map(|group| add_missing_tags(target, group)).collect()
     },

@@ -76,7 +76,7 @@ impl Caution {
                 format!("decide first whether a shorter outage is worth a higher bill for {names}")
             }
             Caution::HidesClientAddress => {
-                format!("check first that nothing behind {names} needs the client's IP address")
+                format!("check first that {names} may be down for the switch, and needs no client's IP address")
             }
             Caution::Optional => "decide first whether it is worth its cost, because no limit needs it".to_owned(),
             Caution::LongSleep => format!("decide first whether each pod of {names} may take minutes to stop"),
@@ -88,7 +88,7 @@ impl Caution {
             Caution::InterruptsWork => format!("check first that a short node outage may abort the work of {names}"),
             Caution::SharedBudget => {
                 format!(
-                    "check first whether {names} should get its own budget, because it shares one with other workloads"
+                    "check first that one eviction at a time suits all workloads that share the budget of {names}, or give it its own budget"
                 )
             }
             Caution::UnknownMemoryUsage => format!("measure first how much memory {names} uses, which the input lacks"),
@@ -393,7 +393,10 @@ impl Proposal {
         }
         let premise = match self.remedy {
             RemedyId::SecondReplica | RemedyId::SecondReplicaOnFargate => {
-                "two copies can run at once: no session, file, lock or schedule lives in one pod alone"
+                "two copies can run at once: no session, file, lock or schedule lives in one pod alone. With DoNotSchedule, the second stays Pending while no other zone has room"
+            }
+            RemedyId::PreStop => {
+                "pods may take the sleep and their own shutdown to stop, for which a short grace period is raised too"
             }
             RemedyId::NatInEachZone => {
                 "every allow list that has the present gateway's address gets the new ones first"
@@ -404,7 +407,9 @@ impl Proposal {
                 "the other pods can carry the load meanwhile"
             }
             RemedyId::RouteThroughNodes => {
-                "the NLB can reach the Service's node ports, and no health check names a port of the pods. Otherwise use IP targets, with a readiness gate and a preStop sleep of 3 minutes"
+                "the NLB can reach the Service's node ports, and no health check names a port of the pods. It serves nothing until its targets are healthy again, \
+                 and a legacy NLB may keep its old health check. So switch in a maintenance window, or create a second Service with these settings and \
+                 move DNS to it. The alternative is IP targets, with a readiness gate and a preStop sleep of 3 minutes"
             }
             RemedyId::Recreate => "the service may be down during each of its rollouts",
             RemedyId::ZonalAutoshift | RemedyId::ZonalShiftInKarpenter => "the other zones can carry the whole load",

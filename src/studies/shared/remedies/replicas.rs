@@ -174,7 +174,7 @@ fn more_replicas_edit(workload: Workload<'_>, keys: Vec<String>) -> Option<Edit>
         ReplicaSafety::Safe => Some(edit),
         ReplicaSafety::Unproven => Some(edit.with_caution(caution)),
         ReplicaSafety::Unknown(reason) => Some(edit.with_caution(caution).with_doubt(reason)),
-        ReplicaSafety::Unsafe(_) => None,
+        ReplicaSafety::Unlikely(_) | ReplicaSafety::Unsafe(_) => None,
     }
 }
 

@@ -7,6 +7,8 @@ use super::target::{Workload, workloads_behind_server};
 use super::{Caution, Edit, Effort, RemedyKind, Target, Trait, quote_path_segment};
 use reports::diagnosis::Subject;
 use sim_eks::Model;
+use sim_eks::objects::UpdateStrategy;
+use sim_eks::plan::WorkloadKind;
 use sim_eks::plan::traffic::{ClientPolicy, LoadBalancer, LoadBalancerKind, OnSigterm, Reuse, TargetType};
 
 /// After a pod is deleted, it keeps receiving requests for a random time, until load balancers and proxies stop routing
@@ -24,10 +26,10 @@ const MIN_HEALTH_CHECK_INTERVAL_S: f64 = 5.0;
 const KEEP_ALIVE_MARGIN_S: f64 = 15.0;
 
 pub(super) const ROUTE_THROUGH_NODES: RemedyKind = RemedyKind {
-    title: "use instance targets with externalTrafficPolicy Cluster, and a short preStop sleep, for",
+    title: "route through all nodes (externalTrafficPolicy Cluster), with a short preStop sleep, for",
     traits: &[Trait::AppliesToSyntheticRequests],
     effort: Effort::Setting,
-    drawback: "Requests take one more hop, often to another zone, and the target group changes, so deploy it at a quiet time",
+    drawback: "The switch interrupts a live load balancer for minutes, and requests take one more hop, often to another zone",
     compute_edits: |target| load_balancer_edits(target, |balancer| route_through_nodes_edit(target, balancer)),
 };
 
@@ -54,7 +56,9 @@ pub(super) const PRE_STOP: RemedyKind = RemedyKind {
     drawback: "Pods take that much longer to terminate, which slows rollouts and node drains",
     compute_edits: |target| {
         target.workload_edits(|workload| {
-            pre_stop_edit(target, workload).filter(|_| may_lose_requests_on_termination(target, workload))
+            pre_stop_edit(target, workload).filter(|_| {
+                may_lose_requests_on_termination(target, workload) && !stops_before_its_replacement(workload)
+            })
         })
     },
 };
@@ -254,6 +258,15 @@ fn may_lose_requests_on_termination(target: &Target<'_>, workload: Workload<'_>)
         || has_rollout_of(target.model, workload.index)
 }
 
+/// Returns whether a lone pod must exit before the next one starts. A sleep would only lengthen that outage.
+fn stops_before_its_replacement(workload: Workload<'_>) -> bool {
+    let spec = workload.spec();
+    workload.peak_replicas() == 1
+        && (spec.has_zonal_volume()
+            || workload.control.kind == WorkloadKind::StatefulSet
+            || spec.rollout_settings().strategy == UpdateStrategy::Recreate)
+}
+
 /// Adds a preStop sleep, so that the pod and its sidecar keep serving until no new requests arrive.
 fn pre_stop_edit(target: &Target<'_>, workload: Workload<'_>) -> Option<Edit> {
     let (model, (server, _)) = (workload.model, workload.traffic_server()?);
@@ -278,6 +291,8 @@ fn pre_stop_edit(target: &Target<'_>, workload: Workload<'_>) -> Option<Edit> {
         .collect();
     let extras = [(native.is_some(), ", with a native sidecar"), (!gates.is_empty(), ", with a readiness gate")];
     let extras: String = extras.into_iter().filter(|(is_set, _)| *is_set).map(|(_, text)| text).collect();
+    let present = stop.pre_stop.as_secs_f64();
+    let extras = if present > 0.0 && present < needed { format!(" instead of {present}s{extras}") } else { extras };
     let edit = workload.edit(keys).with_sets(native).with_sets(gates).with_display_value(format!("{sleep}s{extras}"));
     Some(edit.with_caution_if(needed > PRE_STOP_MAX_S, Caution::LongSleep, workload))
 }

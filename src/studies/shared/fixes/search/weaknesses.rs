@@ -84,6 +84,9 @@ impl Search<'_> {
             }
             self.current_version = version;
         }
+        let own = before.iter().filter(|it| it.is_miss && it.impact.is_caused_by_root()).map(|it| &it.impact.cause.id);
+        self.unfixable =
+            own.filter(|id| fixes.iter().all(|fix| fix.weakness != **id)).map(|id| id.object.clone()).collect();
         self.derived = fixes;
         Ok(())
     }
