@@ -1,4 +1,4 @@
-"""Measures what the search for fixes adds to an audit, and what writing the patch afterwards costs.
+"""Measures what the fixes and their retest add to an audit, and what writing the patch afterwards costs.
 
 The commands take turns on each cluster. Prints a Markdown table of CPU seconds, and the ratios of their sums.
 """

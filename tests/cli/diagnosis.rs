@@ -88,15 +88,15 @@ fn registry_rate_limit_is_fixed_by_ecr() {
 }
 
 #[test]
-fn autoscaler_outage_is_fixed_by_nodes_in_every_zone_and_a_standby_is_a_question() {
+fn autoscaler_outage_is_fixed_by_nodes_in_every_zone_and_the_lone_replica_is_named() {
     assert_diagnosed_and_fixed(
         "healer",
         "Cluster Autoscaler is itself down, so no node is added",
         "run nodes in every zone",
     );
-    // A standby helps only in a placement that has the autoscaler in the failed zone.
+    // The single zone hides that weakness, so its fix comes from the next command.
     let (_, out, _) = TestDir::new().run(&format!("advise {} --replications 3", scenario_path("healer")));
-    assert_contains_all(&out, &["question: ", "2 replicas of cluster-autoscaler", "autoscaler.replicas=2"]);
+    assert_contains_all(&out, &["remains: kube-system/cluster-autoscaler", "(single replica)"]);
 }
 
 #[test]

@@ -100,7 +100,9 @@ def apply(directory: Path, patch: Path) -> list[str]:
 
 def broken_promises(patches: list[Object], before: Any, after: Any) -> list[str]:
     gone = {name for it in patches if "gone" in it["effect"] for name in it["weaknesses"]}
-    announced = json.dumps([before["answer"], before["remaining"], [it["name"] for it in before["audit"]["weaknesses"]]])
+    announced = json.dumps(
+        [before["answer"], before["remaining"], [it["name"] for it in before["audit"]["weaknesses"]]]
+    )
     return [
         f"left without notice: {it['name']}. {it['effect']}"
         for it in after["audit"]["weaknesses"]

@@ -174,7 +174,14 @@ def each_release_has_a_post_renderer_and_values(folder: Folder) -> None:
     template = application(f'"{name}"', "{{ .Values.replicaCount }}", f'app.kubernetes.io/instance: "{name}"')
     folder.write("chart/templates/all.yaml", template)
     releases = ("shop", "blog")
-    first = audit(folder, "".join(folder.run("helm", "template", it, "chart") for it in releases), "--patch", "fix", "--only", "single-replica")
+    first = audit(
+        folder,
+        "".join(folder.run("helm", "template", it, "chart") for it in releases),
+        "--patch",
+        "fix",
+        "--only",
+        "single-replica",
+    )
     patched = ""
     for release in releases:
         folder.run("helm", "plugin", "install", f"fix/by-source/helm-{release}")

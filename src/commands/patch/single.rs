@@ -69,7 +69,7 @@ pub(super) fn introduction(patch: &WeaknessPatch) -> String {
         text += "\n## What you must know to be true\n\n";
         text.extend(patch.conditions.iter().map(|it| format!("- {}.\n", escape_markdown(&capitalized(it)))));
     }
-    text + "\nThis patch is for your unchanged files. To combine it with another one for the same object, pass `--only NAME` for both.\n"
+    text + "\nThis patch is for your unchanged files. To combine it with another one for the same object or Helm release, pass `--only NAME` for both.\n"
 }
 
 /// Returns the start of the main README. Its files hold all of `patches` if those are chosen, or else the recommended ones.

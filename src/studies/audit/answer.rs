@@ -211,7 +211,7 @@ fn remainders(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Vec<Entry> {
                 Some(rest) => ("some harm remains", rest),
                 None => continue,
             },
-            (None, FixEffect::Removed) => ("gone with the other changes", "gone with the other changes".to_owned()),
+            (None, FixEffect::Removed) => ("gone with the other changes", "The other changes remove it".to_owned()),
             (None, FixEffect::Masked) => (wording::MASKED, wording::MASKED.to_owned()),
             _ if weakness.id.kind.is(Role::Defect) => {
                 let step = weakness.id.kind.info().by_hand;

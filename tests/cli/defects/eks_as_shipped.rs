@@ -137,7 +137,7 @@ fn fix_that_opens_a_flow_removes_its_defect() {
     let dir = healthy_cluster();
     let arguments = "--set network.nat=Disable --set network.vpc_endpoints=ecr.api,ecr.dkr,s3 --replications 2";
     let (_, screen, _) = dir.run(&format!("audit {BASE} {arguments} --brief --out out"));
-    assert!(screen.contains("a second audit finds no miss"), "{screen}");
+    assert!(screen.contains("a retest finds no miss"), "{screen}");
     assert!(!screen.contains("still there"), "{screen}");
 }
 

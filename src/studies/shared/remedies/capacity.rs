@@ -1,7 +1,7 @@
 //! Remedies for unschedulable pods: more or larger nodes, and node autoscalers.
 
 use super::autoscalers::raise_nodes_flags;
-use super::scenario_queries::{affects_a_zone, surviving_fraction};
+use super::scenario_queries::{affects_a_zone, has_rollout_of, surviving_fraction};
 use super::target::Workload;
 use super::{Caution, Edit, Effort, RemedyKind, Target, Trait};
 use reports::diagnosis::Subject;
@@ -123,11 +123,11 @@ fn required_growth_factor(target: &Target<'_>, groups: &[&NodeGroup]) -> f64 {
         };
         !inside.is_empty() && !outside.iter().any(has_nodes)
     };
-    let (mut needed, mut min_growth_for_whole_pods) = ([0.0; 3], 0.0_f64);
+    let (mut needed, mut large_pods, mut min_growth_for_whole_pods) = ([0.0; 3], [0.0; 2], 0.0_f64);
     let nodes = |group: &NodeGroup| f64::from(group.desired.max(1));
     for workload in target.all_workloads().filter(is_confined) {
         let pod = [workload.requests.milli_cpu as f64, workload.requests.memory_mib as f64, 1.0];
-        let replicas = f64::from(workload.peak_replicas());
+        let replicas = f64::from(workload.peak_replicas() + u32::from(has_rollout_of(model, workload.index)));
         (0..3).for_each(|at| needed[at] += pod[at] * replicas);
         // Large pods leave unusable gaps on a node, so also check how many whole pods fit.
         let per_node = |group: &NodeGroup| {
@@ -135,6 +135,13 @@ fn required_growth_factor(target: &Target<'_>, groups: &[&NodeGroup]) -> f64 {
         };
         let slots: f64 = groups.iter().map(|group| per_node(group).floor() * nodes(group)).sum();
         min_growth_for_whole_pods = min_growth_for_whole_pods.max(replicas / slots.max(1.0));
+        // No two pods that each take over half of a resource share a node, whatever their workloads.
+        for at in (0..2).filter(|at| groups.iter().all(|it| 2.0 * pod[*at] > usable_capacity_per_node(model, it)[*at]))
+        {
+            large_pods[at] += replicas;
+            min_growth_for_whole_pods =
+                min_growth_for_whole_pods.max(large_pods[at] / groups.iter().map(|it| nodes(it)).sum::<f64>());
+        }
     }
     let capacity = |at: usize| {
         groups.iter().map(|group| usable_capacity_per_node(model, group)[at] * nodes(group)).sum::<f64>().max(1.0)

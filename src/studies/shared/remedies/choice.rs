@@ -3,9 +3,12 @@
 use super::scenario_queries::{affects_a_zone, can_lose_nodes, has_rollout_of, scales_out};
 use super::target::Workload;
 use super::{Proposal, Target, definitions};
+use crate::studies::shared::limits::limit::{Kind, Usage};
+use crate::studies::shared::limits::usage_today;
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
 use reports::internal::causes::RemedyId;
+use sim_eks::Model;
 
 /// Returns the changes that suit a weakness, in the order of its cause's row. The first that the user's files accept
 /// is its fix.
@@ -41,10 +44,19 @@ fn suits(remedy: RemedyId, target: &Target<'_>, harm: Harm) -> bool {
         RemedyId::ThirdZone => any_workload(|it| it.needs_three_zones()),
         RemedyId::RemoveZoneConstraint => target.cause == Cause::NodeSelector || any_workload(|it| it.names_one_zone()),
         RemedyId::StartupProbe | RemedyId::LongerStartupProbe => any_workload(|it| it.may_be_killed_at_start()),
+        RemedyId::MoreCorednsReplicas | RemedyId::HigherCorednsMemoryLimit => !outgrows_resolver_on_all_nodes(model),
         RemedyId::ClusterAutoscaler => scales_out(model),
         RemedyId::NoClusterWideLimits => target.diagnosed_subjects.contains(&Subject::Cluster),
         _ => true,
     }
+}
+
+/// The VPC resolver limits the packets of each network interface, which the CoreDNS pods of a node share.
+fn outgrows_resolver_on_all_nodes(model: &Model) -> bool {
+    let groups = &model.cluster.node_groups;
+    let nodes: u32 = groups.iter().map(|group| group.desired).sum();
+    let is_beyond = |it: &Usage| it.kind == Kind::VpcResolver && it.is_exceeded && it.needed > nodes.into();
+    nodes > 0 && groups.iter().all(|group| group.pool.is_none()) && usage_today(model).iter().any(is_beyond)
 }
 
 /// Returns whether a remedy buys something, although no lack of it is the cause.

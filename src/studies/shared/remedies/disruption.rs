@@ -233,7 +233,10 @@ fn add_or_tighten_budget(workload: Workload<'_>) -> Option<Edit> {
         }
         Some(budget) => (budget.allowed_disruptions()? > 1).then(|| {
             let is_shared = budget.selected_pod_count > workload.replicas;
-            budget.max_unavailable_edit(workload, 1).with_caution_if(is_shared, Caution::SharedBudget, workload)
+            budget
+                .max_unavailable_edit(workload, 1)
+                .with_display_value("in place of its present limit")
+                .with_caution_if(is_shared, Caution::SharedBudget, workload)
         }),
     }
 }

@@ -393,10 +393,11 @@ impl Proposal {
         }
         let premise = match self.remedy {
             RemedyId::SecondReplica | RemedyId::SecondReplicaOnFargate => {
-                "two copies can run at once: no session, file, lock or schedule lives in one pod alone. With DoNotSchedule, the second stays Pending while no other zone has room"
+                "two copies can run at once: no session, file, lock or schedule lives in one pod alone. If the spread is required, the second stays Pending while no other zone has room"
             }
             RemedyId::PreStop => {
-                "pods may take the sleep and their own shutdown to stop, for which a short grace period is raised too"
+                "pods may take the sleep and their own shutdown to stop, for which a short grace period is raised too. With IP targets, \
+                 the sleep also covers a drain that leaves the load balancer controller without a leader for 20 s"
             }
             RemedyId::NatInEachZone => {
                 "every allow list that has the present gateway's address gets the new ones first"
@@ -409,7 +410,7 @@ impl Proposal {
             RemedyId::RouteThroughNodes => {
                 "the NLB can reach the Service's node ports, and no health check names a port of the pods. It serves nothing until its targets are healthy again, \
                  and a legacy NLB may keep its old health check. So switch in a maintenance window, or create a second Service with these settings and \
-                 move DNS to it. The alternative is IP targets, with a readiness gate and a preStop sleep of 3 minutes"
+                 move DNS to it. IP targets work too, with a readiness gate and a preStop sleep of 3 minutes"
             }
             RemedyId::Recreate => "the service may be down during each of its rollouts",
             RemedyId::ZonalAutoshift | RemedyId::ZonalShiftInKarpenter => "the other zones can carry the whole load",

@@ -26,7 +26,7 @@ const MIN_HEALTH_CHECK_INTERVAL_S: f64 = 5.0;
 const KEEP_ALIVE_MARGIN_S: f64 = 15.0;
 
 pub(super) const ROUTE_THROUGH_NODES: RemedyKind = RemedyKind {
-    title: "route through all nodes (externalTrafficPolicy Cluster), with a short preStop sleep, for",
+    title: "route through all nodes (instance targets, externalTrafficPolicy Cluster), with a short preStop sleep, for",
     traits: &[Trait::AppliesToSyntheticRequests],
     effort: Effort::Setting,
     drawback: "The switch interrupts a live load balancer for minutes, and requests take one more hop, often to another zone",
@@ -274,8 +274,15 @@ fn pre_stop_edit(target: &Target<'_>, workload: Workload<'_>) -> Option<Edit> {
     let sleep = stop.pre_stop.as_secs_f64().ceil().max(needed);
     let grace = stop.grace.unwrap_or(model.parameters.pod.termination_grace).as_secs_f64();
     let mut keys = Vec::from_iter((stop.pre_stop.as_secs_f64() < needed).then(|| format!("pre_stop={sleep}s")));
-    if grace < sleep + DEFAULT_GRACE_PERIOD_S / 2.0 {
-        keys.push(format!("termination_grace={}s", sleep + DEFAULT_GRACE_PERIOD_S));
+    // An owner who has set both a sleep and a grace period has chosen the time for the shutdown.
+    let present = stop.pre_stop.as_secs_f64();
+    let shutdown = if stop.grace.is_some() && 0.0 < present && present < grace {
+        (grace - present).ceil().min(DEFAULT_GRACE_PERIOD_S)
+    } else {
+        DEFAULT_GRACE_PERIOD_S
+    };
+    if grace < sleep + shutdown.min(DEFAULT_GRACE_PERIOD_S / 2.0) {
+        keys.push(format!("termination_grace={}s", sleep + shutdown));
     }
     let sidecar = model.proxy_of(server).filter(|proxy| proxy.is_sidecar() && !proxy.native);
     let exits_early = sidecar.filter(|sidecar| sidecar.exits_after().as_secs_f64() < needed);
@@ -291,7 +298,6 @@ fn pre_stop_edit(target: &Target<'_>, workload: Workload<'_>) -> Option<Edit> {
         .collect();
     let extras = [(native.is_some(), ", with a native sidecar"), (!gates.is_empty(), ", with a readiness gate")];
     let extras: String = extras.into_iter().filter(|(is_set, _)| *is_set).map(|(_, text)| text).collect();
-    let present = stop.pre_stop.as_secs_f64();
     let extras = if present > 0.0 && present < needed { format!(" instead of {present}s{extras}") } else { extras };
     let edit = workload.edit(keys).with_sets(native).with_sets(gates).with_display_value(format!("{sleep}s{extras}"));
     Some(edit.with_caution_if(needed > PRE_STOP_MAX_S, Caution::LongSleep, workload))
