@@ -14,12 +14,14 @@
 //! | `usage_objectives`, `failing_runs`, `peak_load` | added objectives, the rule of 9 runs in 10, and the measured peak |
 //! | `request_range` | the range of sizes for pods without requests |
 //! | `search`, `pricing`, `run_analysis`, `rejection_reason` | the runs, their cost, and the reason why a size is rejected |
+//! | `confirmation` | the audit of a smaller size |
 //! | `fargate`, `fargate_result` | Fargate as an alternative to nodes |
 //! | `output`, `running_nodes`, `config_edits` | the result, the nodes that a size runs, and the lines to edit |
 
 mod answer;
 mod capacity_check;
 pub(super) mod config_edits;
+mod confirmation;
 mod failing_runs;
 mod fargate;
 mod fargate_result;
@@ -92,7 +94,7 @@ impl PlanStudy for Size {
     }
 
     fn answer_on(&self, models: &[Arc<Model>], study: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
-        self.new_search(models).run(study).map(|found| found.study_result)
+        self.new_search(models).run(study, None).map(|found| found.study_result)
     }
 }
 

@@ -13,6 +13,7 @@
 
 use super::capacity_check::CapacityCheck;
 use super::config_edits::{ConfigEdits, NodeGroupDefinitions, ResizePlan};
+use super::confirmation::{Auditor, Confirmation};
 use super::failing_runs::FailingRuns;
 use super::fargate_result::FargateResult;
 use super::larger_sizes::FamilyResults;
@@ -174,9 +175,9 @@ impl SizeSearch {
         PlannedRuns::of_independent_tasks(possible.map(|(candidate, _)| self.task(candidate, study)).collect())
     }
 
-    pub fn run(&self, study: &RunOptions<'_>) -> Result<SearchResult<'_>, StudyError> {
+    pub fn run(&self, study: &RunOptions<'_>, auditor: Option<Auditor<'_>>) -> Result<SearchResult<'_>, StudyError> {
         let runner = Runner::new(study)?;
-        let mut searcher = self.search(&runner)?;
+        let mut searcher = self.search(&runner, auditor)?;
         searcher.evaluate_alternatives()?;
         let comparisons = searcher.run_comparisons()?;
         let empty = StudyResult { title: self.title.clone(), ..study.empty_result("size") };
@@ -201,7 +202,11 @@ impl SizeSearch {
     }
 
     /// Tests the candidates in order of cost until one is sufficient.
-    fn search<'s>(&'s self, runner: &'s Runner<'s>) -> Result<SearchState<'s>, StudyError> {
+    fn search<'s>(
+        &'s self,
+        runner: &'s Runner<'s>,
+        auditor: Option<Auditor<'_>>,
+    ) -> Result<SearchState<'s>, StudyError> {
         let candidate_states = self.price_and_sort_candidates(runner)?;
         let mut searcher = SearchState {
             search: self,
@@ -211,7 +216,7 @@ impl SizeSearch {
             chosen: None,
             node_independent_decisions: SortedMap::new(),
         };
-        searcher.find_cheapest()?;
+        searcher.find_cheapest(Confirmation::new(auditor))?;
         searcher.keep_current_size_if_missed()?;
         Ok(searcher)
     }
@@ -353,7 +358,7 @@ impl<'s> SearchState<'s> {
         self.chosen.as_ref().is_some_and(|(at, _)| self.candidate_states[*at].outcome() == Some(VerdictStatus::Met))
     }
 
-    fn find_cheapest(&mut self) -> Result<(), StudyError> {
+    fn find_cheapest(&mut self, mut confirmation: Confirmation<'_>) -> Result<(), StudyError> {
         let (mut inconclusive, mut settled) = (0, SortedSet::new());
         for at in 0..self.candidate_states.len() {
             let family = self.candidate_states[at].candidate.family_id;
@@ -363,6 +368,13 @@ impl<'s> SearchState<'s> {
             let is_single_batch =
                 inconclusive >= MAX_INCONCLUSIVE_CANDIDATES && self.runner.options.runs == StoppingRule::default();
             let trial = self.evaluate(at, is_single_batch)?;
+            let candidate = self.candidate_states[at].candidate;
+            if self.candidate_states[at].outcome() == Some(VerdictStatus::Met)
+                && self.search.judges_outages(candidate)
+                && let Some(reason) = confirmation.objection(&candidate.changes.sets, self.runner.options)?
+            {
+                self.record_result(at, &trial, Some(reason));
+            }
             match self.candidate_states[at].outcome() {
                 _ if self.candidate_states[at].rejection_reason.is_some() => {}
                 Some(VerdictStatus::Met) => {
@@ -682,7 +694,7 @@ impl<'s> SearchState<'s> {
 
     fn find_request_range(&self) -> Result<Option<SizeRange>, StudyError> {
         let Some([low, high]) = self.search.request_range.as_deref() else { return Ok(None) };
-        let (low, high) = (low.search(self.runner)?, high.search(self.runner)?);
+        let (low, high) = (low.search(self.runner, None)?, high.search(self.runner, None)?);
         Ok(Some(SizeRange([output::summarize_chosen_size(&low), output::summarize_chosen_size(&high)])))
     }
 

@@ -2,6 +2,7 @@
 
 use super::capacity_check::CapacityCheck;
 use super::config_edits::{ConfigEdits, GroupSize, NodeGroupDefinitions, ResizePlan};
+use super::confirmation::Auditor;
 use super::groups::{self, EquallySizedGroups, format_instance_types, is_autoscaled};
 use super::ip_addresses::changes_to_lower_pod_limits;
 use super::node_pools::{BUFFER_PERCENTAGES, NodePoolSizer};
@@ -221,8 +222,11 @@ impl StudyDefinition for Sizing<'_> {
     }
 
     fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+        let audit =
+            |sets: &[String], options: &RunOptions<'_>| crate::studies::deciding_weaknesses(self.source, sets, options);
+        let auditor = (self.search.question == Question::Capacity).then_some::<Auditor<'_>>(&audit);
         let SearchResult { study_result: mut result, candidate, passing_trial, is_overloaded } =
-            self.search.run(options)?;
+            self.search.run(options, auditor)?;
         let has_size = passing_trial.is_some();
         self.peak_load.iter().for_each(|peak| peak.add_to(&mut result));
         if let Some((candidate, trial)) = candidate.zip(passing_trial).filter(|_| !self.has_growth) {

@@ -44,3 +44,22 @@ fn a_load_that_outgrows_its_pods_is_not_met_by_more_nodes() {
     };
     assert_eq!(["1.5x", "2x"].map(verdict), ["met", "open"]);
 }
+
+#[test]
+fn a_size_at_which_an_upgrade_strands_a_volume_is_rejected() {
+    let dir = edited(edited(oversized(""), "desired = 12", "min = 1, desired = 4"), "replicas = 20", "replicas = 4");
+    let (_, result) = study(&dir, "size -f cluster.toml --replications 6");
+    assert_eq!(result["best"]["nodes"], 3, "{}", result["answer"]);
+    assert!(result["rows"].to_string().contains("adds the weakness zone-without-node"), "{}", result["rows"]);
+}
+
+#[test]
+fn no_node_is_bought_for_the_standby_of_karpenter() {
+    let dir = TestDir::new();
+    let group =
+        "{ name = 'system', instance_type = 'm5.large', desired = 2, taints = ['CriticalAddonsOnly=true:NoSchedule'] }";
+    let pools = "autoscaler.kind = 'karpenter'\nnode_pools = [{ name = 'general' }]";
+    dir.write("cluster.toml", &format!("cluster.node_groups = [{group}]\n{pools}\n{}", super::WEB));
+    let (_, result) = study(&dir, "size -f cluster.toml --replications 2 --group system");
+    assert_eq!(result["best"]["nodes"], 2, "{}", result["answer"]);
+}
