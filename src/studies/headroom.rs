@@ -21,7 +21,7 @@ mod workload_limits;
 pub use report::{GrowthFix, GrowthLimit, HeadroomReport};
 
 use super::shared::limits::ThinMargin;
-use super::shared::limits::limit::Limit;
+use super::shared::limits::limit::{Kind, Limit};
 use super::shared::limits::replay::{self, GrowingLoad};
 use super::shared::limits::tiers::{self, TIERS, TierReach};
 use super::shared::{Runner, Source};
@@ -127,10 +127,20 @@ impl<'s> Headroom<'s> {
     }
 
     /// Returns the limit that the answer is about: the first known one that the required growth breaks, or else the
-    /// first that is judged.
+    /// first that is judged. An unmeasured HPA leads only if the required growth needs it, or nothing else breaks.
     fn nearest<'l>(&self, limits: &'l [Limit]) -> Option<&'l Limit> {
         let missed = limits.iter().find(|limit| limit.is_known() && limit.breaks_within(self.required_growth));
-        missed.or_else(|| limits.iter().find(|limit| limit.is_judged() && limit.breaks_at.is_some()))
+        let breaking = || limits.iter().filter(|limit| limit.is_judged() && limit.breaks_at.is_some());
+        let leads = |limit: &&Limit| self.unmeasured_hpa(limit).is_none() || limit.breaks_within(self.required_growth);
+        missed.or_else(|| breaking().find(leads)).or_else(|| breaking().next())
+    }
+
+    /// Returns the workload of a limit that is an HPA's maximum, if only an assumed load reaches that.
+    fn unmeasured_hpa(&self, limit: &Limit) -> Option<String> {
+        let (model, Kind::Hpa(workload)) = (self.model(), limit.today.kind) else { return None };
+        let name = model.workload_full_name(workload);
+        let has_load = limit.is_known() || model.has_traffic() || model.objects.measured.workloads.contains_key(&name);
+        (!has_load && !model.has_failed_hpa(workload)).then_some(name)
     }
 }
 

@@ -15,6 +15,8 @@ use sim_eks::objects::Severity;
 /// The key of the scope in `result.json`.
 const JSON_KEY: &str = "scope";
 
+const APART_FROM_THAT: &str = "Apart from that: ";
+
 /// The conclusion if only assumed replica counts miss a limit.
 pub const DEPENDS_ON_REPLICAS: &str = "The verdict depends on replica counts that are not in the input";
 
@@ -34,9 +36,7 @@ impl Scope {
                 (self.doubt().map(defects::statement), "In the model: ")
             }
             (_, Some(VerdictStatus::Missed)) => (Some(DEPENDS_ON_REPLICAS.to_owned()), "With one replica: "),
-            _ => {
-                (self.describe_first_gap().or(self.defect(Severity::Open).map(defects::statement)), "Apart from that: ")
-            }
+            _ => (self.describe_first_gap().or(self.defect(Severity::Open).map(defects::statement)), APART_FROM_THAT),
         };
         let Some(reason) = reason.filter(|_| verdict != answer.verdict) else { return false };
         answer.verdict = verdict;
@@ -93,10 +93,17 @@ impl StudyResult {
     pub(crate) fn extend_scope(&mut self, extend: impl FnOnce(&mut Scope)) {
         let mut scope = self.scope();
         extend(&mut scope);
+        // Without a part of the input, a figure of capacity says little.
+        let leads_with_figure =
+            ["headroom", "size"].contains(&self.study.as_str()) && scope.describe_first_gap().is_none();
         self.edit_answer(|Answer { screen, account }| {
-            if scope.qualify(screen)
-                && let Some(first) = account.first_mut()
-            {
+            let is_qualified = scope.qualify(screen);
+            let figure = screen.conclusion.get(1).and_then(|it| it.strip_prefix(APART_FROM_THAT)).map(str::to_owned);
+            if let Some(figure) = figure.filter(|_| is_qualified && leads_with_figure) {
+                screen.conclusion[1] = figure;
+                screen.conclusion.rotate_left(1);
+            }
+            if is_qualified && let Some(first) = account.first_mut() {
                 let word = screen.verdict.map_or("", VerdictStatus::word).to_uppercase();
                 *first = Sentence::answer(screen.verdict, format!("{word}: {}", screen.conclusion.join(". ")));
             }

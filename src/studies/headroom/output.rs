@@ -65,10 +65,10 @@ pub(super) fn build_result(
             (VerdictStatus::Missed, format!("A service has no margin left: {failure}. {growth}"))
         }
         ((VerdictStatus::Met | VerdictStatus::Open, growth), None) if !unknowns.open.is_empty() => {
-            (VerdictStatus::Open, format!("{}. Apart from that: {growth}", unknowns.open[0]))
+            (VerdictStatus::Open, format!("{growth}. {}", unknowns.open[0]))
         }
         ((VerdictStatus::Met, growth), None) if !doubtful.is_empty() => {
-            (VerdictStatus::Open, format!("{DEPENDS_ON_REPLICAS}. {growth}"))
+            (VerdictStatus::Open, format!("{growth}. {DEPENDS_ON_REPLICAS}"))
         }
         (conclusion, None) => conclusion,
     };
@@ -266,7 +266,7 @@ fn limit_rows(study: &Headroom<'_>, limits: &[Limit], etcd: EtcdOutlook) -> Vec<
             format!("{}{}", usage.name, if limit.is_judged() || limit.breaks_at.is_some() { assumed } else { "" });
         Row { name, outcome, cells: vec![used, breaks_at, Cell::words(&usage.effect)], ..Row::default() }
     };
-    let (judged, unmeasured): (Vec<&Limit>, Vec<&Limit>) =
+    let (mut judged, unmeasured): (Vec<&Limit>, Vec<&Limit>) =
         limits.iter().partition(|it| it.is_known() || it.breaks_at.is_some());
     // Of the many load balancers that are far from a quota, the fullest stands for all.
     let mut kinds = Vec::new();
@@ -281,6 +281,12 @@ fn limit_rows(study: &Headroom<'_>, limits: &[Limit], etcd: EtcdOutlook) -> Vec<
         .count()
         .clamp(SHOWN_LIMITS[0], SHOWN_LIMITS[1])
         .min(judged.len());
+    // One unmeasured HPA stands for all, after the limit of the answer.
+    let nearest = study.nearest(limits);
+    let first_hpa = limits.iter().find_map(|limit| study.unmeasured_hpa(limit));
+    let is_further_hpa = |limit: &Limit| study.unmeasured_hpa(limit).is_some_and(|name| Some(name) != first_hpa);
+    judged.compact_sort_by_key(|limit| (!nearest.is_some_and(|it| std::ptr::eq(it, *limit)), is_further_hpa(limit)));
+    let shown = shown.min(judged.iter().filter(|limit| !is_further_hpa(limit)).count());
     let mut rows: Vec<Row> = judged.into_iter().chain(unmeasured).map(row).collect();
     rows.iter_mut().skip(shown).for_each(|row| row.is_minor = true);
     if let EtcdOutlook::FullInDays(days) = etcd {

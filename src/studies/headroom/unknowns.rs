@@ -34,10 +34,9 @@ impl Unknowns {
                 unknowns.open.push(services);
                 unknowns.checks.extend(unknowns.checks.is_empty().then(|| HOW_TO_MEASURE_LOAD.to_owned()));
             }
+            unknowns.open.extend(assumed_replicas(cluster));
             unknowns.add_account_quotas(model, limits, nearest.is_some());
-            unknowns.caveats.extend(
-                [assumed_replicas(cluster), capped_by_hpas(study), too_large(cluster, growth)].into_iter().flatten(),
-            );
+            unknowns.caveats.extend([capped_by_hpas(study), too_large(cluster, growth)].into_iter().flatten());
             let usual_runs = confirmation::default_runs(cluster, cluster.size_at(1.0).pods);
             if cluster.stated_runs.is_some_and(|runs| runs < usual_runs) {
                 unknowns
@@ -45,7 +44,9 @@ impl Unknowns {
                     .push("With so few replications, a placement that fails sooner can go unseen".to_owned());
             }
         }
-        let first = limits.first().filter(|limit| limit.breaks_at.is_some() && !limit.is_known());
+        unknowns.checks.extend(unmeasured_hpas(study, limits, nearest));
+        let first = limits.iter().find(|limit| study.unmeasured_hpa(limit).is_none());
+        let first = first.filter(|limit| limit.breaks_at.is_some() && !limit.is_known());
         unknowns.checks.extend(first.and_then(|limit| how_to_settle(limit.today.kind, model)));
         unknowns
     }
@@ -128,6 +129,16 @@ fn assumed_replicas(cluster: &GrowingCluster) -> Option<String> {
         .then(|| format!("Growth starts from one pod of {}, for lack of spec.replicas", format_names(&names)))
 }
 
+/// Names the unmeasured HPAs that may reach their maximum no later than the limit of the answer.
+fn unmeasured_hpas(study: &Headroom<'_>, limits: &[Limit], nearest: Option<&Limit>) -> Option<String> {
+    let reach = nearest?.breaks_at?;
+    let sooner = limits.iter().filter(|limit| limit.breaks_within(reach));
+    let names: Vec<String> = sooner.filter_map(|limit| study.unmeasured_hpa(limit)).collect();
+    (!names.is_empty()).then(|| {
+        format!("Unless its status says otherwise, the HPA of {} is taken to be at its target today. ekssim snapshot measures the load", format_names(&names))
+    })
+}
+
 fn capped_by_hpas(study: &Headroom<'_>) -> Option<String> {
     study.cluster.growing.capped(study.horizon()).next()?;
     Some("HPAs stop at their maximum. With a higher one, the other limits break sooner".to_owned())
@@ -149,9 +160,6 @@ fn how_to_settle(kind: Kind, model: &Model) -> Option<String> {
             format!("Kubernetes is tested up to {} {}. Ask AWS about more, or split the cluster", limit.default?, limit.unit)
         }
         Kind::Hpa(workload) if model.has_failed_hpa(workload) => "Repair the autoscaler first. kubectl describe hpa says why it fails".to_owned(),
-Kind::Hpa(workload) if !model.objects.measured.workloads.contains_key(&model.workload_full_name(workload)) && !model.has_traffic() => {
-            "Unless its status says otherwise, an HPA is taken to be at its target today. ekssim snapshot measures the load".to_owned()
-        }
         Kind::AddOnMemory(_) => "An add-on's memory is assumed to grow in line with the objects that it watches".to_owned(),
         Kind::PodCreation | Kind::PodScheduling => {
             "AWS does not publish this rate. Time a large scale-out, and set controllers.qps or scheduler.qps".to_owned()

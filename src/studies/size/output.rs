@@ -88,7 +88,9 @@ pub(super) fn build_result(
         search.doubts.iter().cloned().chain(quotas.into_iter().take(1).map(|quota| quota.text)).collect();
     let verdict = match verdict {
         _ if !search.confined_workloads.is_empty() => Some(VerdictStatus::Missed),
-        Some(VerdictStatus::Met) if !doubts.is_empty() => Some(VerdictStatus::Open),
+        Some(VerdictStatus::Met) if !doubts.is_empty() || !search.assumed_replicas.is_empty() => {
+            Some(VerdictStatus::Open)
+        }
         verdict => verdict,
     };
     let (mut answer, is_met) = (Answer::new(verdict, conclusion), searcher.are_objectives_met());

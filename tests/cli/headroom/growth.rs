@@ -166,3 +166,20 @@ fn a_single_replica_does_not_take_half_as_much_load_again() {
         1.05..1.11,
     );
 }
+
+#[test]
+fn an_unmeasured_hpa_does_not_hide_the_known_limit() {
+    let worker = "'256Mi' }, { name = 'worker', replicas = 2, cpu = '10m', memory = '64Mi', hpa_min = 2, hpa_max = 2 }";
+    let result = headroom(&edited(cluster_dir(9, ""), "'256Mi' }", worker), "");
+    let headline = result["answer"][0]["text"].to_string();
+    assert!(headline.contains("can grow 3") && headline.contains("run out: node group general"), "{headline}");
+    assert!(headline.contains("may break sooner, at 1x: HPA of default/worker"), "{headline}");
+}
+
+#[test]
+fn an_absent_replica_count_is_open_after_the_figure() {
+    let dir = edited(cluster_dir(3, ""), "replicas = 20", "replicas = 1, replicas_assumed = true");
+    let headline = headroom(&dir, "")["answer"][0]["text"].to_string();
+    assert!(headline.starts_with("\"OPEN: No known limit") && headline.contains("spec.replicas"), "{headline}");
+    assert_eq!(study(&dir, "size -f cluster.toml --replications 2").1["verdict"], "open");
+}
