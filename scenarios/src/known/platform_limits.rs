@@ -57,6 +57,8 @@ macro_rules! platform_limits {
 platform_limits! {
     ALB_TARGETS: "alb-targets", "targets", Some(1_000), None,
         Some([ELB, "L-7E6692B2", "Targets per Application Load Balancer"]), NOT_REGISTERED, ALB_QUOTAS;
+    ALB_TARGET_GROUPS: "alb-target-groups", "target groups", Some(100), Some(100),
+        Some([ELB, "L-822D1B1B", "Target Groups per Application Load Balancer"]), "further routes are not created", ALB_QUOTAS;
     TARGET_GROUP_TARGETS: "target-group-targets", "targets in a group", Some(1_000), None,
         Some([ELB, "L-A0D0B863", "Targets per Target Group per Region"]), NOT_REGISTERED, ALB_QUOTAS;
     NLB_TARGETS: "nlb-targets", "targets", Some(3_000), None,
@@ -85,6 +87,11 @@ impl PlatformLimit {
     /// Returns the account's own value, if the input has it.
     pub fn stated(&self, model: &Model) -> Option<u64> {
         model.objects.measured.quotas.get(self.key).copied()
+    }
+
+    /// Returns whether AWS never raises it.
+    pub fn is_fixed(&self) -> bool {
+        self.default.is_some() && self.default == self.highest
     }
 
     /// Returns the account's own value, or else the default.

@@ -266,8 +266,9 @@ fn limit_rows(study: &Headroom<'_>, limits: &[Limit], etcd: EtcdOutlook) -> Vec<
             format!("{}{}", usage.name, if limit.is_judged() || limit.breaks_at.is_some() { assumed } else { "" });
         Row { name, outcome, cells: vec![used, breaks_at, Cell::words(&usage.effect)], ..Row::default() }
     };
+    let can_grow = |limit: &Limit| limit.today.kind != Kind::Platform(PlatformLimit::ALB_TARGET_GROUPS);
     let (mut judged, unmeasured): (Vec<&Limit>, Vec<&Limit>) =
-        limits.iter().partition(|it| it.is_known() || it.breaks_at.is_some());
+        limits.iter().partition(|it| it.is_known() && can_grow(it) || it.breaks_at.is_some());
     // Of the many load balancers that are far from a quota, the fullest stands for all.
     let mut kinds = Vec::new();
     let unmeasured = unmeasured.into_iter().filter(|limit| {

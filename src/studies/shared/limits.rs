@@ -112,6 +112,7 @@ impl ThinMargin {
         let (severity, cause) = match usage.kind {
             // No growth adds to these.
             Kind::Platform(limit) if [PlatformLimit::GROUPS, PlatformLimit::SERVICES].contains(&limit) => return None,
+            Kind::Platform(limit) if limit == PlatformLimit::ALB_TARGET_GROUPS && !usage.is_exceeded => return None,
             Kind::Subnet => (Severity::Missed, Cause::IpAddresses),
             Kind::Ec2Quota | Kind::FargateVcpus | Kind::Platform(_) => (Severity::Missed, Cause::AwsQuota),
             Kind::CoreDns | Kind::VpcResolver => (Severity::Missed, Cause::ClusterDns),

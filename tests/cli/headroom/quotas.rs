@@ -78,3 +78,16 @@ fn the_guide_lists_every_limit_with_its_source() {
         assert!(guide.contains(&format!("`{}`", limit.key)) && guide.contains(limit.source), "{}", limit.key);
     }
 }
+
+#[test]
+fn an_alb_takes_100_target_groups_and_no_quota_raises_that() {
+    let [full, over] = [0, 1].map(|more| {
+        let second = "{ name = 'two', service = 'web', type = 'alb', group = 'all', ports = 50 }";
+        let third = ", { name = 'three', service = 'web', type = 'alb', group = 'all' }".repeat(more);
+        let dir = behind("type = 'alb', group = 'all', ports = 50", 2, "");
+        headroom(&edited(dir, "ports = 50 }", &format!("ports = 50 }}, {second}{third}")), "")
+    });
+    assert_eq!([&full["verdict"], &over["verdict"]], ["met", "missed"]);
+    assert_eq!(limit(&over, "alb-target-groups")["breaks_at"], 1.0);
+    assert!(over["headroom"]["fix"].is_null());
+}

@@ -112,7 +112,8 @@ fn quota_setting(resource: QuotaResource, amount: u64) -> Option<(&'static str, 
 }
 
 fn raise_quota(limit: &'static PlatformLimit, amount: u64) -> Option<Step> {
-    let ([_, _, name], amount) = (limit.quota?, amount.min(limit.highest.unwrap_or(u64::MAX)));
+    let ([_, _, name], amount) =
+        (limit.quota.filter(|_| !limit.is_fixed())?, amount.min(limit.highest.unwrap_or(u64::MAX)));
     let text = format!("raise AWS's quota \"{name}\" to {amount}");
     Some(Step::new(Kind::Platform(limit), amount, text, [format!("quotas.{}={amount}", limit.key)]))
 }

@@ -42,7 +42,10 @@ pub(super) fn demands(model: &Model, replicas: &[u32], loads: &[GroupLoad], size
         let Some(first) = groups.first() else { continue };
         let mut add = |limit, demand| demands.push((limit, name.clone(), demand));
         match first.kind {
-            LoadBalancerKind::Alb => add(PlatformLimit::ALB_TARGETS, total),
+            LoadBalancerKind::Alb => {
+                add(PlatformLimit::ALB_TARGETS, total);
+                add(PlatformLimit::ALB_TARGET_GROUPS, groups.len() as f64);
+            }
             LoadBalancerKind::Nlb | LoadBalancerKind::NlbInTree => {
                 add(PlatformLimit::NLB_TARGETS, total);
                 add(PlatformLimit::NLB_ZONE_TARGETS, if first.is_cross_zone { total } else { total / zones });
@@ -73,6 +76,7 @@ pub(super) fn usage(model: &Model, (limit, user, demand): Demand, observed: &[De
     let capacity = limit.value(model).unwrap_or(u64::MAX) as f64;
     let usage = Usage::new(Kind::Platform(limit), format!("{user}, {}", limit.unit), demand, capacity, limit.effect);
     match (limit.stated(model), limit.quota) {
+        _ if limit.is_fixed() => usage,
         // The model does not know the type of a volume.
         (Some(_), _) => usage.assumed_if(limit == PlatformLimit::VOLUME_STORAGE),
         (None, None) => usage.assumed_if(true),
