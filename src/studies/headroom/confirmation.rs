@@ -9,7 +9,9 @@ use crate::RunOptions;
 use crate::studies::shared::Runner;
 use crate::studies::shared::limits::limit::{Basis, JUST_ABOVE, Kind, Limit, Usage};
 use crate::trial::Task;
-use sim_eks::Collection;
+use scenarios::internal::WorkloadGrowth;
+use sim_eks::spec::Spec;
+use sim_eks::{Collection, Model};
 use sim_study::StudyError;
 use std::sync::Arc;
 
@@ -46,7 +48,20 @@ pub(super) fn task(cluster: &GrowingCluster, growth: f64, options: &RunOptions<'
 }
 
 pub(super) fn default_runs(cluster: &GrowingCluster, pods: u64) -> u32 {
-    if cluster.model.has_traffic() { 1 } else { (PODS_IN_ALL_RUNS / pods.max(1)).clamp(1, RUNS_MAX) as u32 }
+    if cluster.model.has_traffic() { 1 } else { placements(pods) }
+}
+
+fn placements(pods: u64) -> u32 {
+    (PODS_IN_ALL_RUNS / pods.max(1)).clamp(1, RUNS_MAX) as u32
+}
+
+/// Returns whether a growing workload must be spread evenly. Other pods can then fill the zone that it needs, so chance
+/// decides before the nodes are full, even if no run has shown that.
+fn has_required_spread(cluster: &GrowingCluster) -> bool {
+    cluster.growing.kinds().iter().enumerate().any(|(index, kind)| {
+        matches!(kind, WorkloadGrowth::Replicas | WorkloadGrowth::Autoscaled { .. })
+            && Spec::of(&cluster.model).workload(index).topology_spread().any(|it| it.is_required())
+    })
 }
 
 /// The highest growth that works below the lowest one that fails, and that one.
@@ -60,7 +75,21 @@ struct Search<'s> {
 impl Search<'_> {
     fn simulate(&mut self, growth: f64) -> Result<(), StudyError> {
         let Some(task) = task(self.cluster, growth, self.runner.options) else { return Ok(()) };
-        match Harm::of(&self.runner.run_task(&task)?) {
+        let mut harm = Harm::of(&self.runner.run_task(&task)?);
+        // Requests are too slow to simulate in many placements, so further ones run without them.
+        if harm.is_none()
+            && task.plan.has_traffic()
+            && self.cluster.stated_runs.is_none()
+            && has_required_spread(self.cluster)
+        {
+            let mut model = Model::clone(&task.plan);
+            model.plan.traffic = Default::default();
+            model.plan.objectives.retain(|objective| objective.measure == harm::PENDING);
+            let idle = Task::new(&Arc::new(model), self.runner.options)
+                .with_exact_runs(placements(self.cluster.size_at(growth).pods));
+            harm = Harm::of(&self.runner.run_task(&Task { metric_collection: task.metric_collection, ..idle })?);
+        }
+        match harm {
             Some(harm) => self.fails = Some((growth, harm)),
             None => self.works = growth,
         }
@@ -111,7 +140,8 @@ pub(super) fn correct(
     }
     if let Some((fails, harm)) = fails {
         let passed = if required <= works { required } else { 1.0 };
-        let safe = if harm.is_by_chance { passed.max(works / CHANCE_MARGIN) } else { works };
+        let is_by_chance = harm.is_by_chance || harm.effect.is_some() && has_required_spread(cluster);
+        let safe = if is_by_chance { passed.max(works / CHANCE_MARGIN) } else { works };
         record(cluster, limits, fails.min(safe * JUST_ABOVE), harm);
     }
     Limit::sort(limits);

@@ -9,7 +9,7 @@ use sim_eks::record::{DecidingFilter, SchedulingFailure};
 
 /// The metrics of `incidents/growth` that these runs judge, with causes before their effects.
 pub(super) const METRICS: [&str; 6] = [PENDING, OVER_QUOTA, LOOKUPS, REQUESTS, EVICTIONS, SATURATION];
-const PENDING: &str = "pods.pending.end";
+pub(super) const PENDING: &str = "pods.pending.end";
 const OVER_QUOTA: &str = "pods.over_quota";
 const LOOKUPS: &str = "dns.names.failed";
 const REQUESTS: &str = "traffic.availability";
