@@ -99,6 +99,13 @@ impl Confirmation {
             let remains = self.remaining.iter().any(|it| it.id == weakness.id);
             return if remains { rest } else { format!("its cause is gone, but {rest}") };
         }
+        if let Some(lesser) = self.remaining.iter().find(|it| it.id == weakness.id).map(Weakness::main) {
+            return format!(
+                "only lesser harm remains: {} in {}",
+                lesser.impact.describe(),
+                self.survey.case_of(lesser).title()
+            );
+        }
         let (main, mut longest_s) = (&weakness.main().impact, 0.0_f64);
         for (run, outcome) in &self.survey.runs {
             if weakness.primary_findings().any(|it| before.case_of(it).is_same_as(&self.survey.cluster.cases[run.case]))
