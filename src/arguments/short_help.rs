@@ -7,7 +7,7 @@ const EXAMPLES_MAX: usize = 2;
 
 /// The options that `-h` shows. A command that is not listed has few, and shows all.
 const MAIN_OPTIONS: [(&str, &[&str]); 17] = [
-    ("advise", &["filename", "patch", "only", "objective", "out"]),
+    ("advise", &["filename", "patch", "objective", "out"]),
     ("audit", &["filename", "patch", "accept-all", "no-fixes", "out", "format"]),
     ("availability", &["filename", "target", "rollouts", "rate", "out"]),
     ("benchmark", &["filename", "suite", "traffic", "out"]),

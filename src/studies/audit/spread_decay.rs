@@ -22,7 +22,7 @@ use sim_kernel::internal::SortedSet;
 pub(super) fn can_decay(model: &Model, workload: usize, other_zones: u32) -> bool {
     let (planned, spec) = (&model.deployments[workload], Spec::of(model).workload(workload));
     let spreads = spec.topology_spread().filter(|it| it.topology_key() == ZONE_LABEL && spec.is_selected_by_spread(it));
-    let Some(skew) = spreads.map(|it| it.max_skew()).min().filter(|skew| *skew < planned.replicas) else {
+    let Some(skew) = spreads.map(|it| it.max_skew()).min().filter(|_| planned.replicas > 1 && other_zones > 0) else {
         return false;
     };
     let listed = model.workload(workload).map_or(&[][..], |it| &it.template.scheduling.topology_spread);
@@ -30,7 +30,7 @@ pub(super) fn can_decay(model: &Model, workload: usize, other_zones: u32) -> boo
         || spec.pod_affinity_terms().any(|it| it.is_anti() && it.weight().is_none() && it.topology_key() == ZONE_LABEL);
     let surge = spec.declared_max_surge().unwrap_or(planned.replicas.div_ceil(4)).min(planned.replicas);
     !lasts
-        && (1..=surge).contains(&other_zones.saturating_mul(planned.replicas - skew))
+        && surge >= other_zones.saturating_mul(planned.replicas.saturating_sub(skew)).max(1)
         && planned.control.kind == WorkloadKind::Deployment
         && spec.rollout_settings().strategy == UpdateStrategy::RollingUpdate
         && model.cluster.fargate_profile_of(planned).is_none()

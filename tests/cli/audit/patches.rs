@@ -116,10 +116,11 @@ fn spread_that_a_rollout_undoes_fails_the_audit_and_one_that_lasts_passes() {
     let nodes = "managedNodeGroups:
 - {name: large, instanceType: m6i.2xlarge, desiredCapacity: 1, availabilityZones: [eu-west-1a]}
 - {name: small, instanceType: m6i.large, desiredCapacity: 1, availabilityZones: [eu-west-1b]}\n";
-    for (replicas, key, decays) in [(2, "", true), (2, "matchLabelKeys: [pod-template-hash],", false), (4, "", false)] {
+    let lasting = "1, matchLabelKeys: [pod-template-hash]";
+    for (replicas, skew, decays) in [(2, "1", true), (2, "2", true), (2, lasting, false), (4, "1", false)] {
         let web = WEB.replace("replicas: 1", &format!("replicas: {replicas}")).replace("100m", "250m");
         let spread = format!(
-            "      topologySpreadConstraints: [{{maxSkew: 1, topologyKey: topology.kubernetes.io/zone, {key} \
+            "      topologySpreadConstraints: [{{maxSkew: {skew}, topologyKey: topology.kubernetes.io/zone, \
              whenUnsatisfiable: ScheduleAnyway, labelSelector: {{matchLabels: {{app: web}}}}}}]\n"
         );
         let dir = TestDir::new();
@@ -185,4 +186,14 @@ fn no_other_edit_stands_in_for_a_fix_that_awaits_its_owner() {
     let (_, screen, _) = dir.run(&format!("advise zone-outage {OPTIONS} --brief"));
     assert!(screen.contains("remove the zone constraint"), "{screen}");
     assert!(!screen.contains("\nFix"), "{screen}");
+}
+
+#[test]
+fn longer_sleep_keeps_the_owners_time_for_shutdown() {
+    let dir = TestDir::new();
+    dir.write("all.yaml", &[CLUSTER, NODES, &WEB.replace("replicas: 1", "replicas: 3"), SERVICE, INGRESS].concat());
+    let sets = "--set deployments.web.pre_stop=2s --set deployments.web.termination_grace=62s";
+    let (_, result) = audit(&dir, &format!("{OPTIONS} {sets}"));
+    let edit = patch(&result, "pre-stop:default/web")["set"].to_string();
+    assert!(edit.contains("pre_stop=35s") && edit.contains("termination_grace=95s"), "{edit}");
 }

@@ -123,7 +123,7 @@ fn shorter_toleration(target: &Target<'_>) -> Vec<Edit> {
     let edit = |workload: Workload<'_>| {
         let is_singleton = workload.control.kind == WorkloadKind::Deployment
             && !workload.spec().has_zonal_volume()
-            && matches!(workload.replica_safety(), ReplicaSafety::Unsafe(_));
+            && matches!(workload.replica_safety(), ReplicaSafety::Unsafe(_) | ReplicaSafety::Unlikely(_));
         let is_worker = shows_requests
             && workload.control.kind == WorkloadKind::Deployment
             && is_application(model, workload.index)

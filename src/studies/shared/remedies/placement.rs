@@ -238,6 +238,9 @@ fn spread_by_revision(workload: Workload<'_>) -> Edit {
     for spread in workload.spec().topology_spread().filter(|spread| spread.topology_key() == ZONE_LABEL) {
         keys.extend(spread.shorthand_expansion_args());
         keys.extend(spread_settings(workload, &spread.setting_path(), &[]));
+        keys.extend(
+            (spread.max_skew() >= workload.replicas.max(2)).then(|| format!("{}.max_skew=1", spread.setting_path())),
+        );
     }
     workload.edit(keys)
 }

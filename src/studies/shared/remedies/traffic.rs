@@ -276,12 +276,9 @@ fn pre_stop_edit(target: &Target<'_>, workload: Workload<'_>) -> Option<Edit> {
     let mut keys = Vec::from_iter((stop.pre_stop.as_secs_f64() < needed).then(|| format!("pre_stop={sleep}s")));
     // An owner who has set both a sleep and a grace period has chosen the time for the shutdown.
     let present = stop.pre_stop.as_secs_f64();
-    let shutdown = if stop.grace.is_some() && 0.0 < present && present < grace {
-        (grace - present).ceil().min(DEFAULT_GRACE_PERIOD_S)
-    } else {
-        DEFAULT_GRACE_PERIOD_S
-    };
-    if grace < sleep + shutdown.min(DEFAULT_GRACE_PERIOD_S / 2.0) {
+    let chosen = (stop.grace.is_some() && 0.0 < present && present < grace).then(|| (grace - present).floor().max(1.0));
+    let shutdown = chosen.unwrap_or(DEFAULT_GRACE_PERIOD_S);
+    if grace < sleep + chosen.unwrap_or(DEFAULT_GRACE_PERIOD_S / 2.0) {
         keys.push(format!("termination_grace={}s", sleep + shutdown));
     }
     let sidecar = model.proxy_of(server).filter(|proxy| proxy.is_sidecar() && !proxy.native);
