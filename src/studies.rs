@@ -86,7 +86,7 @@ mod tests {
 }
 
 /// Audits a cluster with further settings, for another study. Returns the name and the title of each deciding weakness.
-/// Settings that only that study's scenario accepts are left out.
+/// Any verdict but MET adds a last entry. Settings that only that study's scenario accepts are left out.
 fn deciding_weaknesses(
     source: Source<'_>,
     sets: &[String],
@@ -94,7 +94,7 @@ fn deciding_weaknesses(
 ) -> Result<Vec<(String, String)>, StudyError> {
     let of_scenario = ["faults", "changes", "objectives", "duration", "warm_up"];
     let own = source.sets.iter().filter(|set| !of_scenario.iter().any(|key| set.trim_start().starts_with(key)));
-    let all: Vec<String> = own.chain(sets).cloned().collect();
+    let all: Vec<String> = own.chain(sets.iter().filter(|set| *set != scenarios::measured::AT_PEAK)).cloned().collect();
     let audit = match Audit::new(Source { sets: &all, ..source }, &|_| String::new()) {
         Ok(audit) => audit.with_fixes(false),
         // A size that cannot be audited must not pass as one without a new weakness.
@@ -102,6 +102,8 @@ fn deciding_weaknesses(
             return Ok(Vec::from_iter((!sets.is_empty()).then(|| ("unknown".to_owned(), errors.to_string()))));
         }
     };
-    let weaknesses = audit.run(&RunOptions { progress: &|_, _| {}, ..*options })?.weaknesses;
-    Ok(weaknesses.into_iter().filter(|it| it.decides).map(|it| (it.name, it.title)).collect())
+    let report = audit.run(&RunOptions { progress: &|_, _| {}, ..*options })?;
+    let has_passed = report.result.verdict == Some(sim_study::VerdictStatus::Met);
+    let doubt = (!has_passed).then(|| ("undecided".to_owned(), "its audit is OPEN".to_owned()));
+    Ok(report.weaknesses.into_iter().filter(|it| it.decides).map(|it| (it.name, it.title)).chain(doubt).collect())
 }

@@ -57,7 +57,7 @@ fn placements(pods: u64) -> u32 {
 
 /// Returns whether a growing workload must be spread evenly. Other pods can then fill the zone that it needs, so chance
 /// decides before the nodes are full, even if no run has shown that.
-fn has_required_spread(cluster: &GrowingCluster) -> bool {
+pub(super) fn has_required_spread(cluster: &GrowingCluster) -> bool {
     cluster.growing.kinds().iter().enumerate().any(|(index, kind)| {
         matches!(kind, WorkloadGrowth::Replicas | WorkloadGrowth::Autoscaled { .. })
             && Spec::of(&cluster.model).workload(index).topology_spread().any(|it| it.is_required())

@@ -37,6 +37,10 @@ impl Unknowns {
             unknowns.open.extend(assumed_replicas(cluster));
             unknowns.add_account_quotas(model, limits, nearest.is_some());
             unknowns.caveats.extend([capped_by_hpas(study), too_large(cluster, growth)].into_iter().flatten());
+            if Spec::of(model).has_cluster_autoscaler() && confirmation::has_required_spread(cluster) {
+                let text = "With a required topology spread, the Cluster Autoscaler can leave a pod Pending sooner in a rare placement";
+                unknowns.caveats.push(text.to_owned());
+            }
             let usual_runs = confirmation::default_runs(cluster, cluster.size_at(1.0).pods);
             if cluster.stated_runs.is_some_and(|runs| runs < usual_runs) {
                 unknowns

@@ -160,8 +160,8 @@ impl<'m> CapacityCheck<'m> {
         for (workload, pods) in self.capacity.pods.iter().enumerate() {
             let mut pods = pods.clone();
             pods.fits.retain(|kind| Some(self.capacity.nodes[*kind].zone) != failed_zone);
-            // Only the leader of an autoscaler works, so a standby that needs its own node may wait for the zone.
-            if failed_zone.is_some() && pods.is_alone && autoscaler_workloads(self.model).any(|it| it == workload) {
+            // Only the leader of an autoscaler works, so a standby may wait for the zone.
+            if failed_zone.is_some() && autoscaler_workloads(self.model).any(|it| it == workload) {
                 pods.replicas = pods.replicas.min(1);
             }
             if pods.replicas > 0 && !pods.fits.is_empty() {

@@ -231,6 +231,15 @@ impl SizeSearch {
         self.current_nodes(candidate).is_some_and(|nodes| candidate.nodes < nodes)
     }
 
+    fn has_smaller_nodes(&self, candidate: &SizeCandidate) -> bool {
+        let Some(current) = &self.current_model else { return false };
+        candidate.sized_groups.iter().any(|group| {
+            let [old, new] =
+                [current, &candidate.model].map(|it| &it.cluster.node_groups[*group].preferred().allocatable);
+            new.milli_cpu < old.milli_cpu || new.memory_mib < old.memory_mib
+        })
+    }
+
     /// Returns whether a candidate is rejected for outages that a larger size avoids.
     pub fn judges_outages(&self, candidate: &SizeCandidate) -> bool {
         self.rejects_avoidable_outages && (self.question == Question::Objectives || self.shrinks(candidate))
@@ -370,7 +379,8 @@ impl<'s> SearchState<'s> {
             let trial = self.evaluate(at, is_single_batch)?;
             let candidate = self.candidate_states[at].candidate;
             if self.candidate_states[at].outcome() == Some(VerdictStatus::Met)
-                && self.search.judges_outages(candidate)
+                && self.search.rejects_avoidable_outages
+                && (self.search.shrinks(candidate) || self.search.has_smaller_nodes(candidate))
                 && let Some(reason) = confirmation.objection(&candidate.changes.sets, self.runner.options)?
             {
                 self.record_result(at, &trial, Some(reason));

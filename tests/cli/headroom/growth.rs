@@ -169,7 +169,7 @@ fn a_single_replica_does_not_take_half_as_much_load_again() {
 
 #[test]
 fn an_unmeasured_hpa_does_not_hide_the_known_limit() {
-    let worker = "'256Mi' }, { name = 'worker', replicas = 2, cpu = '10m', memory = '64Mi', hpa_min = 2, hpa_max = 2 }";
+    let worker = "'256Mi' }, { name = 'worker', replicas = 2, cpu = '10m', memory = '64Mi', load = '16m', hpa_min = 2, hpa_max = 2 }";
     let result = headroom(&edited(cluster_dir(9, ""), "'256Mi' }", worker), "");
     let headline = result["answer"][0]["text"].to_string();
     assert!(headline.contains("can grow 3") && headline.contains("run out: node group general"), "{headline}");
