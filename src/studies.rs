@@ -84,26 +84,3 @@ mod tests {
         assert_eq!(types.map(is_burstable), [true, true, true, false, false, false]);
     }
 }
-
-/// Audits a cluster with further settings, for another study. Returns the name and the title of each deciding weakness.
-/// Any verdict but MET adds a last entry. Settings that only that study's scenario accepts are left out.
-fn deciding_weaknesses(
-    source: Source<'_>,
-    sets: &[String],
-    options: &RunOptions<'_>,
-) -> Result<Vec<(String, String)>, StudyError> {
-    let of_scenario = ["faults", "changes", "objectives", "duration", "warm_up"];
-    let own = source.sets.iter().filter(|set| !of_scenario.iter().any(|key| set.trim_start().starts_with(key)));
-    let all: Vec<String> = own.chain(sets.iter().filter(|set| *set != scenarios::measured::AT_PEAK)).cloned().collect();
-    let audit = match Audit::new(Source { sets: &all, ..source }, &|_| String::new()) {
-        Ok(audit) => audit.with_fixes(false),
-        // A size that cannot be audited must not pass as one without a new weakness.
-        Err(errors) => {
-            return Ok(Vec::from_iter((!sets.is_empty()).then(|| ("unknown".to_owned(), errors.to_string()))));
-        }
-    };
-    let report = audit.run(&RunOptions { progress: &|_, _| {}, ..*options })?;
-    let has_passed = report.result.verdict == Some(sim_study::VerdictStatus::Met);
-    let doubt = (!has_passed).then(|| ("undecided".to_owned(), "its audit is OPEN".to_owned()));
-    Ok(report.weaknesses.into_iter().filter(|it| it.decides).map(|it| (it.name, it.title)).chain(doubt).collect())
-}

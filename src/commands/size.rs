@@ -5,7 +5,9 @@ use super::execution::execute_scenario_study;
 use super::model_loader::ModelLoader;
 use crate::arguments::Size;
 use crate::exit::{Completion, Failure};
-use ekssim::studies::{Growth, Sizing, SizingError, SizingOptions};
+use ekssim::RunOptions;
+use ekssim::studies::{Audit, Growth, Sizing, SizingError, SizingOptions, Source};
+use sim_study::StudyError;
 
 /// The maximum value for `--nodes`.
 const NODES_MAX: u32 = 100_000;
@@ -32,6 +34,7 @@ pub fn size(arguments: &Size) -> Result<Completion, Failure> {
         SizingError::Input(errors) => errors.into(),
         other => Failure::Usage(other.to_string()),
     })?;
+    let sizing = sizing.with_audit(deciding_weaknesses);
     execute_scenario_study(&arguments.common, Some(scenario), sizing.fit(), &sizing)
 }
 
@@ -60,4 +63,27 @@ fn sizing_options(arguments: &Size) -> Result<SizingOptions, Failure> {
     options.growth = Growth { all: arguments.traffic_growth, single: arguments.workload_growth.clone() };
     options.allows_downtime = arguments.allow_downtime;
     Ok(options)
+}
+
+/// Audits a cluster with further settings. Returns the name and the title of each deciding weakness.
+/// Any verdict but MET adds a last entry. Settings that only the scenario of `size` accepts are left out.
+fn deciding_weaknesses(
+    source: Source<'_>,
+    sets: &[String],
+    options: &RunOptions<'_>,
+) -> Result<Vec<(String, String)>, StudyError> {
+    let of_scenario = ["faults", "changes", "objectives", "duration", "warm_up"];
+    let own = source.sets.iter().filter(|set| !of_scenario.iter().any(|key| set.trim_start().starts_with(key)));
+    let all: Vec<String> = own.chain(sets.iter().filter(|set| *set != scenarios::measured::AT_PEAK)).cloned().collect();
+    let audit = match Audit::new(Source { sets: &all, ..source }, &|_| String::new()) {
+        Ok(audit) => audit.with_fixes(false),
+        // A size that cannot be audited must not pass as one without a new weakness.
+        Err(errors) => {
+            return Ok(Vec::from_iter((!sets.is_empty()).then(|| ("unknown".to_owned(), errors.to_string()))));
+        }
+    };
+    let report = audit.run(&RunOptions { progress: &|_, _| {}, ..*options })?;
+    let has_passed = report.result.verdict == Some(sim_study::VerdictStatus::Met);
+    let doubt = (!has_passed).then(|| ("undecided".to_owned(), "its audit is OPEN".to_owned()));
+    Ok(report.weaknesses.into_iter().filter(|it| it.decides).map(|it| (it.name, it.title)).chain(doubt).collect())
 }

@@ -83,7 +83,10 @@ pub struct Sizing<'a> {
     peak_load: Option<PeakLoad>,
     fit_check: FitCheck,
     search: SizeSearch,
+    audit: Option<AuditFn>,
 }
+
+type AuditFn = fn(Source<'_>, &[String], &RunOptions<'_>) -> Result<Vec<(String, String)>, StudyError>;
 
 /// Builds the candidate cluster configurations from the user's input and options.
 #[derive(Clone)]
@@ -206,7 +209,15 @@ impl<'a> Sizing<'a> {
             peak_load: peak,
             fit_check: FitCheck::new(source, scenario, &base)?,
             search,
+            audit: None,
         })
+    }
+
+    /// Rejects a smaller size for which `audit` names a new weakness. Not part of the API.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_audit(self, audit: AuditFn) -> Self {
+        Sizing { audit: Some(audit), ..self }
     }
 
     /// Returns the check that compares the simulated cluster with measurements from the real cluster. If the check
@@ -222,9 +233,10 @@ impl StudyDefinition for Sizing<'_> {
     }
 
     fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+        let audit = self.audit.filter(|_| self.search.question == Question::Capacity);
         let audit =
-            |sets: &[String], options: &RunOptions<'_>| crate::studies::deciding_weaknesses(self.source, sets, options);
-        let auditor = (self.search.question == Question::Capacity).then_some::<Auditor<'_>>(&audit);
+            audit.map(|audit| move |sets: &[String], options: &RunOptions<'_>| audit(self.source, sets, options));
+        let auditor = audit.as_ref().map(|audit| audit as Auditor<'_>);
         let SearchResult { study_result: mut result, candidate, passing_trial, is_overloaded } =
             self.search.run(options, auditor)?;
         let has_size = passing_trial.is_some();

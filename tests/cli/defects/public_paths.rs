@@ -78,7 +78,9 @@ fn route_to_nothing_simulated_is_open_in_every_command() {
                 (&result["verdict"], defects(&result)),
                 (&json!("open"), vec!["unresolved:shop/web open".into()])
             );
-            assert!(first_line(&result).contains(remedy), "{}", first_line(&result));
+            let headline = result["short_answer"]["conclusion"].to_string();
+            assert!(headline.contains(remedy), "{headline}");
+            assert_eq!(first_line(&result).contains(remedy), !command.starts_with("headroom"), "{headline}");
         }
         dir.write("limits.toml", "[service_limits.accepted]\n\"unresolved:shop/web\" = \"retired\"\n");
         assert_eq!(result_of(&dir, &format!("{AUDIT} -f limits.toml"))["verdict"], "met");
@@ -92,7 +94,8 @@ fn namespace_option_places_objects_without_one() {
     bare["spec"]["replicas"] = json!(1);
     let dir = dir_with(&[bare, service(), alb()]);
     let headroom = result_of(&dir, "headroom --set replications=1 -f in.json -f cluster.yaml");
-    assert!(first_line(&headroom).contains("add --namespace shop"), "{}", first_line(&headroom));
+    let headline = headroom["short_answer"]["conclusion"].to_string();
+    assert!(headline.contains("add --namespace shop"), "{headline}");
     let result = result_of(&dir, &format!("{AUDIT} -n shop"));
     assert_eq!((deciding(&result), defects(&result)), (vec!["single-replica:shop/web"], vec![]));
     assert!(result["audit"]["weaknesses"][0]["command"].as_str().is_some_and(|it| it.contains("--namespace shop")));
