@@ -13,7 +13,7 @@ use std::fs;
 use std::path::Path;
 
 /// Each command writes to the directory `out`. A release that lacks a command has no entries for it.
-const COMMANDS: [&str; 13] = [
+const COMMANDS: [&str; 14] = [
     "run study.toml",
     "advise study.toml",
     "size study.toml",
@@ -25,6 +25,8 @@ const COMMANDS: [&str; 13] = [
     "diff study.toml smaller.toml --scenario study.toml",
     "diff study.toml smaller.toml",
     "audit -f smaller.toml --set service_limits.other=1m",
+    // Some fields exist only for a recommended fix, and doubling unknown software is a question.
+    "audit -f smaller.toml --set service_limits.other=1m --set deployments.web.more_replicas=safe",
     "headroom -f smaller.toml",
     "headroom -f snapshot",
 ];

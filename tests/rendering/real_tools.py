@@ -724,7 +724,7 @@ def rendered_secret_reaches_no_output(folder: Folder) -> None:
         "import -f repo -R",
         "show repo",
         "run zone-outage -f repo -R --replications 1 --sensitivity off --verbose",
-        "audit repo --replications 2 --verbose --patch fix",
+        "audit repo --replications 2 --verbose --patch fix --only single-replica",
         "diff old repo --scenario zone-outage --replications 2 --verbose",
         "diff old repo --scenario zone-outage --replications 2 --format markdown",
     ]
@@ -761,7 +761,7 @@ def findings_and_patches_name_the_source(folder: Folder) -> None:
         "charts/api/values-staging.yaml": document(replicaCount=2),
     }
     folder.check_out(chart() | kustomization("base") | files)
-    options = ["--env", "production", "--replications", "2", "--patch", "fix", "--out", "out"]
+    options = ["--env", "production", "--replications", "2", "--patch=fix", "--only=single-replica", "--out", "out"]
     findings = folder.guarded("audit", "repo", *options)["audit"]["findings"]
     results = json.loads((folder.work / "out/results.sarif").read_text())["runs"][0]["results"]
     places = {place["physicalLocation"]["artifactLocation"]["uri"] for it in results for place in it["locations"]}

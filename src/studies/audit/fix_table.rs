@@ -32,8 +32,12 @@ pub(super) fn build(
         let (source, before) =
             (described[at].source.clone().unwrap_or_default(), describe_worst(&weaknesses[at], survey));
         let edit = if patch.is_recommended { patch.title } else { format!("you decide: {}", patch.title) };
-        let drawback = [vec![patch.drawback], patch.conditions].concat().join("; ");
-        let cells = [edit, source, before, patch.effect, patch.price, drawback].map(Cell::words).into();
+        // The patch's README has the other conditions, and the downtime that stays within the limit.
+        let question =
+            patch.conditions.into_iter().next().filter(|_| !patch.is_recommended && patch.objection.is_none());
+        let drawback = Vec::from_iter([patch.drawback].into_iter().chain(question)).join("; ");
+        let effect = if patch.effect.starts_with("gone: ") { "gone".to_owned() } else { patch.effect };
+        let cells = [edit, source, before, effect, patch.price, drawback].map(Cell::words).into();
         let name = if others.is_empty() { name.clone() } else { format!("{name} and {} more", others.len()) };
         rows.push(Row { name, cells, ..Row::default() });
     }

@@ -73,8 +73,8 @@ pub(crate) struct Search<'a> {
     pub current_version: ModifiedCluster,
     /// The fix of each weakness.
     derived: Vec<DerivedFix>,
-    /// The services that go down for a cause of their own, whose fix is a question or does not exist.
-    left_to_owner: Vec<Subject>,
+    /// The services that miss a limit for a cause of their own, which has no fix.
+    unfixable: Vec<Subject>,
     prices: Prices,
     /// The changes and the questions, each as a patch.
     pub patches: Vec<WeaknessPatch>,
@@ -122,7 +122,7 @@ impl<'a> Search<'a> {
             current_version: ModifiedCluster { changes: Vec::new(), model: Arc::clone(model) },
             seed: runner.options.seed,
             derived: Vec::new(),
-            left_to_owner: Vec::new(),
+            unfixable: Vec::new(),
             prices: Prices::default(),
             patches: Vec::new(),
             runs_per_zone: 1,
@@ -235,18 +235,23 @@ impl<'a> Search<'a> {
         Ok(())
     }
 
+    /// Returns whether an edit for `metric` would stand in for a service's fix that is a question, or does not exist.
+    fn is_left_to_owner(&self, service: &Subject, metric: &str) -> bool {
+        let has_question = self.derived.iter().any(|fix| fix.has_condition() && fix.weakness.object == *service);
+        self.unfixable.contains(service) || has_question && !self.asks_questions && metric.ends_with("downtime")
+    }
+
     fn suspected_causes(&self, sample: &ClusterRunResults) -> Hypotheses {
         let missed = self
             .goals
             .iter()
             .filter(|goal| goal.needs_improvement && !is_derived(goal) && sample.gap_to_goal(goal, 1.0) > 0.0);
         let mut metrics: Vec<&str> = missed.map(|goal| goal.objective.measure.as_str()).collect();
-        // No other edit may stand in for their fix.
         for diagnosis in &sample.diagnoses {
             if diagnosis
                 .causes()
                 .first()
-                .is_some_and(|main| main.parts.iter().all(|it| self.left_to_owner.contains(&it.subject)))
+                .is_some_and(|main| main.parts.iter().all(|it| self.is_left_to_owner(&it.subject, &diagnosis.metric)))
             {
                 metrics.retain(|metric| *metric != diagnosis.metric);
             }

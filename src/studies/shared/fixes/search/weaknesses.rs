@@ -84,11 +84,9 @@ impl Search<'_> {
             }
             self.current_version = version;
         }
-        for Seen { impact, is_miss, .. } in before.iter().filter(|it| it.impact.is_caused_by_root()) {
-            if fixes.iter().find(|fix| fix.weakness == impact.cause.id).map_or(*is_miss, DerivedFix::has_condition) {
-                self.left_to_owner.push(impact.cause.id.object.clone());
-            }
-        }
+        let own = before.iter().filter(|it| it.is_miss && it.impact.is_caused_by_root()).map(|it| &it.impact.cause.id);
+        self.unfixable =
+            own.filter(|id| fixes.iter().all(|fix| fix.weakness != **id)).map(|id| id.object.clone()).collect();
         self.derived = fixes;
         Ok(())
     }
