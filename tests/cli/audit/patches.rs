@@ -82,7 +82,7 @@ fn unknown_software_is_doubled_only_if_its_owner_chooses_that() {
 
 #[test]
 fn edit_that_brings_harm_becomes_a_question_and_the_others_stay() {
-    // The quota has room for a rollout of one replica, but not of two.
+    // The quota allows a rollout of one replica, but not of two.
     let quota = "---\n{apiVersion: v1, kind: ResourceQuota, metadata: {name: pods}, spec: {hard: {pods: 2}}}\n";
     // A rollout that is blocked already must not hide that of another workload.
     let blocked = WEB.replace("web", "batch").replace("{name: batch}", "{name: batch, namespace: other}")

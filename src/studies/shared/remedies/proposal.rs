@@ -393,7 +393,7 @@ impl Proposal {
         }
         let premise = match self.remedy {
             RemedyId::SecondReplica | RemedyId::SecondReplicaOnFargate => {
-                "two copies can run at once: no session, file, lock or schedule lives in one pod alone. If the spread is required, the second stays Pending while no other zone has room"
+                "two copies can run at once: no session, file, lock or schedule lives in one pod alone. If the spread is required, the second stays Pending while no other zone has free capacity"
             }
             RemedyId::PreStop => {
                 "pods may take the sleep and their own shutdown to stop, for which a short grace period is raised too. With IP targets, \
