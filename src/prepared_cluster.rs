@@ -2,6 +2,9 @@
 //!
 //! Loading a scenario has already settled the node groups, so a study starts from the nodes that the autoscaler keeps.
 //! What remains to know is where the model guesses. A guess about the user's cluster never gives MISSED.
+//!
+//! A `Trial` keeps the verdict of the model as it is, so that searches can tell what helps, and names the assumed
+//! replica counts behind its misses. The scope of the result turns that MISSED into OPEN.
 
 use reports::blast_radius::ServiceResult;
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};

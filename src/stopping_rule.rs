@@ -3,6 +3,13 @@
 //!
 //! Batching does not change the recorded results. The results include the verdict on each objective, so rendering a
 //! report again cannot change a verdict.
+//!
+//! # Identical runs
+//!
+//! A target that allows no exception, such as `<= 0`, is missed as soon as one run misses it. Identical runs decide
+//! only after 72, or at the limit: after N identical runs, another result can still occur in up to 3/N of all runs. For
+//! a target above zero on `cpu.starved` or `cpu.saturated`, 18 runs with zero suffice if `cpu.node.peak` is at most
+//! 75 % in all of them. That margin is assumed.
 
 use sim_eks::plan::WorkloadClient;
 use sim_eks::{Plan, Run};

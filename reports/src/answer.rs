@@ -1,4 +1,12 @@
 //! The third floor: the typed answer of a run or a study, and its wording.
+//!
+//! A study builds one `Answer`: a conclusion, tables, typed entries and its next steps. Each `Entry` is rendered twice.
+//! On the first screen (`ShortAnswer`) it has a weight, and the terminal, Markdown and the page's frame leave out only
+//! whole entries. In the detailed summary (`answer` in `result.json`, `--verbose` and pipes) it is a labeled sentence.
+//! Sentences become entries again only for a result of an earlier release, or one that a program has extended.
+//!
+//! The engine records data, and `reports::diagnosis` turns it into typed causes. Text is produced last, and decisions
+//! do not depend on it, except where a stored file has nothing else.
 
 pub(crate) mod alternatives;
 mod blast_radius;

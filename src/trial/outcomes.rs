@@ -8,6 +8,8 @@
 //! the scenario has service limits. The table is sparse: a service has an entry only in the runs that impair it.
 //!
 //! `run` reads one record, `summary` reduces the runs of each service, and `roots` splits an outage by root cause.
+//!
+//! `BlastRadius` is the summary that reports store.
 
 mod roots;
 mod run;

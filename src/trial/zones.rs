@@ -9,6 +9,22 @@
 //! A MET verdict requires every zone to pass, so each zone is tested at the full significance level. A MISSED verdict
 //! requires only one zone to fail, so the significance level for MISSED is divided among the zones (Berger 1982,
 //! intersection-union tests).
+//!
+//! # Runs for each zone
+//!
+//! Unless `--replications` is set:
+//!
+//! - The first zone, or one that is significantly worse (95 % interval of the difference): as many as the verdict
+//!   needs.
+//! - Any other zone: 18, and more while an objective is inconclusive.
+//! - A zone that is no worse, and meets the target with its unadjusted 95 % interval and in three of four runs: at
+//!   most 18. It takes the first zone's verdict.
+//! - Any zone, once the verdict is MISSED after 18 runs: 6, unless those runs look worse.
+//!
+//! With service limits, all zones get the same replications until the limits and the recovery time are decided.
+//!
+//! A borderline zone is MET if another zone met the objective and its own unadjusted 95 % interval meets the target
+//! after the last replication.
 
 use super::comparison::{can_copy_verdict, is_significantly_worse};
 use super::placements::PlacementVerdicts;

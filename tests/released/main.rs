@@ -3,6 +3,16 @@
 //!
 //! Everything here was produced by that release or derived from it. Add to it, but do not change what it checks: if a
 //! test fails, restore the old behavior in the program.
+//!
+//! # Later releases
+//!
+//! `api/check.py` compares the Rust API with those of commits da985f0, b2905642, b3c9a91d, ee6675dc and 7189b66f. It
+//! leaves out what only an `internal` module offers, and hidden members with such types. The files in `outputs/` list
+//! the files and JSON fields that those commits wrote, with the identifiers in them from 7189b66f on, and `stored/` has
+//! directories of ee6675dc.
+//!
+//! The API check compares a listing from rustdoc's JSON, because compiling cargo-semver-checks would take much of CI's
+//! time.
 
 mod command_line;
 mod library;

@@ -1,5 +1,8 @@
 //! What is known about each kind of cause. Diagnoses, audits, the search for fixes and `ekssim explain` all read it
 //! from the one [`table`].
+//!
+//! A macro defines `Cause` from its table, so that a new kind is one row and no match can miss it. The row lists its
+//! remedies by id, and the `ekssim` crate defines their edits, because `reports` knows no settings.
 
 mod remedy_id;
 mod table;

@@ -8,6 +8,10 @@
 //! plane runs in the first three. The zones with cluster subnets come first, and Local Zones come last.
 //!
 //! `eksctl/fields.txt` lists the fields of eksctl's schema.
+//!
+//! An eksctl file is translated each time a model is loaded, because `--set` may edit its YAML and a variant may name
+//! another file. Until then, a dump's cluster waits in `observed_cluster`. Only the add-ons, IAM roles and parameters
+//! of the file bypass the tables, as `CreationOptions`.
 
 mod cluster_validation;
 mod control_plane;

@@ -14,6 +14,9 @@
 //! | `labels`, `environments`, `conflicts` | which units run together |
 //! | `selection`, `unread` | the input of one environment, and what it leaves out |
 //! | `changes` | what two checkouts differ in that no environment shows |
+//!
+//! This module has the only walk through a tree. It is also the only code in `scenarios` that starts a program: `helm`
+//! or `kubectl`, on a temporary copy.
 
 mod changes;
 mod claims;

@@ -2,6 +2,21 @@
 //!
 //! Objects are imported one at a time, and only the fields that a scenario needs are kept. [`WorkloadImporter::finish`]
 //! then links pods to their owners. It also links workloads to their autoscalers, disruption budgets and volumes.
+//!
+//! # Admission steps
+//!
+//! A template without running pods goes through these admission steps:
+//!
+//! - Helm and Argo CD hooks: hook Jobs and Pods are ignored unless a dump shows them running. So are other hook
+//!   workloads that are deleted after a release.
+//! - RuntimeClass: adds its overhead, node selector and tolerations.
+//! - Istio: `istio-injection=enabled`, `istio.io/rev` or the pod label `sidecar.istio.io/inject` adds a proxy with
+//!   requests of 100m and 128Mi and limits of 2 cores and 1Gi. Any `sidecar.istio.io/proxyCPU`-style annotation
+//!   replaces all four.
+//! - Linkerd: `linkerd.io/inject` on the pod or Namespace adds a proxy with the resources of the
+//!   `config.linkerd.io/proxy-*` annotations, and by default none.
+//! - LimitRange: applies default requests and limits. A pod that violates `min`, `max` or `maxLimitRequestRatio` is a
+//!   defect, and is still simulated.
 
 mod addresses;
 mod affinity;

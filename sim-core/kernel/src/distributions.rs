@@ -16,6 +16,8 @@
 //! assert_eq!(boot.still().to_string(), "38s");
 //! # Ok::<(), sim_kernel::DistributionError>(())
 //! ```
+//!
+//! `rand_distr` only checks the samplers. Paired runs need inverse transform sampling, and `libm`.
 
 mod error;
 mod scale;

@@ -18,6 +18,25 @@
 //! `overload`).
 //!
 //! The state machine advances only at whole seconds, so its state does not depend on when the caller reads the results.
+//!
+//! # Conditions and errors
+//!
+//! Every request is simulated during a ramp, near a timeout, above 75 % utilization unless the overload is deep and
+//! even, with closed-loop users or a load balancer's `capacity`, and for objectives on peaks and bursts. The same holds
+//! below 10 requests per second, or about 300,000 requests and calls in a run.
+//!
+//! The result differs from that of `--exact` in these ways:
+//!
+//! - Latency percentiles have the sampling error of fewer requests: about 3 % for p99 in one replication, and more for
+//!   a call that few requests make. The confidence intervals include it. Charts show a flat latency between samples.
+//! - Peaks, such as `network.node.peak` and `dns.utilization.peak`, are a few percent lower. CPU throttling that occurs
+//!   less than once a minute can be missed or overstated.
+//! - A workload's mean CPU use has a sampling error of about 1 %. An autoscaler that is that close to its tolerance
+//!   decides differently in some replications.
+//! - One assignment of connections to pods stands for a whole steady period. `busiest_pod` is therefore higher, and
+//!   cross-zone bytes vary more between replications.
+//! - Beyond a source's first 250,000 requests, a variant gets the same requests as its base only if both were counting
+//!   in aggregate until the same change. Their paired difference can be slightly noisier.
 
 mod extrapolation;
 mod margins;

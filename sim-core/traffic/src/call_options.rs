@@ -1,5 +1,28 @@
 //! Options for Services that call each other: calls that are alternatives to each other, and service times that depend
 //! on a request's source.
+//!
+//! # Balancing and shutdown of servers
+//!
+//! Three settings spread multiplexed calls over more pods:
+//!
+//! - Client-side balancing on a headless Service (`balancing = "round-robin"` on the call): each call goes to the next
+//!   pod. The caller resolves DNS again only after a connection closes, so it misses pods added by a scale-up.
+//! - Maximum connection age on the server, by GOAWAY (`max_connection_age` on the Deployment): callers reconnect, and
+//!   no request is lost. Load evens out over time, not at each moment.
+//! - The same on the client (`max_connection_age` on the call or the traffic): the same.
+//!
+//! To discover new pods, combine round robin with a maximum connection age. `resolve_interval` (30 s) and `dns_ttl`
+//! (5 s) control how quickly. After a failed or empty lookup, the caller backs off like grpc-go: 1.6 s, multiplied by
+//! 1.6 each time, up to 2 min.
+//!
+//! Two keys of a Deployment change how its servers behave:
+//!
+//! - `drops_abandoned = true`: a worker skips a queued request whose client has timed out. Without it, an overload
+//!   lasts until the backlog is cleared.
+//! - `fails_health_check = "pre-stop"` or `"sigterm"`: from that point, a terminating pod fails HTTP health checks but
+//!   keeps serving. An NLB stops using it after its unhealthy threshold and `service_nlb.ejection_time`, if that is
+//!   sooner than its deregistration. Without cross-zone load balancing, the last pod in a zone gets traffic until DNS
+//!   caches expire.
 
 use sim_kernel::Distribution;
 

@@ -1,4 +1,19 @@
 //! Runs the incidents that some fixes can reach. A finding that none of them addresses is taken to remain.
+//!
+//! # Number of runs
+//!
+//! An audit retests the recommended edits together, and the questions on top of them. If an edit becomes a question,
+//! the rest is retested without it. Pairs of incidents are retested only with `--fail-on-pairs`.
+//!
+//! An incident runs in this many placements:
+//!
+//! - If it showed a weakness that is fixed: 3, the run that was worst, and those of the 18 in which a service can still
+//!   lose its last pod.
+//! - If it is otherwise within the edits' reach, as in `diff`: 2 if it disrupts pods, and else 1.
+//! - If it shows harm that the edits may have changed: up to 6. Harm that is seen twice counts, without a statistical
+//!   test.
+//!
+//! A finding that no edit addresses is taken to remain.
 
 use super::findings::Finding;
 use super::harm::Outcome;

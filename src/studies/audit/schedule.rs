@@ -6,6 +6,29 @@
 //! service has been at risk in two runs, and each zone has had such a run. Of the nodes whose loss puts no service at
 //! risk, one per node group is tested at random. An incident that acts on no node in any placement, such as the upgrade
 //! of an empty NodePool, gets no runs.
+//!
+//! # Number of runs
+//!
+//! An audit draws 18 placements, or as many as `--replications` says. It skips the upgrade and loss of a group that
+//! never has a node, and the Spot wave without Spot nodes.
+//!
+//! An incident runs in this many placements:
+//!
+//! - At first: 3, and more until each service that would lose its last pod, quorum or primary has done so twice, and
+//!   each zone has had such a service.
+//! - If it can decide the verdict and disrupted a pod; consolidation and the Spot wave: 12, or 18 if the audit is about
+//!   to pass. Node failures and restarts are exempt, because the zone outage and the rollout do the same and more.
+//! - With harm that is no miss yet: at least 36. Up to 72 while more than 1 in 10 has harm, and 144 with 1 in 6. Only
+//!   18 if it cannot decide, or if its cause already makes that service miss.
+//! - With one unexplained harm, an outage of 75 % of its limit, or a zone's failure that takes down a service with pods
+//!   elsewhere and another finding: up to 18.
+//!
+//! Harm that occurs whenever a service loses its last pod, quorum or primary needs no more runs, because the placements
+//! give its chance.
+//!
+//! All rollouts first run together, and those that show harm run again alone. From 40 nodes, so do the failures of up
+//! to 10 nodes, which can add 90 s to a downtime within its limit. A pair with `no-new-nodes` or `controller-outage`
+//! then starts in one placement.
 
 use super::survey::Cluster;
 use crate::studies::shared::cluster_incidents::{

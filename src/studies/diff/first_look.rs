@@ -2,6 +2,12 @@
 //!
 //! Harm may show only in some placements of the pods. Those are much cheaper to draw than to simulate, so all placements
 //! of a full comparison are drawn. The first few suffice if they show each service's risks, and the others add none.
+//!
+//! # The rule
+//!
+//! If only some services are reached, a row can end after 6 replications that agree or clearly differ, or after 3 that
+//! agree in every zone. For that, 18 placements of each side are drawn. No reached service may be at risk in more of
+//! them than before, and the runs must include one in which it is at risk. `--replications 18` turns this off.
 
 use super::classification::MetricFinding;
 use super::derived_incidents::ClusterAtRest;

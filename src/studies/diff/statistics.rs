@@ -6,6 +6,18 @@
 //! The significance tests of a study share a total false positive rate of 5 %. This rate is divided among all
 //! incidents, metrics and interim analyses (Bonferroni correction). So a harmless change fails in at most 1 study
 //! of 20. The false positive rate of the threshold test is divided only among the interim analyses.
+//!
+//! # What a row of `diff` shows
+//!
+//! A row that differs shows the tested values. Other rows show an objective in the zone that is worst on average, as
+//! `ekssim run` does.
+//!
+//! The cost can differ by chance, for example if an autoscaler needs one more node in a few placements. A saving or an
+//! increase is stated only if its 99 % confidence interval excludes zero. Otherwise the change "has no clear effect on
+//! the cost", and `cost.is_noise` is true in `result.json`. `--max-cost-increase` always applies to the mean.
+//!
+//! In the end, a metric is not inconclusive if its means differ by under a tenth of the threshold, or if the change
+//! does not reach its service.
 
 use sim_study::{Mean, Point};
 

@@ -9,6 +9,18 @@
 //!
 //! Every change is a list of `--set` arguments. Users can therefore reproduce a change, and `scenarios::patch` can
 //! convert it to patches for their files.
+//!
+//! # Number of runs
+//!
+//! `advise` and `run` test the fix of each weakness in 2 placements that showed it.
+//!
+//! `advise` tries at most 60 changes, each in 2 or 3 paired runs, and tests the removal of each chosen one in at
+//! least 6. It confirms the rest in every zone with a new seed, in 18 pairs, or 6 if they all show every improvement.
+//! It names only significant differences; below 6 replications, all pairs must agree. Changes that turn the verdict
+//! into MISSED become questions.
+//!
+//! `run` confirms its fix with 6 pairs, and tests the other zones of a single-zone scenario with up to 6 runs each. It
+//! skips both beyond about 12 million events, and below 6 replications.
 
 pub(crate) mod acceptance;
 mod assessment;

@@ -1,5 +1,10 @@
 //! How much of each limit of the cluster is used. `packing` estimates the nodes, and `data_plane`, `platform` and
 //! `control_plane` give the use by arithmetic. `tiers` corrects that of the control plane with a `replay` of its load.
+//!
+//! `headroom` first computes every limit without a run: `limits/packing.rs` estimates the nodes, and
+//! `api_server/demand.rs` the load on the control plane, from the engine's own request costs. Runs that scale out from
+//! today's state then correct the nearest, and their diagnosis names it. A fix is judged by the same code. The API load
+//! is replayed on a small cluster, so its cost does not depend on the nodes.
 
 pub(crate) mod control_plane;
 pub(crate) mod data_plane;

@@ -9,6 +9,16 @@
 //!
 //! Events that the simulator skips as an optimization still count as work. The budget therefore allows about the same
 //! reruns whether or not those optimizations are enabled.
+//!
+//! # Order and number of reruns
+//!
+//! The check of assumptions ranks first those that affect a diagnosed cause, and then those whose mechanism occurred in
+//! the runs. It tests the top six at both ends and, after MET, the other relevant ones at their worse end.
+//!
+//! Reruns repeat the worst replication, then the best and the median, in the zone that decided the verdict. A single
+//! NAT gateway is placed in that zone. The estimate is the original value plus the mean paired difference, or the mean
+//! of the reruns if that is more precise. Its 95 % interval must be on one side of the target. Two reruns can confirm a
+//! verdict, three can overturn it, and a borderline result gets up to 18.
 
 mod relevance;
 mod reruns;

@@ -1,5 +1,15 @@
 //! The picture that opens the page of a study: bars on one scale, or a scorecard. It is derived from the stored result,
 //! so the results of earlier releases get one too. It is HTML rather than SVG, so that its text wraps on a phone.
+//!
+//! | Command | Picture |
+//! | --- | --- |
+//! | `audit` | the longest downtimes by service and incident; a finding opens its cause and fix |
+//! | `run` | the replay |
+//! | `headroom` | the growth that each limit allows |
+//! | `size` | each size's cost, and why it is rejected |
+//! | `benchmark` | cost against downtime, and then the scorecard; for the tiers, the load that each serves |
+//! | `compare`, `diff`, `advise` | a scorecard with cost |
+//! | `sweep`, `availability`, `calibrate` | results against the target or measurement |
 
 mod alternatives;
 mod availability;

@@ -3,6 +3,16 @@
 //! [`rds`] and [`elasticache`] convert the responses into candidates: databases and caches that may become entries in
 //! the scenario's `dependencies`. [`workload_links`] matches the candidates' endpoints with the host names in workload
 //! configuration, and writes the scenario's `dependencies` and `calls`.
+//!
+//! # Which databases are imported
+//!
+//! If a workload's configuration contains an endpoint's hostname, directly or through an ExternalName Service, ekssim
+//! guesses one call per request and marks it as a guess. Only the hostname is read from a URL.
+//!
+//! Stopped databases and those in other VPCs are ignored unless a workload refers to them. A dependency with the same
+//! name as a workload gets the suffix `-db` or `-cache`. The endpoint of a single replica or node becomes a dependency
+//! without a standby. An endpoint that no file describes causes a warning until `[[dependencies]]` lists a database or
+//! cache for each such endpoint. So does a host of MemoryDB, DAX, MSK, OpenSearch Service, Amazon MQ or Redshift.
 
 mod elasticache;
 mod rds;

@@ -3,6 +3,22 @@
 //! [`resources`] reads the EC2 responses, and [`egress`] resolves the default route of each subnet. [`subnet_usage`]
 //! finds the subnets that nodes, NodePools and Fargate profiles use. [`subnets`] selects the subnets to write to the
 //! scenario.
+//!
+//! # Incomplete input
+//!
+//! Where no file gives the public address of a NAT gateway or a client, JSON has a placeholder from a range reserved
+//! for documentation, and text has none.
+//!
+//! Other VPCs and deleted gateways are ignored. Without `describe-cluster`, ekssim identifies the VPC from subnet IDs
+//! in other files, from tags, or from node IP addresses.
+//!
+//! `docs/model/network.md` has the main assumptions for incomplete files. The others are:
+//!
+//! - A node group has several subnets in one zone: it uses the subnet with the most available addresses.
+//! - Nodes use a launch template or are self-managed: they have every security group that the control plane allows on
+//!   port 443. If they could work without the cluster security group, a flow that needs it is unjudged.
+//! - No file lists a node's pods: the node holds only its warm pool, so the run starts with fewer available addresses
+//!   than AWS reports.
 
 mod egress;
 mod endpoints;

@@ -1,4 +1,27 @@
 //! NodePools of Karpenter and of EKS Auto Mode.
+//!
+//! # Fields
+//!
+//! - `requirements`: all operators are supported for zone, architecture, capacity type, and instance type, category,
+//!   family, generation, size, CPUs, memory, CPU manufacturer, hypervisor and GPUs. Local NVMe sizes are estimates.
+//!   Bandwidth and zone IDs cause a warning. A label of the pool for a zone or an instance attribute is a requirement
+//!   too.
+//! - `minValues`: supported for instance labels, with either `MIN_VALUES_POLICY`. On other labels it causes a warning.
+//! - No capacity type: Spot is preferred, then On-Demand. A pool defined in a scenario file defaults to On-Demand.
+//! - A custom label with several values or `Exists`: a new node gets the value that its pods select, from up to 32
+//!   combinations.
+//! - Topology spread: any label works, such as the capacity type.
+//! - `limits`: `cpu`, `memory`, `nodes` and `nvidia.com/gpu` are enforced. Other limits cause a warning.
+//! - `budgets`: counts, percentages, reasons and schedules are supported. The run starts at 0:00 UTC on Monday, January
+//!   1, and a warning says when each scheduled budget is active. Choose another time with
+//!   `--set 'start_time=Tue 14:30'`.
+//! - `replicas`: the pool has a fixed number of nodes, with no scale-out or consolidation.
+//! - `consolidateAfter`: the timer resets when a non-DaemonSet pod is bound, starts terminating or finishes. `Never`
+//!   turns consolidation off.
+//! - EC2NodeClass: `kubelet.maxPods` and the volume size are read. AMIs selected without an alias do not drift after an
+//!   upgrade. Reserved resources cause a warning.
+//!
+//! An eksctl file has no NodePools, so Karpenter uses the scenario's, or a general-purpose NodePool.
 
 mod disruption;
 mod node_class;

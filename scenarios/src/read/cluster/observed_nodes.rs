@@ -1,5 +1,24 @@
 //! Converts the Node objects of a cluster dump to the scenario's `observed_nodes` tables. Nodes that differ only in
 //! their names share one table.
+//!
+//! # How existing nodes become groups
+//!
+//! - All nodes in a group have a label or taint: new nodes in the group get it too.
+//! - A group has several instance types: it launches all of them, the most common first.
+//! - A group has Spot and On-Demand nodes: it is split into two groups.
+//! - A node has a public IP address: its group is in public subnets.
+//! - An eksctl file gives a different size: the number of Node objects takes precedence.
+//! - `--set`, `size` or `sweep` changes a group's size, types or zones: nodes that no longer match are removed, fullest
+//!   zone first, and their pods are rescheduled.
+//! - Karpenter nodes have an age: they start as new unless you set `karpenter.fleet_age`. There is a warning if a real
+//!   node would probably expire during the run.
+//! - A Karpenter node's NodePool is missing: there is a warning. The assumed pool launches the same types, has no
+//!   limits and removes only empty nodes.
+//! - The Karpenter Deployment is missing: there is a warning, and the Deployment from its Helm chart is assumed.
+//!
+//! New nodes also get the well-known labels set by the kubelet (including `beta.kubernetes.io/*`), managed node groups,
+//! the EBS CSI driver, Karpenter and EKS Auto Mode. Their ephemeral storage matches the group's existing nodes, or is
+//! 90 % of the volume minus 1 GiB.
 
 use super::nodes::{Allocatable, Node};
 use super::scenario_tables::Zones;

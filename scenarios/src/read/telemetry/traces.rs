@@ -8,6 +8,53 @@
 //! error messages never quote a value.
 //!
 //! [`attributes`] lists the attributes that are read.
+//!
+//! # From spans to calls
+//!
+//! A *visit* is one request to one service. Its *self time* is its duration minus the time that it waits for calls.
+//!
+//! - A server or consumer span: a visit. Internal spans are looked through.
+//! - A client span above a server span: a call, with the durations of both. Only durations are compared across hosts,
+//!   so clock skew has no effect.
+//! - No kinds, or no client spans: a visit starts wherever the service changes. The callee's start time then decides
+//!   the order of calls, so skew can change it.
+//! - Calls that overlap for more than half of the shorter one: parallel. All others are sequential.
+//! - A client span without a server span: a call to the service that answered the same calls in other traces. Otherwise
+//!   to the peer in `peer.service`, `server.address`, the URL's host, `db.system` or `messaging.system`.
+//! - A consumer, `FOLLOWS_FROM`, or a call that runs mostly after its visit has succeeded: a call that the request does
+//!   not wait for.
+//! - Istio sidecars: part of the call if the application has its own spans. Otherwise they stand for the application.
+//! - Istio gateways, other Envoy proxies, and a client span at the root: looked through: the request starts at the
+//!   service behind them.
+//! - An internal span at the root: work that the service starts itself, unless the span has an HTTP path.
+//! - Error status, or HTTP status 5xx: a failure. Status 4xx is not.
+//!
+//! The names of a service's workload come from `k8s.deployment.name` and its counterparts, from `k8s.pod.name` or the
+//! host name, and from `service.name`. The namespace comes from `k8s.namespace.name` or Istio's tags.
+//!
+//! # What is dropped
+//!
+//! Each of these is counted in a note. Those marked with * are warnings if they affect more than 1 % of the spans,
+//! calls or traces.
+//!
+//! - Health checks and scrapes: excluded with their calls, by user agent (`kube-probe/`, `Prometheus/`), path
+//!   (`/healthz`, `/metrics`) or gRPC's health service.
+//! - Duplicate spans: the longest copy is kept.
+//! - A missing parent, or a cycle of parents*: dropped with all descendants. A server span still starts a request if no
+//!   traced service calls its service, or if 10 % of that service's visits start this way.
+//! - A trace with only client spans*: dropped.
+//! - No end time, or a negative duration or one above 30 days*: the span counts as instantaneous.
+//! - A call with no server span and only an IP address*: counts as the caller's self time.
+//! - An incomplete last line in JSON Lines: skipped with a warning, since the collector may still be writing. Any other
+//!   truncation is an error.
+//! - OTLP metrics and logs between the spans: skipped with a warning.
+//!
+//! To measure time and memory:
+//!
+//! ```text
+//! cargo run --release -p scenarios --example traces -- 1000000 > traces.jsonl
+//! /usr/bin/time -v ekssim import -f traces.jsonl > /dev/null
+//! ```
 
 mod attributes;
 mod boundaries;

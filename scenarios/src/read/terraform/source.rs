@@ -3,6 +3,9 @@
 //! `ekssim-terraform` evaluates the attributes of the allow-list. [`attributes`] gives them the provider's types, [`gaps`]
 //! decides which unknown values matter, [`local_charts`] finds the releases that can be rendered, and [`comparison`]
 //! prepares two checkouts for `diff`.
+//!
+//! The IDs in the resulting state are made up. Sensitive strings are replaced when their variable is read, instead of
+//! being tracked.
 
 mod attributes;
 pub(super) mod comparison;

@@ -1,4 +1,15 @@
 //! Inter-pod scheduling constraints: affinity, anti-affinity and topology spread.
+//!
+//! # Scheduling constraints
+//!
+//! Node selectors, affinity, topology spread, tolerations, host ports, extended resources and the autoscalers'
+//! annotations each have a key. `import` writes a shorthand, such as `zone_skew`, where it equals the long form, such
+//! as `topology_spread`. If a workload uses both, both apply. `--set deployments.web.topology_spread.0.min_domains=2`
+//! changes the first constraint.
+//!
+//! A `nodeName` becomes a node affinity and a toleration of every `NoSchedule` taint. `matchLabelKeys` and
+//! `mismatchLabelKeys` are merged into the selector. A `namespaceSelector` is resolved with the labels of the Namespace
+//! objects, with a warning if one is missing.
 
 mod scenario_tables;
 

@@ -1,4 +1,7 @@
 //! The containers of a pod, and their total resource requests.
+//!
+//! A pod gets a `containers` list if it has several containers, or one that the workload's own keys cannot describe,
+//! such as one with a startup probe or a missing request. Limits are then keys of the containers.
 
 mod main_container;
 mod scenario_tables;

@@ -1,5 +1,21 @@
 //! Imports the Deployment of the Cluster Autoscaler or Karpenter. A scenario describes these controllers in its
 //! `autoscaler` table, not as ordinary workloads.
+//!
+//! # Settings and expanders
+//!
+//! Of Karpenter's settings, the importer reads `BATCH_IDLE_DURATION`, `BATCH_MAX_DURATION`, `ENABLE_ZONAL_SHIFT`,
+//! `PREFERENCE_POLICY`, the default constraints of `SCHEDULER_CONFIG`, and the `NodeRepair` and
+//! `SpotToSpotConsolidation` feature gates.
+//!
+//! The Cluster Autoscaler's `--expander` may be a chain such as `priority,least-waste`. The priority expander reads the
+//! ConfigMap `cluster-autoscaler-priority-expander`, or the Helm value `expanderPriorities`. Its patterns are matched
+//! against the names below. A group that none matches ranks last, with a warning.
+//! `--set autoscaler.priorities.GROUP=50` overrides the result.
+//!
+//! | Node group | Assumed name of its Auto Scaling group |
+//! | --- | --- |
+//! | Managed | `eks-NAME-UUID` |
+//! | Self-managed | `eksctl-CLUSTER-nodegroup-NAME-NodeGroup-ID`, or just `NAME` if it does not come from eksctl |
 
 mod flow_schemas;
 mod priority_expander;

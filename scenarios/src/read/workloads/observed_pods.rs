@@ -1,5 +1,18 @@
 //! Imports the pods in a cluster dump. They show on which nodes a workload runs, and what admission plugins add to its
 //! pod template.
+//!
+//! # Pods in a dump
+//!
+//! - `crash_looping` has every pod on a node that is neither Ready nor starting, whatever the reason.
+//! - Finished and terminating pods are ignored. Job pods, Fargate pods and pods on unknown nodes are scheduled as
+//!   usual.
+//! - A workload's newest pod supplements its template. Injected containers, tolerations and node selectors are added,
+//!   and the pod's requests and limits replace those of the template.
+//! - A `--set` or variant that changes requests or scheduling constraints discards the workload's `observed_pods`, as a
+//!   rollout would. So does a second, different definition of the workload: `-f dump/ -f web.yaml` tries a changed
+//!   manifest.
+//! - Pods whose owner is not in the input become a workload for each of their templates. An operator's pods with
+//!   volumes of their own become a StatefulSet.
 
 use super::buffered_diagnostics::BufferedDiagnostics;
 use super::container_history::ContainerStatus;

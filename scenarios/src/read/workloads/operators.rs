@@ -2,6 +2,18 @@
 //!
 //! A cluster dump contains the pods that an operator has created, but plain manifests do not. For a few common
 //! operators, the missing pods are derived from the custom resource. Any other operator causes a warning.
+//!
+//! # Known operators
+//!
+//! Without a dump, these custom resources become StatefulSets with their replicas, requests, volumes and scheduling
+//! constraints:
+//!
+//! - Prometheus Operator: `Prometheus`, `Alertmanager`.
+//! - CloudNativePG: `Cluster`.
+//! - Strimzi: `Kafka`, `KafkaNodePool`.
+//! - Elastic Cloud on Kubernetes: `Elasticsearch`.
+//! - Others: `RabbitmqCluster`, Zalando's `postgresql`, Crunchy's `PostgresCluster`, `MongoDBCommunity`, `CrdbCluster`,
+//!   `PerconaXtraDBCluster`, `ZookeeperCluster`, MinIO's `Tenant`, `OpenSearchCluster`.
 
 mod budgets;
 mod data_stores;

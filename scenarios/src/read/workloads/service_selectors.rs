@@ -3,6 +3,29 @@
 //! All simulated pods of a workload have the same labels, which are those of its pod template. A selector may also have
 //! labels that a controller or an operator adds to the pods, such as `rollouts-pod-template-hash`. Such a selector
 //! selects the workloads whose pods can get those labels.
+//!
+//! # Which pods are services
+//!
+//! - A DaemonSet, if it is a proxy, or a Service selects it. A Service that is headless, node-local or only for metrics
+//!   counts only if it is public. It works while any of its pods serves, and lacks no replica until then. Drains skip
+//!   its pods, and a new node gets one.
+//! - A workload with a negative priority, if a Service, route, call or traffic leads to it. Otherwise it is treated as
+//!   placeholder pods and ignored.
+//! - Bare pods, if the same holds, or a limit or objective names them. A lost or evicted pod stays lost. If it is no
+//!   service, recovery does not wait for it.
+//!
+//! A Service is only for metrics if the last word of its name, or a word in each port's name, is `metrics`, `exporter`,
+//! `prom`, `telemetry` or `monitoring`. Advice changes neither DaemonSets nor bare pods. `ekssim import` shows a
+//! serving DaemonSet twice: its entry in `deployments` has `one_per_node = true`, and is the name for `--traffic`,
+//! faults and metrics. Its requests, node constraints and update strategy come from its entry in `daemon_sets`.
+//!
+//! A selector may have labels that a controller adds to the pods. By label, it then selects:
+//!
+//! - `pod-template-hash`, `rollouts-pod-template-hash`, `controller-revision-hash`, the pod's zone: the workloads that
+//!   match the other labels, with all their pods. Without other labels there is a warning.
+//! - An Argo Rollout's `stableMetadata` or `activeMetadata`: the Rollout.
+//! - `statefulset.kubernetes.io/pod-name`, `apps.kubernetes.io/pod-index`: the StatefulSet. If all its clients use the
+//!   same pod and its software is unknown, it is `fixed-primary`.
 
 use super::pod::{JOB_LABELS, is_generated_label};
 use super::registry::{WorkloadKey, WorkloadKind};

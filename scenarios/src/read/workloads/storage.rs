@@ -1,4 +1,17 @@
 //! Imports the volumes of pods. A zonal volume, such as an EBS volume, restricts its pod to one zone.
+//!
+//! # The zone of a volume
+//!
+//! - Is the volume zonal? In order of precedence: the PersistentVolume's driver and node affinity; the StorageClass's
+//!   provisioner; the access modes; otherwise EBS is assumed.
+//! - In which zone? In order of precedence: the PersistentVolume's node affinity or zone label; the node of a pod that
+//!   mounts it; the claim's `selected-node` annotation.
+//!
+//! For a StatefulSet, `volume` sets the size of each pod's own volumes. Its existing claims are listed with
+//! `stateful_set` and `ordinal`.
+//!
+//! Shared storage ties no pod to a zone, even with `ReadWriteOnce`. Generic ephemeral volumes are replaced with their
+//! pod. A class's `allowedTopologies` become a node affinity.
 
 mod objects;
 pub(super) mod shared;

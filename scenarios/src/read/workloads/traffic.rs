@@ -3,6 +3,20 @@
 //!
 //! The [`entry_points`] module finds the controller that serves a Service, Ingress or Gateway API route, and reads the
 //! object's annotations. The [`calls`] module infers calls between workloads from the addresses in their configuration.
+//!
+//! # What each object becomes
+//!
+//! - Any Service: a name for the pods of all Deployments and StatefulSets that it selects.
+//! - A LoadBalancer Service, Ingress, Gateway API route or TargetGroupBinding: a load balancer, plus a proxy if the
+//!   ingress runs in pods.
+//! - Their annotations: target type, zones, health checks, cross-zone load balancing, deregistration delay, idle
+//!   timeout, algorithm, slow start and zonal shift (off unless `zonal_shift.config.enabled` is true).
+//! - `externalTrafficPolicy`, `trafficDistribution`: how kube-proxy selects endpoints.
+//! - A pod readiness gate, or the namespace label `elbv2.k8s.aws/pod-readiness-gate-inject` (Auto Mode:
+//!   `eks.amazonaws.com/pod-readiness-gate-inject`): `readiness_gate`.
+//! - preStop sleep, grace period, CPU limit, HTTP and gRPC probes: the corresponding Deployment keys.
+//! - A ServiceAccount with `eks.amazonaws.com/role-arn`, or the variables that EKS injects: `credentials`.
+//! - A Service address in environment variables, ConfigMaps or arguments: a guessed call.
 
 mod calls;
 mod config_maps;

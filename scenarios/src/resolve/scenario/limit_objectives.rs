@@ -1,4 +1,11 @@
 //! Enables the service downtime limits for the built-in scenarios, and adds the objectives that check those limits.
+//!
+//! # Recovery time with limits
+//!
+//! A replica only reduces redundancy if it waits for its volume in a failed zone, or is ordered behind such a replica,
+//! while its service works. It counts again once the zone is back. The summary reports it as *less redundancy*. With
+//! limits, `service.recovery` decides an objective on `workload.recovery`, in the worst zone of each placement. If the
+//! two differ, the objective's cell in `result.json` has `service.recovery` as its `measure`.
 
 use super::{ScenarioSource, objectives};
 use crate::known::library::library;

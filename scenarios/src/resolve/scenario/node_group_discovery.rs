@@ -2,6 +2,21 @@
 //! manages, and which labels and taints the autoscaler expects on the nodes of an empty group.
 //!
 //! Source: kubernetes/autoscaler cluster-autoscaler/cloudprovider/aws: auto_scaling_groups.go and aws_manager.go.
+//!
+//! # Tags of node groups
+//!
+//! - Managed: EKS adds the discovery tags of its cluster. The EKS API describes its labels and taints, but resources
+//!   need tags. Those are read from eksctl files and scenarios. For other input, a warning says that they are assumed.
+//! - Self-managed, from eksctl: `tags`, `metadata.tags`, and those of `iam.withAddonPolicies.autoScaler` and
+//!   `propagateASGTags`. eksctl writes taint tags without an effect, which the Cluster Autoscaler ignores.
+//! - Self-managed, from Terraform: the `tag` blocks, unless they are unknown until apply or there is an
+//!   `aws_autoscaling_group_tag`.
+//! - Known only by its nodes: assumed to have every tag that it needs.
+//!
+//! Only tags that start with `k8s.io/`, `kubernetes.io/` or `karpenter.sh/` are imported. Without a manifest or the
+//! keys `autoscaler.discovery_tags` and `autoscaler.nodes`, the Cluster Autoscaler finds every group. It needs
+//! node-template tags only until it has seen a node of the group, and again after it restarts. The
+//! `autoscaling-options` tags are ignored, with a warning.
 
 use super::autoscaler::autoscaler_table;
 use super::cluster::string_map_of;

@@ -1,5 +1,8 @@
 //! Starts an incident in the cluster that its autoscaler would have left. A declared size above that is history, and
 //! scaling it down would move pods in the middle of the incident.
+//!
+//! Node groups settle while a scenario is resolved, with a fixed seed, so that every study, lint and `show` see the
+//! same nodes.
 
 use crate::tables::fields::Fields;
 use sim_eks::Model;

@@ -3,6 +3,28 @@
 //! A *source* is one `[[traffic]]` entry, and a *server* is a simulated destination of requests. The importer can guess
 //! calls from addresses in manifests, and `calls/guessed_calls.rs` decides which of those to simulate.
 //! `proxies/paths.rs` finds the path of each source's requests through load balancers and proxies.
+//!
+//! # Defaults of traffic
+//!
+//! - The workload has no load balancer or proxy: an ALB with IP targets, with a warning if the workload comes from the
+//!   input.
+//! - No objective covers requests: `traffic.availability >= 99.9%`.
+//! - No workload has the name in `--traffic`, and the input has none: a Deployment with three replicas.
+//! - The built-in scenario already has traffic: your workload replaces the scenario's `target`, including in changes
+//!   and variants.
+//!
+//! If a built-in scenario has traffic and you pass neither `--traffic` nor measured rates, it sends its own rate to the
+//! largest application in the input that has a load balancer or route, or otherwise a Service. A warning names that
+//! application. A measured rate replaces the scenario's own, and its spike or ramp multiplies that rate.
+//!
+//! `--set` creates a missing entry in `traffic`, `services` or `load_balancers`.
+//!
+//! If a Service selects several workloads, requests are spread over all Ready pods that match the selector. Each
+//! workload keeps its own service time, calls, probes and autoscaler. A built-in scenario such as `rollout` updates the
+//! largest workload. If a workload has the Service's name and also receives requests directly, its metrics start with
+//! `service.NAME-workload.`.
+//!
+//! If a Deployment has a `load` but no `cpu_per_request`, the load is assumed to come from its initial request rate.
 
 mod calls;
 mod classes;

@@ -37,6 +37,18 @@
 //! - Events: `handle_request_event`, `handle_server_event`, `handle_nlb_event` and `handle_nlb_target_event`.
 //! - Operations: `start_control_plane_upgrade`, `start_tier_change`, `start_rolling_restart` and
 //!   `set_control_plane_zonal_shift`.
+//!
+//! # What is modeled
+//!
+//! - API Priority and Fairness: all priority levels and the EKS FlowSchemas, with seats, borrowing, shuffle sharding,
+//!   fair queuing, multi-seat requests and `Retry-After`.
+//! - API server resources: requests share cores in time slices, and their CPU cost depends on verb and object size.
+//!   Each server has a watch cache, does work for every watcher, and can be OOM-killed.
+//! - API server lifecycle: crashes, restarts, graceful shutdown, replacement in another zone, scaling with load, and
+//!   rolling upgrades. A tier change also changes the scheduler and controller rates. From Kubernetes 1.34, the
+//!   provisioned tiers have more seats.
+//! - Controllers and scheduler: leader election with Leases. Each controller has its own client, rate limit, workers
+//!   and backoff. A scheduling cycle takes longer the more nodes it evaluates.
 
 pub(crate) mod authentication;
 pub(crate) mod cores;

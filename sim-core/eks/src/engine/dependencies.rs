@@ -16,6 +16,20 @@
 //!
 //! Entry points: `sync_dependencies` when a fault begins or ends, `force_dependency_failover`, and `advance_dependency`
 //! for timers.
+//!
+//! # Recovery after a failover
+//!
+//! `dependency.failover` and `dependency.down` take a `dependency` key. After a failover, the old primary becomes a
+//! standby, and there is no failback. Node and pod faults do not affect dependencies.
+//!
+//! If the primary moves to another zone, latency and cross-zone cost change with it.
+//!
+//! Clients recover after the service does, when both of these delays have passed:
+//!
+//! | Delay | Starts at | Default |
+//! | --- | --- | --- |
+//! | `dns_ttl` + `client_dns_cache` | The promotion | 5 s + 0 s |
+//! | `client_dead_after`, unless the old host responds first | The time that the primary stopped responding | 10 s |
 
 pub(crate) mod failover;
 mod handlers;

@@ -23,6 +23,22 @@
 //! Entry points: `handle_instance_event`, `reconcile_node_group`, `set_desired_size`, `request_instance`,
 //! `terminate_instance`, `stop_instance`, `on_node_registered`, `on_node_status_updated`, `start_node_group_update` and
 //! `start_spot_reclaim`.
+//!
+//! # Boot, termination and rebalancing
+//!
+//! - Boot: the time depends on the AMI and instance family. EKS Auto Mode takes 35 % of it
+//!   (`instances.auto_mode_boot_percent`), and bare metal 10 minutes more (`instances.metal_delay`). The node then
+//!   registers, and becomes Ready when its VPC CNI pod is running.
+//! - Pod startup: pods get an IP address, pull images within node and registry limits, and share the node's CPU. With
+//!   `imagePullPolicy: Always`, every container restart needs the registry too.
+//! - Termination: bare metal takes 10 minutes longer, and an instance with GPUs 4m30s longer
+//!   (`instances.gpu_termination_delay`).
+//! - Failed instances: Auto Scaling groups and Karpenter replace them. Node auto repair replaces nodes that are
+//!   NotReady for 30 minutes.
+//! - Zone rebalancing: Auto Scaling groups launch before they terminate. Managed nodes are drained for up to 15
+//!   minutes.
+//! - Node group deletion: `node_group.delete` drains all managed nodes at once, and terminates them after 5 minutes
+//!   despite PodDisruptionBudgets.
 
 pub(crate) mod api;
 pub(crate) mod auto_scaling_group;

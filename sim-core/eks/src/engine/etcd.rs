@@ -32,6 +32,16 @@
 //! - Events: `handle_etcd_event`, `handle_etcd_member_event` and `handle_etcd_storage_event`.
 //! - `etcd_links` gives access to the connections from the API servers to the members, and `etcd_storage` to database
 //!   maintenance.
+//!
+//! # What is modeled
+//!
+//! - etcd consensus: Raft terms, pre-vote, CheckQuorum, divergent logs, catch-up from the log or a snapshot, partitions
+//!   and quorum loss. A write survives a leader change if its log entry does. Tests check safety in 10,000 random fault
+//!   sequences.
+//! - etcd members: each member has cores, batching and a volume. A leader with a stalled disk loses leadership. A
+//!   failed member is replaced in place or as a learner in another zone, and later moves back.
+//! - etcd database: growth with each revision, compaction, the space quota and the steps to recover from it. Objects
+//!   over 1.5 MiB are rejected.
 
 mod batching;
 pub(crate) mod consensus;

@@ -20,6 +20,23 @@
 //!
 //! Entry points: `start_plan_steps`, `handle_plan_step_event`, `end_expired_faults` and `check_stop_condition`. A new
 //! kind of fault needs an arm in `apply_effect` and `revert_effect`, or a query in the component that it affects.
+//!
+//! # Special targets and equivalent faults
+//!
+//! - `share` is a percentage of the running targets, rounded to the nearest whole number, with a minimum of one.
+//! - `kubelet.stop` and `pod.stress` end early if the instance or container restarts.
+//!
+//! These faults give identical results:
+//!
+//! | Fault | Equivalent |
+//! | --- | --- |
+//! | 100 % `network.loss` on nodes | `network.partition` on nodes |
+//! | 100 % `network.loss` on pods | `network.port_blackhole` |
+//! | `cloud_api.error` with a `share` of 100 % | `aws_api.outage` |
+//!
+//! To repeat a step with new targets each time, set for example `repeat = 10` and `every = "30s"`. Overlapping
+//! repetitions form a ramp: with `latency = "50ms"`, `repeat = 4`, `every = "1m"` and `duration = "10m"`, latency rises
+//! to 200 ms in four steps and later falls in four steps.
 
 mod alarm;
 mod effects;

@@ -31,6 +31,15 @@
 //! `handle_pod_event`, `sync_pod`, `mark_pod_deleted` and `restart_container` for pods; `handle_image_pull_event` for
 //! pulls; `begin_graceful_shutdown`; `handle_cpu_event`, `sync_pod_cpu` and `sync_cpu`; `handle_memory_event`,
 //! `handle_disk_event`, `track_pod_memory`, `track_pod_disk` and `sync_pressure_taints`.
+//!
+//! # Startup and termination
+//!
+//! - Node termination: drains respect PodDisruptionBudgets. From Kubernetes 1.34, Amazon Linux 2023 nodes shut pods
+//!   down gracefully when the instance is terminated. Parameters: `controllers`, `node_group`.
+//! - Pod startup: IP assignment, image pull (node queue, network, disk and registry limits), init containers, CPU
+//!   contention and readiness probes. Parameters: `vpc_cni`, `image`, `pod`.
+//! - Pod termination: preStop hooks, the grace period, an exit that is assumed to follow SIGTERM by 5 s (`ends_after`),
+//!   and garbage collection of terminated pods above a threshold. Parameters: `pod`, `controllers`.
 
 pub(crate) mod client;
 pub(crate) mod cpu;

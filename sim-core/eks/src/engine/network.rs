@@ -27,6 +27,16 @@
 //! - API servers: `attach_api_server_eni`, `detach_api_server_eni` and `sync_api_server_enis`.
 //! - Nodes and pods: `allocate_node_address`, `start_vpc_cni`, `assign_pod_address` and `release_pod_address`.
 //! - Metrics: `sample_reachability` and `sample_dns_metrics`.
+//!
+//! # Interfaces, IPv6 and zones
+//!
+//! - EKS-managed network interfaces: they carry pod traffic to the `kubernetes` Service, and control plane traffic for
+//!   `kubectl exec`, logs and webhooks. A failed or partitioned API server leaves the Service when its 15 s lease
+//!   expires.
+//! - `kube-proxy`: it keeps its last rules while the API server is unreachable.
+//! - IPv6 clusters: the endpoint is dual-stack, and private subnets use an egress-only internet gateway.
+//! - Zones: round-trip times between zones are specific to the Region, where measurements exist. A zone can be
+//!   partitioned, slow or lossy.
 
 pub(crate) mod api_endpoint_dns;
 pub(crate) mod closed_flows;

@@ -23,6 +23,34 @@
 //!
 //! Entry points: `start_traffic`, `handle_traffic_event`, `sync_pod_to_traffic`, `sync_endpoint_to_traffic`,
 //! `sync_node_to_traffic`, `sync_infrastructure_to_traffic` and `run_pre_stop_hook`.
+//!
+//! # Failures and their parameters
+//!
+//! - A pod is deleted. Clients see 502s or refused connections after SIGTERM, then timeouts once the pod is gone. That
+//!   ends when traffic to the pod stops: 1 to 12 s for an ALB, about 2 min for an NLB, 1 to 3 s for kube-proxy
+//!   (`lb_controller.reconcile_time`, `alb.deregistration_time`, `service_nlb.deregistration_time`,
+//!   `pod.endpoint_propagation`).
+//! - A new pod becomes Ready. Clients see 503s, if the old pods are already gone. That ends when it is a healthy
+//!   target. A readiness gate makes the rollout wait for this (`alb.registration_time`, `lb_controller.gate_period`).
+//! - A node fails. Clients see 504s and timeouts. That ends when health checks fail, or the node is NotReady
+//!   (`alb.check_interval`, `alb.unhealthy_threshold`, `node_lifecycle.grace_period`).
+//! - A zone goes down. Clients see timeouts on the load balancer's address in that zone. That ends when the address is
+//!   removed from DNS and caches expire (`elb.zone_detection`, `elb.dns_ttl`, `app_client.dns_cache`).
+//! - No node can reach the API server. Clients see no errors with IP targets, which stay registered. A ClusterIP loses
+//!   its endpoints if kube-proxy still receives updates. That ends when the nodes are Ready again
+//!   (`node_lifecycle.grace_period`).
+//! - The last replica is lost. Clients see only failures. That ends when the pod is evicted and its replacement is
+//!   serving (`node_lifecycle.toleration`).
+//! - A gRPC peer fails. Clients see timeouts of every call. That ends when TCP times out, after 15 min without
+//!   keepalive pings (`app_client.dead_after`).
+//! - New connections overload CoreDNS. Clients see timeouts of calls, and CoreDNS might run out of memory. That ends
+//!   when retries stop, or CoreDNS gets more memory (`coredns.call_search_queries`, `coredns.memory_limit_mib`).
+//! - Subnets are full. Clients see 503s above the ALB's `capacity`. That ends when each zone has eight available IP
+//!   addresses (`elb.free_addresses`).
+//! - Pods are overloaded. Clients see high latency, 503s and failed probes. That ends when the HorizontalPodAutoscaler
+//!   adds pods (`hpa.metrics_period`).
+//!
+//! The groups `service_nlb` and `classic_lb` have the same timers as `alb`; `nlb` is the API server load balancer.
 
 mod aggregation;
 mod dns_load;

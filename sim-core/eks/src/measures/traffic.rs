@@ -1,5 +1,12 @@
 //! The metrics of application requests. The same metrics exist for the traffic as a whole, and for each traffic source,
 //! service and call between workloads.
+//!
+//! # Phases of traffic metrics
+//!
+//! Availability, failures and latency are also reported `.before`, `.during` and `.after`. A rolling update ends with
+//! the last change to a serving pod or target. Any other step without a `duration` ends with the run. A request counts
+//! in the time window in which it was first sent, and phases are rounded to whole windows (10 s in runs of up to
+//! 100 min).
 
 use super::{Better, MetricDefinition, MetricVisibility, Unit};
 

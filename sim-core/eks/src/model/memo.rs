@@ -1,4 +1,9 @@
 //! Values that were computed from a model, kept so that its runs and related models need not compute them again.
+//!
+//! What depends only on the cluster is computed once: the resolved NodePools, node classes and pod templates. The
+//! models of one input share a `Memo` of those values. Each value holds its input and is compared with the model before
+//! use, so results do not depend on the cache. Workloads and faults are resolved again for each incident, because a
+//! fault changes the run's duration, and with it the Jobs of CronJobs and the synthetic requests.
 
 use std::any::Any;
 use std::fmt;

@@ -1,6 +1,10 @@
 //! What the readers and checks have to say about the input. Every diagnostic has a kind, and every kind an effect.
 //!
 //! The released [`Note`]s of a plan are written from the diagnostics, and so is a [`Defect`] for each one that decides.
+//!
+//! Harm in a dump, measured harm and contradictions are `Defect`s from the start, because their severity depends on the
+//! evidence. No run reads the list of defects. `Scope` applies it to the verdict of every study, the audit makes
+//! weaknesses of it, and `diff` keeps what is new.
 
 mod kind;
 

@@ -2,6 +2,9 @@
 //! of an earlier, fully simulated request instead of going through each step. The limits are assumptions. They are
 //! chosen so that, in a full simulation, a fast-path request would have succeeded and would have queued for at most
 //! about a millisecond.
+//!
+//! `scenarios/tests/integration/fast_path.rs` tests that the 95 % intervals of the two paths overlap, with four
+//! replications each and an allowed gap of 0.1 % (1 ms for `etcd.read.p99`, 0.01 percentage points for `limit.*`).
 
 use sim_kernel::SimDuration;
 

@@ -1,4 +1,8 @@
 //! The one list of harms. Each has a metric that counts it, which the service limits require to be 0 in every command.
+//!
+//! Every kind of event is classed as harmless, disruptive or harmful. A disruption is judged by the downtime that
+//! follows. A harmful event belongs to a `HarmKind`, the one list from which objectives, metrics, diagnoses and an
+//! audit's findings follow by exhaustive matches.
 
 use super::event_kind::Consequence;
 use super::{

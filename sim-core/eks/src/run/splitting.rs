@@ -13,6 +13,14 @@
 //!
 //! Simply sending more commands would not work, because the extra commands would add load and shorten the measured
 //! outages.
+//!
+//! # When it applies
+//!
+//! For an objective on the mean of `api.availability.admin` or `.ci`, each run is copied five times, with other random
+//! numbers, from 5 s before its first fault until 15 s after. The metric with the suffix `.expected` averages the
+//! copies, and has under a third of the variance in `zone-outage`. From 6 replications, it gives the mean, interval and
+//! verdict, but not the figures about single runs. Runs are not copied if the cluster has 500 nodes or more, or both
+//! traffic and admission webhooks.
 
 use crate::api_op::ClientClass;
 use crate::engine::Engine;

@@ -7,6 +7,52 @@
 //!
 //! Members are numbered like workloads, and the dependencies follow. `links` builds the edges, and `failures` finds the
 //! services that are down when some members are.
+//!
+//! # The exact reasons for being down
+//!
+//! - no serving pod: a workload that is scaled to zero is not down, except for CoreDNS during a run.
+//! - no quorum: fewer voters serve than the software needs.
+//! - too few copies: some shard has fewer serving copies than a write needs.
+//! - no primary: a failover is in progress or is not triggered, no member holds the lock, or nothing replaces the lost
+//!   primary. Each replication draws which pod is the first primary.
+//! - lookups fail: the service is CoreDNS, and `dns.error` or `dns.slow` makes at least half of the lookups fail, after
+//!   retries. The threshold is an assumption.
+//! - cannot resolve names: on Auto Mode, such a fault hits the DNS server of each node, and the service needs DNS as
+//!   below. Or `dns.upstream_loss` is active, and the service calls a dependency with `connections = "per-request"`.
+//! - a call fails: the callee of a declared or measured call is down, even if only some requests make the call.
+//! - no healthy target: requests fail because the load balancer uses none of the serving pods yet. Callers in the
+//!   cluster already do.
+//! - overloaded: requests fail in the queues of the service's pods or load balancer. This needs stated or measured
+//!   traffic.
+//! - requests fail: requests fail for any other reason, such as packet loss, injected errors, or a call that outlasts
+//!   the client's timeout.
+//! - no entry point: the service is public, and every path to it leads through an ingress controller or gateway that is
+//!   down.
+//! - no DNS: CoreDNS is down, and the service is public or declares a call with `connections = "per-request"`.
+//!
+//! In a graceful node shutdown, a pod stays an endpoint until it exits. For the first four reasons it stops counting
+//! when it closes its port, which is assumed to follow its preStop hook. If it gets requests, `on_sigterm` and its
+//! proxy decide that time. CoreDNS is assumed to answer until it exits.
+//!
+//! A service is public if a load balancer, Ingress or route leads to it, including an internal load balancer. That
+//! covers TargetGroupBindings, the Gateway API, Istio and the custom routes of other proxies. A Service that is not
+//! only for metrics is assumed to be public if it has `externalIPs`, if its manifest fixes a `nodePort`, or if it has a
+//! NodePort and the cluster has no other entry point. Callers in the cluster need no entry point.
+//!
+//! What counts as one service, and as serving:
+//!
+//! - A Service that selects several workloads: it is one service, and is down only if none of their pods is serving. A
+//!   workload with its own Service also counts separately.
+//! - Any other Deployment or StatefulSet: it is one service, with or without a Service object. Jobs are not services.
+//! - A pod that hangs, or is on a failed node or in a partitioned zone: it stops serving when the fault starts, before
+//!   Kubernetes detects it.
+//! - A scale-up or rolling update: it is not down or degraded, unless no pod remains, as with `Recreate`.
+//! - No pod has started by the first fault, or by the end of the run: it is down, and marked as *not running even
+//!   before the fault*.
+//!
+//! The graph mostly agrees with requests, but is stricter in two cases. It assumes that every public service needs DNS,
+//! while requests need it only for a new connection between pods. During `dns.upstream_loss`, it fails the calls to a
+//! dependency that connect for each request, while simulated calls still resolve the name.
 
 mod failures;
 mod links;

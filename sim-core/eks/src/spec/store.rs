@@ -4,6 +4,26 @@
 //! [`StoreSpec`] resolves the settings, of which `availability` is a shorthand. `copies` counts what is left of the
 //! worst shard, and `primaries` follows the primaries over time. Replication lag and the rebuilding of lost copies are
 //! left out.
+//!
+//! # Parts and failovers of stores
+//!
+//! Workloads that have the same role in one installation are one service, such as Loki's ingesters in three
+//! StatefulSets. A MongoDB arbiter and the Memcached of Loki, Mimir or Tempo are `optional`, and have no limit. Kafka's
+//! brokers and Elasticsearch's data nodes do not vote, but need the quorum of their controllers or master-eligible
+//! nodes.
+//!
+//! `failover_trigger` says what starts a failover:
+//!
+//! - `peers` (most software): the others replace a primary that they cannot reach.
+//! - `pod-readiness` (CloudNativePG): nothing happens until the primary's pod is not Ready. One that is cut off, but
+//!   whose kubelet reaches the API, stays the primary.
+//! - `api-lock` (Patroni): nothing happens while the primary renews its lock in the Kubernetes API. After 10 s without
+//!   the API it turns read-only, unless `failsafe_mode` is on and it reaches every member.
+//!
+//! A failover time is the software's detection timer plus an assumed promotion time. Sentinel's
+//! `down-after-milliseconds`, Redis Cluster's `cluster-node-timeout`, Patroni's `ttl` and CloudNativePG's
+//! `failoverDelay` are read. Sentinels only decide on a failover, so a primary keeps working without their quorum. With
+//! Patroni's `synchronous_mode`, only the synchronous standby may take over.
 
 mod copies;
 mod primaries;

@@ -3,6 +3,9 @@
 //! ```text
 //! failure -> counted against the pod -> the proxy retries? -> the application retries? -> the proxy's status code
 //! ```
+//!
+//! Least-request balancing does not avoid a pod that accepts no connections, because Envoy does not count requests that
+//! wait for a connection. Each request waits for `connect_timeout`.
 
 use sim_kernel::{SimDuration, SimTime, StreamId};
 

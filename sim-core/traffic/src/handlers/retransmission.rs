@@ -8,6 +8,27 @@
 //!
 //! A retransmission goes to the same target and pod as the original packet, because conntrack and an NLB's flow table
 //! remember the choice for each connection.
+//!
+//! # Short interruptions
+//!
+//! A partition, packet loss or process pause that is much shorter than every timeout delays requests without failing
+//! them. This applies to every hop: client to load balancer, load balancer to pod or node port, and pod to pod.
+//!
+//! Because the backoff doubles, a request can wait twice as long as the fault lasts. An ALB's connect timeout is 10 s,
+//! so all its new connections survive a partition of up to 7 s. If a process exits during the interruption, its
+//! connections are reset when connectivity returns.
+//!
+//! A paused process (`volume.pause_io`) accepts requests until its `queue` is full, and TCP retransmits the rest. When
+//! it resumes, it completes its in-flight requests and then the backlog.
+//!
+//! The limits and parameters, by lost packet:
+//!
+//! - SYN: retransmitted until the connect timeout, at most 127 s (`connection.syn_retry`, `elb.connect_timeout`,
+//!   `app_client.connect_timeout`).
+//! - Request or response: retransmitted until the request timeout, or the TCP timeout of 924 s (`network.rto_min`,
+//!   `network.rto_max`, `network.tcp_give_up`).
+//! - DNS query: retransmitted until the resolver has used all its attempts (`coredns.client_timeout`,
+//!   `coredns.client_attempts`).
 
 use sim_kernel::{SimDuration, SimTime};
 

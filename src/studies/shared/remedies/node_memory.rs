@@ -1,4 +1,7 @@
 //! The remedy for pods that use up their node's memory: a request and a limit that a node can honor.
+//!
+//! `advise` tests a request and a limit of 1.25 times the highest known usage. If no node has that much, the same
+//! change makes the nodes larger. Without a known usage, the change is only a question.
 
 use super::capacity::{larger_instance_type, usable_capacity_per_node};
 use super::containers::{MEMORY_HEADROOM, MEMORY_STEP_MIB};

@@ -1,6 +1,15 @@
 //! The subnets that an EC2NodeClass, or a NodeClass of EKS Auto Mode, selects.
 //!
 //! Source: aws/karpenter-provider-aws pkg/providers/subnet/subnet.go and pkg/controllers/nodeclass/subnet.go.
+//!
+//! # Subnets of NodePools
+//!
+//! `subnetSelectorTerms` are matched against the subnets in the input, with the wildcards `*` and `?` anywhere in a
+//! value. Without subnets in the input, a NodePool uses every zone. It also does so, with a warning, if nothing matches
+//! but the input may be incomplete:
+//!
+//! - A term selects by ID, or the cluster uses a subnet that is not in the input.
+//! - A tag has a placeholder, is unknown until apply, may come from `aws_ec2_tag`, or is one that a snapshot drops.
 
 use super::super::Object;
 use super::resources::{Subnet, non_empty_string};

@@ -1,4 +1,17 @@
 //! The PodDisruptionBudgets that operators create for their custom resources.
+//!
+//! # Budgets by operator
+//!
+//! A custom resource brings its operator's PodDisruptionBudget, unless the input already have it. The key `operator`
+//! marks such a budget.
+//!
+//! - CloudNativePG, Zalando: one instance at a time, and none if there is only one. The primary stays until its node is
+//!   cordoned or, with CloudNativePG, tainted. So neither node autoscaler selects that node, unless its NodePool has a
+//!   `terminationGracePeriod`. `enablePDB: false` removes CloudNativePG's budget.
+//! - Strimzi: one pod of all node pools at a time, or `template.podDisruptionBudget.maxUnavailable`.
+//! - ECK: one node at a time, or the limit in `podDisruptionBudget`. None if a cluster of several nodes has only one
+//!   master, data or ingest node.
+//! - Crunchy, CockroachDB, Percona XtraDB Cluster, ZooKeeper: one pod at a time.
 
 use super::super::disruption_budgets::Budget;
 use super::super::field_cursor::FieldCursor;

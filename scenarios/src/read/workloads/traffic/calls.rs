@@ -3,6 +3,24 @@
 //!
 //! This module lists all possible calls. The scenario loader later follows the calls from the workload that receives
 //! the external requests, and drops the calls that it does not reach.
+//!
+//! # How calls are guessed
+//!
+//! The search covers `env` with `$(VAR)` expanded, `command`, `args`, and ConfigMaps through `envFrom`, `valueFrom` or
+//! a mounted volume. An address is a URL, a name such as `cart:7070` or `cart.shop.svc.cluster.local`, or a bare name
+//! after a key that ends in `host`, `addr`, `endpoint`, `url` or the like.
+//!
+//! There is a warning if `envFrom` refers to a missing ConfigMap. ExternalName Services are followed. Secrets are not
+//! read, and only hostnames appear in the output.
+//!
+//! 1. Each request makes one required call to each configured Service, in sequence.
+//! 2. A workload with more than five HTTP backends is treated as a router, which sends each request to one backend at
+//!    random. Services with a port named `grpc`, or a well-known database, cache or broker port, are not counted and
+//!    are always called.
+//! 3. A request reaches each workload at most once. A guess is skipped if the workload is already reached through fewer
+//!    guesses, a listed call, or a guess whose name sorts first.
+//! 4. A gRPC port or a `dns:///` address makes the call multiplexed. `dns:///` to a headless Service makes it round
+//!    robin.
 
 use super::super::addresses::Address;
 use super::super::scenario_tables::BackendIndex;

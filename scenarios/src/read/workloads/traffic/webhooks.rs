@@ -2,6 +2,21 @@
 //!
 //! A webhook's `rules` are matched as in Kubernetes:
 //! staging/src/k8s.io/apiserver/pkg/admission/plugin/webhook/predicates/rules.
+//!
+//! # What webhooks intercept
+//!
+//! Each webhook in a MutatingWebhookConfiguration or ValidatingWebhookConfiguration becomes a `[[webhooks]]` entry,
+//! which the `webhook.down` and `webhook.slow` faults can target. If the run creates the cluster, a webhook takes
+//! effect when its first pod is serving.
+//!
+//! An unavailable webhook with `failurePolicy: Fail` rejects a release that writes an object that it intercepts, and
+//! the release is not retried. A release is assumed to write its Deployment or StatefulSet, the Services that select
+//! its pods, their Ingresses and HTTPRoutes, and the ConfigMaps and Secrets of its namespace, as far as they are in the
+//! input. Helm and Argo CD usually do, because the labels of those objects have the version.
+//!
+//! Namespace and object selectors apply. A webhook that uses a URL, or whose workload is not in the input, is always
+//! available. With the policy `Fail`, `matchConditions` and other rules for pods, nodes, Leases, ReplicaSets or
+//! EndpointSlices cause a warning. Rules only for other resources are ignored.
 
 use super::super::autoscaling::read_integer_in_range;
 use super::super::namespaces::Namespaces;

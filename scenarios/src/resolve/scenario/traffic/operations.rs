@@ -1,5 +1,12 @@
 //! Reads `operations`. An operation is one kind of request that a workload or dependency serves, such as an API
 //! endpoint. Each operation lists the calls that it makes, and an entry in that list is called a step.
+//!
+//! # Operations and their steps
+//!
+//! A request has the operation that its caller's step names, or else a random one by `weight`. All steps with one call
+//! share its connections, timeout, retries and metrics. The call's own `share` or `fan_out` multiplies each step's, and
+//! its `stage` has no effect. Calls that are in no step run first. Setting the workload's `service_time` with `--set`
+//! or in a variant removes those of its operations.
 
 use super::tables;
 use super::target_directory::TargetDirectory;

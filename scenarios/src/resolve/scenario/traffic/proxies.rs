@@ -2,6 +2,25 @@
 //!
 //! A gateway, such as ingress-nginx, is simulated like any other workload, and each of its routes becomes a call to a
 //! backend. A sidecar proxies the outbound calls of its workload.
+//!
+//! # Timeouts, policies and paths
+//!
+//! `try_timeout` starts once the proxy has a connection; until then `connect_timeout` and `timeout` apply. Each pass
+//! through a proxy takes 0.5 ms (assumed), of which 0.2 ms is CPU. All requests count as idempotent unless you set
+//! `non_idempotent`; nginx does not retry a POST that it has sent. Locality is on for Istio if the Service has a
+//! `traffic_distribution`.
+//!
+//! A route overrides a mesh policy, which overrides the proxy's keys and its preset. Istio gateways use only a mesh
+//! policy's DestinationRule settings: the connect timeout, balancing, locality, outlier detection and keep-alive. To
+//! chain proxies, use another proxy as a route's backend. `--set` and variants change these tables by name, as in
+//! `--set routes.web.retries=0`.
+//!
+//! Traffic to a proxy itself is spread evenly over its routes. The verdict has a warning if a workload's entry point is
+//! not modeled (`[[unknown_entries]]`), if it has both a load balancer and a route, or if it comes from `-f` and no
+//! file says how requests reach it.
+//!
+//! Each backend of a route is a call named `PROXY-BACKEND`, after the two workloads, and has the metrics of calls.
+//! Calls through a proxy or a sidecar also record `call.NAME.retries` and `call.NAME.ejections`.
 
 mod calls;
 mod entry_points;

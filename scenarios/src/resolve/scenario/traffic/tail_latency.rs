@@ -1,4 +1,7 @@
 //! Warns if a tail latency objective, such as p99, depends on a service time that is constant or left at its default.
+//!
+//! A constant such as `service_time = "20ms"` has no tail latency, and the default distribution has an assumed long
+//! tail. A p95 or p99 objective that depends on either gets a warning.
 
 use sim_eks::Model;
 use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};

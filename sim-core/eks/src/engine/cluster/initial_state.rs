@@ -7,6 +7,25 @@
 //! Each replication draws its own scheduling order and its own tie-breaks between nodes. Confidence intervals therefore
 //! include the variation that comes from pod placement. The draws are seeded by workload name, so the order of the
 //! workloads in the input has no effect.
+//!
+//! # Order and limits of the initial placement
+//!
+//! Random placement uses the scheduler, with a sample of at most 100 nodes. Because all workloads fit in a running
+//! cluster, the hardest to place are scheduled first: by priority, then known volume zone, fewest eligible nodes, and
+//! largest pods. Otherwise, the order is random.
+//!
+//! The initial state obeys the same limits as the rest of the run. Nodes and pods that run in a dump are exempt.
+//!
+//! - A subnet has no IP address for a node: the node launches in another zone of its group, or not at all.
+//! - A node or subnet has no IP address for a pod: the pod is in ContainerCreating.
+//! - A node has no internet access: a pod with an image outside Amazon ECR goes into ImagePullBackOff.
+//! - No node accepts the autoscaler's pod, or the pod cannot reach AWS: the autoscaler has added no nodes.
+//! - A ResourceQuota is used up: the remaining pods do not exist.
+//! - A StatefulSet pod fits no node: with `OrderedReady` and no NodePools, the pods with higher ordinals do not exist.
+//!
+//! The subnets of the default VPC, and those for custom networking, are assumed to be large enough at the start. In a
+//! cluster with NodePools, all pods of a StatefulSet exist from the start, so that Karpenter plans their nodes
+//! together.
 
 use super::ClusterState;
 use crate::engine::cluster::node::{Launch, Node};

@@ -2,6 +2,18 @@
 //!
 //! Follows `utils/replicaset/canary.go`, `rollout/canary.go` and `rollout/bluegreen.go` in `argoproj/argo-rollouts`.
 //! Left out: analysis, experiments and aborts.
+//!
+//! # Strategies of Argo Rollouts
+//!
+//! - `Canary`: each `weight` splits the replicas between old and new pods, within `max_surge` and `max_unavailable`,
+//!   and ends when they are available.
+//! - `Canary` with `keep_stable` (`trafficRouting`): new pods are added to the stable ones, which are removed
+//!   `scale_down_delay` after the last step.
+//! - `BlueGreen`: `preview_replicas` start and wait for `promotion_delay`. When all new pods are available, the Service
+//!   switches to them, and the old ones are removed after `scale_down_delay`.
+//!
+//! A pause for manual promotion is imported as one minute, with a note. A Rollout with a `workloadRef` replaces that
+//! Deployment.
 
 use super::deployment::{ReplicaSetSize, Strategy};
 use crate::objects::{ProgressiveDelivery, RolloutStep};

@@ -2,6 +2,22 @@
 //!
 //! A budget's status is computed on demand, so it always matches the current pods. In a real cluster, the disruption
 //! controller writes the status with a delay.
+//!
+//! # When an eviction is allowed
+//!
+//! | Pod state | Eviction |
+//! | --- | --- |
+//! | Pending, terminating or finished | Allowed |
+//! | Selected by two budgets | Denied |
+//! | Ready | Allowed while more pods are Ready than the budget requires |
+//! | Running but not Ready | Allowed while the budget is met, or always with `AlwaysAllow` |
+//!
+//! Percentages are rounded up. Percentages and `maxUnavailable` are relative to the total replicas of the selected
+//! workloads. Jobs and DaemonSets have no replica count, so such a budget allows no disruptions while it selects one of
+//! their pods. Bare pods add no replicas.
+//!
+//! `pdb_min_available` and `pdb_max_unavailable` on a workload are shorthand for a budget that selects only that
+//! workload.
 
 use super::budget_arithmetic::desired_healthy;
 use crate::ids::WorkloadId;

@@ -1,4 +1,7 @@
 //! The state of each CronJob: its latest Job, and the Job that is due but not created yet.
+//!
+//! A CronJob creates the Jobs `NAME-1`, `NAME-2` and so on, according to its `schedule`, `concurrency_policy` and
+//! `starting_deadline`. `@every` counts whole minutes from the start of the run.
 
 use crate::ids::WorkloadId;
 use crate::model::Model;

@@ -4,6 +4,8 @@
 //! allows. The old ReplicaSets shrink as far as `maxUnavailable` allows, starting with their unavailable pods.
 //!
 //! Left out: rollbacks and the progress deadline.
+//!
+//! If a Deployment is scaled during a rolling update, its old and new ReplicaSets scale proportionally.
 
 use super::replica_set::Status;
 use crate::cause::Cause;

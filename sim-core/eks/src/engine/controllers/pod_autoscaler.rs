@@ -2,6 +2,45 @@
 //!
 //! The rules follow `reconcileAutoscaler` in upstream's `pkg/controller/podautoscaler/horizontal.go`. Not modelled: the
 //! values of custom and external metrics, and scaling to zero.
+//!
+//! # Metrics and scaling rules
+//!
+//! The value of each metric:
+//!
+//! - CPU: the workload's `load` (changed with `workload.load`) divided among its Ready pods, plus traffic, `cpu_use`
+//!   and stress faults. Only CPU that the pod actually gets counts.
+//! - Memory: each pod's `memory_used`, plus leaks and stress faults.
+//! - `ContainerResource` of the main container: CPU excluding the sidecars' `cpu_use`, and memory excluding their
+//!   requests.
+//! - `ContainerResource` of a sidecar; `Pods`, `Object` and `External`; KEDA triggers other than `cpu` and `memory`:
+//!   the metric is unavailable, with a warning.
+//!
+//! ekssim reads `load` and `memory_used` from the HPA's status in a cluster dump. Without a status, it assumes that the
+//! pods are at the target. If that exceeds 80 % (assumed) of the main container's CPU limit, the load is reduced to
+//! what that container can use.
+//!
+//! The rules:
+//!
+//! - Ratio: desired replicas = ceil(pods × use / target), unless the ratio is within the tolerance (10 %).
+//! - Several metrics: the largest recommendation is used. While one metric is unavailable, the others can only scale
+//!   up.
+//! - Minimum and maximum: they apply to every metric, and a run starts within them. A workload with 0 replicas is not
+//!   scaled.
+//! - Missing request: a utilization target is unavailable if any container that it covers has no request, with a
+//!   warning.
+//! - Starting pods: pending pods count as idle when scaling up. For CPU, so do pods under 5 minutes old that have not
+//!   been Ready for a full sample.
+//! - Unready pods: older pods count with their actual usage, so an overload that fails readiness probes still triggers
+//!   a scale-up.
+//! - Pods without metrics, as on a failed node: they count as idle when scaling up, and as 100 % of their request when
+//!   scaling down.
+//! - Without `behavior`: each sync uses the highest recommendation from the last 5 minutes, limited to twice the
+//!   replicas or 4.
+//! - With `behavior`: `stabilizationWindowSeconds`, `policies`, `selectPolicy` and, from Kubernetes 1.35, `tolerance`.
+//!   The defaults: up by 4 pods or 100 % in 15 s, down after 5 minutes.
+//!
+//! A ScaledObject is simulated as the HPA that KEDA creates, with its replica limits, its `cpu` and `memory` triggers,
+//! and its `behavior`. The minimum is at least 1. A paused ScaledObject does not scale.
 
 mod metrics_server;
 mod normalizer;

@@ -2,6 +2,20 @@
 //!
 //! Follows `CheckRequest` in `k8s.io/apiserver/pkg/admission/plugin/resourcequota/controller.go` and the pod evaluator
 //! in `pkg/quota/v1/evaluator/core/pods.go`. Quotas do not apply to pods that are replayed from a recorded pod trace.
+//!
+//! # What counts against a quota
+//!
+//! The API server rejects a pod that would exceed a quota, or whose containers lack a request or limit that the quota
+//! tracks. The pod is never created, so it is not Pending. Instead, the timeline has a `pod/over-quota` event that
+//! names the quota. The controller retries with exponential backoff, up to 1000 s.
+//!
+//! - A pod that is stuck terminating on a failed node counts against the quota until the first resync after its grace
+//!   period. Resyncs are 5 minutes apart.
+//! - If the declared replicas exceed a quota, the namespace's workloads start with equal numbers of pods up to the
+//!   quota, with a warning.
+//!
+//! The `BestEffort`, `NotBestEffort` and `PriorityClass` scopes are supported. PriorityClasses with the same value are
+//! treated as one.
 
 use crate::engine::cluster::pod::PodChange;
 use crate::ids::{PodId, WorkloadId};

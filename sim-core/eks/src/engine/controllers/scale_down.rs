@@ -3,6 +3,13 @@
 //!
 //! Pods on nodes with many replicas are deleted first. The pods are ranked once and not again after each deletion, so
 //! one scale-down can delete all replicas on such a node. Topology spread constraints are ignored.
+//!
+//! # Scale-down order
+//!
+//! 1. Unscheduled pods, then Pending pods, then pods that are not Ready
+//! 2. Pods on the nodes that run the most replicas of the Deployment
+//! 3. Pods that have been Ready for the shortest time, on a logarithmic scale
+//! 4. The remaining pods, at random
 
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Pod, PodObjectState};

@@ -9,6 +9,21 @@
 //! Kubernetes 1.37, it replaces up to `maxUnavailable` pods at a time.
 //!
 //! Pod counts and status are kept in a [`crate::engine::controllers::replica_set::ReplicaSet`].
+//!
+//! # Updates of StatefulSets
+//!
+//! An update stops at the `partition`. The default of `maxUnavailable` is 1. A percentage is relative to the current
+//! replicas, and is rounded down to at least one pod. A pod is unavailable until it has been Ready for
+//! `minReadySeconds`. Unavailable pods below the partition count too.
+//!
+//! - `OrderedReady`: deletes a batch of pods together, and creates them again one at a time from the lowest ordinal.
+//!   The next batch waits until all pods are available.
+//! - `Parallel`: deletes another pod whenever fewer than `maxUnavailable` are unavailable. Old pods that are already
+//!   unavailable are replaced at once.
+//!
+//! Before 1.37, the feature gate `MaxUnavailableStatefulSet` is off by default, and you cannot set feature gates on
+//! EKS. The field then has no effect, even after a control plane upgrade during the run, and there is a warning. The
+//! gate was on in 1.35.0 to 1.35.3, which is not modeled.
 
 use crate::cause::Cause;
 use crate::ids::{PodId, WorkloadId};

@@ -1,6 +1,16 @@
 //! The state of the taint eviction controller: the NoExecute taints that nodes get during a run, the tolerations of
 //! each workload, and the time at which each pod is due for deletion. Follows
 //! `pkg/controller/tainteviction/taint_eviction.go`.
+//!
+//! # Deadlines of taint-based eviction
+//!
+//! The taint eviction controller deletes pods from nodes with `NoExecute` taints, whether Kubernetes set them
+//! (`not-ready`, `unreachable`, `out-of-service`) or you did. For each taint, it uses the first matching toleration. A
+//! pod without one is deleted immediately.
+//!
+//! Otherwise, the shortest `tolerationSeconds` applies, counted from when the taint was added, the pod was bound or the
+//! run started. A later taint does not change that deadline. Removing the taints cancels the deletion. A new
+//! kube-controller-manager leader restarts all timers.
 
 use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;

@@ -4,6 +4,30 @@
 //! instances to pass their first health check. Auto Scaling also waits for the default instance warmup, which is off
 //! unless the user sets it. The guide says that the limit applies only to running instances. The model applies the
 //! limit to all instances, because the EKS workshop shows three terminated instances being replaced one by one.
+//!
+//! # Health checks of Auto Scaling groups
+//!
+//! When a group notices that an instance has ended:
+//!
+//! - Terminated (`node.terminate`), or reclaimed from a self-managed Spot group: at the first health check after the
+//!   operating system has shut down. Checks are 2 minutes apart (`instances.health_check_interval`). Its Node object:
+//!   deleted once it is NotReady.
+//! - Stopped (`node.shutdown`): the same. The instance starts again when the fault ends, unless it was replaced. Its
+//!   Node object: stays until the instance is terminated.
+//! - Hardware failure or power loss (`node.stop`, `zone.power_loss`): after about 4 minutes of failed status checks
+//!   (`node_group.impaired_detection`). Its Node object: stays until the instance is terminated.
+//! - Reclaimed from a managed Spot group: at the rebalance recommendation or the interruption notice, because of
+//!   Capacity Rebalancing. Its Node object: drained, then deleted.
+//! - Rebooted (`node.reboot`): never. Its Node object: stays.
+//!
+//! In the first three cases, a group replaces 10 % of its desired size at a time (`instances.replacement_percent`), and
+//! at least one instance. It then waits for one health check interval.
+//!
+//! AWS documents (<https://docs.aws.amazon.com/autoscaling/ec2/userguide/ec2-auto-scaling-health-checks.html>) the
+//! 10 %, and that the next batch waits until the new instances pass a first health check and finish the group's default
+//! instance warmup, if it has one. It gives no time for that check, and says that stopped and terminated instances are
+//! replaced immediately. ekssim takes both waits from the EKS workshop
+//! (<https://github.com/aws-samples/eks-workshop-v2>), where three terminated nodes return 2 minutes apart.
 
 use crate::ids::NodeId;
 use crate::objects::InstanceSettings;

@@ -6,6 +6,33 @@
 //!
 //! The `sim-traffic` crate simulates application requests, using the CPU that [`node::NodeCpu::allocate`] allocates to
 //! them. All other work is called background work. It is modelled as a continuous demand that shares the remaining CPU.
+//!
+//! # Sources and effects of CPU usage
+//!
+//! - Requests (`cpu_per_request`): up to one core for each busy worker.
+//! - The load on a workload (`load`, the change `workload.load`): divided among its Ready pods. With traffic, only the
+//!   amount above the initial `load`.
+//! - Steady use (`cpu_use` on a Deployment, Job, DaemonSet or container): the same in each pod.
+//! - Application startup (`startup_cpu`): that much CPU time before it responds, spread over `answers_after` if set, or
+//!   else on one core.
+//! - Application startup (only `answers_after`): 250m or the container's limit is assumed throughout startup.
+//! - The container runtime (`pod.start_cpu`): for each pod that starts.
+//! - Stress (`pod.stress`, `node.stress`): in the main container, or outside all pods.
+//!
+//! A request's CPU time is a fixed part of its service time. If most of that time is waiting, set
+//! `cpu_distribution = "independent"`. The CPU time is then drawn from a gamma distribution with the coefficient of
+//! variation `cpu_variation`, and can exceed the service time.
+//!
+//! CPU starvation affects these components:
+//!
+//! - Clients: higher latency, then timeouts and 503s.
+//! - The HorizontalPodAutoscaler: it sees actual usage, not demand, so a throttled pod hides part of its load.
+//! - `readiness_probe`, `liveness_probe`: they queue behind requests or, without traffic, behind up to 10 s of unserved
+//!   `load`.
+//! - A starting container: it starts more slowly, and might fail its startup or liveness probe.
+//!
+//! The HTML report has node and pod tables, as does the detailed summary if a node was saturated or a pod was
+//! throttled. `details` in `record.json` lists the 20 busiest nodes and each workload's 10 busiest pods.
 
 mod allocation;
 mod consumer;

@@ -13,6 +13,18 @@
 //! node can then thrash until it stops responding. See awslabs/amazon-eks-ami issue 1145.
 //!
 //! Left out: system daemons' memory, swap, reclaimable page cache, soft thresholds.
+//!
+//! # Outcomes of low memory
+//!
+//! The kubelet checks every 10 s that 100 MiB are free.
+//!
+//! - A container reaches its limit: it is OOM-killed and restarts with a backoff. The node is not affected. Cause:
+//!   `memory-limit`.
+//! - Pods use more than they request, and the node is low: MemoryPressure, and evictions in the documented order. A
+//!   full node OOM-kills a container. Cause: `memory-request`.
+//! - A pod grows slowly, without a limit that its node can honor: the same. Cause: `no-memory-limit`.
+//! - Such pods grow by over 100 MiB between two checks, and fill the node first: the node hangs in half of the cases,
+//!   and OOM-kills a container in the others. Cause: `no-memory-limit`.
 
 use crate::cause::Cause;
 use crate::ids::{NodeId, PodId, WorkloadId};

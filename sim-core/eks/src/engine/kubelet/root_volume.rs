@@ -4,6 +4,36 @@
 //! file system, as on the EKS AMIs.
 //!
 //! Left out: inodes, the unused images that a node has when the run starts, and layers that images share.
+//!
+//! # What fills a root volume
+//!
+//! - The volume's size: `volume_gib`, from eksctl's `volumeSize`, Terraform, a managed node group or a node class.
+//!   Otherwise that of the observed nodes, or else 20 GiB with Karpenter or a Terraform launch template without
+//!   volumes, and 80 GiB elsewhere. With only Auto Mode, pods are evicted at 85 % instead of 90 %.
+//! - Instance store: it counts if the observed nodes use it, with EKS Auto Mode, and in a NodePool without a volume
+//!   size. `instanceStorePolicy` is not read.
+//! - The operating system: an assumed 3 GiB (`instances.system_disk_gib`), and none with Bottlerocket or EKS Auto Mode.
+//! - An image: `image_size`, or the size in a Node's `status.images`, times `image.unpacked` (3). An image of unknown
+//!   size takes no space.
+//! - A pod's logs, writable layers and `emptyDir` volumes: `ephemeral_storage_used` and `ephemeral_storage_per_hour`. A
+//!   request alone takes no space.
+//! - A pod's limit: `ephemeral_storage_limit`: the sum of its `ephemeral-storage` limits, or of its `emptyDir` size
+//!   limits if that is lower.
+//!
+//! If the images of an observed node without DiskPressure would take more than 80 % of its volume, the factor of 3 is
+//! lowered until they fit.
+//!
+//! The results, by usage:
+//!
+//! - 85 %: every 5 minutes, unused images are deleted down to 80 %.
+//! - 90 %: DiskPressure, for at least 5 minutes. Unused images are deleted, and then pods are evicted one at a time.
+//!   Cause: `root-volume`.
+//! - 100 %: image pulls fail. Cause: `root-volume`.
+//! - A pod exceeds its limit: it is evicted. Cause: `ephemeral-storage-limit`.
+//!
+//! The metric `disk.evicted` counts the evictions, and `advise` tests a larger volume. DaemonSet pods are never
+//! evicted, and Fargate has no disk model. Image pulls are not billed after the first eviction. The fault `disk.fill`
+//! causes DiskPressure whatever the volume holds.
 
 use super::image_store::ImageKey;
 use super::memory::PressureMonitor;

@@ -1,6 +1,19 @@
 //! The effect of startup and liveness probes on a starting container. Follows `doProbe` in upstream's
 //! `pkg/kubelet/prober/worker.go`. A probe runs once per period after its initial delay. The liveness and readiness
 //! probes do not run until the startup probe has succeeded.
+//!
+//! # Timing of probes
+//!
+//! During startup, with or without traffic:
+//!
+//! - Startup: delays the other probes. The pod becomes Ready on the first success. The container is killed at the
+//!   failure threshold.
+//! - Liveness: without a startup probe, the container is killed at the failure threshold.
+//! - Readiness: the pod becomes Ready on the first success.
+//!
+//! A probe allows its initial delay plus (failure threshold - 1) periods, and randomly up to one more period. A killed
+//! container enters CrashLoopBackOff, which `ekssim check` warns about. Pods that exist when the run begins have
+//! already started. Set startup probes and initial delays in a workload's `containers`.
 
 use crate::objects::{Container, Probe};
 use sim_kernel::SimDuration;

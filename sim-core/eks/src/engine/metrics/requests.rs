@@ -9,6 +9,13 @@
 //! | `incident` | the periods before, during and after the incident |
 //!
 //! This file turns the windows into the metrics of [`crate::measures::requests`].
+//!
+//! A record carries its histograms to `sim-study`, which pools and drops them. A metric whose last segment starts with
+//! `pooled` has the pooled percentile in place of its mean.
+//!
+//! An unserved request has the latency 1e12 s, so that it is over any target in every study and survives JSON. A
+//! latency objective is tested on each run's number of requests in excess of the target, whose mean has an interval
+//! where a percentile between two groups of runs has none.
 
 mod harm;
 mod incident;

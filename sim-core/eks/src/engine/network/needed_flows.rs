@@ -2,6 +2,22 @@
 //!
 //! A pod may run on any node that it fits, so its flows must be open for all of those. A *class* is a node group, a
 //! NodePool or a Fargate profile. Of the sites with the same subnet and security groups, the first stands for all.
+//!
+//! # The list of flows
+//!
+//! Each source needs these destinations:
+//!
+//! - Nodes and Fargate pods: the API endpoint, the `kubernetes` Service, `ecr.api`, `ecr.dkr` and `s3`. Nodes also need
+//!   `ec2`.
+//! - The Cluster Autoscaler; Karpenter: `sts` and `autoscaling`; `sts`, `ec2`, and at its start `eks` and `ssm`.
+//! - Pods, except on Auto Mode or an overlay network: CoreDNS, on UDP 53. All other flows are TCP.
+//! - The control plane: admission webhooks. One that ignores failures only gives a warning.
+//! - Proxies and callers: the container ports behind their routes and calls. With security groups from AWS or
+//!   Terraform, these come from the Services. Otherwise state `network.ports`.
+//!
+//! A closed flow is broken, and its message has the rule or route that opens it. It is unjudged if the call is guessed,
+//! a security group is assumed or has a prefix list, or it leads to STS, which Pod Identity does not need. So is a flow
+//! to AWS or the API if the dump has nodes, which may use a proxy.
 
 use sim_kernel::internal::{SortedMap, SortedSet};
 

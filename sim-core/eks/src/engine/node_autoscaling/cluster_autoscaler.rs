@@ -24,6 +24,19 @@
 //!
 //! Entry points: `handle_cluster_autoscaler_event`, `terminate_unneeded_node_if_drained`, `is_draining`,
 //! `limit_scale_down_grace_period` and `on_pod_deleted`.
+//!
+//! # The Cluster Autoscaler's rules
+//!
+//! - Removals are simulated one after another. A PodDisruptionBudget that allows one disruption makes only one of its
+//!   nodes unneeded at a time.
+//! - Pods that are past their grace period by another grace period and 30 s are ignored. A NotReady node counts as
+//!   empty, and is removed after 20 minutes.
+//! - Pods below `--expendable-pods-priority-cutoff` are invisible. Their nodes count as empty, and they stop without an
+//!   eviction.
+//! - An eviction allows at most `--max-graceful-termination-sec`. A pod is killed after 10 minutes, even if its own
+//!   grace period is longer.
+//! - From 1.33, a kube-system pod without a PodDisruptionBudget blocks scale-down only for its first hour. The pods of
+//!   the initial state count as new.
 
 mod estimator;
 mod expander;

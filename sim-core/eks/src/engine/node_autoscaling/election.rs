@@ -7,6 +7,22 @@
 //! ```
 //!
 //! A Lease update takes effect when its response arrives. If the response is lost, the update counts as failed.
+//!
+//! # The Leases of node autoscalers
+//!
+//! Each pod reads or renews the Lease with API requests over its own connection, even if it is the only replica. So an
+//! API outage, a dead connection or throttling can cost the leader its Lease. These requests load the API servers, but
+//! count in no `api.availability` metric.
+//!
+//! | | Karpenter | Cluster Autoscaler |
+//! | --- | --- | --- |
+//! | Lease duration, renew deadline, retry period | 15 s, 10 s, 2 s | The same, or its `--leader-elect-*` flags |
+//! | A deleted leader | Releases the Lease | Leaves it to expire |
+//! | A restarted leader | Waits for the Lease to expire | Resumes at once |
+//!
+//! In `kube-system`, the requests use the priority level `leader-election`. Elsewhere they share `workload-low` with
+//! all other workloads, unless a FlowSchema sends them to `leader-election`. Other custom FlowSchemas and priority
+//! levels are not simulated, and cause a warning. A snapshot does not include FlowSchemas.
 
 use crate::api_op::{AutoscalerLeaseClient, Outcome};
 use crate::cause::Cause;

@@ -26,6 +26,44 @@
 //! `terminate_karpenter_node_if_drained`, `on_karpenter_instance_terminated`, `on_instance_stopped`,
 //! `on_spot_interruption_message`, `remove_startup_taints`, `schedule_ami_discovery`, `on_new_ami` and
 //! `add_initial_nodes`.
+//!
+//! # Karpenter's rules
+//!
+//! NodePools are tried by descending weight, then in reverse alphabetical order.
+//!
+//! - If no node fits, one constraint is dropped at a time. The order is: alternative required node terms, preferred pod
+//!   affinity, preferred anti-affinity, preferred node terms, `ScheduleAnyway` spreads. A NodePool with a
+//!   `PreferNoSchedule` taint is the last resort.
+//! - A NodeClaim counts toward `limits` with its largest instance type. Near a limit, a batch takes several rounds.
+//! - A node is not disrupted if its pods would land on a starting node. Drift can be much slower than its budget
+//!   allows.
+//! - Only NotReady and deleting nodes use up a disruption budget. A cordon does not stop consolidation.
+//! - A drain ignores pods that are a minute past their grace period. A dead kubelet does not block it.
+//! - With a `terminationGracePeriod`, each pod is deleted one of its own grace periods before the deadline. A pod with
+//!   a longer grace period than its NodePool is deleted at once, despite its PodDisruptionBudget.
+//! - A node is empty if its pods have no eviction cost. Pods with a `pod-deletion-cost` of -2^27 or a priority of
+//!   -2^25, or lower, do not keep their node.
+//! - A pending pod that asks for a node without `karpenter.sh/nodepool` is ignored. It gets no node, even if that is
+//!   only its strongest preference.
+//!
+//! Karpenter does not read the VPC CNI settings. An m5.large takes 29 pods, with prefix delegation, custom networking
+//! or IPv6 too. Only `kubelet.maxPods` (`node_pools.NAME.max_pods`) and `RESERVED_ENIS` (`autoscaler.reserved_enis`)
+//! change that. EKS Auto Mode uses the same limit, up to 110 pods.
+//!
+//! Karpenter first consolidates the nodes whose pod templates have a lower
+//! `controller.kubernetes.io/pod-deletion-cost`. A `karpenter.sh/disrupted` taint in a dump is dropped, and a Node that
+//! is being deleted takes no pods.
+//!
+//! In a VPC without internet access, Karpenter needs the `sts` and `ec2` VPC endpoints. It also needs `eks` unless
+//! `CLUSTER_ENDPOINT` is set, and `ssm` unless all pools use custom AMIs. To read its interruption queue, it needs
+//! `sqs` and `INTERRUPTION_QUEUE`.
+//!
+//! It reacts to these messages in the queue:
+//!
+//! - Spot interruption notice: it drains the node, and avoids that instance type as Spot in that zone for 3 minutes.
+//! - An instance is terminated or stopped (`node.terminate`, `node.shutdown`): it evicts the pods within 10 s, as far
+//!   as their PodDisruptionBudgets allow, and then terminates a stopped instance. `node.stop` and `zone.power_loss`
+//!   send no message.
 
 mod capacity_buffer;
 pub(crate) mod consolidation;

@@ -1,4 +1,8 @@
 //! The traffic simulations of a run. Both see the same cluster, and neither sees the other's requests.
+//!
+//! Synthetic requests run in a second `sim-traffic` simulation, so that they cannot change the load or the random draws
+//! of stated traffic. At the end of a run, `metrics/service_outages/` joins the service graph with the failed requests
+//! of both into one downtime for each service.
 
 use super::state::TrafficState;
 use crate::ids::{PodId, WorkloadId};

@@ -2,6 +2,39 @@
 //!
 //! Sources: kubernetes-sigs/aws-load-balancer-controller; the EKS user guide, "Use Service Annotations to configure Network
 //! Load Balancers" and "Learn about VPC Networking and Load Balancing in EKS Auto Mode".
+//!
+//! # Which load balancer an object gets
+//!
+//! - LoadBalancer Service, with the AWS Load Balancer Controller in the input: an NLB if the controller's Service
+//!   webhook matches. If the input lack its webhooks, an NLB from version 2.5. Default target type:
+//!   `--default-target-type`, or instance.
+//! - LoadBalancer Service on EKS Auto Mode: an NLB. Default target type: IP.
+//! - LoadBalancer Service with neither: a Classic Load Balancer, or an in-tree NLB with `aws-load-balancer-type: nlb`.
+//!   Default target type: instance.
+//! - Service with a `loadBalancerClass` or `aws-load-balancer-type: external`: an NLB managed by that controller.
+//!   Default target type: the controller's default.
+//! - Ingress whose class uses `ingress.k8s.aws/alb` or `eks.amazonaws.com/alb`: one target group per backend, on one
+//!   ALB per Ingress or IngressGroup. IngressClassParams override annotations. Default target type: the controller's
+//!   default.
+//! - Route of a Gateway whose class uses `gateway.k8s.aws/alb` or `/nlb`: one target group per backend, with its
+//!   LoadBalancerConfiguration and TargetGroupConfiguration. Default target type: the controller's default.
+//! - TargetGroupBinding: an ALB is assumed, with a warning, unless `targetGroupProtocol` or the Service ports indicate
+//!   TCP. Default target type: IP.
+//! - Any other Ingress or Gateway: its proxy's load balancer, or a warning that the entry point is unknown.
+//!
+//! Further rules:
+//!
+//! - An Ingress without a class uses the default IngressClass. If its class is not in the input, `alb` in the class
+//!   name or an ALB annotation implies an ALB.
+//! - Live objects override these rules. A Service's hostname and finalizers identify its load balancer, which might
+//!   predate the controller. The controller's TargetGroupBindings give the target type.
+//! - If a Service has several load balancers, a public one comes first, and then the order is TargetGroupBinding,
+//!   Service, Ingress, Gateway. A Service's own load balancer comes last if it is annotated as internal. To select one,
+//!   pass its name.
+//! - A cordoned node remains an instance target, unless an autoscaler or update is removing it. Nodes labeled
+//!   `exclude-from-external-load-balancers` are not targets.
+//! - Instance targets on a ClusterIP Service cause a warning, because the controller registers none.
+//! - Weighted target groups are not modeled. All traffic to a Service goes to its own target group, with a warning.
 
 mod annotations;
 mod gateways;

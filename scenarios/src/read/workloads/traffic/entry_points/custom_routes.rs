@@ -2,6 +2,19 @@
 //!
 //! Only the backends and their weights are read. A mirror gets copies of requests whose responses are discarded, so it
 //! is no backend. Sources: Contour's docs/config/request-routing.md; Traefik's reference for its Kubernetes CRDs.
+//!
+//! # Kinds
+//!
+//! - Contour: HTTPProxy. `routes` and `tcpproxy`. One without `virtualhost` that nothing includes counts too, with a
+//!   warning, unless its status is `orphaned`. The proxy is the Envoy beside a Contour container, or else the one named
+//!   `envoy` or `*contour-envoy`.
+//! - Traefik: IngressRoute, IngressRouteTCP, IngressRouteUDP, TraefikService. Both API groups. Of a `failover`, only
+//!   the main service is read.
+//! - Kong: TCPIngress, UDPIngress.
+//! - Emissary: Mapping, TCPMapping. Weights are not read.
+//! - APISIX: ApisixRoute.
+//! - F5's NGINX: VirtualServer, VirtualServerRoute, TransportServer. Each of the `upstreams` is a backend. Weights are
+//!   not read.
 
 use super::super::{NamespacedName, qualified_name};
 use super::request_paths::{Backend, RequestPaths, RoutingRule, UnknownEntry};

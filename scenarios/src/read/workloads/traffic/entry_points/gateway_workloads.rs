@@ -2,6 +2,12 @@
 //!
 //! Sources: istio/istio, manifests/charts/istio-control/istio-discovery/files/{kube-gateway,waypoint}.yaml;
 //! envoyproxy/gateway, internal/infrastructure/kubernetes/proxy and api/v1alpha1.
+//!
+//! # Envoy Gateway
+//!
+//! If a Gateway's pods are not in the input, the `generic` proxy that Envoy Gateway would create is added, with its
+//! Service. The EnvoyProxy of the Gateway or its class gives the replicas or the HPA's minimum, the DaemonSet,
+//! resources, placement, PodDisruptionBudget, Service and `mergeGateways`. Its patches are not read.
 
 use super::super::NamespacedName;
 use super::gateway_api::{GATEWAY_NAME_LABEL, Gateway, Objects};

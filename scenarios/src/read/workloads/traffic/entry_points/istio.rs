@@ -1,6 +1,28 @@
 //! Imports Istio's gateways, routes and sidecars, and the traffic policies of the Services in the mesh.
 //!
 //! Source: istio/istio, pilot/pkg/networking/core; istio/api.
+//!
+//! # What each object becomes
+//!
+//! - A Gateway with its VirtualServices: routes of the workloads that the Gateway selects.
+//! - A Gateway API Gateway of class `istio` with its routes: the same. If its pods are not in the input, the Deployment
+//!   (1 replica) and the Service that istiod would create are added.
+//! - `istio.io/use-waypoint` on a Service or its Namespace: a call from its workloads to the waypoint, whose Deployment
+//!   is added like a Gateway's. For a public Service the call is guessed, unless it has
+//!   `istio.io/ingress-use-waypoint`.
+//! - A pod that has or would get `istio-proxy`: `sidecar`. It is native if a running pod,
+//!   `sidecar.istio.io/nativeSidecar` or istiod's `ENABLE_NATIVE_SIDECARS` says so, else from Istio 1.27.
+//! - istiod of the pod's revision: `control_plane`.
+//! - `timeout`, `retries`, weights and subsets of a VirtualService: the keys of a route or of a mesh policy.
+//! - A DestinationRule's balancing, connect and idle timeouts, and outlier detection: a mesh policy. Outlier detection
+//!   enables `locality`.
+//! - The ConfigMap `istio`, and the annotation `proxy.istio.io/config`: default retries, traffic policy and connect
+//!   timeout; `terminationDrainDuration` as `drain_time`, `drainDuration` as `accept_time`.
+//! - Fault injection, mirroring, delegation, circuit breakers, consistent hashing, policies of a port or subset,
+//!   ztunnel: a warning.
+//!
+//! Simulated requests have no path or headers, so all requests to a Service follow one rule. For a VirtualService, that
+//! is the last rule that can match, preferring rules without header conditions.
 
 mod config;
 mod objects;

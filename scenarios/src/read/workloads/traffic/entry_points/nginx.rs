@@ -1,6 +1,22 @@
 //! Imports ingress-nginx from the controller's flags, the controller's ConfigMap and the Ingress annotations.
 //!
 //! Source: kubernetes/ingress-nginx, pkg/flags/flags.go and internal/ingress.
+//!
+//! # What is read
+//!
+//! A controller is recognized by its image or command. It serves the Ingresses selected by `--controller-class`,
+//! `--ingress-class`, `--ingress-class-by-name`, `--watch-ingress-without-class` and `--watch-namespace`.
+//!
+//! Each annotation, or setting in the `--configmap` ConfigMap, gives these scenario keys:
+//!
+//! - `proxy-connect-timeout`, `proxy-read-timeout`: `connect_timeout`, `try_timeout`.
+//! - `proxy-next-upstream`, `-tries`, `-timeout`: `retry_on`, `retries` (one less), `retry_within`.
+//! - `service-upstream`, `load-balance`: `upstream`, `balancing`; `ewma` is simulated as `least-request`.
+//! - `upstream-keepalive-timeout`, `-connections: 0`: `keep_alive`.
+//! - `worker-shutdown-timeout`, the flag `--shutdown-grace-period`: `drain_time`, `shutdown_delay`.
+//! - `canary`, `canary-weight`, `canary-weight-total`: `backends` of the route with the same host and path. Requests
+//!   never carry a canary header or cookie.
+//! - Affinity, hashing, rate limits, external authentication, mirroring, topology-aware routing: a warning.
 
 use super::controller_detection::TrafficControllerKind;
 use super::ingress::{Ingress, IngressPath, ResolvedIngressClass};

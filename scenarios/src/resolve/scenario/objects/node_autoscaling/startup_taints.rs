@@ -1,4 +1,19 @@
 //! Reads the `startupTaints` of a NodePool, and finds the DaemonSets that remove them.
+//!
+//! # Removal
+//!
+//! Karpenter counts on a node that still has a startup taint, and launches no other for its pods. The first case that
+//! applies decides when the taint goes:
+//!
+//! - `--set node_pools.NAME.startup_taints.0.removed_by=VALUE`: when the pod of that DaemonSet is Ready on the node;
+//!   with `boot`, when the node is Ready; with `nothing`, never.
+//! - The taint's agent: Cilium, Istio's CNI, or the EBS, EFS, FSx or S3 CSI driver. For other taints, DaemonSets that
+//!   tolerate it by its key: when their pods are Ready on the node. Never, with a warning, if they do not tolerate it.
+//! - The taint belongs to one of these agents, or a node of the pool in a dump does not have it: when the node is
+//!   Ready, with a warning.
+//! - Anything else: never, with a warning.
+//!
+//! If the agent is slow to start, set `daemon_sets.NAME.answers_after`.
 
 use super::warning_at_key;
 use crate::resolve::scenario::cluster::parse_taint;

@@ -1,4 +1,21 @@
 //! Instance type limits other than vCPUs: CPU credits and network bandwidth.
+//!
+//! # Limits by compute type
+//!
+//! - Node groups, Karpenter, Auto Mode. CPU: all vCPUs of the instance. Memory: evictions and OOM kills above the
+//!   node's capacity or a limit. Network: a warning above the baseline bandwidth.
+//! - Fargate. CPU: the pod's size, as a limit. Memory: an OOM kill above its size minus `cost.fargate_overhead_mib`.
+//!   Network: the same, as for an instance of that size.
+//! - T2, T3, T3a, T4g with `cpu_credits = "standard"` (the default of T2). CPU: the baseline once credits are spent.
+//!   Memory: as other nodes. Network: the same.
+//! - The same with `"unlimited"`. CPU: all vCPUs; a warning gives the cost of surplus credits, and `size` adds it to
+//!   each price. Memory: as other nodes. Network: the same.
+//!
+//! A burstable node that exists at the start has a full day's CPU credits, or none if it exceeds its baseline in the
+//! first ten seconds. A new node has no credits, except T2 launch credits.
+//!
+//! Bandwidth usage is the `request_bytes` of the requests that a node's pods serve. The baseline is estimated from the
+//! instance type, unless you set `network_mbps` on the node group or NodePool.
 
 use crate::objects::SURPLUS_USD_PER_VCPU_HOUR;
 

@@ -8,6 +8,31 @@
 //!
 //! A sync runs once a second. In each sync, [`NodeCpu::record_usage`] records the CPU usage. [`NodeCpu::allocate`] then
 //! uses that usage to allocate the CPU for the next second.
+//!
+//! # Cgroup weights and throttling
+//!
+//! Each level of the kubelet's cgroup hierarchy uses weighted max-min fairness. A cgroup gets the lower of its demand
+//! and its weighted share, and its siblings get what it does not use.
+//!
+//! The siblings at each level:
+//!
+//! - Node: all pods, the container runtime, `node.stress`. Weights: stress leaves the pods their requests, which is the
+//!   worst case.
+//! - All pods: each Guaranteed pod, the Burstable pods, the BestEffort pods. Weights: `cpu.weight` of cgroup v2,
+//!   derived from requests. Idle pods count toward their QoS class.
+//! - QoS class: its pods. Weights: the same: 100m gives 4, 250m gives 10, one CPU gives 39.
+//! - Pod: the main container, the others. Weights: their requests; each has its own limit.
+//!
+//! A request runs on the node's next free core, or within its pod's share if that is sooner, so a node with a free core
+//! adds no latency. A CPU limit is a quota per 100 ms period, and throttles a pod even on an idle node. If stress or
+//! `load` alone wants more than the limit, it uses up the quota early in each period, and the whole container waits for
+//! the next: with a limit of 200m and one core of stress, it runs for 20 ms of every 100. A request then starts, ends
+//! and continues after a call only in that time.
+//!
+//! Shares are recalculated every `server.sync_period`, and whenever pods or faults change. A burst can exceed the
+//! node's capacity by the work in flight, or by part of one period on a saturated node. Later periods make up for the
+//! excess. On a node that is at most 30 % busy, requests that use under 1 ms of CPU do not queue for a core until their
+//! pod has used half its share of a 100 ms period.
 
 use super::consumer::{CpuBreakdown, CpuConsumer, RequestHandlingAllocation};
 use super::fair_share::{CgroupTree, cgroup_weight};

@@ -2,6 +2,13 @@
 //!
 //! As in "Meaningful Availability" (Hauer et al., NSDI 2020), what a request finds holds until the next request. So a
 //! client that sends rarely is down for as long as one that sends often.
+//!
+//! # Time windows
+//!
+//! Requests are counted in windows of 10 s, and the ends of a period are interpolated. A period must have clearly more
+//! slow requests than its percentile allows, so a healthy client's tail does not count. In runs of over 100 minutes,
+//! the windows of traffic grow to a 600th of the run, and so do those of API clients from three hours after the
+//! incident's start.
 
 use super::log::{RequestWindow, sum_of};
 use crate::engine::metrics::failing_periods::{FailingWindow, SUCCESSES_IN_A_ROW_MAX, failing_periods};

@@ -3,6 +3,21 @@
 //! A worker, a kubelet's heartbeat and a leader election each wait for one response before they send again. Their
 //! attempts say little about an outage: timeouts and backoff make them few, and a hot loop makes them many. So while
 //! such a sender is blocked, one request is due in each of its usual periods.
+//!
+//! # What is due from each sender
+//!
+//! - Traffic, an administrator, a client with a `rate`: each request, since none waits for another.
+//! - A CI system, a watch, other requests of kubelets and controllers: each attempt.
+//! - A worker of an agent or operator; the Lease requests of a kubelet or controller: one request in each usual period,
+//!   also while the sender waits or backs off. Retries add none.
+//!
+//! A worker's usual period follows from its rate limit, its interval and its latency before the incident, so its own
+//! limits are no outage. Slow responses also cost it requests, once they take three times as long as before and have
+//! put it a second behind. `attempt_success` counts attempts instead.
+//!
+//! Requests stay due while no controller runs. Those of an operator that is lost with its node are due until its pod
+//! would be evicted, because the model does not move it. If it is the only replica, it is never seen to recover, and
+//! meets no limit on its time down. Nothing is due from the kubelet or an agent of a failed node.
 
 use super::harm::SLOW_MULTIPLE;
 use crate::api_op::Outcome;

@@ -8,6 +8,26 @@
 //! ```
 //!
 //! EC2 status checks do not cross a network ACL, so Auto Scaling keeps all instances.
+//!
+//! # Effects of a subnet disruption
+//!
+//! With `scope = "all"`:
+//!
+//! - Nodes: they become NotReady, unless they use the private endpoint and share the subnet with an EKS network
+//!   interface. Auto Scaling keeps them.
+//! - Pods: they count as not serving, with either scope. On a Ready node, they stay in their Services and are not
+//!   replaced.
+//! - New instances: the launch succeeds. nodeadm waits `bootstrap_timeout` (10 min) for the EC2 API, and then the
+//!   instance never joins. Auto Scaling keeps it, and Karpenter deletes it after 15 min.
+//! - Databases and caches: with either scope, ElastiCache fails over, and the others stay unreachable unless you add
+//!   `dependency.failover`.
+//! - NAT gateways, load balancer nodes, EKS network interfaces and interface VPC endpoints: only their own subnet
+//!   reaches them.
+//!
+//! ekssim assumes that databases and VPC endpoints are in each zone's first private subnet, and that load balancers are
+//! in its public subnet if the VPC has any. If EKS may put a network interface into the nodes' subnet, it does. The
+//! zones of the API servers vary by replication, so the nodes can stay Ready in some runs only. A kubelet whose
+//! connection crosses the cut can be NotReady for some seconds while it reconnects, even in another zone.
 
 use crate::cause::Cause;
 use crate::engine::event::Calendar;

@@ -1,4 +1,21 @@
 //! The filter plugins, in the order of the default profile. A filter that rejects a node returns the reason.
+//!
+//! # The order of the filters
+//!
+//! Each node is counted under the first filter that rejects it, in this order:
+//!
+//! - NodeUnschedulable: a cordon.
+//! - TaintToleration: its own taints, or those for not-ready, unreachable, memory pressure and disk pressure.
+//! - NodeAffinity: `nodeSelector` and required node affinity, on any label.
+//! - NodePorts: a host port that is in use.
+//! - NodeResourcesFit: CPU, memory, pod slots, GPUs, ephemeral storage and extended resources.
+//! - NodeVolumeLimits: more EBS volumes than `volumes.per_node`.
+//! - VolumeBinding: a volume in another zone.
+//! - PodTopologySpread: `maxSkew` on any topology key, with `minDomains`, `matchLabelKeys` and both node inclusion
+//!   policies.
+//! - InterPodAffinity: the pod's required terms, and the required anti-affinity of existing pods.
+//!
+//! Selectors match pods of any workload.
 
 use super::first_fit::RejectionScope;
 use super::node_classes::{ExtraResource, NO_DOMAIN, NodeClassMatch};

@@ -1,5 +1,24 @@
 //! The score plugins of the default profile. As in kube-scheduler, each plugin returns an integer from 0 to 100, so
 //! ties are common.
+//!
+//! # Weights
+//!
+//! - TaintToleration (weight 3) prefers fewer `PreferNoSchedule` taints.
+//! - NodeAffinity (weight 2) prefers preferred node terms.
+//! - PodTopologySpread (weight 2) prefers domains with fewer matching pods.
+//! - InterPodAffinity (weight 2) prefers the preferred terms of the pod and of existing pods.
+//! - NodeResourcesFit (weight 1) prefers more free CPU and memory, or less with `MostAllocated`; a missing request
+//!   counts as 100m and 200Mi.
+//! - NodeResourcesBalancedAllocation (weight 1) prefers equal use of CPU and memory.
+//!
+//! Scores are integers, and ties are broken at random. Above 100 nodes, only a sample is scored
+//! (`scheduler.percentage_of_nodes_to_score`).
+//!
+//! EKS lets a cluster choose the scoring strategy
+//! (<https://docs.aws.amazon.com/eks/latest/userguide/control-plane-configuration.html>) of NodeResourcesFit and its
+//! weights. ekssim reads it from an eksctl file, Terraform and `aws eks describe-cluster`. To try it, use
+//! `--set scoring_strategy.type=MostAllocated`. CPU, memory and `nvidia.com/gpu` are scored, and other resources get a
+//! warning.
 
 use super::filters::DomainCounts;
 use super::pod_templates::{CompiledTemplate, SpreadConstraint};

@@ -3,6 +3,27 @@
 //!
 //! Sources: the Elastic Load Balancing API reference, data types LoadBalancer and TargetGroup;
 //! kubernetes-sigs/aws-load-balancer-controller, docs/guide/{ingress,service}/annotations.md.
+//!
+//! # Sources, in order
+//!
+//! - `aws elbv2 describe-load-balancers`, which a snapshot includes. It is matched by the hostname in the status of a
+//!   Service, Ingress or Gateway. For a TargetGroupBinding, its ARN in `describe-target-groups`.
+//! - Terraform's `aws_lb`, with `subnets` or `subnet_mapping`. It is matched by a TargetGroupBinding's ARN in a
+//!   listener or listener rule.
+//! - `subnets.ids` of IngressClassParams, `loadBalancerSubnets` of a LoadBalancerConfiguration, or the `subnets`
+//!   annotation. It is matched by subnet IDs and Name tags in `aws ec2 describe-subnets` or Terraform, and IDs in an
+//!   eksctl file.
+//! - The annotations `eip-allocations`, `private-ipv4-addresses` and `ipv6-addresses`. It is matched by their length,
+//!   which is the number of zones.
+//!
+//! The result is the key `zones` of `[[load_balancers]]`, and `zone_count` if some subnets are unknown. If that count
+//! is below the cluster's, ekssim warns and assumes the first zones, preferring those that the backend's node selector
+//! names and those with nodes.
+//!
+//! - A zone in `target-node-labels` becomes `target_zones`, which limits instance targets. Other labels, and subnets
+//!   that are selected by tags, are not modeled.
+//! - An ALB without cross-zone load balancing can answer with 503 in a zone without targets. The simulation removes
+//!   that zone from DNS instead, and warns unless a `DoNotSchedule` spread keeps pods in every zone.
 
 use super::super::settings::{ScenarioKeys, Settings, SettingsReader};
 use crate::read::REDACTED;
