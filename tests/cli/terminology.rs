@@ -87,7 +87,7 @@ fn reports_use_standard_terms() {
 #[test]
 fn manual_uses_standard_terms() {
     let project = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let folders = ["", "docs", "docs/tutorials", "docs/guides", "docs/model", "docs/reference"];
+    let folders = ["", "docs", "docs/guides", "docs/model", "docs/reference"];
     let entries = folders.map(|folder| fs::read_dir(project.join(folder)).expect("a directory"));
     let paths = entries.into_iter().flatten().map(|file| file.expect("an entry").path());
     let pages = paths.filter(|path| path.extension().is_some_and(|extension| extension == "md"));

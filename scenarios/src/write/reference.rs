@@ -69,7 +69,7 @@ fn plausible_ranges_section() -> String {
     let mut section = "## Plausible ranges
 
 The ranges above are the allowed values. The ranges below are the values that a real cluster is likely to have, for uncertain parameters
-and for inputs that no file sets. A run [tests its verdict](../guides/assumptions.md) at both ends of each range.
+and for inputs that no file sets. A run [tests its verdict](../guides/results.md#assumptions) at both ends of each range.
 
 | Name | Assumed | Plausible | Source of the range | How to find your value |
 | --- | --- | --- | --- | --- |

@@ -10,9 +10,9 @@ const LABEL_COLUMNS: usize = 10;
 
 const WEAKNESSES_INTRODUCTION: &str = "\
 An [audit](../guides/audit.md) names a weakness by its kind and, if it has one, its object: `single-replica:shop/payments`.
-The same kinds are the causes of a [diagnosis](../guides/diagnosis.md). `ekssim explain NAME` prints an entry.
+The same kinds are the causes of a [diagnosis](../model/studies.md#diagnosis). `ekssim explain NAME` prints an entry.
 
-These are the usual fixes. `audit` and [`advise`](../guides/advise.md) test on your cluster whether a fix helps, and say what to check first.
+These are the usual fixes. `audit` and [`advise`](../guides/fixes.md) test on your cluster whether a fix helps, and say what to check first.
 ";
 
 /// One kind of weakness or incident. The texts are plain, except for backticks around what users type.

@@ -3,7 +3,7 @@
 use super::entry::{Group, entry};
 
 pub(super) const INTRODUCTION: &str = "\
-An [audit](../guides/audit.md) derives these incidents from your cluster, and [`diff`](../guides/diff.md) runs those that a change can affect.
+An [audit](../guides/audit.md) derives these incidents from your cluster, and [`diff`](../guides/ci.md) runs those that a change can affect.
 A name can end with its target, as in `node-upgrade:general`. `ekssim explain NAME` prints an entry.
 
 In the commands, replace `FILES` with your input and `NAME` with the target. Each finding of an audit has its exact command.

@@ -73,7 +73,7 @@ fn check_warns_of_nodes_without_a_route_to_the_api() {
 
 #[test]
 fn the_guide_lists_every_limit_with_its_source() {
-    let guide = include_str!("../../../docs/guides/headroom.md");
+    let guide = include_str!("../../../docs/guides/capacity.md");
     for limit in PlatformLimit::ALL {
         assert!(guide.contains(&format!("`{}`", limit.key)) && guide.contains(limit.source), "{}", limit.key);
     }

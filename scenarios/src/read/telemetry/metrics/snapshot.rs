@@ -1,4 +1,4 @@
-//! Parses `prometheus.json`, which `ekssim snapshot --prometheus` writes. `docs/guides/prometheus.md` describes its
+//! Parses `prometheus.json`, which `ekssim snapshot --prometheus` writes. `docs/guides/measured-load.md#prometheus` describes its
 //! fields.
 //!
 //! A validation error is recorded on the YAML node of the invalid value. The import later reports the error with its
