@@ -1,6 +1,6 @@
 //! End-to-end tests that run the `ekssim` binary and check its output, exit code and files.
 //!
-//! The module `manual` runs the tutorials. The module `terminology` checks that user-facing text has no nonstandard
+//! The module `manual` runs the guides. The module `terminology` checks that user-facing text has no nonstandard
 //! terms.
 
 mod advise;

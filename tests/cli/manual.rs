@@ -1,5 +1,5 @@
-//! Tests that the output shown in the README, the tutorials and the openings of the guides matches the program's
-//! output, and that the links of the manual resolve.
+//! Tests that the output shown in the README and the guides matches the program's output, and that the links of the
+//! manual resolve.
 //!
 //! After the program's output changes, `EKSSIM_UPDATE_MANUAL=1 cargo test --workspace --test cli -- --include-ignored manual::`
 //! rewrites the `text` code blocks in those pages.
@@ -10,8 +10,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// The number of lines of `ekssim check` output that a tutorial shows.
-const CHECK_OUTPUT_LINES_SHOWN: usize = 7;
+/// The end of a `text` block that shows only the first paragraphs of an output.
+const ELLIPSIS: &str = "\n...\n";
 
 fn project_root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
@@ -28,19 +28,17 @@ pub fn copy_folder(from: &Path, to: &Path) {
     }
 }
 
-/// Returns the output that `command` prints on a terminal.
-fn output_of(dir: &TestDir, command: &str) -> String {
-    let arguments = command.strip_prefix("ekssim ").unwrap_or_else(|| panic!("not an ekssim command: {command}"));
-    let is_check = arguments.starts_with("check ");
-    let brief = if is_check || arguments.contains("--format") { "" } else { " --brief" };
+/// Returns what `ekssim` prints on a terminal for `arguments`.
+fn output_of(dir: &TestDir, arguments: &str) -> String {
+    let brief = if arguments.starts_with("check ") || arguments.contains("--format") { "" } else { " --brief" };
     let (code, mut out, err) = dir.run(&format!("{arguments}{brief}"));
     // The name of a study's default directory depends on the program's fingerprint.
     if let Some(at) = out.find("ekssim-out/audit-") {
         let shown = "ekssim-out/audit-3c3034";
         out.replace_range(at..at + shown.len(), shown);
     }
-    assert!(matches!(code, 0 | 99) && !out.is_empty(), "{command}: exit code {code}: {err}");
-    if is_check { out.split_inclusive('\n').take(CHECK_OUTPUT_LINES_SHOWN).collect() } else { out }
+    assert!(matches!(code, 0 | 99) && !out.is_empty(), "{arguments}: exit code {code}: {err}");
+    out
 }
 
 fn assert_page_is_up_to_date(page: &str, written: &str, expected: &str) {
@@ -51,24 +49,70 @@ fn assert_page_is_up_to_date(page: &str, written: &str, expected: &str) {
     }
 }
 
-/// Runs each `sh` code block of the tutorial `name` in a copy of `examples/shop`. Asserts that the next `text` block
-/// matches the command's output. Returns the working directory and the output of each command.
-fn run_tutorial(name: &str) -> (TestDir, Vec<String>) {
-    let page = format!("docs/tutorials/{name}.md");
-    let written = fs::read_to_string(project_root().join(&page)).expect("the tutorial exists");
-    let dir = TestDir::new();
-    copy_folder(&project_root().join("examples/shop"), dir.path());
-    let mut outputs: Vec<String> = Vec::new();
-    let mut parts: Vec<String> = written.split("```").map(str::to_owned).collect();
-    for block in parts.iter_mut().skip(1).step_by(2) {
-        match block.split_once('\n').expect("a fenced block") {
-            ("sh", command) => outputs.push(output_of(&dir, command.trim())),
-            ("text", _) => *block = format!("text\n{}", outputs.last().expect("a command before its output")),
-            (other, _) => panic!("{page}: unexpected block {other}"),
+/// Runs the lines of an `sh` block, and returns the output of its last `ekssim` command.
+fn run_script(dir: &TestDir, script: &str) -> String {
+    let mut output = None;
+    for line in script.lines() {
+        let command = line.split_once(" # ").map_or(line, |(command, _)| command).trim();
+        let command = command.replace("cargo run --release --", "ekssim");
+        match command.split_once(' ') {
+            Some(("ekssim", arguments)) => output = Some(output_of(dir, arguments)),
+            // The README's other command runs these tests.
+            Some(("cargo", _)) => {}
+            Some(("cp" | "echo" | "rm" | "sed", _)) => {
+                let status = Command::new("sh").arg("-c").arg(&command).current_dir(dir.path()).status();
+                assert!(status.expect("a shell").success(), "{line}");
+            }
+            _ => panic!("unexpected command: {line}"),
         }
     }
-    assert_page_is_up_to_date(&page, &written, &parts.join("```"));
+    output.expect("an ekssim command")
+}
+
+/// Returns all of `output` or, if `shown` ends with an ellipsis, as many paragraphs as `shown` has.
+fn shorten_like(shown: &str, output: &str) -> String {
+    let Some(start) = shown.strip_suffix(ELLIPSIS) else {
+        return output.to_owned();
+    };
+    let paragraphs: Vec<&str> = output.trim_end().split("\n\n").take(start.split("\n\n").count()).collect();
+    paragraphs.join("\n\n") + ELLIPSIS
+}
+
+/// Runs each `sh` block of `page` whose next block is a `text` block, and asserts that this shows its output. All run
+/// in one copy of the folder `example`, in which a `toml` block that starts with `# NAME.toml` is saved under that name.
+/// Returns that copy and the complete outputs.
+fn run_page(page: &str, example: &str) -> (TestDir, Vec<String>) {
+    let written = fs::read_to_string(project_root().join(page)).expect("the page exists");
+    let dir = TestDir::new();
+    copy_folder(&project_root().join(example), dir.path());
+    let mut parts: Vec<String> = written.split("```").map(str::to_owned).collect();
+    let mut outputs = Vec::new();
+    let mut script: Option<&str> = None;
+    for (index, block) in written.split("```").enumerate().skip(1).step_by(2) {
+        let (language, body) = block.split_once('\n').expect("a fenced block");
+        match (language, script.take()) {
+            ("sh", _) => script = Some(body),
+            ("text", Some(commands)) => {
+                let output = run_script(&dir, commands);
+                parts[index] = format!("text\n{}", shorten_like(body, &output));
+                outputs.push(output);
+            }
+            ("toml", _) => {
+                let comment = body.lines().next().and_then(|line| line.strip_prefix("# "));
+                if let Some(name) = comment.filter(|name| name.ends_with(".toml")) {
+                    dir.write(name, body);
+                }
+            }
+            _ => {}
+        }
+    }
+    assert!(!outputs.is_empty(), "{page} shows no command with its output");
+    assert_page_is_up_to_date(page, &written, &parts.join("```"));
     (dir, outputs)
+}
+
+fn run_guide(name: &str) -> (TestDir, Vec<String>) {
+    run_page(&format!("docs/guides/{name}.md"), "examples/shop")
 }
 
 fn recommended_size(dir: &TestDir, folder: &str) -> serde_json::Value {
@@ -76,93 +120,69 @@ fn recommended_size(dir: &TestDir, folder: &str) -> serde_json::Value {
     serde_json::from_str::<serde_json::Value>(&result).expect("JSON")["best"].take()
 }
 
-/// Runs the first `sh` block of `page` in a copy of `examples/shop`, and asserts that the first `text` block has the
-/// output of its last command. `cp` and `sed` may prepare the input, and the lines for `cd` and `cargo` are skipped.
-/// Returns the working directory and that output.
-fn assert_opens_with_a_real_answer(page: &str) -> (TestDir, String) {
-    assert_example_has_a_real_answer(page, 0)
-}
-
-/// The same for the pair of blocks at `index`.
-fn assert_example_has_a_real_answer(page: &str, index: usize) -> (TestDir, String) {
-    let written = fs::read_to_string(project_root().join(page)).expect("the page exists");
-    let dir = TestDir::new();
-    copy_folder(&project_root().join("examples/shop"), dir.path());
-    let mut parts: Vec<String> = written.split("```").map(str::to_owned).collect();
-    let script =
-        parts.get(4 * index + 1).and_then(|block| block.strip_prefix("sh\n")).expect("a first block of commands");
-    let mut output = None;
-    for line in script.lines() {
-        match line.split(' ').next() {
-            Some("cd" | "cargo") => {}
-            Some("cp" | "sed") => {
-                let status = Command::new("sh").args(["-c", line]).current_dir(dir.path()).status();
-                assert!(status.expect("a shell").success(), "{line}");
-            }
-            _ => output = Some(output_of(&dir, line)),
-        }
-    }
-    assert!(parts[4 * index + 3].starts_with("text\n"), "{page}: the second block must be the output");
-    let output = output.expect("an ekssim command");
-    parts[4 * index + 3] = format!("text\n{output}");
-    assert_page_is_up_to_date(page, &written, &parts.join("```"));
-    (dir, output)
+#[test]
+fn readme_shows_real_output_that_leads_to_a_passing_audit() {
+    let (dir, outputs) = run_page("README.md", "examples/shop");
+    crate::first_use::assert_screens_lead_to_a_passing_audit(dir, outputs.last().expect("an audit"));
 }
 
 #[test]
-fn readme_opens_with_a_real_answer_that_leads_to_a_passing_audit() {
-    assert_opens_with_a_real_answer("README.md");
-    let (dir, screen) = assert_example_has_a_real_answer("README.md", 1);
-    crate::first_use::assert_screens_lead_to_a_passing_audit(dir, &screen);
+fn guides_on_input_show_real_output() {
+    run_guide("your-cluster");
+    run_guide("measured-load");
+    run_guide("drills");
+    run_page("docs/guides/terraform.md", "examples/terraform");
 }
 
-macro_rules! opens_with_a_real_answer {
-    ($($(#[$attribute:meta])* $test:ident: $page:literal,)*) => {
-        $(#[test]
-        $(#[$attribute])*
-        fn $test() {
-            assert_opens_with_a_real_answer($page);
-        })*
-    };
+#[test]
+fn results_guide_shows_real_output() {
+    run_guide("results");
 }
 
-opens_with_a_real_answer! {
-    advise_guide_opens_with_a_real_answer: "docs/guides/advise.md",
-    #[ignore = "many runs at full size"]
-    audit_guide_opens_with_a_real_answer: "docs/guides/audit.md",
-    #[ignore = "many runs at full size"]
-    availability_guide_opens_with_a_real_answer: "docs/guides/availability.md",
-    benchmark_guide_opens_with_a_real_answer: "docs/guides/benchmark.md",
-    diff_guide_opens_with_a_real_answer: "docs/guides/diff.md",
-    drills_guide_opens_with_a_real_answer: "docs/guides/drills.md",
-    headroom_guide_opens_with_a_real_answer: "docs/guides/headroom.md",
-    results_guide_opens_with_a_real_answer: "docs/guides/results.md",
-    size_guide_opens_with_a_real_answer: "docs/guides/size.md",
-    studies_guide_opens_with_a_real_answer: "docs/guides/studies.md",
+#[test]
+fn verdicts_guide_shows_an_open_verdict() {
+    let (_, outputs) = run_guide("verdicts");
+    assert!(outputs[0].starts_with("OPEN"), "{}", outputs[0]);
+}
+
+#[test]
+fn scenarios_guide_loses_the_etcd_quorum() {
+    let (_, outputs) = run_guide("scenarios");
+    assert!(outputs[0].starts_with("MISSED") && outputs[0].contains("etcd cluster has no leader"), "{}", outputs[0]);
+}
+
+#[test]
+fn ci_guide_shows_a_regression() {
+    let (_, outputs) = run_guide("ci");
+    assert!(outputs[0].starts_with("MISSED"), "{}", outputs[0]);
 }
 
 #[test]
 #[ignore = "many runs at full size"]
-fn audit_tutorial_finds_reproduces_and_fixes_the_outage_of_payments() {
-    let (dir, outputs) = run_tutorial("audit");
-    assert!(outputs[..2].iter().all(|out| out.starts_with("MISSED") && out.contains("shop/payments")), "{outputs:?}");
-    assert!(outputs[2].starts_with("MET"), "{outputs:?}");
-    assert!(dir.read("ekssim-out/fix/README.md").contains("ekssim audit"));
+fn audit_guide_finds_the_outage_of_payments() {
+    let (_, outputs) = run_guide("audit");
+    assert!(outputs[0].starts_with("MISSED") && outputs[0].contains("shop/payments"), "{}", outputs[0]);
 }
 
 #[test]
 #[ignore = "many runs at full size"]
-fn what_if_tutorial_fixes_the_nat_gateway_and_the_replica_count() {
-    let (dir, outputs) = run_tutorial("what-if");
-    assert!(outputs[1].contains("MISSED") && outputs[1].contains("NAT gateway"), "{}", outputs[1]);
+fn what_if_guide_finds_the_nat_gateway() {
+    let (_, outputs) = run_guide("what-if");
+    assert!(outputs[0].contains("MISSED") && outputs[0].contains("NAT gateway"), "{}", outputs[0]);
+}
+
+#[test]
+#[ignore = "many runs at full size"]
+fn fixes_guide_patches_the_nat_gateway_and_the_replica_count() {
+    let (dir, _) = run_guide("fixes");
     assert!(dir.read("ekssim-out/fix/eksctl.diff").contains("+    gateway: HighlyAvailable"));
     assert!(dir.read("ekssim-out/fix/changes/deployment-shop-payments.yaml").contains("replicas"));
 }
 
 #[test]
 #[ignore = "many runs at full size"]
-fn capacity_tutorial_needs_more_nodes_for_more_traffic() {
-    let (dir, _) = run_tutorial("capacity-planning");
+fn capacity_guide_needs_more_nodes_for_more_traffic() {
+    let (dir, _) = run_guide("capacity");
     assert_eq!(recommended_size(&dir, "size")["nodes"], 9);
     assert_eq!(recommended_size(&dir, "growth")["nodes"], 17);
     let (_, advice, _) =
@@ -172,9 +192,9 @@ fn capacity_tutorial_needs_more_nodes_for_more_traffic() {
 
 #[test]
 #[ignore = "many runs at full size"]
-fn benchmark_tutorial_ends_with_a_markdown_scorecard() {
-    let (_, outputs) = run_tutorial("benchmark");
-    let markdown = outputs.last().expect("a last command");
+fn benchmark_guide_gives_a_markdown_scorecard() {
+    let (dir, _) = run_guide("benchmark");
+    let markdown = output_of(&dir, "report ekssim-out/before --format markdown");
     assert!(markdown.contains("| karpenter |") && markdown.contains("the nodes are upgraded"), "{markdown}");
 }
 
