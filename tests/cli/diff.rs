@@ -247,8 +247,7 @@ fn invalid_arguments_are_rejected() {
 }
 
 /// Adding a node is harmless, but it changes pod placement and the random numbers that the pods get. The results before
-/// and after the change therefore differ by chance. Set `EKSSIM_DIFF_SEEDS=100` to reproduce the false positive rate in
-/// docs/model/statistics.md.
+/// and after the change therefore differ by chance. Set `EKSSIM_DIFF_SEEDS=100` to measure the false positive rate.
 #[test]
 fn harmless_change_fails_for_at_most_one_seed_in_twenty() {
     let seeds: usize = std::env::var("EKSSIM_DIFF_SEEDS").map_or(2, |seeds| seeds.parse().expect("a number"));
