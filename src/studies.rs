@@ -46,6 +46,7 @@ pub use sweep::Sweep;
 pub use {
     benchmark::ControlPlaneBenchmark,
     shared::limits::{quota_warnings, thin_margins},
+    size::DecidingWeakness,
 };
 
 use crate::{PlannedRuns, RunOptions};

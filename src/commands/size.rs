@@ -6,7 +6,7 @@ use super::model_loader::ModelLoader;
 use crate::arguments::Size;
 use crate::exit::{Completion, Failure};
 use ekssim::RunOptions;
-use ekssim::studies::{Audit, Growth, Sizing, SizingError, SizingOptions, Source};
+use ekssim::studies::{Audit, DecidingWeakness, Growth, Sizing, SizingError, SizingOptions, Source};
 use sim_study::StudyError;
 
 /// The maximum value for `--nodes`.
@@ -65,25 +65,32 @@ fn sizing_options(arguments: &Size) -> Result<SizingOptions, Failure> {
     Ok(options)
 }
 
-/// Audits a cluster with further settings. Returns the name and the title of each deciding weakness.
+/// Audits a cluster with further settings. Returns each deciding weakness.
 /// Any verdict but MET adds a last entry. Settings that only the scenario of `size` accepts are left out.
 fn deciding_weaknesses(
     source: Source<'_>,
     sets: &[String],
     options: &RunOptions<'_>,
-) -> Result<Vec<(String, String)>, StudyError> {
-    let of_scenario = ["faults", "changes", "objectives", "duration", "warm_up"];
+) -> Result<Vec<DecidingWeakness>, StudyError> {
+    let doubt = |name: &str, title: String| DecidingWeakness { name: name.to_owned(), title, downtime_s: 0.0 };
+    let of_scenario = ["faults", "changes", "objectives", "duration", "warm_up", "variants"];
     let own = source.sets.iter().filter(|set| !of_scenario.iter().any(|key| set.trim_start().starts_with(key)));
     let all: Vec<String> = own.chain(sets.iter().filter(|set| *set != scenarios::measured::AT_PEAK)).cloned().collect();
     let audit = match Audit::new(Source { sets: &all, ..source }, &|_| String::new()) {
         Ok(audit) => audit.with_fixes(false),
         // A size that cannot be audited must not pass as one without a new weakness.
         Err(errors) => {
-            return Ok(Vec::from_iter((!sets.is_empty()).then(|| ("unknown".to_owned(), errors.to_string()))));
+            return Ok(Vec::from_iter((!sets.is_empty()).then(|| doubt("unknown", errors.to_string()))));
         }
     };
     let report = audit.run(&RunOptions { progress: &|_, _| {}, ..*options })?;
     let has_passed = report.result.verdict == Some(sim_study::VerdictStatus::Met);
-    let doubt = (!has_passed).then(|| ("undecided".to_owned(), "its audit is OPEN".to_owned()));
-    Ok(report.weaknesses.into_iter().filter(|it| it.decides).map(|it| (it.name, it.title)).chain(doubt).collect())
+    let doubt = (!has_passed).then(|| doubt("undecided", "its audit is OPEN".to_owned()));
+    Ok(report
+        .weaknesses
+        .into_iter()
+        .filter(|it| it.decides)
+        .map(|it| DecidingWeakness { name: it.name, title: it.title, downtime_s: it.downtime_s })
+        .chain(doubt)
+        .collect())
 }

@@ -11,11 +11,14 @@ mod cluster;
 mod confirmation;
 mod control_plane_output;
 mod fix;
+mod full_zone;
 mod harm;
+mod headline;
 mod output;
 mod report;
 mod services;
 mod unknowns;
+mod user_charts;
 mod workload_limits;
 
 pub use report::{GrowthFix, GrowthLimit, HeadroomReport};
@@ -174,9 +177,11 @@ impl Headroom<'_> {
     /// Fails in the same cases as [`crate::study`].
     pub fn run(&self, options: &RunOptions<'_>) -> Result<HeadroomReport, StudyError> {
         let (runner, range, mut limits) = (Runner::new(options)?, [self.required_growth, self.horizon()], Vec::new());
+        let mut samples = Vec::new();
         if self.has_own_pods() {
             limits = self.cluster.estimate_limits(self.horizon());
-            confirmation::correct(&self.cluster, &mut limits, range, &runner)?;
+            samples = confirmation::correct(&self.cluster, &mut limits, range, &runner)?;
+            full_zone::keep_margin(&self.cluster, &mut limits, range);
         }
         let size_at = |growth| self.cluster.size_at(growth);
         let load = self.load_of(&self.cluster, &size_at, range);
@@ -185,13 +190,19 @@ impl Headroom<'_> {
         limits.extend(tiers.iter().filter(|it| it.tier == self.tier()).flat_map(|it| it.limits.clone()));
         Limit::sort(&mut limits);
         let margins = services::margins(self, &runner)?;
-        let fix = self.nearest(&limits).map(|it| fix::find(self, it, &limits, &tiers, &runner)).transpose()?.flatten();
-        let result =
+        let usd_today = samples.first().and_then(|today| today.usd_a_month);
+        let fix = self
+            .nearest(&limits)
+            .map(|it| fix::find(self, it, &limits, &tiers, usd_today, &runner))
+            .transpose()?
+            .flatten();
+        let mut result =
             output::build_result(self, &limits, &margins, &tiers, fix.clone(), options.empty_result("headroom"));
+        result.pictures.extend(user_charts::charts(self, &samples, &runner)?);
         let mut plan = self.model().plan.clone();
         // Example pods and nodes are not judged.
         plan.notes.retain(|note| !is_about_failures(note) && NoteTopic::of(note) != NoteTopic::ExampleInput);
-        let mut defects = self.model().objects.defects.clone();
+        let mut defects = super::shared::growth::defects_for_capacity(self.model());
         let unbroken = limits.iter().filter(|limit| !limit.breaks_within(1.0));
         let thin = unbroken.filter_map(|limit| ThinMargin::of(&limit.today, self.model()));
         defects.extend(thin.map(|margin| margin.defect).filter(|defect| !self.accepts(&defect.name())));

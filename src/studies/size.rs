@@ -16,7 +16,7 @@
 //! | `search`, `pricing`, `run_analysis`, `rejection_reason` | the runs, their cost, and the reason why a size is rejected |
 //! | `confirmation` | the audit of a smaller size |
 //! | `fargate`, `fargate_result` | Fargate as an alternative to nodes |
-//! | `output`, `running_nodes`, `config_edits` | the result, the nodes that a size runs, and the lines to edit |
+//! | `output`, `user_charts`, `running_nodes`, `config_edits` | the result, its charts, the nodes that a size runs, and the lines to edit |
 
 mod answer;
 mod capacity_check;
@@ -41,7 +41,9 @@ mod search;
 mod size_sequence;
 mod sizing;
 mod usage_objectives;
+mod user_charts;
 
+pub use confirmation::DecidingWeakness;
 pub use sizing::{Sizing, SizingError, SizingOptions};
 
 use super::StudyDefinition;
@@ -125,6 +127,7 @@ impl Size {
             doubts: Vec::new(),
             confined_workloads: Vec::new(),
             question: search::Question::Objectives,
+            has_growth: false,
             rejects_avoidable_outages: false,
             fargate: None,
             missing_requests: None,

@@ -72,7 +72,7 @@ impl Comparison {
             ["disruption_budgets", id, ..] => {
                 vec![(EditedObject::Budget(bare_name(id).to_owned()), EditEffect::Evictions)]
             }
-            ["network", "ports", ..] => Vec::new(),
+            ["network", "ports", ..] | ["load_balancers", _, "rules"] => Vec::new(),
             ["volume_claims", id, ..] => vec![(EditedObject::Claim(with_namespace(id)), EditEffect::PodLoss)],
             ["webhooks", _, "releases"] => {
                 edit.added_or_removed_strings().into_iter().flat_map(|id| workload(id, EditEffect::PodLoss)).collect()

@@ -59,6 +59,8 @@ platform_limits! {
         Some([ELB, "L-7E6692B2", "Targets per Application Load Balancer"]), NOT_REGISTERED, ALB_QUOTAS;
     ALB_TARGET_GROUPS: "alb-target-groups", "target groups", Some(100), Some(100),
         Some([ELB, "L-822D1B1B", "Target Groups per Application Load Balancer"]), "further routes are not created", ALB_QUOTAS;
+    ALB_RULES: "alb-rules", "rules", Some(100), None,
+        Some([ELB, "L-7EED9B64", "Rules per Application Load Balancer"]), "further routes are not created", ALB_QUOTAS;
     TARGET_GROUP_TARGETS: "target-group-targets", "targets in a group", Some(1_000), None,
         Some([ELB, "L-A0D0B863", "Targets per Target Group per Region"]), NOT_REGISTERED, ALB_QUOTAS;
     NLB_TARGETS: "nlb-targets", "targets", Some(3_000), None,
@@ -87,6 +89,11 @@ impl PlatformLimit {
     /// Returns the account's own value, if the input has it.
     pub fn stated(&self, model: &Model) -> Option<u64> {
         model.objects.measured.quotas.get(self.key).copied()
+    }
+
+    /// Returns whether it counts the routes of a load balancer, to which more load adds none.
+    pub fn counts_routes(&self) -> bool {
+        [Self::ALB_TARGET_GROUPS, Self::ALB_RULES].contains(&self)
     }
 
     /// Returns whether AWS never raises it.

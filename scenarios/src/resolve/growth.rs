@@ -7,9 +7,11 @@ pub use request_load::{ASSUMED_RESPONSE_TIME_S, RequestLoad};
 
 use crate::known::add_ons::{autoscale_coredns, is_add_on};
 use crate::known::replica_safety::{ReplicaSafety, keeps_data};
-use sim_eks::objects::{HorizontalPodAutoscaler, Metric, MetricResource, MetricTarget};
+use sim_eks::objects::{
+    Availability, HOSTNAME_LABEL, HorizontalPodAutoscaler, Metric, MetricResource, MetricTarget, ZONE_LABEL,
+};
 use sim_eks::plan::Change;
-use sim_eks::spec::ServiceGraph;
+use sim_eks::spec::{ServiceGraph, Spec};
 use sim_eks::{Model, Plan};
 
 /// The most pods that a cluster may grow to.
@@ -18,12 +20,15 @@ pub const GROWN_PODS_MAX: u64 = 1_000_000;
 /// `--horizontal-pod-autoscaler-tolerance`.
 const HPA_TOLERANCE: f64 = 1.1;
 
+/// The replicas that charts run on separate nodes for availability alone. The value is an assumption.
+const REDUNDANT_REPLICAS_MAX: u32 = 3;
+
 /// How a workload follows the growth.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum WorkloadGrowth {
     /// Not at all, as an add-on or a Job.
     None,
-    /// Only with its load, as a store or a singleton.
+    /// Only with its load, as a store, a quorum or a singleton.
     Load,
     /// With its load and its replicas.
     Replicas,
@@ -52,8 +57,7 @@ impl GrowingWorkloads {
             _ if model.deployments[index].control.job.is_some() || is_add_on(model, index) => WorkloadGrowth::None,
             _ if model.is_bare(index) || serves_daemon_set(model, index) => WorkloadGrowth::Load,
             Some(hpa) if model.deployments[index].replicas > 0 => autoscaled(model, index, hpa, loads[index]),
-            _ if keeps_data(model, index) => WorkloadGrowth::Load,
-            _ if matches!(ReplicaSafety::of(model, &graph, index), ReplicaSafety::Unsafe(_)) => WorkloadGrowth::Load,
+            _ if keeps_its_size(model, &graph, index) => WorkloadGrowth::Load,
             _ => WorkloadGrowth::Replicas,
         };
         let count = model.deployments.len();
@@ -118,6 +122,21 @@ impl GrowingWorkloads {
         scale_load(&mut model.plan, &factors, Some(factor));
         grow_api_load(model, factor);
     }
+}
+
+/// Returns whether something other than the load sets a workload's replicas: its data, a quorum, a standby, or the number
+/// of nodes or zones.
+fn keeps_its_size(model: &Model, graph: &ServiceGraph, index: usize) -> bool {
+    let (workload, replicas) = (Spec::of(model).workload(index), model.deployments[index].replicas);
+    let software = workload.software();
+    let is_alone_on_node = workload.has_one_pod_per(HOSTNAME_LABEL) || !workload.host_ports().is_empty();
+    keeps_data(model, index)
+        || matches!(ReplicaSafety::of(model, graph, index), ReplicaSafety::Unsafe(_) | ReplicaSafety::Unlikely(_))
+        || software.votes
+        || software.availability != Availability::AnyReplica
+        || software.elects_leader && !graph.receives_requests(index)
+        || workload.has_one_pod_per(ZONE_LABEL)
+        || is_alone_on_node && (replicas <= REDUNDANT_REPLICAS_MAX || replicas == model.cluster.nodes())
 }
 
 /// An HPA that does not follow a known CPU load is taken to be at its target today.

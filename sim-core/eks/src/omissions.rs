@@ -270,8 +270,8 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         relevant_if: RelevanceCondition::MemoryAboveRequests,
-        what: "Memory use beyond the requests of Jobs, DaemonSets, bare pods and system daemons, the page cache, soft eviction thresholds, the memory size of a Fargate micro-VM, and the request that adds the memory-pressure taint.",
-        effect: "A node runs out of memory only because of stress or the pods of Deployments and StatefulSets. Only a fast leak can hang it, with an assumed chance, and it then stays down until it is replaced. A Fargate pod is bounded only by its memory limit, if it has one. A node is tainted as soon as its kubelet reports the pressure.",
+        what: "Memory use beyond the requests of Jobs, DaemonSets, bare pods and system daemons, the page cache, soft eviction thresholds, and the request that adds the memory-pressure taint.",
+        effect: "A node runs out of memory only because of stress or the pods of Deployments and StatefulSets. Only a fast leak can hang it, with an assumed chance, and it then stays down until it is replaced. A node is tainted as soon as its kubelet reports the pressure.",
     },
     Omission {
         relevant_if: RelevanceCondition::Always,

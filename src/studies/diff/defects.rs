@@ -4,6 +4,7 @@
 use crate::studies::shared::Source;
 use crate::studies::shared::cluster_incidents::SCENARIO;
 use crate::studies::shared::cron_jobs;
+use crate::studies::shared::limits::quota_defects;
 use scenarios::{Comparison, Extras, Imported};
 use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{Defect, DefectKind, Severity};
@@ -22,10 +23,15 @@ pub(super) fn of_change(comparison: &Comparison, source: Source<'_>) -> Vec<Defe
                 model.objects.defects.push(Defect::new(DefectKind::PendingPods, name, Severity::Missed, text));
             }
         }
-        Some((model.cluster.name.clone(), model.cluster.version.minor, model.objects.defects))
+        Some(model)
     };
-    let Some((name, version, mut defects)) = load(comparison.after()) else { return Vec::new() };
-    let (earlier_name, earlier_version, earlier) = load(comparison.before()).unwrap_or_default();
+    let (Some(after), before) = (load(comparison.after()), load(comparison.before())) else { return Vec::new() };
+    let facts = |model: &sim_eks::Model| {
+        let quotas = quota_defects(before.as_ref().unwrap_or(model), model);
+        (model.cluster.name.clone(), model.cluster.version.minor, [model.objects.defects.clone(), quotas].concat())
+    };
+    let (name, version, mut defects) = facts(&after);
+    let (earlier_name, earlier_version, earlier) = before.as_ref().map(facts).unwrap_or_default();
     let is_old =
         |new: &Defect| earlier.iter().any(|old| is_same(old, new) && old.severity <= new.severity.max(Severity::Open));
     // The comparison has its own entry for each reference that breaks.

@@ -17,6 +17,8 @@ pub(super) struct GrowingCluster {
     pub workloads: WorkloadLimits,
     /// The number of runs for each growth, if the user has set it.
     pub stated_runs: Option<u32>,
+    /// Whether it is the cluster after a fix.
+    pub is_changed: bool,
     /// The sizes that were computed, by the bits of the growth. Every tier asks for the same ones.
     sizes: Mutex<BTreeMap<u64, ClusterSize>>,
 }
@@ -27,11 +29,27 @@ impl GrowingCluster {
         let (growing, data_plane) = (GrowingWorkloads::of(&model), DataPlane::after_change(today, &model));
         let size = data_plane.size(&model, &growing.replicas(&model, 1.0), 1.0);
         let workloads = WorkloadLimits::of(&model, &growing, size);
-        GrowingCluster { model, growing, data_plane, workloads, stated_runs: None, sizes: Mutex::default() }
+        GrowingCluster {
+            model,
+            growing,
+            data_plane,
+            workloads,
+            stated_runs: None,
+            is_changed: false,
+            sizes: Mutex::default(),
+        }
     }
 
     pub fn with_stated_runs(self, stated_runs: Option<u32>) -> GrowingCluster {
         GrowingCluster { stated_runs, ..self }
+    }
+
+    /// Prepares `model`, which is this cluster after a fix.
+    pub fn after_fix(&self, model: Model) -> GrowingCluster {
+        GrowingCluster {
+            is_changed: true,
+            ..GrowingCluster::new(&self.model, model).with_stated_runs(self.stated_runs)
+        }
     }
 
     pub fn size_at(&self, growth: f64) -> ClusterSize {

@@ -7,12 +7,14 @@ use super::cluster::GrowingCluster;
 use super::harm::{self, Harm};
 use crate::RunOptions;
 use crate::studies::shared::Runner;
+use crate::studies::shared::experience::{self, Experience};
 use crate::studies::shared::limits::limit::{Basis, JUST_ABOVE, Kind, Limit, Usage};
 use crate::trial::Task;
 use scenarios::internal::WorkloadGrowth;
 use sim_eks::spec::Spec;
 use sim_eks::{Collection, Model};
-use sim_study::StudyError;
+use sim_kernel::SimDuration;
+use sim_study::{Bound, Objective, StudyError};
 use std::sync::Arc;
 
 /// The most pods that are simulated. A larger cluster is judged by arithmetic alone.
@@ -27,13 +29,39 @@ const ATTEMPTS_MAX: usize = 10;
 /// The ratio between a growth that works and one that fails at which the search ends.
 const RESOLUTION: f64 = 1.05;
 
+/// The ratio below the estimate from which pods that are Pending in only some runs get [`FURTHER_WAIT`] to start.
+const SURPRISING_RATIO: f64 = 1.25;
+const FURTHER_WAIT: SimDuration = SimDuration::from_mins(20);
+const MONTHLY_COST: &str = "cost.month.end";
+
+/// What the runs at one growth measured.
+pub(super) struct Sample {
+    pub growth: f64,
+    pub works: bool,
+    /// The cost without that of requests.
+    pub usd_a_month: Option<f64>,
+    pub experience: Experience,
+}
+
 /// Returns the runs of the cluster that grows by `growth`, or `None` if it gets too large.
 pub(super) fn task(cluster: &GrowingCluster, growth: f64, options: &RunOptions<'_>) -> Option<Task> {
     let pods = Some(cluster.size_at(growth).pods).filter(|pods| *pods <= PODS_MAX)?;
     let mut model = cluster.model.clone();
     cluster.growing.grow_in_warm_up(&mut model, growth);
+    leave_out_other_limits(&mut model);
+    // A run reports this cost only if it scales something, or has an objective for it.
+    let (measure, text) = (MONTHLY_COST.to_owned(), ">= 0".to_owned());
+    let cost = Objective { measure, bound: Bound::AtLeast, threshold: 0.0, text, share_of_runs: None, variant: None };
+    model.plan.objectives.push(cost);
+    let metric_collection = experience::collection_for(&model, Collection::MetricsWithoutApiLatency);
+    let runs = cluster.stated_runs.unwrap_or(default_runs(cluster, pods));
+    let task = Task::new(&Arc::new(model), options).with_exact_runs(runs);
+    Some(Task { metric_collection, ..task })
+}
+
+pub(super) fn leave_out_other_limits(model: &mut Model) {
     // The control plane has simulations of its own.
-    scenarios::internal::sample_requests(&mut model);
+    scenarios::internal::sample_requests(model);
     model.objects.api_load.observed = Default::default();
     model.objects.api_load.other_memory_bytes = 0;
     model.plan.churn = 0.0;
@@ -42,22 +70,15 @@ pub(super) fn task(cluster: &GrowingCluster, growth: f64, options: &RunOptions<'
         model.plan.parameters.coredns.names_per_second = 0.0;
     }
     model.plan.objectives.retain(|objective| harm::METRICS.contains(&objective.measure.as_str()));
-    let runs = cluster.stated_runs.unwrap_or(default_runs(cluster, pods));
-    let task = Task::new(&Arc::new(model), options).with_exact_runs(runs);
-    Some(Task { metric_collection: Collection::MetricsWithoutApiLatency, ..task })
 }
 
 pub(super) fn default_runs(cluster: &GrowingCluster, pods: u64) -> u32 {
-    if cluster.model.has_traffic() { 1 } else { placements(pods) }
-}
-
-fn placements(pods: u64) -> u32 {
-    (PODS_IN_ALL_RUNS / pods.max(1)).clamp(1, RUNS_MAX) as u32
+    if cluster.model.has_traffic() { 1 } else { (PODS_IN_ALL_RUNS / pods.max(1)).clamp(1, RUNS_MAX) as u32 }
 }
 
 /// Returns whether a growing workload must be spread evenly. Other pods can then fill the zone that it needs, so chance
 /// decides before the nodes are full, even if no run has shown that.
-pub(super) fn has_required_spread(cluster: &GrowingCluster) -> bool {
+fn has_required_spread(cluster: &GrowingCluster) -> bool {
     cluster.growing.kinds().iter().enumerate().any(|(index, kind)| {
         matches!(kind, WorkloadGrowth::Replicas | WorkloadGrowth::Autoscaled { .. })
             && Spec::of(&cluster.model).workload(index).topology_spread().any(|it| it.is_required())
@@ -70,25 +91,28 @@ struct Search<'s> {
     runner: &'s Runner<'s>,
     works: f64,
     fails: Option<(f64, Harm)>,
+    estimate: Option<f64>,
+    samples: Vec<Sample>,
 }
 
 impl Search<'_> {
     fn simulate(&mut self, growth: f64) -> Result<(), StudyError> {
         let Some(task) = task(self.cluster, growth, self.runner.options) else { return Ok(()) };
-        let mut harm = Harm::of(&self.runner.run_task(&task)?);
-        // Requests are too slow to simulate in many placements, so further ones run without them.
-        if harm.is_none()
-            && task.plan.has_traffic()
-            && self.cluster.stated_runs.is_none()
-            && has_required_spread(self.cluster)
-        {
+        let trial = self.runner.run_task(&task)?;
+        let mut harm = Harm::of(&trial);
+        // A run can end just while an autoscaler moves pods. Those that have met a limit are still Pending later.
+        let is_surprising = self.estimate.is_none_or(|estimate| growth * SURPRISING_RATIO < estimate);
+        if is_surprising && harm.as_ref().is_some_and(|it| it.has_pending_pods && it.is_by_chance) {
             let mut model = Model::clone(&task.plan);
-            model.plan.traffic = Default::default();
-            model.plan.objectives.retain(|objective| objective.measure == harm::PENDING);
-            let idle = Task::new(&Arc::new(model), self.runner.options)
-                .with_exact_runs(placements(self.cluster.size_at(growth).pods));
-            harm = Harm::of(&self.runner.run_task(&Task { metric_collection: task.metric_collection, ..idle })?);
+            model.plan.duration += FURTHER_WAIT;
+            harm = Harm::of(&self.runner.run_task(&Task { plan: Arc::new(model), ..task })?);
         }
+        self.samples.push(Sample {
+            growth,
+            works: harm.is_none(),
+            usd_a_month: reports::Cell::measured(&trial.findings, MONTHLY_COST).value,
+            experience: Experience::of_whole_run(&trial.findings),
+        });
         match harm {
             Some(harm) => self.fails = Some((growth, harm)),
             None => self.works = growth,
@@ -107,11 +131,13 @@ pub(super) fn correct(
     limits: &mut Vec<Limit>,
     [required, horizon]: [f64; 2],
     runner: &Runner<'_>,
-) -> Result<(), StudyError> {
-    let Some(largest) = largest_simulated(cluster, horizon) else { return Ok(()) };
+) -> Result<Vec<Sample>, StudyError> {
+    let Some(largest) = largest_simulated(cluster, horizon) else { return Ok(Vec::new()) };
     let estimate = limits.iter().filter(|limit| shows_in_runs(limit)).find_map(|limit| limit.breaks_at);
-    let mut search = Search { cluster, runner, works: 1.0, fails: None };
-    search.simulate(1.0)?;
+    let mut search = Search { cluster, runner, works: 1.0, fails: None, estimate, samples: Vec::new() };
+    if !cluster.is_changed {
+        search.simulate(1.0)?;
+    }
     if search.fails.is_none() && 1.0 < required && estimate.is_none_or(|estimate| required < estimate) {
         search.simulate(required)?;
     }
@@ -132,7 +158,7 @@ pub(super) fn correct(
     if search.works < required && required < search.lowest_failure() {
         search.simulate(required)?;
     }
-    let Search { works, fails, .. } = search;
+    let Search { works, fails, samples, .. } = search;
     for limit in
         limits.iter_mut().filter(|it| it.today.kind.holds_back_pods() && it.is_known() && it.breaks_within(works))
     {
@@ -142,10 +168,10 @@ pub(super) fn correct(
         let passed = if required <= works { required } else { 1.0 };
         let is_by_chance = harm.is_by_chance || harm.effect.is_some() && has_required_spread(cluster);
         let safe = if is_by_chance { passed.max(works / CHANCE_MARGIN) } else { works };
-        record(cluster, limits, fails.min(safe * JUST_ABOVE), harm);
+        record(cluster, limits, [fails.min(safe * JUST_ABOVE), fails], harm);
     }
     Limit::sort(limits);
-    Ok(())
+    Ok(samples)
 }
 
 fn shows_in_runs(limit: &Limit) -> bool {
@@ -161,14 +187,15 @@ pub(super) fn largest_simulated(cluster: &GrowingCluster, horizon: f64) -> Optio
     growths.find(|growth| cluster.size_at(*growth).pods <= PODS_MAX)
 }
 
-/// Records that `harm` begins at `growth`.
-fn record(cluster: &GrowingCluster, limits: &mut Vec<Limit>, growth: f64, harm: Harm) {
+/// Records that `harm` may begin at `growth`, and was seen at `seen`.
+fn record(cluster: &GrowingCluster, limits: &mut Vec<Limit>, [growth, seen]: [f64; 2], harm: Harm) {
     let position = limits.iter().position(|limit| harm.is_due_to(limit.today.kind, cluster)).unwrap_or_else(|| {
         let today = Usage { used: 1.0 / growth, ..harm.own_limit.clone() };
-        limits.push(Limit { today, index: None, breaks_at: None, is_confirmed: true, cause: None });
+        limits.push(Limit { today, index: None, breaks_at: None, is_confirmed: true, harms_at: None, cause: None });
         limits.len() - 1
     });
     let limit = &mut limits[position];
+    limit.harms_at = Some(seen);
     // Failed requests show what the arithmetic could only assume.
     let is_proof = matches!(limit.today.kind, Kind::Hpa(_)) && harm.own_limit.basis < limit.today.basis;
     if is_proof {

@@ -4,7 +4,7 @@
 mod step;
 
 use super::cluster::GrowingCluster;
-use super::{Headroom, confirmation, round_factor_down};
+use super::{Headroom, confirmation, full_zone, round_factor_down};
 use crate::studies::shared::Runner;
 use crate::studies::shared::limits::ThinMargin;
 use crate::studies::shared::limits::limit::{Kind, Limit};
@@ -28,6 +28,8 @@ pub(super) struct Fix {
     pub sets: Vec<String>,
     /// The growth that the cluster then bears.
     pub growth: f64,
+    /// What the cluster costs more than today at that growth, without the cost of requests.
+    pub added_usd_a_month: Option<f64>,
 }
 
 /// The search for the fix of the limit that breaks at `today`.
@@ -39,8 +41,8 @@ struct Search<'s> {
     today: f64,
 }
 
-/// The steps that reach a target, or the growth at which a limit breaks that no step moves.
-type Attempt = Result<Vec<Step>, f64>;
+/// The steps that reach a target with the monthly cost there, or the growth at which a limit breaks that no step moves.
+type Attempt = Result<(Vec<Step>, Option<f64>), f64>;
 
 /// Returns the fix for `nearest`, which is one of `limits`.
 pub(super) fn find(
@@ -48,6 +50,7 @@ pub(super) fn find(
     nearest: &Limit,
     limits: &[Limit],
     tiers: &[TierReach],
+    usd_today: Option<f64>,
     runner: &Runner<'_>,
 ) -> Result<Option<Fix>, StudyError> {
     let Some(today) = nearest.breaks_at else { return Ok(None) };
@@ -58,7 +61,10 @@ pub(super) fn find(
         if is_asked_for { study.required_growth } else { round_factor_down(study.horizon().min(2.0 * today)) };
     for _ in 0..TARGETS_MAX {
         target = match search.attempt(target)? {
-            Ok(steps) => return Ok((!steps.is_empty()).then(|| Fix::of(steps, target))),
+            Ok((steps, usd)) => {
+                let added_usd = usd.zip(usd_today).map(|(grown, today)| (grown - today).round().max(0.0));
+                return Ok((!steps.is_empty()).then(|| Fix::of(steps, target, added_usd)));
+            }
             Err(growth) if growth > today * GAIN_MIN * GAIN_MIN => round_factor_down(growth / GAIN_MIN),
             // The steps themselves may have broken that limit.
             Err(growth) if growth < today / GAIN_MIN || today <= 1.0 => round_factor_down((today * target).sqrt()),
@@ -72,7 +78,7 @@ pub(super) fn find(
 }
 
 impl Fix {
-    fn of(mut steps: Vec<Step>, growth: f64) -> Fix {
+    fn of(mut steps: Vec<Step>, growth: f64, added_usd_a_month: Option<f64>) -> Fix {
         // A quota must be raised before the nodes that need it.
         steps.sort_by_key(|step| !matches!(step.kind, Kind::Platform(_) | Kind::Ec2Quota));
         let has_settings = steps.iter().all(|step| step.subnet_prefix.is_none());
@@ -89,20 +95,21 @@ impl Fix {
         }
         let last = clauses.pop().unwrap_or_default();
         let text = if clauses.is_empty() { last } else { format!("{}, and {last}", clauses.join(", ")) };
-        Fix { text, sets, growth }
+        Fix { text, sets, growth, added_usd_a_month }
     }
 }
 
 impl Search<'_> {
     fn attempt(&self, target: f64) -> Result<Attempt, StudyError> {
         let (mut steps, mut changed, mut limits) = (Vec::new(), None, self.limits.to_vec());
+        let mut usd = None;
         for _ in 0..ROUNDS_MAX {
             let cluster = changed.as_ref().unwrap_or(&self.study.cluster);
             let (usage, before) = (cluster.usage_at(target), steps.clone());
             let obstacles: Vec<&Limit> =
                 limits.iter().filter(|it| self.is_obstacle(it, &cluster.model, target)).collect();
             let Some(nearest) = obstacles.first().map(|limit| limit.breaks_at.unwrap_or(1.0)) else {
-                return Ok(Ok(steps));
+                return Ok(Ok((steps, usd)));
             };
             let mut immovable = None;
             for limit in obstacles {
@@ -121,7 +128,7 @@ impl Search<'_> {
             let Some(cluster) = self.apply(&steps).filter(|_| steps != before) else {
                 return Ok(Err(immovable.unwrap_or(nearest)));
             };
-            limits = self.judge(&cluster, target)?;
+            (limits, usd) = self.judge(&cluster, target)?;
             changed = Some(cluster);
         }
         Ok(Err(limits.iter().find_map(|limit| limit.breaks_at).unwrap_or(1.0)))
@@ -138,11 +145,13 @@ impl Search<'_> {
         (limit.breaks_within(target) || is_thin) && !self.limits.iter().any(is_earlier_doubt)
     }
 
-    /// Returns the limits up to `target`. Runs are needed only once the arithmetic finds no obstacle.
-    fn judge(&self, cluster: &GrowingCluster, target: f64) -> Result<Vec<Limit>, StudyError> {
+    /// Returns the limits up to `target`, and the monthly cost there. Runs are needed only once the arithmetic finds no obstacle.
+    fn judge(&self, cluster: &GrowingCluster, target: f64) -> Result<(Vec<Limit>, Option<f64>), StudyError> {
         let (size_at, has_pods) = (|growth| cluster.size_at(growth), self.study.has_own_pods());
         let horizon = target * confirmation::CHANCE_MARGIN * GAIN_MIN;
         let mut limits = if has_pods { cluster.estimate_limits(horizon) } else { Vec::new() };
+        full_zone::keep_margin(cluster, &mut limits, [1.0, target]);
+        let mut usd = None;
         if limits.iter().all(|limit| !self.is_obstacle(limit, &cluster.model, target)) {
             let load = self.study.load_of(cluster, &size_at, [target; 2]);
             let mut tier = [TierReach::estimate(&load, cluster.model.parameters.control_plane.tier)];
@@ -151,13 +160,14 @@ impl Search<'_> {
                 confirmation::correct(cluster, &mut limits, [1.0, horizon], self.runner)?;
                 // Fewer pods can pack worse than more, so the promised growth needs runs of its own.
                 if limits.iter().all(|limit| !self.is_obstacle(limit, &cluster.model, target)) {
-                    confirmation::correct(cluster, &mut limits, [target; 2], self.runner)?;
+                    let samples = confirmation::correct(cluster, &mut limits, [target; 2], self.runner)?;
+                    usd = samples.iter().find(|it| it.growth == target).and_then(|it| it.usd_a_month);
                 }
             }
             limits.append(&mut tier[0].limits);
             Limit::sort(&mut limits);
         }
-        Ok(limits)
+        Ok((limits, usd))
     }
 
     /// Returns the move to the cheapest tier that reaches `target`, or else to the one that reaches furthest. An assumed
@@ -186,7 +196,7 @@ impl Search<'_> {
             }
             model.objects.measured.available_addresses.clear();
         }
-        Some(GrowingCluster::new(self.study.model(), model).with_stated_runs(self.study.cluster.stated_runs))
+        Some(self.study.cluster.after_fix(model))
     }
 }
 

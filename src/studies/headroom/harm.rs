@@ -9,7 +9,7 @@ use sim_eks::record::{DecidingFilter, SchedulingFailure};
 
 /// The metrics of `incidents/growth` that these runs judge, with causes before their effects.
 pub(super) const METRICS: [&str; 6] = [PENDING, OVER_QUOTA, LOOKUPS, REQUESTS, EVICTIONS, SATURATION];
-pub(super) const PENDING: &str = "pods.pending.end";
+const PENDING: &str = "pods.pending.end";
 const OVER_QUOTA: &str = "pods.over_quota";
 const LOOKUPS: &str = "dns.names.failed";
 const REQUESTS: &str = "traffic.availability";
@@ -28,6 +28,7 @@ pub(super) struct Harm {
     pub cause: Option<String>,
     /// Whether some runs had no harm.
     pub is_by_chance: bool,
+    pub has_pending_pods: bool,
 }
 
 enum Reason {
@@ -102,6 +103,7 @@ impl Harm {
         let effect = effect.map(|(_, failure)| format!("pods stay Pending: {}", describe_filter(failure.filter)));
         Some(Harm {
             is_by_chance: runs < trial.findings.replications as usize,
+            has_pending_pods: metric == PENDING,
             reason,
             own_limit,
             effect,

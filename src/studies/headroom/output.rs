@@ -3,13 +3,13 @@
 use super::control_plane_output::{self as api, may_be_enlarged};
 use super::services::{self, ServiceMargin};
 use super::unknowns::Unknowns;
-use super::{Headroom, fix, round_factor_down};
+use super::{Headroom, fix, headline, round_factor_down};
 use crate::studies::shared::limits::control_plane::{self, ETCD_DAYS_MIN, EtcdOutlook};
 use crate::studies::shared::limits::limit::{JUST_ABOVE, Kind, Limit};
 use crate::studies::shared::limits::tiers::TierReach;
 use crate::studies::shared::margins::{Margin, unjudged_resources};
 use crate::studies::shared::remedies::remedy_for_margin;
-use reports::internal::answer::{Answer, DEPENDS_ON_REPLICAS, Entry, Label, NextStep, Topic, Weight};
+use reports::internal::answer::{Answer, Entry, Label, NextStep, Topic, Weight};
 use reports::internal::assumed_replicas_warning;
 use reports::{Cell, Column, Row, StudyResult, set_flags, significant};
 use scenarios::internal::{PlatformLimit, WorkloadGrowth};
@@ -26,11 +26,11 @@ pub(super) fn format_factor(factor: f64) -> String {
 }
 
 /// Formats the highest growth that does not reach a limit which breaks at `growth`.
-fn format_reach(growth: f64) -> String {
+pub(super) fn format_reach(growth: f64) -> String {
     format_factor((growth / JUST_ABOVE).max(1.0))
 }
 
-fn format_days(days: f64) -> String {
+pub(super) fn format_days(days: f64) -> String {
     let units = [(1.0, "day"), (24.0, "hour"), (1440.0, "minute")];
     let (per_day, unit) = units.into_iter().find(|(per_day, _)| days * per_day >= 2.0).unwrap_or((86_400.0, "second"));
     counted((days * per_day) as usize, unit)
@@ -59,19 +59,12 @@ pub(super) fn build_result(
     let doubtful =
         margins.iter().filter(|it| it.is_doubtful).map(|it| study.model().workload_full_name(it.margin.workload));
     let doubtful: Vec<String> = doubtful.collect();
-    let (verdict, headline) = match (conclusion(study, limits, nearest, etcd), services::first_failure(study, margins))
-    {
-        ((_, growth), Some(failure)) => {
-            (VerdictStatus::Missed, format!("A service has no margin left: {failure}. {growth}"))
-        }
-        ((VerdictStatus::Met | VerdictStatus::Open, growth), None) if !unknowns.open.is_empty() => {
-            (VerdictStatus::Open, format!("{growth}. {}", unknowns.open[0]))
-        }
-        ((VerdictStatus::Met, growth), None) if !doubtful.is_empty() => {
-            (VerdictStatus::Open, format!("{growth}. {DEPENDS_ON_REPLICAS}"))
-        }
-        (conclusion, None) => conclusion,
-    };
+    let condition = unknowns.open.first().map(|it| it.condition.as_str());
+    let condition = condition.or((!doubtful.is_empty()).then_some("if the assumed replica counts hold"));
+    let (mut verdict, mut headline) = headline::conclusion(study, limits, etcd, fix.as_ref(), condition);
+    if let Some(failure) = services::first_failure(study, margins) {
+        (verdict, headline) = (VerdictStatus::Missed, format!("A service has no margin left: {failure}. {headline}"));
+    }
     let (streams, demand) = control_plane::demand(study.model(), study.tier(), size);
     let is_load_known = control_plane::is_load_known(study.model());
     let busiest = control_plane::busiest(&streams, &demand, |_| true).filter(|_| is_load_known);
@@ -82,7 +75,7 @@ pub(super) fn build_result(
     answer.extend((!doubtful.is_empty()).then(|| Label::Caveat.entry(assumed_replicas_warning(&doubtful).text)));
     let caveats =
         [api::latency_caveat(&streams, today), api::margin_caveat(study, limits), fixed_size_caveat(study, limits)];
-    let unsaid = unknowns.open.into_iter().skip(usize::from(verdict == VerdictStatus::Open));
+    let unsaid = unknowns.open.into_iter().map(|it| it.statement);
     answer.extend(unsaid.chain(caveats.into_iter().flatten()).map(|text| Label::Caveat.entry(text)));
     answer.extend(unknowns.caveats.into_iter().map(|text| Label::Caveat.entry(text).weighing(Weight::Important)));
     let weights = std::iter::once(Weight::Essential).chain(std::iter::repeat(Weight::Useful));
@@ -128,7 +121,7 @@ pub(super) fn build_result(
         "etcd_days": if let EtcdOutlook::FullInDays(days) = etcd { Some(days) } else { None },
         "busiest_client": busiest.map(|(name, share)| json!({ "name": name, "cpu_share": share })),
         "cheapest_tier": cheapest.map(|tier| tier.tier.to_string()),
-        "fix": fix.map(|fix| json!({ "name": fix.text, "set": fix.sets, "growth": fix.growth })),
+        "fix": fix.map(|fix| json!({ "name": fix.text, "set": fix.sets, "growth": fix.growth, "added_usd_a_month": fix.added_usd_a_month })),
     });
     let mut rows = limit_rows(study, limits, etcd);
     rows.extend(margins.iter().map(|it| it.row(study.model())));
@@ -172,63 +165,6 @@ fn describe_fixes(
         .collect()
 }
 
-fn conclusion(
-    study: &Headroom<'_>,
-    limits: &[Limit],
-    nearest: Option<&Limit>,
-    etcd: EtcdOutlook,
-) -> (VerdictStatus, String) {
-    let required = study.required_growth;
-    let assumed = if nearest.is_some_and(Limit::is_known) { "" } else { " on assumed values" };
-    let text = match nearest.and_then(|limit| Some((limit.breaks_at?, &limit.today))) {
-        None if !limits.iter().any(Limit::is_judged) => {
-            "No limit could be judged. Add your cluster and workloads, or the output of ekssim snapshot".to_owned()
-        }
-        None if !study.has_own_pods() => {
-            format!("The control plane holds until its load has grown {}", format_factor(study.horizon()))
-        }
-        None => format!("No known limit breaks before the cluster has grown {}", format_factor(study.horizon())),
-        Some((growth, usage)) if growth <= 1.0 => {
-            let verb = if assumed.is_empty() { "is broken" } else { "may be reached" };
-            format!("A limit {verb} today: {} ({})", usage.name, usage.effect)
-        }
-        Some((growth, usage)) => {
-            let short = if growth <= required { format!(", not {required}x") } else { String::new() };
-            format!("The cluster can grow {}{assumed}{short}. First to run out: {}", format_reach(growth), usage.name)
-        }
-    };
-    let reach = nearest.and_then(|limit| limit.breaks_at).unwrap_or(f64::INFINITY);
-    let text = match limits.first().and_then(|first| Some((first.breaks_at.filter(|at| *at < reach)?, first))) {
-        Some((growth, first)) => {
-            format!(
-                "{text}. A limit that is not measured may break sooner, at {}: {}",
-                format_reach(growth),
-                first.today.name
-            )
-        }
-        None => text,
-    };
-    if nearest.is_some_and(|limit| limit.is_known() && limit.breaks_within(required)) {
-        return (VerdictStatus::Missed, text);
-    }
-    if let EtcdOutlook::FullInDays(days) = etcd
-        && days < ETCD_DAYS_MIN
-    {
-        return (
-            VerdictStatus::Missed,
-            format!("etcd is full in {} at its present growth, and all writes then fail", format_days(days)),
-        );
-    }
-    match limits.iter().find(|limit| limit.breaks_within(required)) {
-        Some(_) => (VerdictStatus::Open, text),
-        None if !limits.iter().any(Limit::is_judged) => (VerdictStatus::Open, text),
-        None if !study.has_own_pods() => {
-            (VerdictStatus::Open, format!("Without your cluster and workloads, nodes and pods were not judged. {text}"))
-        }
-        None => (VerdictStatus::Met, text),
-    }
-}
-
 fn limit_json(limit: &Limit) -> Value {
     let (usage, is_known) = (&limit.today, limit.is_known());
     json!({
@@ -237,6 +173,7 @@ fn limit_json(limit: &Limit) -> Value {
         "measured": is_known,
         "used": (limit.is_judged() || limit.breaks_at.is_some()).then_some(usage.used),
         "breaks_at": limit.breaks_at,
+        "harms_at": limit.harms_at,
         "simulated": limit.is_confirmed,
         "effect": usage.effect,
         "source": if let Kind::Platform(PlatformLimit { source, .. }) = usage.kind { Some(source) } else { None },
@@ -266,7 +203,7 @@ fn limit_rows(study: &Headroom<'_>, limits: &[Limit], etcd: EtcdOutlook) -> Vec<
             format!("{}{}", usage.name, if limit.is_judged() || limit.breaks_at.is_some() { assumed } else { "" });
         Row { name, outcome, cells: vec![used, breaks_at, Cell::words(&usage.effect)], ..Row::default() }
     };
-    let can_grow = |limit: &Limit| limit.today.kind != Kind::Platform(PlatformLimit::ALB_TARGET_GROUPS);
+    let can_grow = |limit: &Limit| !matches!(limit.today.kind, Kind::Platform(it) if it.counts_routes());
     let (mut judged, unmeasured): (Vec<&Limit>, Vec<&Limit>) =
         limits.iter().partition(|it| it.is_known() && can_grow(it) || it.breaks_at.is_some());
     // Of the many load balancers that are far from a quota, the fullest stands for all.
@@ -321,7 +258,7 @@ fn next_steps(verdict: VerdictStatus, fixes: &[(String, Vec<String>)], broken: O
 }
 
 fn command_that_breaks(study: &Headroom<'_>, nearest: Option<&Limit>) -> Option<String> {
-    let (growth, kind) = (nearest?.breaks_at?, nearest?.today.kind);
+    let (growth, kind) = (nearest?.harms_at.or(nearest?.breaks_at)?, nearest?.today.kind);
     if !(nearest?.is_confirmed || nearest?.is_known() && kind.depends_on_tier() && kind != Kind::ApiSeats) {
         return None;
     }
@@ -384,8 +321,8 @@ fn notes(study: &Headroom<'_>) -> Vec<String> {
     let growing = kinds.filter(|it| matches!(it, WorkloadGrowth::Replicas | WorkloadGrowth::Autoscaled { .. })).count();
     vec![
         format!(
-            "Growth multiplies traffic, API requests, pod churn, and the replicas of {}, up to each HPA's maximum. Stores, singletons and \
-             add-ons keep their replicas. No zone fails: ekssim size answers that question.",
+            "Growth multiplies traffic, API requests, pod churn, and the replicas of {}, up to each HPA's maximum. Stores, quorums, \
+             singletons, add-ons and workloads with a pod for each node or zone keep their replicas. No zone fails: ekssim size answers that question.",
             counted(growing, "workload")
         ),
         format!(

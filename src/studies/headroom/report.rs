@@ -42,6 +42,8 @@ pub struct GrowthFix {
     pub sets: Vec<String>,
     /// The growth factor that the cluster then bears.
     pub growth: f64,
+    /// What the cluster costs more than today at that growth, without the cost of requests; `None` if no run priced it.
+    pub added_usd_a_month: Option<f64>,
 }
 
 impl HeadroomReport {
@@ -53,7 +55,12 @@ impl HeadroomReport {
             breaks_at: limit.breaks_at,
             is_assumed: !limit.is_known(),
         });
-        let fix = fix.map(|Fix { text, sets, growth }| GrowthFix { name: text, sets, growth });
+        let fix = fix.map(|Fix { text, sets, growth, added_usd_a_month }| GrowthFix {
+            name: text,
+            sets,
+            growth,
+            added_usd_a_month,
+        });
         HeadroomReport { result, limits: limits.collect(), fix }
     }
 

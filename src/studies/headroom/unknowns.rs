@@ -3,7 +3,7 @@
 use super::cluster::GrowingCluster;
 use super::output::format_factor;
 use super::{Headroom, confirmation};
-use crate::studies::shared::growth::{HOW_TO_MEASURE_LOAD, unmeasured_services};
+use crate::studies::shared::growth::{HOW_TO_MEASURE_LOAD, names_of_unmeasured_services, unmeasured_services};
 use crate::studies::shared::limits::limit::{Kind, Limit};
 use crate::studies::shared::margins::main_container;
 use crate::studies::shared::missing_requests::{ASSUMED_REQUESTS, MissingRequests};
@@ -15,10 +15,16 @@ use sim_eks::spec::Spec;
 /// The ratio from which two estimates of the growth differ enough to say so.
 const NOTABLE_RATIO: f64 = 1.1;
 
+/// Something that could change the figure, and so keeps the verdict from being MET.
+pub(super) struct Unknown {
+    /// The clause that follows the figure in the headline.
+    pub condition: String,
+    pub statement: String,
+}
+
 #[derive(Default)]
 pub(super) struct Unknowns {
-    /// The sentences that keep the verdict from being MET.
-    pub open: Vec<String>,
+    pub open: Vec<Unknown>,
     pub caveats: Vec<String>,
     /// What to measure or fetch.
     pub checks: Vec<String>,
@@ -31,14 +37,22 @@ impl Unknowns {
             let growth = nearest.and_then(|limit| limit.breaks_at).unwrap_or(study.horizon());
             unknowns.add_missing_requests(study, growth);
             if let Some(services) = unmeasured_services(model, &cluster.growing) {
-                unknowns.open.push(services);
+                let condition = match &names_of_unmeasured_services(model, &cluster.growing)[..] {
+                    [name] => format!("if {name} bears the load without more replicas"),
+                    names => format!("if {} unmeasured services bear the load without more replicas", names.len()),
+                };
+                unknowns.add_open(condition, services);
                 unknowns.checks.extend(unknowns.checks.is_empty().then(|| HOW_TO_MEASURE_LOAD.to_owned()));
             }
-            unknowns.open.extend(assumed_replicas(cluster));
+            if let Some(statement) = assumed_replicas(cluster) {
+                unknowns.add_open("if each workload without a replica count has one pod", statement);
+                unknowns.checks.push("State the replicas with --set deployments.NAME.replicas=N".to_owned());
+            }
             unknowns.add_account_quotas(model, limits, nearest.is_some());
             unknowns.caveats.extend([capped_by_hpas(study), too_large(cluster, growth)].into_iter().flatten());
-            if Spec::of(model).has_cluster_autoscaler() && confirmation::has_required_spread(cluster) {
-                let text = "With a required topology spread, the Cluster Autoscaler can leave a pod Pending sooner in a rare placement";
+            let is_spread = |index| cluster.growing.grows_in_every_zone(model, index);
+            if Spec::of(model).has_cluster_autoscaler() && (0..model.deployments.len()).any(is_spread) {
+                let text = "With a required zone spread, the Cluster Autoscaler adds nodes one by one, so a sudden growth is slow";
                 unknowns.caveats.push(text.to_owned());
             }
             let usual_runs = confirmation::default_runs(cluster, cluster.size_at(1.0).pods);
@@ -53,6 +67,10 @@ impl Unknowns {
         let first = first.filter(|limit| limit.breaks_at.is_some() && !limit.is_known());
         unknowns.checks.extend(first.and_then(|limit| how_to_settle(limit.today.kind, model)));
         unknowns
+    }
+
+    fn add_open(&mut self, condition: impl Into<String>, statement: impl Into<String>) {
+        self.open.push(Unknown { condition: condition.into(), statement: statement.into() });
     }
 
     /// Says so if usual requests for the pods that have none would fill the nodes before `reach`.
@@ -74,13 +92,20 @@ impl Unknowns {
             pods += model.deployments[index].replicas;
             lacking += model.deployments[index].replicas * u32::from(lacks_requests(index));
         }
-        self.open.extend((pods == 0).then(|| "No application has a pod, so nothing grows".to_owned()));
+        if pods == 0 {
+            self.add_open("but only because nothing grows", "No application has a pod");
+        }
         if lacking == 0 {
             return;
         }
         if 2 * lacking >= pods {
-            self.open
-                .push(format!("What {lacking} of {pods} application pods need is unknown, because they lack requests"));
+            self.add_open(
+                format!(
+                    "if the {} without requests can do with little",
+                    sim_eks::quantity::counted(lacking as usize, "pod")
+                ),
+                format!("What {lacking} of {pods} application pods need is unknown, because they lack requests"),
+            );
             self.checks
                 .push("Set their requests, or measure their peak with ekssim snapshot --prometheus URL".to_owned());
         }
@@ -116,8 +141,9 @@ impl Unknowns {
         let lacks_fargate_quota = limits.iter().any(|it| it.today.kind == Kind::FargateVcpus && !it.is_known());
         if !limits.iter().any(bounds_nodes) || !has_nearest && (has_unlimited_pool || lacks_fargate_quota) {
             let service = if has_unlimited_pool { "ec2" } else { "fargate" };
-            self.open.push(
-                "Only the account's quotas bound the nodes of this cluster, and they are not in the input".to_owned(),
+            self.add_open(
+                "if the account's quotas allow it",
+                "Only the account's quotas bound the nodes of this cluster, and they are not in the input",
             );
             self.checks.push(format!("Add the output of {} with -f", quota_command(service, model)));
         }

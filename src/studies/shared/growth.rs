@@ -3,6 +3,8 @@
 use super::margins::load_margins;
 use scenarios::internal::{GrowingWorkloads, PlatformLimit, WorkloadGrowth, is_user_facing};
 use scenarios::problem::did_you_mean;
+use sim_eks::internal::DiagnosticKind;
+use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_eks::plan::PlannedWorkload;
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
 use sim_eks::{Model, Plan};
@@ -83,6 +85,13 @@ pub(crate) const HOW_TO_MEASURE_LOAD: &str =
 /// Returns a sentence on the user-facing workloads that get no more replicas and have no known load. Nothing shows how
 /// much growth they bear. If no workload gets more replicas, background work counts too.
 pub(crate) fn unmeasured_services(model: &Model, growing: &GrowingWorkloads) -> Option<String> {
+    let names = names_of_unmeasured_services(model, growing);
+    let they_get = if names.len() == 1 { "it gets" } else { "they get" };
+    let listed = super::remedies::format_names(&names);
+    (!names.is_empty()).then(|| format!("The load of {listed} is not measured, and {they_get} no more replicas"))
+}
+
+pub(crate) fn names_of_unmeasured_services(model: &Model, growing: &GrowingWorkloads) -> Vec<String> {
     let (graph, loads) = (ServiceGraph::of(model), load_margins(model));
     let running = || growing.kinds().iter().enumerate().filter(|(index, _)| model.deployments[*index].replicas > 0);
     let any_grows = running().any(|(_, it)| matches!(it, WorkloadGrowth::Replicas | WorkloadGrowth::Autoscaled { .. }));
@@ -105,9 +114,22 @@ pub(crate) fn unmeasured_services(model: &Model, growing: &GrowingWorkloads) -> 
             names.push(name);
         }
     }
-    let they_get = if names.len() == 1 { "it gets" } else { "they get" };
-    let listed = super::remedies::format_names(&names);
-    (!names.is_empty()).then(|| format!("The load of {listed} is not measured, and {they_get} no more replicas"))
+    names
+}
+
+/// Returns the defects of the input, as they count for capacity. Without traffic, a doubt about the path to known pods
+/// cannot change the figure. A route that leads to no pods can, because their manifest may be missing.
+pub(crate) fn defects_for_capacity(model: &Model) -> Vec<Defect> {
+    let (graph, mut defects) = (ServiceGraph::of(model), model.objects.defects.clone());
+    for defect in defects.iter_mut().filter(|it| it.severity == Severity::Open) {
+        let is_about_path = defect.is_of(DiagnosticKind::DoubtfulRoute)
+            || defect.kind == DefectKind::Unresolved && graph.find(&defect.object).is_some();
+        if is_about_path && !model.has_traffic() || defect.kind == DefectKind::BlockedUpgrade {
+            defect.severity = Severity::Named;
+        }
+    }
+    defects.sort_by_key(|defect| defect.severity);
+    defects
 }
 
 /// Returns a sentence on the workloads whose pods cannot serve their known load after growth by `factor`, on any nodes.

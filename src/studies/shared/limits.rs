@@ -76,6 +76,15 @@ pub(crate) fn exceeded_quotas_after_change(today: &Model, model: &Model) -> Vec<
     usage.into_iter().map(describe).collect()
 }
 
+/// Returns a defect for each quota that the cluster exceeds. A default may have been raised, so it gives no miss.
+pub(crate) fn quota_defects(today: &Model, model: &Model) -> Vec<Defect> {
+    let defect = |quota: ExceededQuota| {
+        let severity = if quota.is_known { Severity::Missed } else { Severity::Open };
+        Defect::new(DefectKind::ThinMargin, quota.key, severity, quota.text)
+    };
+    exceeded_quotas_after_change(today, model).into_iter().map(defect).collect()
+}
+
 /// Returns the first of the account's own quotas that `model` exceeds.
 pub(crate) fn exceeded_own_quota(model: &Model) -> Option<ExceededQuota> {
     let measured = &model.objects.measured;
@@ -117,7 +126,7 @@ impl ThinMargin {
         let (severity, cause) = match usage.kind {
             // No growth adds to these.
             Kind::Platform(limit) if [PlatformLimit::GROUPS, PlatformLimit::SERVICES].contains(&limit) => return None,
-            Kind::Platform(limit) if limit == PlatformLimit::ALB_TARGET_GROUPS && !usage.is_exceeded => return None,
+            Kind::Platform(limit) if limit.counts_routes() && !usage.is_exceeded => return None,
             Kind::Subnet => (Severity::Missed, Cause::IpAddresses),
             Kind::Ec2Quota | Kind::FargateVcpus | Kind::Platform(_) => (Severity::Missed, Cause::AwsQuota),
             Kind::CoreDns | Kind::VpcResolver => (Severity::Missed, Cause::ClusterDns),

@@ -1,4 +1,5 @@
-//! Rejects a smaller size at which an audit finds a weakness that the cluster does not have today.
+//! Rejects a smaller size at which an audit finds a weakness that the cluster does not have today, or a much
+//! longer outage from one that it has.
 
 use super::rejection_reason::{Rejection, RejectionReason};
 use crate::RunOptions;
@@ -7,13 +8,24 @@ use sim_study::StudyError;
 /// The most sizes that are audited. After that, the cluster does not shrink.
 const AUDITED_SIZES_MAX: usize = 4;
 
-/// Audits the cluster with some `--set` arguments. Returns the name of each deciding weakness, and a clause that states it.
-pub(super) type Auditor<'a> = &'a dyn Fn(&[String], &RunOptions<'_>) -> Result<Vec<(String, String)>, StudyError>;
+/// The ratio and the seconds by which an outage must grow to count as worse. Less can be chance. Both are assumptions.
+const WORSE_OUTAGE: (f64, f64) = (2.0, 600.0);
+
+/// What the confirmation needs to know of a weakness that decides an audit. Not part of the API.
+#[doc(hidden)]
+pub struct DecidingWeakness {
+    pub name: String,
+    pub title: String,
+    pub downtime_s: f64,
+}
+
+/// Audits the cluster with some `--set` arguments.
+pub(super) type Auditor<'a> = &'a dyn Fn(&[String], &RunOptions<'_>) -> Result<Vec<DecidingWeakness>, StudyError>;
 
 #[derive(Default)]
 pub(super) struct Confirmation<'a> {
     auditor: Option<Auditor<'a>>,
-    today: Option<Vec<(String, String)>>,
+    today: Option<Vec<DecidingWeakness>>,
     audited_sizes: usize,
 }
 
@@ -39,9 +51,16 @@ impl<'a> Confirmation<'a> {
         if !weaknesses.is_empty() && self.today.is_none() {
             self.today = Some(audit(&[], options)?);
         }
-        let new = weaknesses.into_iter().find(|(name, _)| self.today.iter().flatten().all(|(old, _)| old != name));
-        Ok(new.map(|(name, title)| {
-            RejectionReason::new(Rejection::Downtime, format!("adds the weakness {name}")).because(&title)
-        }))
+        let (ratio, seconds) = WORSE_OUTAGE;
+        for new in weaknesses {
+            let verb = match self.today.iter().flatten().find(|old| old.name == new.name) {
+                None => "adds",
+                Some(old) if new.downtime_s > (old.downtime_s * ratio).max(old.downtime_s + seconds) => "worsens",
+                Some(_) => continue,
+            };
+            let text = format!("{verb} the weakness {}", new.name);
+            return Ok(Some(RejectionReason::new(Rejection::Downtime, text).because(&new.title)));
+        }
+        Ok(None)
     }
 }

@@ -86,9 +86,11 @@ pub(super) fn build_result(
         today.map_or_else(Vec::new, |(today, it)| exceeded_quotas_after_change(today, &it.state.candidate.model));
     let doubts: Vec<String> =
         search.doubts.iter().cloned().chain(quotas.into_iter().take(1).map(|quota| quota.text)).collect();
+    let range = comparisons.request_range.as_ref().zip(chosen.as_ref());
+    let may_need_more = range.is_some_and(|(range, chosen)| range.may_exceed(&chosen.summary()));
     let verdict = match verdict {
         _ if !search.confined_workloads.is_empty() => Some(VerdictStatus::Missed),
-        Some(VerdictStatus::Met) if !doubts.is_empty() || !search.assumed_replicas.is_empty() => {
+        Some(VerdictStatus::Met) if !doubts.is_empty() || !search.assumed_replicas.is_empty() || may_need_more => {
             Some(VerdictStatus::Open)
         }
         verdict => verdict,
@@ -110,7 +112,8 @@ pub(super) fn build_result(
     let objectives = entries.first().map_or(&[][..], |entry| &entry.candidate.model.objectives);
     let mut columns = reports::columns(objectives, &[]);
     let is_minor = comparisons.rows_by_zone.iter().all(|zone| zone.outcome == verdict);
-    let zones = comparisons.rows_by_zone.iter().map(|zone| Row { why: None, is_minor, ..zone.clone() }).collect();
+    let zone_row = |zone: &Row| Some(Row { why: None, is_minor, ..with_price(zone.clone(), chosen.as_ref()?.state) });
+    let zones = comparisons.rows_by_zone.iter().filter_map(zone_row).collect();
     let zones =
         Detail { heading: "recommended size, by failed zone".to_owned(), columns: columns.clone(), rows: zones };
     let nodes = chosen.as_ref().and_then(|chosen| chosen.running_nodes.as_ref()).map(RunningNodes::table);
@@ -119,7 +122,7 @@ pub(super) fn build_result(
     let rows = table_rows(searcher, comparisons);
     let mut named = BTreeMap::from([("best".to_owned(), Value::Null)]);
     named.extend(chosen.map(|chosen| (if is_met { "best" } else { "capacity" }.to_owned(), chosen.json())));
-    let current_cost = comparisons.current_cluster.as_ref().and_then(|trial| monthly_cost(&trial.findings));
+    let current_cost = current_cost(searcher, comparisons);
     named.extend(current_cost.map(|usd| ("current_usd_a_month".to_owned(), json!((usd * 100.0).round() / 100.0))));
     named.extend(comparisons.fargate.iter().map(|fargate| ("fargate".to_owned(), fargate.json())));
     named.extend(comparisons.request_range.iter().map(|range| ("range".to_owned(), range.json())));
@@ -137,7 +140,7 @@ pub(super) fn build_result(
         heading: search.title.clone(),
         details: std::iter::once(zones).chain(nodes.filter(|table| !table.rows.is_empty())).collect(),
         columns,
-        pictures: reports::frontiers(objectives, &rows),
+        pictures: [reports::frontiers(objectives, &rows), super::user_charts::charts(searcher)].concat(),
         rows,
         notes: search
             .notes
@@ -213,6 +216,25 @@ pub(super) fn row_for_failed_capacity_check(
     }
 }
 
+/// Gives a row the price by which its size was sorted. Traffic between zones makes that of each run differ a little.
+fn with_price(mut row: Row, state: &CandidateState<'_>) -> Row {
+    if let (Some(cell), Some(usd)) = (row.cells.get_mut(state.candidate.model.objectives.len()), state.monthly_cost_usd)
+        && cell.value.is_some()
+    {
+        *cell = Cell { measure: cell.measure.take(), ..Cell::usd(usd) };
+    }
+    row
+}
+
+/// Returns the price of the cluster as it is. That of the same size among the candidates counts, if there is one.
+fn current_cost(searcher: &SearchState<'_>, comparisons: &ComparisonResults<'_>) -> Option<f64> {
+    let current = comparisons.current_cluster.as_ref()?;
+    let is_same =
+        |it: &&CandidateState<'_>| it.candidate.changes.display_lines.is_empty() && !searcher.search.has_growth;
+    let same = searcher.candidate_states.iter().find(is_same);
+    same.and_then(|it| it.monthly_cost_usd).or(monthly_cost(&current.findings))
+}
+
 fn table_rows(searcher: &SearchState<'_>, comparisons: &ComparisonResults<'_>) -> Vec<Row> {
     let (search, entries) = (searcher.search, &searcher.candidate_states);
     let of_entry = |(at, entry): (usize, &CandidateState<'_>)| {
@@ -225,7 +247,8 @@ fn table_rows(searcher: &SearchState<'_>, comparisons: &ComparisonResults<'_>) -
             .iter()
             .filter(|_| is_chosen)
             .fold(row, |row, (_, trial)| trial.blast_radius.with_doubt(row));
-        Some(Row { is_chosen, is_minor: !is_chosen && !is_last_before_result_changes(entries, at), ..row })
+        let is_minor = !is_chosen && !is_last_before_result_changes(entries, at);
+        Some(Row { is_chosen, is_minor, ..with_price(row, entry) })
     };
     let mut rows: Vec<Row> = entries.iter().enumerate().filter_map(of_entry).collect();
     let tested = comparisons.fargate.iter().filter(|fargate| !fargate.has_untested_objectives);
@@ -293,6 +316,10 @@ impl<'c> ChosenSize<'c> {
 
     fn entries(&self, comparisons: &ComparisonResults<'_>) -> Vec<Entry> {
         let mut entries = Vec::from_iter(self.describe_current(comparisons).map(|text| Entry::conclusion(None, text)));
+        if comparisons.request_range.is_some() {
+            let text = format!("{}. The results below are for {}", SizeRange::assumption(), self.summary().name);
+            entries.push(Label::Caveat.entry(text).weighing(Weight::Essential));
+        }
         entries.extend(self.frequent_failures_caveat());
         let search = self.searcher.search;
         let is_decisive = search.missing_requests.as_ref().is_some_and(MissingRequests::makes_sizing_unreliable);
@@ -357,8 +384,6 @@ impl<'c> ChosenSize<'c> {
             self.searcher.candidate_states.iter().any(|state| state.outcome() == Some(VerdictStatus::Open));
         let none = if has_inconclusive { "No size is shown to meet" } else { "No size meets" };
         let unschedulable: Vec<&str> = run_analysis::unschedulable_before_fault(self.trial).into_keys().collect();
-        let kept =
-            if search.has_smaller_candidates { "" } else { ", because it is not safe to shrink the cluster yet" };
         match (self.searcher.are_objectives_met(), request_range.and_then(SizeRange::describe)) {
             _ if !search.confined_workloads.is_empty() => format!(
                 "No size holds {} when a zone is lost, because no node in a second zone can run them. The results are for {size}",
@@ -368,16 +393,21 @@ impl<'c> ChosenSize<'c> {
                 "No size that was tried can schedule {}, so the capacity is unknown. The results are for {size}",
                 format_name_list(&unschedulable)
             ),
-            (true, Some(range)) => format!("{range}. The results below are for {size}{kept}"),
+            (true, Some(range)) => format!("The pods need {range}"),
             (false, Some(range)) => {
-                format!("{none} every objective. {range}. The results below are for {size}{kept}")
+                format!("{none} every objective, and the pods need {range}")
             }
             (true, None) if lacks_requests => format!("Every objective is met with {size}, but {unsure}"),
             (false, None) if lacks_requests => {
                 format!("{none} every objective, and {unsure}. The results are for {size}")
             }
+            (true, None) if search.question != Question::Objectives && !search.has_smaller_candidates => {
+                format!(
+                    "The pods fit on {size} when a zone is lost, if each workload without a replica count has one pod"
+                )
+            }
             (true, None) if search.question != Question::Objectives => {
-                format!("The cheapest size that holds the pods when a zone is lost is {size}{kept}")
+                format!("The cheapest size that holds the pods when a zone is lost is {size}")
             }
             (true, None) => self.headline_for_met_objectives(&size),
             (false, None) => format!("{none} every objective, although there is enough capacity with {size}"),
@@ -488,7 +518,10 @@ impl<'c> ChosenSize<'c> {
     fn describe_current(&self, comparisons: &ComparisonResults<'_>) -> Option<String> {
         let trial = comparisons.current_cluster.as_ref().filter(|_| !self.changes.display_lines.is_empty())?;
         let nodes = counted(RunningNodes::of(trial)?.count_before_fault() as usize, "node");
-        Some(format!("Today the cluster has {nodes}, at {} a month", format_usd(monthly_cost(&trial.findings))))
+        Some(format!(
+            "Today the cluster has {nodes}, at {} a month",
+            format_usd(current_cost(self.searcher, comparisons))
+        ))
     }
 
     /// Describes the nodes' utilization, and whether the other zones can absorb a zone failure without new nodes.

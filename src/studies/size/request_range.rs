@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 pub(super) struct SizeRange(pub [Option<ChosenSizeSummary>; 2]);
 
 impl SizeRange {
-    /// Returns a sentence with the range, or `None` if not even the smaller requests have a size.
+    /// Returns a phrase with the range, or `None` if not even the smaller requests have a size.
     pub fn describe(&self) -> Option<String> {
         let describe = |size: &ChosenSizeSummary| format!("{} ({} a month)", size.name, size.cost_text());
         let (mut low, mut high) = (self.0[0].as_ref()?, self.0[1].as_ref());
@@ -24,8 +24,19 @@ impl SizeRange {
             Some(high) => format!("between {low} and {high}"),
             None => format!("{low} or more"),
         };
+        Some(format!("{range}, depending on what those without requests use"))
+    }
+
+    pub fn assumption() -> String {
         let [small, large] = ASSUMED_REQUESTS.map(AssumedRequests::describe);
-        Some(format!("The pods need {range}. That assumes {small} to {large} for each pod without requests"))
+        format!("that assumes {small} to {large} for each pod without requests")
+    }
+
+    /// Returns whether the larger requests need more than `size`.
+    pub fn may_exceed(&self, size: &ChosenSizeSummary) -> bool {
+        self.0[1]
+            .as_ref()
+            .is_none_or(|high| high.cost_in_whole_cents() > size.cost_in_whole_cents().map(|usd| usd + 1.0))
     }
 
     pub fn json(&self) -> Value {

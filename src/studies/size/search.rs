@@ -25,6 +25,7 @@ use super::size_sequence::has_zone_failure;
 use super::{output, run_analysis};
 use crate::stopping_rule::is_expensive_to_simulate;
 use crate::studies::shared::Runner;
+use crate::studies::shared::experience::{self, Experience};
 use crate::studies::shared::limits::exceeded_own_quota;
 use crate::studies::shared::missing_requests::MissingRequests;
 use crate::trial::{MultipleTestCorrection, Task, Trial, is_external_client_metric};
@@ -97,6 +98,8 @@ pub(super) struct SizeSearch {
     /// For the question of capacity, the applications without a volume that can run in only one zone.
     pub confined_workloads: Vec<String>,
     pub question: Question,
+    /// Whether the candidates have more load than the current cluster.
+    pub has_growth: bool,
     /// Whether a size is rejected if replicated services go down more often than at the largest size.
     pub rejects_avoidable_outages: bool,
     pub fargate: Option<FargateOption>,
@@ -126,6 +129,8 @@ pub(super) struct CandidateState<'s> {
     /// The reason why the candidate is rejected, if it is.
     pub rejection_reason: Option<RejectionReason>,
     pub runs: u32,
+    /// What users feel in normal operation and in the incident, once runs have shown it.
+    pub experience: [Option<Experience>; 2],
     /// Whether the candidate is left inconclusive because the next size works.
     is_stepped_past: bool,
     /// The pods that were unschedulable before the fault, in the short run that determined the cost.
@@ -257,8 +262,9 @@ impl SizeSearch {
             missed_error_divisor: 1,
             node_independent_plan_count: families.len() as u32,
         };
-        Task { stopping_rule: runs, correction: multiplicity, ..Task::new(&candidate.model, study) }
-            .with_early_miss_checks()
+        let task = Task::new(&candidate.model, study);
+        let metric_collection = experience::collection_for(&candidate.model, task.metric_collection);
+        Task { stopping_rule: runs, correction: multiplicity, metric_collection, ..task }.with_early_miss_checks()
     }
 
     /// Checks without a simulation whether each candidate's nodes can hold the pods. Returns a rejection reason for
@@ -321,6 +327,7 @@ impl SizeSearch {
                 row,
                 rejection_reason,
                 runs: 0,
+                experience: [None, None],
                 is_stepped_past: false,
                 unschedulable_pods: Vec::new(),
             });
@@ -341,6 +348,7 @@ impl SizeSearch {
                 candidate,
                 monthly_cost_usd,
                 runs: u32::from(row.is_some()),
+                experience: [Some(super::user_charts::in_normal_operation(&trial)), None],
                 is_stepped_past: false,
                 row,
                 rejection_reason,
@@ -572,7 +580,7 @@ impl<'s> SearchState<'s> {
 
     fn record_result(&mut self, at: usize, trial: &Trial, rejection_reason: Option<RejectionReason>) {
         let entry = &mut self.candidate_states[at];
-        entry.monthly_cost_usd = monthly_cost(&trial.findings).or(entry.monthly_cost_usd);
+        entry.experience[1] = Some(Experience::during_incident(&trial.findings));
         entry.runs = trial.findings.replications;
         entry.row = Some(output::candidate_row(self.search, entry.candidate, trial, rejection_reason.as_ref()));
         entry.rejection_reason = rejection_reason;

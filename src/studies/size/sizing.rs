@@ -2,7 +2,7 @@
 
 use super::capacity_check::CapacityCheck;
 use super::config_edits::{ConfigEdits, GroupSize, NodeGroupDefinitions, ResizePlan};
-use super::confirmation::Auditor;
+use super::confirmation::{Auditor, DecidingWeakness};
 use super::groups::{self, EquallySizedGroups, format_instance_types, is_autoscaled};
 use super::ip_addresses::changes_to_lower_pod_limits;
 use super::node_pools::{BUFFER_PERCENTAGES, NodePoolSizer};
@@ -12,7 +12,9 @@ use super::run_analysis::results_by_zone;
 use super::search::{FargateOption, Question, SearchResult, SizeCandidate, SizeSearch};
 use super::size_sequence::{NodeCounts, SizeConstraints, SizeSequence, has_zone_failure};
 use super::{fargate, usage_objectives};
-use crate::studies::shared::growth::{HOW_TO_MEASURE_LOAD, overloaded_services, unmeasured_services};
+use crate::studies::shared::growth::{
+    HOW_TO_MEASURE_LOAD, defects_for_capacity, overloaded_services, unmeasured_services,
+};
 use crate::studies::shared::missing_requests::MissingRequests;
 use crate::studies::shared::missing_requests::{ASSUMED_REQUESTS, AssumedRequests};
 use crate::studies::shared::settings::node_group_setting;
@@ -77,16 +79,13 @@ pub enum SizingError {
 pub struct Sizing<'a> {
     source: Source<'a>,
     scenario: &'a str,
-    /// Whether the workloads are scaled by a growth factor. If so, the sensitivity check is skipped. That check reloads
-    /// the model from `--set` arguments, which cannot express growth, so it would test the wrong workloads.
-    has_growth: bool,
     peak_load: Option<PeakLoad>,
     fit_check: FitCheck,
     search: SizeSearch,
     audit: Option<AuditFn>,
 }
 
-type AuditFn = fn(Source<'_>, &[String], &RunOptions<'_>) -> Result<Vec<(String, String)>, StudyError>;
+type AuditFn = fn(Source<'_>, &[String], &RunOptions<'_>) -> Result<Vec<DecidingWeakness>, StudyError>;
 
 /// Builds the candidate cluster configurations from the user's input and options.
 #[derive(Clone)]
@@ -201,11 +200,10 @@ impl<'a> Sizing<'a> {
             node_group_definitions: Some(group_definitions),
             ..plain_search
         };
-        let (has_growth, peak) = (options.growth != Growth::default(), PeakLoad::of(&grown, &options.growth));
+        let peak = PeakLoad::of(&grown, &options.growth);
         Ok(Sizing {
             source,
             scenario,
-            has_growth,
             peak_load: peak,
             fit_check: FitCheck::new(source, scenario, &base)?,
             search,
@@ -233,7 +231,9 @@ impl StudyDefinition for Sizing<'_> {
     }
 
     fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
-        let audit = self.audit.filter(|_| self.search.question == Question::Capacity);
+        // An audit does not know the cluster or the workloads of a scenario.
+        let is_own = self.source.extras.imported.is_some_and(|files| files.has_cluster() && files.has_workloads());
+        let audit = self.audit.filter(|_| is_own || self.search.question == Question::Capacity);
         let audit =
             audit.map(|audit| move |sets: &[String], options: &RunOptions<'_>| audit(self.source, sets, options));
         let auditor = audit.as_ref().map(|audit| audit as Auditor<'_>);
@@ -241,7 +241,8 @@ impl StudyDefinition for Sizing<'_> {
             self.search.run(options, auditor)?;
         let has_size = passing_trial.is_some();
         self.peak_load.iter().for_each(|peak| peak.add_to(&mut result));
-        if let Some((candidate, trial)) = candidate.zip(passing_trial).filter(|_| !self.has_growth) {
+        // The check reloads the model from `--set` arguments, which lack the growth.
+        if let Some((candidate, trial)) = candidate.zip(passing_trial).filter(|_| !self.search.has_growth) {
             let mut baseline = Baseline::new(&trial.model, &trial.findings, &trial.diagnoses, &trial.records);
             baseline.runs = results_by_zone(&trial).map(|(findings, _)| findings.replications).sum();
             let check = AssumptionCheck::new(self.source, self.scenario, &candidate.changes.sets);
@@ -251,7 +252,10 @@ impl StudyDefinition for Sizing<'_> {
         }
         let mut defects = Vec::new();
         if let Some(model) = &self.search.current_model {
-            defects.clone_from(&model.objects.defects);
+            defects = match self.search.question {
+                Question::Capacity => defects_for_capacity(model),
+                Question::Objectives => model.objects.defects.clone(),
+            };
             if !has_size && is_overloaded {
                 defects.extend(reports::internal::rate_gap(model, &model.objects));
             }
@@ -342,6 +346,7 @@ impl CandidateBuilder<'_> {
             doubts: Vec::new(),
             confined_workloads: Vec::new(),
             question: question_of(self.scenario),
+            has_growth: self.options.growth != Growth::default(),
             rejects_avoidable_outages: self.rejects_service_outages,
             fargate: None,
             missing_requests: None,

@@ -717,7 +717,7 @@ causes! {
     OomKill("oom-kill", Margins, Margin) {
         meaning: "A container was OOM-killed in the 7 days before the snapshot, and its limit has not been raised \
             since.",
-        fix: "Raise the limit. A leak needs a fix in the application. With a fixed heap, leave room beside the heap.",
+        fix: "Raise the limit. A leak needs a fix in the application. With a fixed heap, leave memory beside the heap.",
         remedies: &[WiderMemoryMargin],
         label: "recent OOM kill",
         by_hand: "give {} a memory request and limit above its peak usage, and nodes that are large enough for them",

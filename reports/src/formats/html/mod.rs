@@ -22,6 +22,7 @@ mod variants;
 mod vpc_diagram;
 
 pub use replay::replay_to_store;
+pub use study::USER_CHARTS;
 
 use crate::diagnosis::Report;
 use crate::diagnosis::fit::{Fit, FitTable};

@@ -15,6 +15,7 @@ use sim_study::VerdictStatus;
 
 #[derive(Serialize)]
 struct StudyPage {
+    unfolded_charts: [&'static str; 2],
     /// The title of each chart, and its SVG for wide and for narrow screens.
     charts: Vec<(String, String, String)>,
     tables: Vec<Table>,
@@ -131,12 +132,16 @@ fn render_benchmark(result: &StudyResult) -> (String, String) {
     (opening + &picture::render_figures(result, &figures).unwrap_or_default(), page.render())
 }
 
+/// The titles of the charts of latency and availability, which the pages of `size` and `headroom` show unfolded.
+pub const USER_CHARTS: [&str; 2] = ["Latency p99 of users' requests", "Share of users' requests that are served"];
+
 impl StudyPage {
     fn of(result: &StudyResult) -> StudyPage {
         let charts = result.pictures.iter().filter(|chart| adds_to_picture(result, chart));
         StudyPage {
             charts: charts.map(|chart| (harmless(chart.title()), chart.inline_svg(), chart.narrow_svg())).collect(),
             tables: result.for_display().tables().map(build_table).collect(),
+            unfolded_charts: USER_CHARTS,
             is_report: false,
             causes: Vec::new(),
         }
@@ -150,6 +155,7 @@ impl StudyPage {
 /// Returns whether a stored chart says more than the opening picture. `plots/` has all of them.
 fn adds_to_picture(result: &StudyResult, chart: &Diagram) -> bool {
     match result.study.as_str() {
+        _ if USER_CHARTS.contains(&chart.title()) => true,
         "advise" | "compare" | "size" => false,
         "benchmark" => matches!(chart, Diagram::Scatter(_)),
         // Without a measured client, the charts show an assumed load that the study does not judge.

@@ -22,6 +22,9 @@ use sim_kernel::internal::{SortedMap, SortedSet};
 /// The name of the `known.txt` row that the condition `@sentinel` looks for.
 const SENTINEL: &str = "Redis Sentinel";
 
+/// The usual ends of the flags and variables that turn leader election on.
+const LEADER_ELECTION: [&str; 3] = ["leader_elect", "leader_election", "leader_election_enabled"];
+
 /// The longest failover time that is written, in seconds. It is the maximum that a scenario accepts.
 const FAILOVER_SECONDS_MAX: u64 = 86_400;
 
@@ -143,6 +146,10 @@ impl Candidate<'_> {
             table.set_text("more_replicas_reason", line, reason);
         }
         let Some(row) = self.row else {
+            let settings = self.evidence.settings();
+            if LEADER_ELECTION.iter().any(|key| settings.values(key).iter().any(|value| *value != "false")) {
+                table.set_flag("elects_leader", line, true);
+            }
             if self.evidence.is_stateful_set() && self.replicas > 1 {
                 table.set_text("assumed_replication", line, "unknown software, so any one replica is enough");
             }

@@ -17,7 +17,18 @@ const FIRST_WAVE: f64 = 0.8;
 /// The part of the nearest rate limit at which new pods are expected to start.
 const USED_RATE: f64 = 0.5;
 
+/// The minutes that the Cluster Autoscaler gets for each node of a required zone spread, if a group has one zone, and if
+/// it spans zones. They are allowances for the model, and not measurements.
+const MINUTES_PER_SPREAD_NODE: [f64; 2] = [0.3, 1.0];
+const SPREADING_MINUTES_MAX: f64 = 240.0;
+
 impl GrowingWorkloads {
+    /// Returns whether a workload gets more pods, and must spread them evenly over the zones.
+    pub fn grows_in_every_zone(&self, model: &Model, index: usize) -> bool {
+        matches!(self.kinds[index], WorkloadGrowth::Replicas | WorkloadGrowth::Autoscaled { .. })
+            && has_required_zone_spread(model, index)
+    }
+
     /// Grows the cluster during the warm-up, and extends that by the time which the growth takes. A scenario with faults
     /// or changes keeps its schedule, and starts grown.
     pub fn grow_in_warm_up(&self, model: &mut Model, factor: f64) {
@@ -25,8 +36,11 @@ impl GrowingWorkloads {
             return self.grow(model, factor);
         }
         let replicas = self.replicas(model, factor);
-        let second_wave = START + NODE_LAUNCH + creation_time(model, &replicas);
-        let ready = second_wave + NODE_LAUNCH;
+        let spreading = spreading_minutes(model, &replicas);
+        let [first, second] =
+            [FIRST_WAVE, 1.0 - FIRST_WAVE].map(|part| SimDuration::from_mins((spreading * part) as u64));
+        let second_wave = START + NODE_LAUNCH + creation_time(model, &replicas) + first;
+        let ready = second_wave + NODE_LAUNCH + second;
         let mut steps = Vec::new();
         for (deployment, (planned, &replicas)) in model.deployments.iter().zip(&replicas).enumerate() {
             let first = match self.kinds[deployment] {
@@ -80,6 +94,33 @@ fn creation_time(model: &Model, replicas: &[u32]) -> SimDuration {
         seconds += f64::from(replicas.saturating_sub(planned.replicas)) / (rate * USED_RATE);
     }
     SimDuration::from_mins((seconds / 60.0).min(24.0 * 60.0) as u64)
+}
+
+fn has_required_zone_spread(model: &Model, index: usize) -> bool {
+    let mut spreads = Spec::of(model).workload(index).topology_spread();
+    spreads.any(|it| it.is_required() && it.topology_key() != sim_eks::objects::HOSTNAME_LABEL)
+}
+
+/// Returns the time that the Cluster Autoscaler needs for the new pods with a required zone spread. Its template node has
+/// one zone, so a scan adds about one node. Real growth is slower than that, so the pace must not decide.
+fn spreading_minutes(model: &Model, replicas: &[u32]) -> f64 {
+    let mut longest = 0.0_f64;
+    for group in model.cluster.node_groups.iter().filter(|it| Spec::of(model).is_scaled_by_cluster_autoscaler(it)) {
+        let (node, mut nodes) = (group.preferred(), 0.0);
+        for (index, planned) in model.deployments.iter().enumerate() {
+            let by_cpu = node.allocatable.milli_cpu / planned.requests.milli_cpu.max(1);
+            let by_memory = node.allocatable.memory_mib / planned.requests.memory_mib.max(1);
+            let per_node = by_cpu.min(by_memory).min(node.max_pods.into());
+            if per_node > 0 && has_required_zone_spread(model, index) {
+                nodes += f64::from(replicas[index].saturating_sub(planned.replicas)) / per_node as f64;
+            }
+        }
+        let spans_zones = group.zones.len() > 1;
+        let groups = if spans_zones { 1.0 } else { model.cluster.zones.len() as f64 };
+        let added = nodes.min(f64::from(group.max.saturating_sub(group.min)) * groups);
+        longest = longest.max(added * MINUTES_PER_SPREAD_NODE[usize::from(spans_zones)]);
+    }
+    longest.min(SPREADING_MINUTES_MAX)
 }
 
 /// Raises each constant request rate between two times. Traffic of any other shape is grown from the start.

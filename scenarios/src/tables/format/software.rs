@@ -94,6 +94,7 @@ pub(super) const DEPLOYMENT_KEYS: &[Key] = &[
         Default("false"),
         "Whether the installation works without the workload, such as a cache. It then has no limit, unless it is public or a call needs it.",
     ),
+    key("elects_leader", Flag, Default("false"), "Whether only an elected pod works, so that growth adds no pods."),
     key("ephemeral_data", Flag, Default("false"), "Whether the only copy of the data is deleted with the pod."),
     key(
         "assumed_replication",

@@ -191,6 +191,12 @@ pub(super) static LOAD_BALANCER: TableSchema = TableSchema {
             Default("1"),
             "The number of ports. Each has a target group, which counts against AWS's quotas.",
         ),
+        key(
+            "rules",
+            Count(1, 100_000),
+            Derived("one for each port"),
+            "The listener rules of an ALB that it needs, which count against AWS's quota.",
+        ),
         key("cross_zone", Flag, TYPE_SPECIFIC_DEFAULT, "Whether cross-zone load balancing is enabled."),
         key(
             "zonal_shift",

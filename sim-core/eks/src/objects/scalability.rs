@@ -13,6 +13,9 @@ pub struct Scalability {
     /// The target groups of each load balancer, by its title.
     #[serde(skip_serializing_if = "is_default")]
     pub target_groups: BTreeMap<String, Vec<TargetGroup>>,
+    /// The listener rules of each ALB beyond one for each target group, by its title.
+    #[serde(skip_serializing_if = "is_default")]
+    pub further_rules: BTreeMap<String, u64>,
     /// The number of Services.
     #[serde(skip_serializing_if = "is_default")]
     pub services: u64,

@@ -54,6 +54,9 @@ pub struct Software {
     /// Whether the only copy of the data is on an `emptyDir` or in the container, and so is deleted with the pod.
     #[serde(skip_serializing_if = "is_default")]
     pub has_ephemeral_data: bool,
+    /// Whether the pods elect a leader, for which the others stand by.
+    #[serde(skip_serializing_if = "is_default")]
+    pub elects_leader: bool,
 }
 
 /// How a store divides its data into shards, and how many copies of a shard a write needs.

@@ -222,6 +222,19 @@ impl<'m> WorkloadSpec<'m> {
         }
     }
 
+    /// Returns whether a required anti-affinity allows only one of its pods for each value of a node label.
+    #[doc(hidden)]
+    pub fn has_one_pod_per(&self, topology_key: &str) -> bool {
+        self.pod_affinity_terms().any(|term| {
+            let selects_itself = match term.pod_matcher {
+                PodMatcher::Workload(index) => index == self.index,
+                PodMatcher::Selector { selector, .. } => self.is_selected_by(selector),
+            };
+            let has_key = crate::objects::canonical_label(term.topology_key) == topology_key;
+            term.is_anti && term.weight.is_none() && has_key && selects_itself
+        })
+    }
+
     /// Returns the pod affinity and anti-affinity terms. The terms in the pod template come first. The terms from
     /// shorthand keys such as `pod_anti_affinity` follow.
     pub fn pod_affinity_terms(&self) -> impl Iterator<Item = AffinitySpec<'m>> + use<'m> {

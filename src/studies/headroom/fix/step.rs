@@ -35,7 +35,10 @@ impl Step {
 /// Returns the steps that move `limit` beyond `target`, at which its use is `usage`, or `None` if none are known.
 pub(super) fn for_limit(cluster: &GrowingCluster, limit: &Limit, usage: &Usage, target: f64) -> Option<Vec<Step>> {
     let (model, kind) = (&cluster.model, usage.kind);
-    let by_runs = limit.breaks_at.filter(|_| limit.is_confirmed).map_or(0.0, |growth| usage.capacity * target / growth);
+    let by_runs = limit
+        .breaks_at
+        .filter(|_| limit.is_confirmed || limit.harms_at.is_some())
+        .map_or(0.0, |growth| usage.capacity * target / growth);
     let need = usage.needed.max(by_runs).max(usage.capacity);
     let amount = (need * MARGIN).ceil().max(usage.capacity + 1.0) as u64;
     let (text, set) = match kind {

@@ -98,6 +98,8 @@ pub(crate) struct Limit {
     pub breaks_at: Option<f64>,
     /// Whether a simulation showed the harm at that growth.
     pub is_confirmed: bool,
+    /// The growth at which harm was seen or is expected, if `breaks_at` keeps a margin below it.
+    pub harms_at: Option<f64>,
     /// The cause that was diagnosed in that simulation.
     pub cause: Option<String>,
 }
@@ -207,6 +209,7 @@ impl Limit {
             breaks_at: today.is_exceeded.then_some(1.0),
             today,
             is_confirmed: false,
+            harms_at: None,
             cause: None,
         };
         let mut limits: Vec<Limit> = usage_at(1.0).into_iter().enumerate().map(limit).collect();

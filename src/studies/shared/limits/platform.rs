@@ -45,6 +45,8 @@ pub(super) fn demands(model: &Model, replicas: &[u32], loads: &[GroupLoad], size
             LoadBalancerKind::Alb => {
                 add(PlatformLimit::ALB_TARGETS, total);
                 add(PlatformLimit::ALB_TARGET_GROUPS, groups.len() as f64);
+                let further = model.objects.scalability.further_rules.get(name).copied().unwrap_or(0);
+                add(PlatformLimit::ALB_RULES, groups.len() as f64 + further as f64);
             }
             LoadBalancerKind::Nlb | LoadBalancerKind::NlbInTree => {
                 add(PlatformLimit::NLB_TARGETS, total);

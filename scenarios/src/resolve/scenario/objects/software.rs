@@ -85,6 +85,7 @@ fn read(fields: &Fields) -> Software {
     software.tier = fields.text("tier").cloned();
     software.replication = read_replication(fields);
     software.is_optional = is_set(fields, "optional");
+    software.elects_leader = is_set(fields, "elects_leader");
     software.has_ephemeral_data = is_set(fields, "ephemeral_data");
     software.more_replicas = match text("more_replicas") {
         "safe" => MoreReplicas::Safe,

@@ -88,6 +88,10 @@ fn add_load_balancers(
         let table = tables(file, "load_balancers").iter().find(|table| table.text("name") == Some(&balancer.name));
         let ports = table.and_then(|table| table.count("ports")).map_or(1, |ports| *ports as usize);
         model.objects.scalability.target_groups.entry(balancer.title()).or_default().extend(vec![group; ports]);
+        if let Some(rules) = table.and_then(|table| table.count("rules")) {
+            *model.objects.scalability.further_rules.entry(balancer.title()).or_default() +=
+                rules.saturating_sub(ports as u64);
+        }
     }
     warn_about_instance_targets_on_fargate(file, balancers, directory, model, errors);
 }

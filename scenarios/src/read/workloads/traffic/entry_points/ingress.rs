@@ -43,6 +43,8 @@ pub(super) struct Ingress {
     /// The DNS name of its load balancer, from the status.
     pub hostname: Option<String>,
     pub paths: Vec<IngressPath>,
+    /// The number of HTTP paths, whatever their backends.
+    pub path_count: u64,
     /// The backends that are no Services.
     other_targets: Vec<RouteTarget>,
     /// Whether an ALB action splits requests among several Services.
@@ -203,12 +205,14 @@ impl Ingress {
             finalizers: aws::finalizers(object),
             hostname: aws::load_balancer_hostname(object),
             paths: Vec::new(),
+            path_count: 0,
             other_targets: Vec::new(),
             has_weighted_action: false,
             name,
         };
         for rule in object.items("spec.rules") {
             for path in rule.items("http.paths") {
+                ingress.path_count += 1;
                 ingress.add_backend(rule.text("host"), path.text("path"), path.get("backend"));
             }
         }

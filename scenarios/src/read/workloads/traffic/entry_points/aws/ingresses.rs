@@ -87,10 +87,12 @@ impl Controllers<'_> {
         if ingress.has_weighted_action {
             report_unmodelled_target_group_weights(line, &mut paths.notes);
         }
-        for &service in &services {
-            if !self.cluster.has_workload(service) {
-                continue;
-            }
+        let simulated: Vec<&NamespacedName> =
+            services.iter().copied().filter(|it| self.cluster.has_workload(it)).collect();
+        // Each target group stands for one rule, and the first also for the rest.
+        let further_rules =
+            (ingress.path_count * listeners_with_rules(&annotations)).saturating_sub(simulated.len() as u64);
+        for &service in &simulated {
             let mut settings = annotations.clone();
             settings.extend(self.objects.services.get(service).into_iter().flat_map(|it| it.alb_annotations.clone()));
             settings.extend(overrides.clone().unwrap_or_default());
@@ -102,6 +104,9 @@ impl Controllers<'_> {
             };
             let mut keys = settings_to_scenario_keys("alb", INGRESS_HEALTH_CHECK_ANNOTATIONS, line, &mut reader);
             self.objects.zones.add_keys(ingress.hostname.as_deref(), &mut reader, &mut keys);
+            if further_rules > 0 && service == simulated[0] {
+                keys.set_integer("rules", line, (1 + further_rules).min(100_000));
+            }
             let declared = reader.one_of("target-type", &["ip", "instance"]).map(|(word, _)| word);
             let is_internal = reader.text("scheme") == Some("internal");
             let origin = if is_internal { BalancerOrigin::InternalIngress } else { BalancerOrigin::Ingress };
@@ -141,6 +146,14 @@ impl Controllers<'_> {
         }
         found.cloned()
     }
+}
+
+/// Returns the number of listeners that get a rule for each path. With `ssl-redirect`, those for HTTP get none. Source:
+/// `buildListenerRules` in the controller's pkg/ingress/model_build_listener_rules.go.
+fn listeners_with_rules(annotations: &Settings) -> u64 {
+    let Some((ports, _)) = annotations.get("listen-ports") else { return 1 };
+    let protocol = if annotations.contains_key("ssl-redirect") { "HTTPS" } else { "HTTP" };
+    ports.matches(protocol).count().max(1) as u64
 }
 
 /// Reports an IngressGroup whose members disagree about their load balancer. Source: the controller's guide, "Exclusive".

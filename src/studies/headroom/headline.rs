@@ -1,0 +1,84 @@
+//! The verdict of `headroom`, in one sentence: the growth, its limit, the price of the next step, and the conditions.
+
+use super::Headroom;
+use super::fix::Fix;
+use super::output::{format_days, format_factor, format_reach};
+use crate::studies::shared::limits::control_plane::{ETCD_DAYS_MIN, EtcdOutlook};
+use crate::studies::shared::limits::limit::Limit;
+use reports::Cell;
+use sim_study::VerdictStatus;
+
+/// `condition` is the clause on the first unknown that could change the figure.
+pub(super) fn conclusion(
+    study: &Headroom<'_>,
+    limits: &[Limit],
+    etcd: EtcdOutlook,
+    fix: Option<&Fix>,
+    condition: Option<&str>,
+) -> (VerdictStatus, String) {
+    let required = study.required_growth;
+    let is_missed = study.nearest(limits).is_some_and(|limit| limit.is_known() && limit.breaks_within(required));
+    if let EtcdOutlook::FullInDays(days) = etcd
+        && days < ETCD_DAYS_MIN
+        && !is_missed
+    {
+        let text = format!("etcd is full in {} at its present growth, and all writes then fail", format_days(days));
+        return (VerdictStatus::Missed, text);
+    }
+    if !limits.iter().any(Limit::is_judged) {
+        let text = "No limit could be judged without your cluster and workloads, or the output of ekssim snapshot";
+        return (VerdictStatus::Open, text.to_owned());
+    }
+    let lacks_pods = "but without your cluster and workloads, nodes and pods were not judged";
+    let condition = condition.or((!study.has_own_pods()).then_some(lacks_pods)).filter(|_| !is_missed);
+    let verdict = match () {
+        () if is_missed => VerdictStatus::Missed,
+        () if condition.is_some() || limits.iter().any(|limit| limit.breaks_within(required)) => VerdictStatus::Open,
+        () => VerdictStatus::Met,
+    };
+    (verdict, sentence(study, limits, fix, condition))
+}
+
+fn sentence(study: &Headroom<'_>, limits: &[Limit], mut fix: Option<&Fix>, condition: Option<&str>) -> String {
+    let mut leading = study.nearest(limits);
+    // A cluster that runs is unlikely to be beyond a limit, so an assumed one gives no figure.
+    if leading.is_some_and(|it| !it.is_known() && it.breaks_within(1.0)) && study.has_own_pods() {
+        (leading, fix) = (limits.iter().find(|it| it.is_known() && it.breaks_at.is_some()), None);
+    }
+    let reach = leading.and_then(|limit| limit.breaks_at).unwrap_or(f64::INFINITY);
+    let mut clauses = vec![figure(study, leading, reach)];
+    clauses.extend(fix.filter(|_| reach > 1.0).and_then(next_step));
+    clauses.extend(condition.map(str::to_owned));
+    if let Some((growth, first)) = limits.first().and_then(|it| Some((it.breaks_at.filter(|at| *at < reach)?, it))) {
+        let when = if growth <= 1.0 { "today".to_owned() } else { format!("at {}", format_reach(growth)) };
+        clauses.push(match study.unmeasured_hpa(first) {
+            Some(_) => format!("but an unmeasured HPA may reach its maximum {when}"),
+            None => format!("but an assumed limit may be reached {when} ({})", first.today.name),
+        });
+    }
+    clauses.join(", ")
+}
+
+fn figure(study: &Headroom<'_>, limit: Option<&Limit>, reach: f64) -> String {
+    let (required, horizon) = (study.required_growth, format_factor(study.horizon()));
+    match limit {
+        None if !study.has_own_pods() => format!("The control plane holds until its load has grown {horizon}"),
+        None => format!("No known limit breaks before the cluster has grown {horizon}"),
+        Some(limit) if reach <= 1.0 => {
+            let verb = if limit.is_known() { "is broken" } else { "may be reached" };
+            format!("A limit {verb} today: {} ({})", limit.today.name, limit.today.effect)
+        }
+        Some(limit) => {
+            let assumed = if limit.is_known() { "" } else { " on assumed values" };
+            let short = if reach <= required { format!(", not {required}x") } else { String::new() };
+            format!("The cluster can grow {}{assumed}{short} (limit: {})", format_reach(reach), limit.today.name)
+        }
+    }
+}
+
+fn next_step(fix: &Fix) -> Option<String> {
+    Some(match fix.added_usd_a_month? {
+        ..1.0 => format!("or {}x with a free fix", fix.growth),
+        usd => format!("or {}x with a fix and {} a month more", fix.growth, Cell::usd(usd).text),
+    })
+}
