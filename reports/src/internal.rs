@@ -38,7 +38,7 @@ pub mod causes {
 
 /// The answer that each command builds.
 pub mod answer {
-    pub use crate::answer::scope::DEPENDS_ON_REPLICAS;
+    pub use crate::answer::scope::{DEPENDS_ON_REPLICAS, STATE_REPLICAS};
     pub use crate::answer::study::format_cell;
     pub use crate::answer::{Answer, Entry};
     pub use crate::results::numbers::format_chance;

@@ -155,8 +155,11 @@ fn check_scenario_or_files(
     let scenario_args = ScenarioArgs { scenario: scenario.unwrap_or_default().to_owned(), inputs: inputs.clone() };
     let loader = ModelLoader::with_imported(&scenario_args, imported)?;
     let Source { cluster, extras, sets, still: no_jitter, .. } = loader.source();
-    let (request, imported) =
-        (Request { scenario: &scenario_args.scenario, cluster, sets, still: no_jitter }, extras.imported);
+    let sets = &[&loader.source().settings_behind(&scenario_args.scenario)?, sets].concat()[..];
+    let (request, imported) = (
+        Request { scenario: Source::scenario_behind(&scenario_args.scenario), cluster, sets, still: no_jitter },
+        extras.imported,
+    );
     let load = |request: &Request<'_>| match scenario {
         Some(_) => scenarios::check_scenario(request, extras),
         None => scenarios::check_at_rest(request, extras),

@@ -182,7 +182,8 @@ impl<'a> PatchWriter<'a> {
         Bundle { folder, changes, introduction, notes, remaining }: Bundle<'_>,
         verify: &dyn Fn(&Inputs) -> String,
     ) -> Result<Patch, Failure> {
-        let (source, scenario) = (loader.source(), &self.scenario_args.scenario);
+        let (source, scenario) =
+            (loader.source(), ekssim::studies::Source::scenario_behind(&self.scenario_args.scenario));
         let request = Request { scenario, cluster: source.cluster, sets: &[], still: false };
         let has_copy = folder == self.folder;
         let generate = if has_copy { Patches::new } else { Patches::without_copy };

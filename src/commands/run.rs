@@ -163,7 +163,9 @@ fn default_out_dir(model: &Model, arguments: &Run, has_default_runs: bool) -> Pa
         || inputs.no_jitter;
     let hash =
         if is_customized || !has_default_runs { format!("-{}", &model.hash().to_string()[..6]) } else { String::new() };
-    PathBuf::from("ekssim-out").join(format!("{}-{}{hash}", model.scenario.replace('/', "-"), common.seed))
+    let is_incident = ekssim::studies::Source::scenario_behind(&arguments.scenario) != arguments.scenario;
+    let name = if is_incident { arguments.scenario.replace([':', ' '], "-") } else { model.scenario.clone() };
+    PathBuf::from("ekssim-out").join(format!("{}-{}{hash}", name.replace('/', "-"), common.seed))
 }
 
 /// Returns the command that reproduces `record.json`. It omits options that do not affect the record, such as

@@ -39,6 +39,7 @@ pub(crate) mod impact;
 pub(crate) mod limits;
 pub(crate) mod margins;
 pub(crate) mod missing_requests;
+mod named_incident;
 pub(crate) mod naming;
 pub(crate) mod plan_study;
 pub(crate) mod pod_limit;

@@ -88,7 +88,7 @@ class Chains:
             return None if re.search(r"^ *(Fix|Change) ", screen.text, re.MULTILINE) else "no change is shown"
         if screen.note.startswith("Fix it by hand"):
             return None if re.search(r"^ *(Left|Cause|Fix) ", screen.text, re.MULTILINE) else "no reason is shown"
-        is_done = screen.note.startswith(("Nothing more to run", "No miss is confirmed", "Repeat this with --observed"))
+        is_done = screen.note.startswith(("Nothing more to run", "To get a verdict", "Repeat this with --observed"))
         return None if is_done and not screen.text.startswith("MISSED") else "it ends without a way out"
 
     def follow(self, chain: list[str], steps: int = 0) -> str | None:

@@ -1,7 +1,9 @@
 """Checks that `headroom` and `run` agree on how far a cluster can grow (rule 8), and that each fix keeps its promise.
 
 The runs use another seed. One grows the cluster with `incidents/growth`, and one with plain changes in `steady-state`.
-The second judges only Pending pods, because a drain that takes a service down is no limit of growth.
+The second judges only Pending pods, because a drain that takes a service down is no limit of growth. Nor is
+the pace of its sudden scale-out, so pods that are Pending at its end get more time. Runs leave out the API requests of
+add-ons, which take most of their time and place no pod.
 """
 
 import json
@@ -17,9 +19,9 @@ import cases
 
 KINDS = ["hpa", "zonal groups", "karpenter", "small subnets", "fixed group"]
 ZONES = "abc"
-RUN = "--replications 6 --sensitivity off --seed 77"
+RUN = "--sensitivity off --seed 77 --set add_on_load=false"
 # `headroom` stops where one of 24 runs fails, which fewer runs often do not show.
-THOROUGH_RUN = "--replications 24 --sensitivity off --seed 77"
+THOROUGH_RUN = f"--replications 24 {RUN}"
 # For each kind of limit, the causes that a run may give for the harm beyond it.
 CAUSES = {
     "hpa": ["hpa-maximum"],
@@ -35,6 +37,8 @@ class Cluster:
     def __init__(self, seed: int) -> None:
         self.draw = draw = random.Random(seed)
         self.kind = KINDS[seed % len(KINDS)]
+        # Runs with requests are slow, and their limit does not depend on the placement.
+        self.run = f"--replications {2 if self.kind == 'hpa' else 6} {RUN}"
         self.plain = {f"app-{it}": draw.randint(2, 12) for it in range(draw.randint(2, 6))}
         self.requests = {name: draw.choice([100, 250, 500, 900, 1500]) for name in self.plain}
         self.instance_type, self.vcpus = draw.choice([("m5.xlarge", 4), ("m6i.2xlarge", 8), ("c6i.4xlarge", 16)])
@@ -101,12 +105,15 @@ def check_growth(program: Path, directory: Path, cluster: Cluster, growth: float
     scaled = (f"name={name},replicas={math.floor(pods * growth + 0.5)},at=5m" for name, pods in cluster.plain.items())
     changes = " ".join(f"--change deployment.scale,{it}" for it in scaled)
     changes += ' --set objectives={"pods.pending.end"="<=0"}'
-    commands = [f"run incidents/growth --set growth={growth}", f"run steady-state --set duration=25m {changes}"]
-    return [
-        f"MISSED: {command} {sets}"
-        for command in commands
-        if call(program, directory, f"{command} {RUN} {sets}")["verdict"] == "missed"
-    ]
+
+    def misses(command: str) -> bool:
+        return bool(call(program, directory, f"{command} {cluster.run} {sets}")["verdict"] == "missed")
+
+    gradual, sudden = f"run incidents/growth --set growth={growth}", f"run steady-state {changes}"
+    problems = [f"MISSED: {gradual} {sets}"] if misses(gradual) else []
+    if misses(f"{sudden} --set duration=25m") and misses(f"{sudden} --set duration=2h"):
+        problems.append(f"MISSED: {sudden} --set duration=2h {sets}")
+    return problems
 
 
 def check(program: Path, seed: int) -> list[str]:
@@ -123,8 +130,8 @@ def check(program: Path, seed: int) -> list[str]:
         if cluster.kind == "hpa" and first["kind"] != "hpa":
             problems.append(f"the HPA is not the first limit: {first}")
         if first["breaks_at"]:
-            command = f"run incidents/growth --set growth={first['breaks_at'] * 1.25}"
-            beyond = call(program, directory, f"{command} {RUN}")
+            command = f"run incidents/growth --set growth={(first.get('harms_at') or first['breaks_at']) * 1.25}"
+            beyond = call(program, directory, f"{command} {cluster.run}")
             if beyond["verdict"] == "met":
                 beyond = call(program, directory, f"{command} {THOROUGH_RUN}")
             causes = causes_in(beyond.get("diagnosis"))

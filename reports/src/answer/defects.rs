@@ -42,7 +42,7 @@ pub(super) fn entries(defects: &[Defect], screen: &ShortAnswer) -> Vec<Entry> {
     };
     let mut entries: Vec<Entry> = left.iter().take(STATED_DEFECTS_MAX).enumerate().filter_map(entry).collect();
     if left.len() > LEADING_DEFECTS {
-        entries.push(Label::Caveat.entry("ekssim check lists all defects with their reasons"));
+        entries.push(Label::Caveat.entry("ekssim check lists all problems with their reasons"));
     }
     entries
 }

@@ -94,8 +94,7 @@ impl Report {
     #[doc(hidden)]
     pub fn add_as_baseline(&self, answer: &mut Answer, repeated: &[RunWarning]) {
         let (today, first) = (self.short_answer(), self.headline().swap_remove(0));
-        let verdict = self.outcome().map_or_else(String::new, |it| format!(" {}", it.word().to_uppercase()));
-        let brief = format!("Today{verdict}: {}", today.conclusion.first().map_or("", String::as_str));
+        let brief = format!("Without changes: {}", today.conclusion.first().map_or("", String::as_str));
         let state = Entry::conclusion(Some(Label::CurrentState), brief).in_full(first.text).stating(first.outcome);
         answer.add(
             if crate::diagnosis::verdict::verdict(self).outcome() == Some(VerdictStatus::Met)

@@ -20,6 +20,9 @@ const APART_FROM_THAT: &str = "Apart from that: ";
 /// The conclusion if only assumed replica counts miss a limit.
 pub const DEPENDS_ON_REPLICAS: &str = "The verdict depends on replica counts that are not in the input";
 
+/// The step that decides a verdict which rests on such counts.
+pub const STATE_REPLICAS: &str = "state the replicas with --set deployments.NAME.replicas=N";
+
 /// Returns the entry that says which part of a directory a plan was read from.
 pub(super) fn input_entry(plan: &Plan) -> Option<Entry> {
     let note = plan.notes.iter().find(|note| NoteTopic::of(note) == NoteTopic::ChosenInput)?;
@@ -38,6 +41,9 @@ impl Scope {
             (_, Some(VerdictStatus::Missed)) => (Some(DEPENDS_ON_REPLICAS.to_owned()), "With one replica: "),
             _ => (self.describe_first_gap().or(self.defect(Severity::Open).map(defects::statement)), APART_FROM_THAT),
         };
+        if let Some(step) = self.deciding_step().filter(|_| verdict == Some(VerdictStatus::Open)) {
+            answer.decide_by(step);
+        }
         let Some(reason) = reason.filter(|_| verdict != answer.verdict) else { return false };
         answer.verdict = verdict;
         answer.conclusion.iter_mut().take(1).for_each(|first| first.insert_str(0, rest));
@@ -47,6 +53,26 @@ impl Scope {
             answer.next_steps.retain(|step| *step != NextStep::AcceptWeaknesses);
         }
         true
+    }
+
+    /// Returns what would close the first gap.
+    fn deciding_step(&self) -> Option<&'static str> {
+        let has = |kind| self.defects.iter().any(|it| it.is(Severity::Open) && it.is_of(kind));
+        Some(match self.missing.first() {
+            _ if has(DiagnosticKind::UnknownSetting) || has(DiagnosticKind::UnreadCluster) => {
+                "give Terraform's variables with --var-file, or add the output of terraform show -json"
+            }
+            _ if self.assumes_replicas => STATE_REPLICAS,
+            Some(Gap::NoWorkloads) => "add your application's manifests, or use ekssim snapshot",
+            Some(Gap::NoCluster) => "add the cluster's eksctl file or Terraform files, or use ekssim snapshot",
+            Some(Gap::Unrendered { .. }) => "add the rendered manifests of each release, or use ekssim snapshot",
+            Some(Gap::FaultWithoutEffect { .. }) => "aim the fault at something that the cluster has at that time",
+            Some(Gap::UndeliveredLoad { .. }) => "raise the client's own limits, or lower its rate",
+            None if self.doubt().is_some() => "state the missing value that is named above",
+            None => self
+                .defect(Severity::Open)
+                .and(Some("settle the doubt above in your files. ekssim check lists all of them"))?,
+        })
     }
 
     fn describe_first_gap(&self) -> Option<String> {
@@ -64,11 +90,11 @@ impl Scope {
         Some(match self.missing.first()? {
             Gap::FaultWithoutEffect { text } | Gap::UndeliveredLoad { text } => capitalized(text),
             Gap::NoWorkloads => {
-                "Your files have no application, so none was judged. Add its manifests, or use ekssim snapshot".to_owned()
+                "Your files have no application, so none was judged: add its manifests, or use ekssim snapshot"
+                    .to_owned()
             }
             Gap::NoCluster => {
-                "Your files have no cluster, so only the workloads were judged. Add its eksctl file or Terraform files, or \
-                 use ekssim snapshot"
+                "Your files have no cluster, so only the workloads were judged: add its eksctl file or Terraform files"
                     .to_owned()
             }
             Gap::Unrendered { .. } => {
@@ -107,7 +133,8 @@ impl StudyResult {
                 let word = screen.verdict.map_or("", VerdictStatus::word).to_uppercase();
                 *first = Sentence::answer(screen.verdict, format!("{word}: {}", screen.conclusion.join(". ")));
             }
-            screen.next_steps.retain(|step| !(scope.uses_examples && *step == NextStep::Audit));
+            let is_undecided = screen.verdict == Some(VerdictStatus::Open) && screen.deciding_step.is_some();
+            screen.next_steps.retain(|step| !((scope.uses_examples || is_undecided) && *step == NextStep::Audit));
         });
         self.verdict = scope.limit(self.verdict);
         scope.store_in(self);

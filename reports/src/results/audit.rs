@@ -225,6 +225,11 @@ impl AuditData {
     /// The key in `result.json`, and the value of [`StudyResult::study`].
     pub const KEY: &str = "audit";
 
+    /// Returns whether an outage passes although it is longer than its service's limit.
+    pub fn is_excused(&self, outage: &OutageWithinLimit) -> bool {
+        self.services.iter().any(|it| it.name == outage.service && outage.downtime_s > it.limit_s)
+    }
+
     /// Returns the audit data in `result`, or `None` if `result` does not come from an audit.
     pub fn of(result: &StudyResult) -> Option<AuditData> {
         AuditData::deserialize(result.named.get(Self::KEY)?).ok()

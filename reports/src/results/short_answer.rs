@@ -13,6 +13,8 @@ use sim_kernel::internal::CompactSort;
 /// A list of names is given in full up to this many names, and up to this many characters.
 const LISTED_NAMES_MAX: usize = 8;
 const NAME_LIST_LENGTH_MAX: usize = 220;
+/// What decides a verdict that only the runs have left open.
+const MORE_RUNS: &str = "To get a verdict, raise --replications or, if a run ends too soon, add --set duration=2h.";
 
 /// The key results of a run or a study, as the short summary and the top of the HTML report show them.
 ///
@@ -50,6 +52,9 @@ pub struct ShortAnswer {
     /// The sentences that introduce `next_command`, or that say what to do instead.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_note: Option<String>,
+    /// The sentence that says what would decide an OPEN verdict.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub deciding_step: Option<String>,
     /// The user's input files.
     pub input_files: String,
     /// The hash of what was simulated.
@@ -271,6 +276,11 @@ impl ShortAnswer {
         ShortAnswer { verdict, conclusion: conclusion.into_iter().collect(), ..ShortAnswer::default() }
     }
 
+    /// Says what would decide an OPEN verdict. `step` is an imperative in lower case.
+    pub fn decide_by(&mut self, step: &str) {
+        self.deciding_step = Some(format!("To get a verdict, {step}."));
+    }
+
     /// Adds a remark.
     pub(crate) fn add(&mut self, topic: Topic, weight: Weight, text: impl Into<String>) {
         self.remarks.push(Remark { topic, text: text.into(), weight, problem: None });
@@ -306,7 +316,7 @@ impl ShortAnswer {
     pub(crate) fn next_text(&self) -> Option<&str> {
         let ending = match self.verdict {
             Some(VerdictStatus::Missed) => "Fix it by hand, or accept it (see `ekssim explain accept`).",
-            Some(VerdictStatus::Open) => "No miss is confirmed. To get a verdict, see `ekssim explain OPEN`.",
+            Some(VerdictStatus::Open) => self.deciding_step.as_deref().unwrap_or(MORE_RUNS),
             _ => "Nothing more to run.",
         };
         self.next_note.as_deref().or(self.next_command.is_none().then_some(ending))

@@ -139,7 +139,7 @@ fn conclusion(advice: &Advice) -> String {
             format!("the objectives are not met with {changes}, and the runs cannot tell the benefit from chance")
         }
         (Some(VerdictStatus::Met), false) => {
-            format!("the objectives are met, but services go down. Fewer do with {changes}")
+            format!("the objectives are met, and fewer services go down with {changes}")
         }
         (Some(VerdictStatus::Met), true) => format!("the objectives can be met with {changes}"),
         (Some(VerdictStatus::Missed), false) => {
@@ -151,7 +151,7 @@ fn conclusion(advice: &Advice) -> String {
         (_, false) if advice.before.verdict == Some(VerdictStatus::Missed) => {
             format!("an objective is missed today, and the verdict is inconclusive with {changes}")
         }
-        (_, false) => format!("no objective is missed, but services go down. Fewer do with {changes}"),
+        (_, false) => format!("no objective is missed, and fewer services go down with {changes}"),
         (_, true) => format!("the verdict is inconclusive, but the results improve with {changes}"),
     }
 }

@@ -270,7 +270,6 @@ fn describe_result(weaknesses: &[Weakness], fixes: &Fixes) -> Option<String> {
 
 fn describe_left(Confirmation { survey, remaining, .. }: &Confirmation) -> String {
     let (down, public) = services_down(remaining, survey);
-    let public = if public == 0 { "none".to_owned() } else { public.to_string() };
     match (down.len(), remaining.iter().filter(|it| it.decides).count()) {
         (_, 0) if survey.findings.iter().any(|it| it.counts) => "only rare harm is left".to_owned(),
         (_, 0) => "a retest finds no miss".to_owned(),
@@ -302,13 +301,15 @@ fn figures(weaknesses: &[Weakness], survey: &Survey, fixes: &Fixes) -> Vec<(Stri
 /// Returns the conclusion: what the deciding weaknesses do, or what was not found.
 pub(super) fn conclusion(
     verdict: VerdictStatus,
-    rests_on_replicas: bool,
+    has_excused_outage: bool,
     weaknesses: &[Weakness],
     survey: &Survey,
 ) -> Vec<String> {
-    let services = counted(survey.cluster.judged_services().filter(|(_, it)| it.limit.is_some()).count(), "service");
+    let service_count = survey.cluster.judged_services().filter(|(_, it)| it.limit.is_some()).count();
+    let services = counted(service_count, "service");
     let exceptions = [
         (survey.findings.iter().any(|it| it.accepted.is_some()), "what you accept"),
+        (has_excused_outage, "a database's failover"),
         (
             weaknesses.iter().any(|it| it.main().is_background && it.accepted.is_none()),
             "background work in a subnet cut",
@@ -319,8 +320,11 @@ pub(super) fn conclusion(
         if exceptions.is_empty() { String::new() } else { format!(", apart from {}", exceptions.join(" and ")) };
     match verdict {
         VerdictStatus::Missed => describe_misses(&services, weaknesses, survey),
+        VerdictStatus::Met if service_count == 1 => {
+            vec![format!("No single incident takes the one service over its limit{apart}")]
+        }
         VerdictStatus::Met => vec![format!("No single incident takes any of {services} over its limit{apart}")],
-        _ if rests_on_replicas => vec![DEPENDS_ON_REPLICAS.to_owned()],
+        _ if survey.assumed_findings().next().is_some() => vec![DEPENDS_ON_REPLICAS.to_owned()],
         _ => vec![format!("No weakness is likely among {services}, but some are not ruled out")],
     }
 }
@@ -332,13 +336,18 @@ fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> 
         (it.id.kind.is(Role::Defect) || it.main().impact.harm == Harm::Defect) && it.main().run.case == 0
     };
     let defects = deciding().filter(is_defect).count();
-    let broken = (defects > 0).then(|| format!("The cluster has {} before any incident", counted(defects, "defect")));
+    let broken = (defects > 0).then(|| format!("The cluster has {} before any incident", counted(defects, "problem")));
     if deciding().all(|it| is_defect(&it)) {
         return Vec::from_iter(broken);
     }
     let (down, public) = services_down(weaknesses, survey);
     let public = if public == 0 { "none".to_owned() } else { public.to_string() };
-    let outages = format!("{} of {services} ({public} public) can be down for too long", down.len());
+    let is_guessed =
+        |it: &Finding| it.impact.cause.id.kind == reports::diagnosis::Cause::GuessedCall && it.accepted.is_none();
+    let callers =
+        if public == 0 && survey.dropped.iter().any(is_guessed) { ", but a caller probably fails too" } else { "" };
+    let public = if public == 0 { "none".to_owned() } else { public.to_string() };
+    let outages = format!("{} of {services} ({public} public{callers}) can be down for too long", down.len());
     let mut sentences = Vec::from_iter(broken.into_iter().chain((!down.is_empty()).then_some(outages)));
     let others = [
         (Harm::BlockedOperation, "block a routine operation"),
@@ -357,6 +366,7 @@ fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> 
         let harms: Vec<&str> = others.iter().map(|(_, text)| *text).collect();
         sentences.push(format!("{} can {}", wording::count_weaknesses(count), harms.join(", and ")));
     }
+    let mut sentences = vec![sentences.join(", and ")];
     let harmed: SortedSet<&String> = findings().map(|finding| &finding.impact.service).collect();
     let all = survey.findings.iter().filter(|finding| harmed.contains(&&finding.impact.service));
     let cases: SortedSet<usize> = all.map(|finding| finding.run.case).collect();

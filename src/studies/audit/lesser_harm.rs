@@ -125,6 +125,7 @@ pub(super) fn entries(survey: &Survey, weaknesses: &[Weakness], weight: Weight) 
         let more = if objects.len() > 1 { format!(" ({} such cases)", objects.len()) } else { String::new() };
         let text = format!("{}{more}. {}", first.impact.explanation, first.usual_fix.as_deref().unwrap_or_default());
         match first.impact.cause.id.kind {
+            Cause::GuessedCall => Label::Caveat.entry(text).weighing(Weight::Essential),
             Cause::NoReadinessProbe => Entry::also(text).weighing(Weight::Useful),
             _ => Label::Caveat.entry(text).weighing(if position < LEADING_CAUSES { weight } else { Weight::Useful }),
         }

@@ -63,7 +63,8 @@ pub(super) fn build(
     };
     data.weaknesses.iter_mut().zip(replays).for_each(|(described, replay)| described.replay = replay);
     let verdict = verdict(survey, weaknesses);
-    let conclusion = answer::conclusion(verdict, survey.assumed_findings().next().is_some(), weaknesses, survey);
+    let has_excused = data.within_limit.iter().any(|outage| data.is_excused(outage));
+    let conclusion = answer::conclusion(verdict, has_excused, weaknesses, survey);
     let [deciding, others] = [true, false].map(|decides| {
         table::entries(weaknesses.iter().zip(&data.weaknesses).filter(|(it, _)| it.decides == decides), fixes)
     });
@@ -87,6 +88,12 @@ pub(super) fn build(
     let mut answer = Answer::naming_verdict(Some(verdict), conclusion, "");
     answer::add_causes_and_fixes(&mut answer, (weaknesses, &data.weaknesses), survey, fixes);
     add_remarks(&mut answer, weaknesses, survey, fixes);
+    answer.extend(excused_outage(&data, verdict));
+    if survey.assumed_findings().next().is_some() {
+        answer.screen.decide_by(reports::internal::answer::STATE_REPLICAS);
+    } else if !survey.impossible.is_empty() {
+        answer.screen.decide_by("correct what keeps an incident from being simulated");
+    }
     answer.screen.next_steps = next_steps(weaknesses, fixes, &patches);
     result.notes.push(format!("Not covered: {}.", data.not_covered.join("; ")));
     let pairs = survey.cluster.cases.iter().filter(|case| case.second.is_some()).count();
@@ -188,6 +195,19 @@ fn add_remarks(answer: &mut Answer, weaknesses: &[Weakness], survey: &Survey, fi
     answer.extend(caveats(survey, weaknesses).into_iter().map(|entry| entry.weighing(urgent)));
     answer.extend(not_judged(model, margins).map(|text| Label::InputToVerify.entry(text).only_in_account()));
     answer.extend(thinnest_passing(model, margins).map(|text| Label::InputToVerify.entry(text).weighing(other)));
+}
+
+/// Names the longest outage that is over its service's limit, and passes only because a default limit excuses it.
+fn excused_outage(data: &AuditData, verdict: VerdictStatus) -> Option<Entry> {
+    let excused = data.within_limit.iter().filter(|outage| data.is_excused(outage));
+    let outage = excused.max_by(|a, b| a.downtime_s.total_cmp(&b.downtime_s))?;
+    let time = reports::show_value(sim_study::Unit::Seconds, outage.downtime_s.round());
+    let text = format!(
+        "{} is down for up to {time} in {}. A default limit excuses a managed database's failover, and a stated one does not",
+        outage.service, outage.incident
+    );
+    let weight = if verdict == VerdictStatus::Missed { Weight::Useful } else { Weight::Essential };
+    Some(Entry::also(text).under(Topic::Down).weighing(weight))
 }
 
 /// Describes the harm that does not decide the verdict.

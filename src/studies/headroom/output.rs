@@ -9,7 +9,7 @@ use crate::studies::shared::limits::limit::{JUST_ABOVE, Kind, Limit};
 use crate::studies::shared::limits::tiers::TierReach;
 use crate::studies::shared::margins::{Margin, unjudged_resources};
 use crate::studies::shared::remedies::remedy_for_margin;
-use reports::internal::answer::{Answer, Entry, Label, NextStep, Topic, Weight};
+use reports::internal::answer::{Answer, Entry, Label, NextStep, STATE_REPLICAS, Topic, Weight};
 use reports::internal::assumed_replicas_warning;
 use reports::{Cell, Column, Row, StudyResult, set_flags, significant};
 use scenarios::internal::{PlatformLimit, WorkloadGrowth};
@@ -72,6 +72,19 @@ pub(super) fn build_result(
     let cheapest = api::cheapest_tier(study, tiers).filter(|_| is_load_known);
 
     let mut answer = Answer::naming_verdict(Some(verdict), vec![headline], "");
+    if verdict == VerdictStatus::Open {
+        answer.screen.decide_by(match unknowns.open.first() {
+            Some(unknown) => unknown.step,
+            None if !doubtful.is_empty() => STATE_REPLICAS,
+            None if !study.has_own_pods() => "add your cluster and its workloads, or use ekssim snapshot",
+            None if fix.is_some()
+                && nearest.is_some_and(|it| it.harms_at.is_some() && it.today.kind.holds_back_pods()) =>
+            {
+                "make the fix above, which leaves a margin"
+            }
+            None => "replace the assumed value as Check says, or use ekssim snapshot",
+        });
+    }
     answer.extend((!doubtful.is_empty()).then(|| Label::Caveat.entry(assumed_replicas_warning(&doubtful).text)));
     let caveats =
         [api::latency_caveat(&streams, today), api::margin_caveat(study, limits), fixed_size_caveat(study, limits)];

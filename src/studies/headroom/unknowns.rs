@@ -6,8 +6,9 @@ use super::{Headroom, confirmation};
 use crate::studies::shared::growth::{HOW_TO_MEASURE_LOAD, names_of_unmeasured_services, unmeasured_services};
 use crate::studies::shared::limits::limit::{Kind, Limit};
 use crate::studies::shared::margins::main_container;
-use crate::studies::shared::missing_requests::{ASSUMED_REQUESTS, MissingRequests};
+use crate::studies::shared::missing_requests::{ASSUMED_REQUESTS, MissingRequests, SET_REQUESTS};
 use crate::studies::shared::remedies::format_names;
+use reports::internal::answer::STATE_REPLICAS;
 use scenarios::internal::{PlatformLimit, WorkloadGrowth, quota_command};
 use sim_eks::Model;
 use sim_eks::spec::Spec;
@@ -20,6 +21,8 @@ pub(super) struct Unknown {
     /// The clause that follows the figure in the headline.
     pub condition: String,
     pub statement: String,
+    /// What would settle it, as an imperative in lower case.
+    pub step: &'static str,
 }
 
 #[derive(Default)]
@@ -41,12 +44,11 @@ impl Unknowns {
                     [name] => format!("if {name} bears the load without more replicas"),
                     names => format!("if {} unmeasured services bear the load without more replicas", names.len()),
                 };
-                unknowns.add_open(condition, services);
+                unknowns.add_open(condition, services, "measure that load with ekssim snapshot");
                 unknowns.checks.extend(unknowns.checks.is_empty().then(|| HOW_TO_MEASURE_LOAD.to_owned()));
             }
             if let Some(statement) = assumed_replicas(cluster) {
-                unknowns.add_open("if each workload without a replica count has one pod", statement);
-                unknowns.checks.push("State the replicas with --set deployments.NAME.replicas=N".to_owned());
+                unknowns.add_open("if each workload without a replica count has one pod", statement, STATE_REPLICAS);
             }
             unknowns.add_account_quotas(model, limits, nearest.is_some());
             unknowns.caveats.extend([capped_by_hpas(study), too_large(cluster, growth)].into_iter().flatten());
@@ -69,8 +71,8 @@ impl Unknowns {
         unknowns
     }
 
-    fn add_open(&mut self, condition: impl Into<String>, statement: impl Into<String>) {
-        self.open.push(Unknown { condition: condition.into(), statement: statement.into() });
+    fn add_open(&mut self, condition: impl Into<String>, statement: impl Into<String>, step: &'static str) {
+        self.open.push(Unknown { condition: condition.into(), statement: statement.into(), step });
     }
 
     /// Says so if usual requests for the pods that have none would fill the nodes before `reach`.
@@ -93,7 +95,7 @@ impl Unknowns {
             lacking += model.deployments[index].replicas * u32::from(lacks_requests(index));
         }
         if pods == 0 {
-            self.add_open("but only because nothing grows", "No application has a pod");
+            self.add_open("but only because nothing grows", "No application has a pod", STATE_REPLICAS);
         }
         if lacking == 0 {
             return;
@@ -105,6 +107,7 @@ impl Unknowns {
                     sim_eks::quantity::counted(lacking as usize, "pod")
                 ),
                 format!("What {lacking} of {pods} application pods need is unknown, because they lack requests"),
+                SET_REQUESTS,
             );
             self.checks
                 .push("Set their requests, or measure their peak with ekssim snapshot --prometheus URL".to_owned());
@@ -144,6 +147,7 @@ impl Unknowns {
             self.add_open(
                 "if the account's quotas allow it",
                 "Only the account's quotas bound the nodes of this cluster, and they are not in the input",
+                "add those quotas to the input",
             );
             self.checks.push(format!("Add the output of {} with -f", quota_command(service, model)));
         }

@@ -8,6 +8,9 @@ use sim_eks::objects::MeasuredLoad;
 use sim_eks::plan::PlannedWorkload;
 use sim_kernel::internal::CompactSort;
 
+/// The step that decides a verdict which rests on pods without requests.
+pub(crate) const SET_REQUESTS: &str = "give those pods requests, or measure them with ekssim snapshot";
+
 /// If at least this fraction of the pods lacks resource requests, the requests do not show how much capacity the
 /// cluster needs. The value is an assumption.
 const UNRELIABLE_SIZING_FRACTION: f64 = 0.25;

@@ -1,9 +1,10 @@
 //! The input of a study. The user's files are read once, and can then be combined with any scenario and any additional
 //! settings.
 
+use super::{cluster_incidents, named_incident};
 use scenarios::assumptions::{self, AppliedAssumption};
 use scenarios::price_file::CustomPrices;
-use scenarios::{Extras, InputErrors, Request, SourceValue, size_of_group};
+use scenarios::{Extras, InputError, InputErrors, Request, SourceValue, size_of_group};
 use sim_eks::internal::NoteTopic;
 use sim_eks::plan::PlannedWorkload;
 use sim_eks::{Model, Plan};
@@ -68,6 +69,32 @@ impl Source<'_> {
         }
     }
 
+    /// Returns the scenario that has the file or the built-in text for `name`, which may be that of an incident. Not part
+    /// of the API.
+    #[doc(hidden)]
+    pub fn scenario_behind(name: &str) -> &str {
+        let is_incident =
+            named_incident::is_incident(name) && scenarios::find_built_in(name).is_none() && !Path::new(name).is_file();
+        if is_incident { cluster_incidents::SCENARIO } else { name }
+    }
+
+    /// Returns the settings that turn [`Source::scenario_behind`] into `name`. Not part of the API.
+    ///
+    /// # Errors
+    /// If the input is invalid, or the cluster does not have the incident.
+    #[doc(hidden)]
+    pub fn settings_behind(&self, name: &str) -> Result<Vec<String>, InputErrors> {
+        let scenario = Source::scenario_behind(name);
+        if scenario == name {
+            return Ok(Vec::new());
+        }
+        // The user's settings may refer to the incident's faults, which do not exist yet.
+        let without_sets = || Source { sets: &[], ..*self }.load_as_written(scenario, &[]);
+        let at_rest = self.load_as_written(scenario, &[]).or_else(|errors| without_sets().map_err(|_| errors))?;
+        Ok(named_incident::settings(name, &at_rest)
+            .map_err(|problem| InputError::new(Path::new(name), 0, "", problem))?)
+    }
+
     /// Returns whether the user gave files, and none of them describes a cluster.
     pub(crate) fn lacks_cluster(&self) -> bool {
         self.cluster.is_none() && self.extras.imported.is_some_and(|files| !files.has_cluster())
@@ -80,6 +107,7 @@ impl Source<'_> {
 
     /// Returns the values in the user's files that set a node group's size and instance type, each with its location.
     pub fn size_of_group(&self, scenario: &str, group: &str) -> Vec<SourceValue> {
+        let scenario = Source::scenario_behind(scenario);
         size_of_group(&Request { scenario, cluster: self.cluster, sets: &[], still: false }, self.extras, group)
     }
 
@@ -104,7 +132,8 @@ impl Source<'_> {
         sets: &[String],
         model: &Model,
     ) -> Result<Vec<AppliedAssumption>, InputErrors> {
-        let sets = [self.sets, sets].concat();
+        let sets = [&self.settings_behind(scenario)?, self.sets, sets].concat();
+        let scenario = Source::scenario_behind(scenario);
         let request = Request { scenario, cluster: self.cluster, sets: &sets, still: self.still };
         assumptions::of_model(model, &request, self.extras)
     }
@@ -112,7 +141,10 @@ impl Source<'_> {
     /// Loads a scenario exactly as written. [`Source::model`] also adapts a benchmark scenario to the user's cluster;
     /// this function does not.
     pub(crate) fn load_as_written(&self, scenario: &str, sets: &[String]) -> Result<Model, InputErrors> {
-        let sets = [self.prices.map_or(&[][..], |prices| &prices.sets), self.sets, sets].concat();
+        let sets =
+            [self.prices.map_or(&[][..], |prices| &prices.sets), &self.settings_behind(scenario)?, self.sets, sets]
+                .concat();
+        let scenario = Source::scenario_behind(scenario);
         let request = Request { scenario, cluster: self.cluster, sets: &sets, still: self.still };
         let mut model = scenarios::load_model(&request, self.extras)?;
         self.prices.into_iter().for_each(|prices| prices.clone().credit(&mut model));

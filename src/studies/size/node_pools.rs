@@ -38,7 +38,8 @@ impl<'p> NodePoolSizer<'p> {
     pub fn changes_to_raise_limits(&self, source: &Source<'_>, scenario: &str) -> ConfigEdits {
         let (model, capacity) = (self.capacity_check.model, &self.capacity_check.capacity);
         let (replicas, mut changes) = (peak_replicas(self.capacity_check), ConfigEdits::default());
-        let request = Request { scenario, cluster: source.cluster, sets: &[], still: false };
+        let request =
+            Request { scenario: Source::scenario_behind(scenario), cluster: source.cluster, sets: &[], still: false };
         for &pool in &self.pools {
             let name = &model.cluster.node_groups[pool].name;
             let requested = |resource: Resource| {

@@ -14,10 +14,10 @@ use super::search::Question;
 use super::search::{CandidateState, ComparisonResults, FargateOption, SearchState, SizeCandidate, SizeSearch};
 use super::size_sequence::has_zone_failure;
 use crate::studies::shared::limits::exceeded_quotas_after_change;
-use crate::studies::shared::missing_requests::MissingRequests;
+use crate::studies::shared::missing_requests::{MissingRequests, SET_REQUESTS};
 use crate::studies::shared::pod_limit::lacks_addresses;
 use crate::trial::{Trial, replications_that_miss};
-use reports::internal::answer::{Answer, Entry, Label, NextStep, Weight};
+use reports::internal::answer::{Answer, Entry, Label, NextStep, STATE_REPLICAS, Weight};
 use reports::{Cell, Column, Detail, Row, RunWarning, StudyResult};
 use serde_json::{Value, json};
 use sim_eks::internal::{ListStyle, short_list};
@@ -96,6 +96,14 @@ pub(super) fn build_result(
         verdict => verdict,
     };
     let (mut answer, is_met) = (Answer::new(verdict, conclusion), searcher.are_objectives_met());
+    let steps = [
+        (!search.assumed_replicas.is_empty(), STATE_REPLICAS),
+        (may_need_more, SET_REQUESTS),
+        (!doubts.is_empty(), "settle the doubt under But"),
+    ];
+    if let Some((_, step)) = steps.iter().find(|(applies, _)| *applies && verdict == Some(VerdictStatus::Open)) {
+        answer.screen.decide_by(step);
+    }
     answer.extend(doubts.into_iter().map(|text| Label::Caveat.entry(text).weighing(Weight::Essential)));
     // Fargate has its row, and needs an explanation only if it is the best choice.
     answer.extend(best_fargate.iter().map(|fargate| fargate.entry().weighing(Weight::Essential)));

@@ -127,11 +127,26 @@ fn failed_requests_by_cause(model: &Model, record: &DetailedRecord, clients: Cli
     parts
 }
 
+/// The time within which a client's requests fail once etcd has lost its quorum: twice the API server's timeout.
+const QUORUM_LOSS_NOTICED: sim_kernel::SimDuration = sim_kernel::SimDuration::from_mins(2);
+
 /// Returns the cause of a group of similar failed requests. The `Part` has amount 1, and the caller scales it.
 fn failed_request_cause(model: &Model, record: &DetailedRecord, failures: &ApiFailures) -> Part {
     let event = event_by_id(record, failures.event);
     let is_rejected = failures.outcome == Outcome::TooManyRequests && metric_value(record, "api.rejected") > Some(0.0);
-    let cause_from_event = || event.and_then(|event| control_plane_cause(model, record, event));
+    // The loss of a member starts the chain of events, also when that member was needed for the quorum.
+    let no_quorum = |it: &&TimelineEvent| {
+        it.is(EventKind::EtcdNoQuorum) && it.first <= failures.last && failures.first < it.last + QUORUM_LOSS_NOTICED
+    };
+    let cause_from_event = || match control_plane_cause(model, record, event?)? {
+        part if part.cause == Cause::ControlPlaneFailover => record
+            .timeline
+            .iter()
+            .find(no_quorum)
+            .and_then(|lost| control_plane_cause(model, record, lost))
+            .or(Some(part)),
+        part => Some(part),
+    };
     let any_fault =
         || faults::active_faults_cause(model, record, (failures.first, failures.last), Stage::Serving, |_| true);
     let part =

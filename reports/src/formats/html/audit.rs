@@ -77,7 +77,7 @@ pub(super) fn render_audit(audit: &AuditData, verdict: Option<VerdictStatus>) ->
         "style": include_str!("../../../templates/audit/style.css"),
         "overview": overview::build_overview(&matrix),
         "verdict": verdict,
-        "has_excused_outage": has_excused_outage(audit),
+        "has_excused_outage": audit.within_limit.iter().any(|outage| audit.is_excused(outage)),
         "cause": causes.iter().find(|weaknesses| weaknesses[0].decides),
     });
     let picture = render_template("overview.html", include_str!("../../../templates/audit/overview.html"), &picture);
@@ -128,13 +128,4 @@ fn finding_entry(index: usize, finding: &AuditFinding, titles: &BTreeMap<&str, &
         explanation: harmless(&finding.explanation),
         command: harmless(&finding.command),
     }
-}
-
-/// Returns whether an outage passes although it is longer than its service's limit.
-fn has_excused_outage(audit: &AuditData) -> bool {
-    let limits: BTreeMap<&String, f64> = audit.services.iter().map(|it| (&it.name, it.limit_s)).collect();
-    audit
-        .within_limit
-        .iter()
-        .any(|outage| limits.get(&outage.service).is_some_and(|limit_s| outage.downtime_s > *limit_s))
 }

@@ -193,6 +193,16 @@ fn no_fitting_node_group_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>, failu
     part_blaming_workload(run, span, Cause::NoSpareCapacity, text)
 }
 
+fn waits_for_its_zone(run: &IndexedRun<'_>, span: &PhaseSpan<'_>) -> bool {
+    let spec = sim_eks::spec::Spec::of(run.model);
+    !spec.steps().any(|step| step.is_fault())
+        && !has_reached_cluster_wide_limit(run)
+        && spec
+            .workload(span.workload())
+            .topology_spread()
+            .any(|it| it.is_required() && it.topology_key() != sim_eks::objects::HOSTNAME_LABEL)
+}
+
 /// Explains why no node was added even though no component failed: a node group's size limit, a taint, or the lack of
 /// an autoscaler.
 fn no_scale_up_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>, failure: &SchedulingFailure, is_brief: bool) -> Part {
@@ -214,6 +224,12 @@ fn no_scale_up_cause(run: &IndexedRun<'_>, span: &PhaseSpan<'_>, failure: &Sched
                 let text =
                     format!("the EBS volume of {name} ties it to {}, where no node is added", run.zone_name(zone));
                 part_blaming_workload(run, span, Cause::ZonalVolume, text).with_events([event.id])
+            }
+            // With nothing broken, some group could take the pod but for its spread.
+            (Some(event), None) if event.is(EventKind::AutoscalerCannot) && waits_for_its_zone(run, span) => {
+                let text =
+                    format!("the topology spread of {name} needs a zone in which the Cluster Autoscaler adds no node");
+                part_blaming_workload(run, span, Cause::TopologySpread, text).with_events([event.id])
             }
             (Some(event), None) => {
                 let is_limited = event.is(EventKind::AutoscalerCannot) && has_reached_cluster_wide_limit(run);
