@@ -1,4 +1,8 @@
 //! Merges the cluster that a file states with the one that a dump shows, field by field, and names the differences.
+//!
+//! Nodes decide which groups run, and their sizes, labels, taints and allocatable resources. `describe-nodegroup` also
+//! decides the minimum, maximum, instance types, AMI family and update settings. `describe-cluster`, subnets and routes
+//! decide the version, zonal shift, endpoint access, zones and VPC.
 
 use super::tree::{Item, Line, Node};
 use sim_kernel::internal::SortedSet;

@@ -9,6 +9,9 @@
 //!
 //! Queries use a step of at most five minutes. Each series is downsampled to keep the saved file small. Its peak is
 //! recorded before that, so a short peak is kept even in a window of a whole week.
+//!
+//! A warning from the server, as for a partial response, is saved and shown by later runs. HTTP 401, 403 or 404, a
+//! redirect, an HTML page or no data at all gives exit code 1, and leaves the directory unchanged.
 
 mod client;
 mod collect;

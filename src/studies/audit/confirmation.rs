@@ -12,8 +12,6 @@
 //! - If it is otherwise within the edits' reach, as in `diff`: 2 if it disrupts pods, and else 1.
 //! - If it shows harm that the edits may have changed: up to 6. Harm that is seen twice counts, without a statistical
 //!   test.
-//!
-//! A finding that no edit addresses is taken to remain.
 
 use super::findings::Finding;
 use super::harm::Outcome;

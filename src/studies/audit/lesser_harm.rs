@@ -3,6 +3,9 @@
 //!
 //! This file reads the runs. `configured` adds what follows from the configuration, and `guessed_calls` the public services
 //! that probably fail too.
+//!
+//! Only `lost-egress`, `lost-spread` and zone rebalancing get a patch. Missing replicas, restarts and saturated CPU
+//! count if they occur in over 1 in 10 placements.
 
 mod configured;
 mod guessed_calls;

@@ -1,4 +1,6 @@
 //! Finds the services that a change renames, so that a new name cannot hide a regression.
+//!
+//! The outages of a renamed service are compared, except in a rollout or a targeted node failure.
 
 use scenarios::internal::image_repository;
 use sim_eks::Model;

@@ -3,6 +3,9 @@
 //! Losses and gains are measured in seconds of downtime. Failed requests count as the time for which all requests would
 //! have to fail. A loss is a trade-off if no service newly exceeds its limit, and if the responsible changes, applied
 //! alone, gain over ten times as much in one incident as they lose in all incidents together.
+//!
+//! The incident with the loss must have service limits. If the user names scenarios that show only such a loss, the
+//! gain is sought in the audit's incidents.
 
 use super::Diff;
 use super::classification::MetricFinding;

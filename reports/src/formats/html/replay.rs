@@ -3,6 +3,10 @@
 //!
 //! The player is plain JavaScript, and the data is escaped JSON. The player and the page's charts exchange the DOM
 //! events `ekssim:time` and `ekssim:seek`. The page of an audit chooses the run with `ekssim:choose`.
+//!
+//! The tile of serving replicas counts the pods of Deployments and StatefulSets that are endpoints and respond. That of
+//! Ready nodes includes launching nodes in its total. Without traffic, the running etcd members replace the success
+//! rate of requests.
 
 use crate::answer::leading_outage::leading_outage;
 use crate::diagnosis::blast_radius::format_outage_duration;

@@ -1,4 +1,7 @@
 //! Recognizes the network plugin and the DNS cache of a cluster from its DaemonSets, their pods and its add-ons.
+//!
+//! A CNI plugin counts as an overlay only without a sign of the VPC CNI: `aws-node`, the `vpc-cni` add-on, an ENI or
+//! chaining setting, or a pod address in its node's /16.
 
 use super::Object;
 use crate::known::known_software::strip_image_tag;

@@ -1,4 +1,6 @@
 //! Reads a CSV file with the time and status of each request that a probe sent during a drill.
+//!
+//! An empty status is a failure.
 
 use super::Observations;
 use crate::text::problem::InputError;

@@ -1,4 +1,6 @@
 //! Finds the time of each action, from the record of an experiment or else from `startAfter` and the durations.
+//!
+//! In the output of `get-experiment`, a failed action counts until it failed, with a warning.
 
 use super::document::{Action, Experiment, value_of};
 use super::findings::Findings;

@@ -2,6 +2,10 @@
 //!
 //! A target that the files cannot resolve never silently selects all resources or none. An unknown ID or name is an
 //! error. An unknown tag or a placeholder is assumed to match, with a warning.
+//!
+//! Instances and their groups are found by the tags of EKS, eksctl and Karpenter, by ARN or instance ID, and by filters
+//! on zone, subnet and state. Pods are found by their namespace, with a label selector or the name of a Deployment or
+//! pod. Databases and caches are found by the identifier in the ARN, and by the zone of the primary.
 
 mod nodes;
 mod services;

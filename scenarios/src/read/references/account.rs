@@ -1,5 +1,9 @@
 //! Gives each target of a public route its fate. A target is simulated only if the model has its pods. Every other one is
 //! harmless for a known reason, or a defect.
+//!
+//! A redirect, a fixed response and a route to a workload with 0 replicas are harmless. Routes with one name, no
+//! namespace and different hosts are unresolved, because they belong to several environments. A Gateway or proxy
+//! without routes is only named if others have some.
 
 use super::contradictions::{self, Client};
 use super::declarations::ObjectName;

@@ -6,6 +6,8 @@
 //!
 //! The IDs in the resulting state are made up. Sensitive strings are replaced when their variable is read, instead of
 //! being tracked.
+//!
+//! If the source gives no valid cluster, the workloads are judged without it.
 
 mod attributes;
 pub(super) mod comparison;

@@ -7,9 +7,8 @@
 //! as `topology_spread`. If a workload uses both, both apply. `--set deployments.web.topology_spread.0.min_domains=2`
 //! changes the first constraint.
 //!
-//! A `nodeName` becomes a node affinity and a toleration of every `NoSchedule` taint. `matchLabelKeys` and
-//! `mismatchLabelKeys` are merged into the selector. A `namespaceSelector` is resolved with the labels of the Namespace
-//! objects, with a warning if one is missing.
+//! `matchLabelKeys` and `mismatchLabelKeys` are merged into the selector. A `namespaceSelector` is resolved with the
+//! labels of the Namespace objects, with a warning if one is missing.
 
 mod scenario_tables;
 

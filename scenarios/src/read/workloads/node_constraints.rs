@@ -1,4 +1,6 @@
 //! Node scheduling constraints: node selector, node affinity, `nodeName` and tolerations.
+//!
+//! A `nodeName` becomes a node affinity and a toleration of every `NoSchedule` taint.
 
 use super::field_cursor::FieldCursor;
 use super::lifecycle::format_seconds;

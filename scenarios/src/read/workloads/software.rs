@@ -1,5 +1,8 @@
 //! Recognizes well-known software, and writes to each workload's table how the software stays available and whether it
 //! can run more replicas. `known_software/known.txt` lists the software.
+//!
+//! The signs that a pod keeps state are a data mount, a shared volume, a store's port, a development mode, an embedded
+//! database, an identity key, and files that its containers share.
 
 mod matching;
 mod settings;

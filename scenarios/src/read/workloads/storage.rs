@@ -1,5 +1,9 @@
 //! Imports the volumes of pods. A zonal volume, such as an EBS volume, restricts its pod to one zone.
 //!
+//! Volume names decide whether a pod has an identity key or shared files. Any Secret volume may be a key, unless it is
+//! named for certificates, settings or credentials. A volume that is named only for logs, sockets, caches or temporary
+//! files does not count as shared.
+//!
 //! # The zone of a volume
 //!
 //! - Is the volume zonal? In order of precedence: the PersistentVolume's driver and node affinity; the StorageClass's

@@ -3,6 +3,9 @@
 //! All workloads peak at the same time, which is the worst case. A value that is already above the measured peak is
 //! kept. The pods' resource requests are not changed, so the scheduler and the autoscalers see the same requests as in
 //! the real cluster.
+//!
+//! Each traffic source is scaled until the first measured workload on its path gets its peak rate. Memory usage becomes
+//! `memory_used`, up to the limit.
 
 use super::measured_workloads;
 use super::rates::RequestFlows;

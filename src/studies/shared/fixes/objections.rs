@@ -1,4 +1,6 @@
 //! Decides whether runs with some fixes speak against one of them. Such a fix becomes a question, and the others stay.
+//!
+//! New harm is attributed to the edits of its service, or else to those that take capacity or change the cluster.
 
 use super::derivation::DerivedFix;
 use crate::studies::shared::impact::Impact;

@@ -1,4 +1,7 @@
 //! Remedies for pod disruptions: tolerations, PodDisruptionBudgets, consolidation and rollouts.
+//!
+//! A shorter toleration of an unreachable node is a question for a worker, which may be in the middle of a job. An
+//! application's Deployment counts as a worker if it receives no requests while others do.
 
 use super::scenario_queries::has_rollout_of;
 use super::target::Workload;

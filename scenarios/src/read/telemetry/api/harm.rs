@@ -1,6 +1,9 @@
 //! The harm that measurements of the API show: rejected, failed and slow requests.
 //!
 //! Harm is judged in the window in which it is worst, so that a longer or a quieter measurement cannot dilute it.
+//!
+//! A scrape names the priority level and the flow schema. A log names the client, whose level follows from the default
+//! flow schemas.
 
 use super::{MeasuredRequests, RequestKind, Scope, Verb};
 use crate::resolve::scenario::defects::HARMED_REQUESTS_MIN;

@@ -1,4 +1,9 @@
 //! Matches the names in telemetry with workloads, Services and dependencies.
+//!
+//! The first rule that finds one workload applies: the exact name, a similar name, and then a name with a prefix. A
+//! prefix, or a name that matches several workloads, gives a warning. A database also matches a dependency whose name
+//! begins its hostname. Without manifests, every measured workload is assumed, with its measured pods and with requests
+//! equal to its usage.
 
 use super::Findings;
 use super::inventory::{DEFAULT_NAMESPACE, DEPLOYMENTS, Inventory, Target, WorkloadId};

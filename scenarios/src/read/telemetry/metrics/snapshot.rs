@@ -1,5 +1,5 @@
-//! Parses `prometheus.json`, which `ekssim snapshot --prometheus` writes. `docs/guides/measured-load.md#prometheus` describes its
-//! fields.
+//! Parses `prometheus.json`, which `ekssim snapshot --prometheus` writes. `docs/guides/measured-load.md` describes
+//! its fields.
 //!
 //! A validation error is recorded on the YAML node of the invalid value. The import later reports the error with its
 //! line and field path.

@@ -2,7 +2,7 @@
 //!
 //! # Budgets by operator
 //!
-//! A custom resource brings its operator's PodDisruptionBudget, unless the input already have it. The key `operator`
+//! A custom resource brings its operator's PodDisruptionBudget, unless the input already has it. The key `operator`
 //! marks such a budget.
 //!
 //! - CloudNativePG, Zalando: one instance at a time, and none if there is only one. The primary stays until its node is

@@ -6,7 +6,7 @@
 //! # Which load balancer an object gets
 //!
 //! - LoadBalancer Service, with the AWS Load Balancer Controller in the input: an NLB if the controller's Service
-//!   webhook matches. If the input lack its webhooks, an NLB from version 2.5. Default target type:
+//!   webhook matches. If the input lacks its webhooks, an NLB from version 2.5. Default target type:
 //!   `--default-target-type`, or instance.
 //! - LoadBalancer Service on EKS Auto Mode: an NLB. Default target type: IP.
 //! - LoadBalancer Service with neither: a Classic Load Balancer, or an in-tree NLB with `aws-load-balancer-type: nlb`.
