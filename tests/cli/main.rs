@@ -36,6 +36,7 @@ mod manual;
 mod margins;
 mod measurement_fit;
 mod metric_collection;
+mod named_incidents;
 mod network_paths;
 mod network_scenarios;
 mod node_exhaustion;

@@ -130,10 +130,14 @@ def check(program: Path, seed: int) -> list[str]:
         if cluster.kind == "hpa" and first["kind"] != "hpa":
             problems.append(f"the HPA is not the first limit: {first}")
         if first["breaks_at"]:
-            command = f"run incidents/growth --set growth={(first.get('harms_at') or first['breaks_at']) * 1.25}"
+            harmful = first.get("harms_at") or first["breaks_at"]
+            command = f"run incidents/growth --set growth={harmful * 1.25}"
             beyond = call(program, directory, f"{command} {cluster.run}")
             if beyond["verdict"] == "met":
                 beyond = call(program, directory, f"{command} {THOROUGH_RUN}")
+            # More nodes that start at once can share a subnet's last addresses better than fewer.
+            if beyond["verdict"] == "met":
+                beyond = call(program, directory, f"run incidents/growth --set growth={harmful} {THOROUGH_RUN}")
             causes = causes_in(beyond.get("diagnosis"))
             is_named = not causes.isdisjoint(CAUSES.get(first["kind"], []))
             if beyond["verdict"] == "met" or not is_named:

@@ -270,6 +270,7 @@ fn describe_result(weaknesses: &[Weakness], fixes: &Fixes) -> Option<String> {
 
 fn describe_left(Confirmation { survey, remaining, .. }: &Confirmation) -> String {
     let (down, public) = services_down(remaining, survey);
+    let public = if public == 0 { "none".to_owned() } else { public.to_string() };
     match (down.len(), remaining.iter().filter(|it| it.decides).count()) {
         (_, 0) if survey.findings.iter().any(|it| it.counts) => "only rare harm is left".to_owned(),
         (_, 0) => "a retest finds no miss".to_owned(),
@@ -341,7 +342,6 @@ fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> 
         return Vec::from_iter(broken);
     }
     let (down, public) = services_down(weaknesses, survey);
-    let public = if public == 0 { "none".to_owned() } else { public.to_string() };
     let is_guessed =
         |it: &Finding| it.impact.cause.id.kind == reports::diagnosis::Cause::GuessedCall && it.accepted.is_none();
     let callers =

@@ -7,7 +7,7 @@ use super::cluster::GrowingCluster;
 use super::harm::{self, Harm};
 use crate::RunOptions;
 use crate::studies::shared::Runner;
-use crate::studies::shared::experience::{self, Experience};
+use crate::studies::shared::experience::Experience;
 use crate::studies::shared::limits::limit::{Basis, JUST_ABOVE, Kind, Limit, Usage};
 use crate::trial::Task;
 use scenarios::internal::WorkloadGrowth;
@@ -53,10 +53,9 @@ pub(super) fn task(cluster: &GrowingCluster, growth: f64, options: &RunOptions<'
     let (measure, text) = (MONTHLY_COST.to_owned(), ">= 0".to_owned());
     let cost = Objective { measure, bound: Bound::AtLeast, threshold: 0.0, text, share_of_runs: None, variant: None };
     model.plan.objectives.push(cost);
-    let metric_collection = experience::collection_for(&model, Collection::MetricsWithoutApiLatency);
     let runs = cluster.stated_runs.unwrap_or(default_runs(cluster, pods));
     let task = Task::new(&Arc::new(model), options).with_exact_runs(runs);
-    Some(Task { metric_collection, ..task })
+    Some(Task { metric_collection: Collection::MetricsWithoutApiLatency, ..task })
 }
 
 pub(super) fn leave_out_other_limits(model: &mut Model) {

@@ -35,13 +35,13 @@ pub(super) fn charts(
             study.cluster.growing.grow(&mut model, growth);
             start_with_needed_nodes(study, &mut model, growth);
             confirmation::leave_out_other_limits(&mut model);
-            tasks.push(Task::new(&Arc::new(model), runner.options).with_exact_runs(1).with_all_metrics());
+            tasks.push(Task::new(&Arc::new(model), runner.options).with_exact_runs(1));
         }
     }
     let lost = runner.run_tasks(&tasks, |_, trial| Experience::during_incident(&trial.findings))?;
     let curves = [
         (NORMAL_OPERATION.to_owned(), samples.iter().map(|it| (it.growth, it.experience.clone())).collect()),
-        ("first 3m without the first zone".to_owned(), growths.into_iter().zip(lost).collect()),
+        ("first 3m of a zone outage, in one run".to_owned(), growths.into_iter().zip(lost).collect()),
     ];
     Ok(experience::charts(&Axis::new("growth, as a multiple of today's load", Unit::Count), &curves))
 }

@@ -2,27 +2,28 @@
 
 use reports::Cell;
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
-use sim_eks::{Collection, Model};
+use sim_eks::Model;
 use sim_kernel::internal::CompactSort;
 use sim_study::{Findings, Unit};
 
 pub(crate) const NORMAL_OPERATION: &str = "normal operation";
 
-/// The p99 latency and the availability of the applications' requests in one part of some runs.
+/// The p99 latency of the served requests, and the availability, in one part of some runs. The pooled p99 would say
+/// nothing here: over 1 % of the requests fail in nearly every zone outage, at any size.
 #[derive(Clone)]
 pub(crate) struct Experience([Cell; 2]);
 
 impl Experience {
     pub fn of_whole_run(findings: &Findings) -> Experience {
-        Experience::of(findings, ["traffic.latency.p99.pooled", "traffic.availability"])
+        Experience::of(findings, ["traffic.latency.p99", "traffic.availability"])
     }
 
     pub fn before_incident(findings: &Findings) -> Experience {
-        Experience::of(findings, ["traffic.latency.p99.pooled_before", "traffic.availability.before"])
+        Experience::of(findings, ["traffic.latency.p99.before", "traffic.availability.before"])
     }
 
     pub fn during_incident(findings: &Findings) -> Experience {
-        Experience::of(findings, ["traffic.latency.p99.pooled_during", "traffic.served_during"])
+        Experience::of(findings, ["traffic.latency.p99.during", "traffic.availability.during"])
     }
 
     fn of(findings: &Findings, metrics: [&str; 2]) -> Experience {
@@ -35,11 +36,6 @@ pub(crate) fn has_known_traffic(model: &Model) -> bool {
     model.has_traffic() && !model.objects.has_assumed_rate
 }
 
-/// Returns what runs of `model` must collect for the charts, and otherwise `least`.
-pub(crate) fn collection_for(model: &Model, least: Collection) -> Collection {
-    if has_known_traffic(model) { Collection::Metrics } else { least }
-}
-
 /// Returns the charts of latency and availability. Each of `curves` has a label, and its points by their place on `x`.
 pub(crate) fn charts(x: &Axis, curves: &[(String, Vec<(f64, Experience)>)]) -> Vec<Diagram> {
     let mut charts = Vec::new();
@@ -50,7 +46,7 @@ pub(crate) fn charts(x: &Axis, curves: &[(String, Vec<(f64, Experience)>)]) -> V
             let mut dots: Vec<Dot> = points.iter().filter_map(|(x, it)| Dot::of(*x, &it.0[at])).collect();
             dots.compact_sort_by(|a, b| a.x.total_cmp(&b.x));
             if !dots.is_empty() {
-                lines.push(Curve::line(label.clone(), dots));
+                lines.push(Curve { label: label.clone(), is_joined: dots.len() > 1, dots });
             }
         }
         if !lines.is_empty() {

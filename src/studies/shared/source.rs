@@ -73,8 +73,9 @@ impl Source<'_> {
     /// of the API.
     #[doc(hidden)]
     pub fn scenario_behind(name: &str) -> &str {
-        let is_incident =
-            named_incident::is_incident(name) && scenarios::find_built_in(name).is_none() && !Path::new(name).is_file();
+        let is_incident = named_incident::is_incident(name)
+            && scenarios::internal::find_built_in(name).is_none()
+            && !Path::new(name).is_file();
         if is_incident { cluster_incidents::SCENARIO } else { name }
     }
 

@@ -4,7 +4,6 @@
 use super::run_analysis;
 use crate::studies::is_burstable;
 use crate::studies::shared::Runner;
-use crate::studies::shared::experience::collection_for;
 use crate::trial::{Task, Trial};
 use sim_eks::Model;
 use sim_eks::record::UnschedulablePods;
@@ -36,8 +35,7 @@ pub(super) fn run_until_first_fault_or_change(
 }
 
 pub(super) fn run_in_one_zone(model: Model, runs: u32, runner: &Runner<'_>) -> Result<Trial, StudyError> {
-    let task = Task::new(&Arc::new(model.in_this_zone()), runner.options).with_exact_runs(runs);
-    runner.run_task(&Task { metric_collection: collection_for(&task.plan, task.metric_collection), ..task })
+    runner.run_task(&Task::new(&Arc::new(model.in_this_zone()), runner.options).with_exact_runs(runs))
 }
 
 /// Returns the monthly cost in US dollars, including the charge for the surplus CPU credits of burstable instances.

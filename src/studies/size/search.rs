@@ -25,7 +25,7 @@ use super::size_sequence::has_zone_failure;
 use super::{output, run_analysis};
 use crate::stopping_rule::is_expensive_to_simulate;
 use crate::studies::shared::Runner;
-use crate::studies::shared::experience::{self, Experience};
+use crate::studies::shared::experience::Experience;
 use crate::studies::shared::limits::exceeded_own_quota;
 use crate::studies::shared::missing_requests::MissingRequests;
 use crate::trial::{MultipleTestCorrection, Task, Trial, is_external_client_metric};
@@ -262,9 +262,8 @@ impl SizeSearch {
             missed_error_divisor: 1,
             node_independent_plan_count: families.len() as u32,
         };
-        let task = Task::new(&candidate.model, study);
-        let metric_collection = experience::collection_for(&candidate.model, task.metric_collection);
-        Task { stopping_rule: runs, correction: multiplicity, metric_collection, ..task }.with_early_miss_checks()
+        Task { stopping_rule: runs, correction: multiplicity, ..Task::new(&candidate.model, study) }
+            .with_early_miss_checks()
     }
 
     /// Checks without a simulation whether each candidate's nodes can hold the pods. Returns a rejection reason for

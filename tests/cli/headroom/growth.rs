@@ -172,14 +172,89 @@ fn an_unmeasured_hpa_does_not_hide_the_known_limit() {
     let worker = "'256Mi' }, { name = 'worker', replicas = 2, cpu = '10m', memory = '64Mi', load = '16m', hpa_min = 2, hpa_max = 2 }";
     let result = headroom(&edited(cluster_dir(9, ""), "'256Mi' }", worker), "");
     let headline = result["answer"][0]["text"].to_string();
-    assert!(headline.contains("can grow 3") && headline.contains("run out: node group general"), "{headline}");
-    assert!(headline.contains("may break sooner, at 1x: HPA of default/worker"), "{headline}");
+    assert!(headline.contains("can grow 3") && headline.contains("limit: node group general"), "{headline}");
+    assert!(headline.contains("unmeasured HPA may reach its maximum at 1x"), "{headline}");
 }
 
 #[test]
 fn an_absent_replica_count_is_open_after_the_figure() {
     let dir = edited(cluster_dir(3, ""), "replicas = 20", "replicas = 1, replicas_assumed = true");
     let headline = headroom(&dir, "")["answer"][0]["text"].to_string();
-    assert!(headline.starts_with("\"OPEN: No known limit") && headline.contains("spec.replicas"), "{headline}");
+    assert!(headline.starts_with("\"OPEN: No known limit") && headline.contains("replica count"), "{headline}");
     assert_eq!(study(&dir, "size -f cluster.toml --replications 2").1["verdict"], "open");
+}
+
+#[test]
+fn the_headline_is_one_sentence_with_the_price_of_the_next_step() {
+    let result = headroom(&cluster_dir(9, ""), "--traffic-grows 7x");
+    // 140 pods need 20 nodes, which are 17 more, at about 290 USD each.
+    let usd = number(&result["headroom"]["fix"]["added_usd_a_month"]);
+    assert!((4_700.0..5_800.0).contains(&usd), "{usd}");
+    let headline = result["answer"][0]["text"].to_string();
+    assert!(headline.contains("USD a month more") && !headline.contains(". "), "{headline}");
+}
+
+#[test]
+fn only_workloads_that_serve_load_get_more_pods() {
+    let apart = |key: &str| {
+        format!(
+            "affinity: {{podAntiAffinity: {{requiredDuringSchedulingIgnoredDuringExecution: [{{topologyKey: {key}, labelSelector: {{matchLabels: {{app: x}}}}}}]}}}}"
+        )
+    };
+    let cases = [
+        (apart("kubernetes.io/hostname"), "", 1),
+        (apart("topology.kubernetes.io/zone"), "", 1),
+        (String::new(), "--leader-elect", 1),
+        (String::new(), "--leader-elect=false", 2),
+    ];
+    for (affinity, flag, growing) in cases {
+        let dir = cluster_dir(3, "");
+        let pod = format!(
+            "{{metadata: {{labels: {{app: x}}}}, spec: {{containers: [{{name: x, image: x, args: ['{flag}']}}], {affinity}}}}}"
+        );
+        dir.write("x.yaml", &format!("apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: x}}\nspec: {{replicas: 2, selector: {{matchLabels: {{app: x}}}}, template: {pod}}}"));
+        let notes = headroom(&dir, "-f x.yaml")["notes"].to_string();
+        assert!(notes.contains(&format!("the replicas of {growing} workload")), "{affinity}{flag}: {notes}");
+    }
+}
+
+#[test]
+fn a_slow_scale_out_under_a_required_spread_is_no_limit() {
+    let dir = edited(with_web(90, "spread_zones = true"), "replicas = 20, cpu = '1'", "replicas = 6, cpu = '3'");
+    let line = "run incidents/growth -f cluster.toml --set growth=20 --set add_on_load=false --replications 2 --sensitivity off";
+    assert_eq!(study(&dir, line).1["verdict"], "met");
+}
+
+#[test]
+fn a_growth_at_which_one_zone_may_fill_first_is_not_met() {
+    let group =
+        |zone| format!("{{ name = '{zone}', zones = ['{zone}'], instance_type = 'm5.2xlarge', desired = 1, max = 5 }}");
+    let verdicts = ["true", "false"].map(|spread| {
+        let dir = edited(
+            cluster_dir(9, ""),
+            "{ name = 'general', instance_type = 'm5.2xlarge', desired = 3, max = 9 }",
+            &["a", "b", "c"].map(group).join(", "),
+        );
+        let other = format!(
+            "{WEB_END}, {{ name = 'edge', replicas = 3, cpu = '50m', memory = '64Mi', spread_zones = {spread} }}"
+        );
+        headroom(&edited(dir, WEB_END, &other), "--traffic-grows 4x")["verdict"].clone()
+    });
+    assert_eq!(verdicts, ["open", "met"]);
+}
+
+#[test]
+fn stated_traffic_is_charted_with_and_without_a_zone_and_today_has_one_price() {
+    let dir = edited(cluster_dir(3, ""), "replicas = 20", "replicas = 12");
+    for command in ["headroom", "size --nodes 3..4 --replications 2"] {
+        let result = study(&dir, &format!("{command} -f cluster.toml --traffic web=5/s")).1;
+        let page = dir.read("out/report.html");
+        assert_eq!(page.matches("<section id=\"users-").count(), 2, "{command}");
+        assert!(page.contains("of a zone outage, in one run") || page.contains("the worst zone is lost"), "{command}");
+        if let Some(today) = result["current_usd_a_month"].as_f64() {
+            let mut cells = result["rows"][0]["cells"].as_array().into_iter().flatten();
+            let price = number(&cells.find(|it| it["unit"] == "usd").expect("a price")["value"]);
+            assert!((price - today).abs() < 0.006, "{price} and {today}");
+        }
+    }
 }

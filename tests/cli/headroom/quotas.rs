@@ -91,3 +91,33 @@ fn an_alb_takes_100_target_groups_and_no_quota_raises_that() {
     assert_eq!(limit(&over, "alb-target-groups")["breaks_at"], 1.0);
     assert!(over["headroom"]["fix"].is_null());
 }
+
+#[test]
+fn a_change_that_adds_routes_beyond_an_albs_limits_is_not_met() {
+    let dir = TestDir::new();
+    let manifests = |ingresses: usize, paths: usize| {
+        let mut text = "{apiVersion: apps/v1, kind: Deployment, metadata: {name: x}, spec: {replicas: 2, selector: {matchLabels: {app: x}}, \
+            template: {metadata: {labels: {app: x}}, spec: {containers: [{name: x, image: x}]}}}}\n---\n\
+            {apiVersion: v1, kind: Service, metadata: {name: x}, spec: {selector: {app: x}, ports: [{port: 80}]}}".to_owned();
+        let path =
+            |it| format!("{{path: /{it}, pathType: Prefix, backend: {{service: {{name: x, port: {{number: 80}}}}}}}}");
+        let paths = Vec::from_iter((0..paths).map(path)).join(", ");
+        for it in 0..ingresses {
+            text += &format!(
+                "\n---\n{{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {{name: i{it}, annotations: \
+                {{alb.ingress.kubernetes.io/group.name: all, alb.ingress.kubernetes.io/target-type: ip}}}}, \
+                spec: {{ingressClassName: alb, rules: [{{host: h{it}.example.com, http: {{paths: [{paths}]}}}}]}}}}"
+            );
+        }
+        format!("---\n{text}")
+    };
+    // AWS raises the quota of rules, but not that of target groups.
+    for (before, after, verdict) in
+        [((99, 1), (101, 1), "missed"), ((2, 49), (2, 51), "open"), ((2, 49), (2, 50), "met")]
+    {
+        dir.write("old.yaml", &manifests(before.0, before.1));
+        dir.write("new.yaml", &manifests(after.0, after.1));
+        let result = super::study(&dir, "diff old.yaml new.yaml --replications 2").1;
+        assert_eq!(result["verdict"], verdict, "{after:?}: {}", result["answer"]);
+    }
+}

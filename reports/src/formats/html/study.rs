@@ -133,7 +133,8 @@ fn render_benchmark(result: &StudyResult) -> (String, String) {
 }
 
 /// The titles of the charts of latency and availability, which the pages of `size` and `headroom` show unfolded.
-pub const USER_CHARTS: [&str; 2] = ["Latency p99 of users' requests", "Share of users' requests that are served"];
+pub const USER_CHARTS: [&str; 2] =
+    ["Latency p99 of users' served requests", "Share of users' requests that are served"];
 
 impl StudyPage {
     fn of(result: &StudyResult) -> StudyPage {

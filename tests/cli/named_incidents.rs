@@ -1,0 +1,67 @@
+//! Incidents that are run by the name which an answer gives them, and what screens say beside a verdict.
+
+use crate::manual::copy_folder;
+use crate::studies::parse_json;
+use crate::support::TestDir;
+use std::path::Path;
+
+fn shop() -> TestDir {
+    let dir = TestDir::new();
+    copy_folder(&Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/shop"), dir.path());
+    dir
+}
+
+#[test]
+fn every_documented_incident_loads_or_says_what_the_cluster_lacks() {
+    let dir = shop();
+    let names = include_str!("../../docs/reference/incidents.md")
+        .lines()
+        .filter_map(|it| it.strip_prefix("### `")?.strip_suffix('`'));
+    assert!(names.clone().count() > 20);
+    for name in names {
+        let (code, _, errors) = dir.run(&format!("check {name} -f cluster.yaml -f manifests"));
+        assert!(code == 0 || errors.contains("this incident needs"), "{name}: {errors}");
+    }
+}
+
+#[test]
+fn a_named_incident_acts_on_its_target() {
+    let dir = shop();
+    let run = |name| dir.run(&format!("run {name} . --replications 6 --sensitivity off --brief"));
+    let (code, screen, _) = run("node-failure:shop/payments+no-new-nodes");
+    assert!(code == 99 && screen.contains("single replica"), "{screen}");
+    assert_eq!(run("restart:kube-system/coredns").0, 0);
+    let (code, _, errors) = run("node-upgrade:genral");
+    assert!(code == 2 && errors.contains("node-upgrade:general"), "{errors}");
+}
+
+#[test]
+fn an_audit_shows_excused_downtime_and_names_incidents_that_load() {
+    let dir = shop();
+    dir.run("audit . --no-fixes --replications 2 --out out");
+    assert!(dir.read("out/summary.txt").contains("excuses"), "{}", dir.read("out/summary.txt"));
+    assert!(dir.read("out/report.html").contains("(excused)"));
+    for incident in parse_json(&dir.read("out/result.json"))["audit"]["incidents"].as_array().expect("a list") {
+        let (code, _, errors) = dir.run(&format!("check {} .", incident["name"].as_str().expect("a name")));
+        assert_eq!(code, 0, "{errors}");
+    }
+}
+
+#[test]
+fn an_open_verdict_ends_with_the_step_that_decides_it() {
+    for command in ["audit", "headroom"] {
+        let screen = shop().run(&format!("{command} cluster.yaml --replications 2 --brief")).1;
+        assert!(screen.contains("Next     To get a verdict, add your"), "{screen}");
+    }
+}
+
+#[test]
+fn a_lost_etcd_quorum_is_not_called_a_failover() {
+    let faults = "--fault etcd.member_loss,zone=a,duration=5m --fault etcd.member_loss,zone=b,duration=5m";
+    let screen = shop()
+        .run(&format!(
+            "run incidents/none cluster.yaml {faults} --objective api.availability>=99.9% --replications 6 --brief"
+        ))
+        .1;
+    assert!(screen.contains("quorum") && !screen.contains("fails over"), "{screen}");
+}
