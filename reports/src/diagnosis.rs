@@ -27,3 +27,6 @@ pub(crate) use {
     run_warnings::RunWarning,
     verdict::{Judgement, Verdict, judge_all},
 };
+
+/// The seconds beyond which etcd lacks a leader because it lacks a quorum. An election takes a few seconds.
+pub(crate) const ETCD_ELECTION_MAX_S: f64 = 30.0;

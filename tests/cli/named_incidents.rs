@@ -49,8 +49,8 @@ fn an_audit_shows_excused_downtime_and_names_incidents_that_load() {
 
 #[test]
 fn an_open_verdict_ends_with_the_step_that_decides_it() {
-    for command in ["audit", "headroom"] {
-        let screen = shop().run(&format!("{command} cluster.yaml --replications 2 --brief")).1;
+    for command in ["audit --replications 2", "headroom"] {
+        let screen = shop().run(&format!("{command} cluster.yaml --brief")).1;
         assert!(screen.contains("Next     To get a verdict, add your"), "{screen}");
     }
 }

@@ -45,7 +45,8 @@ def main(program: Path, shop: Path) -> int:
             shutil.copytree(shop / "manifests", shop / "changed")
             (shop / "changed/pod.yaml").write_text(WITHOUT_REQUESTS)
         out = shop.parent / command.split()[0]
-        output(f"{command} --replications 2 --out ../{out.name}")
+        runs = "--set replications=2" if out.name == "headroom" else "--replications 2"
+        output(f"{command} {runs} --out ../{out.name}")
         problems += errors("result", command, json.loads((out / "result.json").read_text()))
     problems += errors("scenario", "import", tomli.loads(output("import cluster.yaml changed")))
     print(*problems, f"{len(STUDIES) + 1} outputs, {len(problems)} problems", sep="\n")

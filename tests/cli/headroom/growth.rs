@@ -65,7 +65,7 @@ fn one_group_in_each_zone_is_one_pool_that_grows_evenly() {
 
 #[test]
 fn the_scheduler_gives_the_reason() {
-    let dir = edited(with_web(6, "pod_anti_affinity = ['web host']"), "replicas = 20", "replicas = 3");
+    let dir = edited(with_web(8, "pod_anti_affinity = ['web host']"), "replicas = 20", "replicas = 4");
     let result = assert_first_limit(&dir, "", "missed", "node-group", 2.0..2.2);
     assert!(limit(&result, "node-group")["effect"].to_string().contains("affinity"));
 }

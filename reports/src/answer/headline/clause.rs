@@ -75,6 +75,7 @@ const CLAUSE_TEMPLATES: &[(&str, &str, &str)] = &[
     ("pods.evicted", "{} pods are evicted by taints", "no pod is evicted by a taint"),
     ("pods.killed", "{} serving pods are terminated without a drain", "no serving pod is terminated without a drain"),
     ("pods.pending.end", "{} pods are still Pending at the end", "no pod stays Pending"),
+    ("pods.over_quota", "{} pods are refused by a ResourceQuota", "no pod is refused by a ResourceQuota"),
     ("pods.without_capacity", "{} pods are left without node capacity", "the nodes hold all pods"),
     ("pods.restarts.max", "a pod has {} restarts", "no pod restarts"),
     ("pods.without_address", "{} pods wait for an IP address", "no pod waits for an IP address"),

@@ -75,7 +75,9 @@ impl ZoneFailure<'_> {
     fn etcd(&self) -> String {
         let leaderless = self.mean_of("etcd.election").map(|seconds| format!(", for {}", show(Unit::Seconds, seconds)));
         let leaderless = leaderless.unwrap_or_default();
-        if self.delay_of(&[EventKind::EtcdNoQuorum], 1.0).is_some() {
+        if self.delay_of(&[EventKind::EtcdNoQuorum], 1.0).is_some()
+            || self.mean_of("etcd.election") > Some(crate::diagnosis::ETCD_ELECTION_MAX_S)
+        {
             return format!("the quorum is lost{leaderless}");
         }
         match self.frequency(|record| self.zones.contains(&&record.placement.etcd_leader)) {

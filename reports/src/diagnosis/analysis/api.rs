@@ -127,26 +127,11 @@ fn failed_requests_by_cause(model: &Model, record: &DetailedRecord, clients: Cli
     parts
 }
 
-/// The time within which a client's requests fail once etcd has lost its quorum: twice the API server's timeout.
-const QUORUM_LOSS_NOTICED: sim_kernel::SimDuration = sim_kernel::SimDuration::from_mins(2);
-
 /// Returns the cause of a group of similar failed requests. The `Part` has amount 1, and the caller scales it.
 fn failed_request_cause(model: &Model, record: &DetailedRecord, failures: &ApiFailures) -> Part {
     let event = event_by_id(record, failures.event);
     let is_rejected = failures.outcome == Outcome::TooManyRequests && metric_value(record, "api.rejected") > Some(0.0);
-    // The loss of a member starts the chain of events, also when that member was needed for the quorum.
-    let no_quorum = |it: &&TimelineEvent| {
-        it.is(EventKind::EtcdNoQuorum) && it.first <= failures.last && failures.first < it.last + QUORUM_LOSS_NOTICED
-    };
-    let cause_from_event = || match control_plane_cause(model, record, event?)? {
-        part if part.cause == Cause::ControlPlaneFailover => record
-            .timeline
-            .iter()
-            .find(no_quorum)
-            .and_then(|lost| control_plane_cause(model, record, lost))
-            .or(Some(part)),
-        part => Some(part),
-    };
+    let cause_from_event = || event.and_then(|event| control_plane_cause(model, record, event));
     let any_fault =
         || faults::active_faults_cause(model, record, (failures.first, failures.last), Stage::Serving, |_| true);
     let part =
@@ -188,6 +173,11 @@ pub(super) fn control_plane_cause(model: &Model, record: &DetailedRecord, event:
         overload::overload_cause(model, record, None)
     } else if let Some(lost) = find(&[EventKind::EtcdNoQuorum]) {
         Part::new(Stage::Serving, Cause::Fault, Subject::Cluster, 1.0, describe_event(model, record, lost))
+    } else if let Some(lost) = find(&[EventKind::EtcdLeaderLost, EventKind::EtcdFollowerLost])
+        && metric_value(record, "etcd.election") > Some(crate::diagnosis::ETCD_ELECTION_MAX_S)
+    {
+        let text = format!("etcd loses its quorum ({})", lost.text);
+        Part::new(Stage::Serving, Cause::Fault, Subject::Cluster, 1.0, text)
     } else {
         failover_cause(find(&FAILOVER_EVENTS)?)
     };
