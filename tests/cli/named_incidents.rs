@@ -31,6 +31,7 @@ fn a_named_incident_acts_on_its_target() {
     let (code, screen, _) = run("node-failure:shop/payments+no-new-nodes");
     assert!(code == 99 && screen.contains("single replica"), "{screen}");
     assert_eq!(run("restart:kube-system/coredns").0, 0);
+    assert!(run("failover").1.lines().next().is_some_and(|line| line.contains("pause")));
     let (code, _, errors) = run("node-upgrade:genral");
     assert!(code == 2 && errors.contains("node-upgrade:general"), "{errors}");
 }

@@ -62,7 +62,7 @@ impl Scope {
             _ if has(DiagnosticKind::UnknownSetting) || has(DiagnosticKind::UnreadCluster) => {
                 "give Terraform's variables with --var-file, or add the output of terraform show -json"
             }
-            _ if self.assumes_replicas => STATE_REPLICAS,
+            None if self.assumes_replicas => STATE_REPLICAS,
             Some(Gap::NoWorkloads) => "add your application's manifests, or use ekssim snapshot",
             Some(Gap::NoCluster) => "add the cluster's eksctl file or Terraform files, or use ekssim snapshot",
             Some(Gap::Unrendered { .. }) => "add the rendered manifests of each release, or use ekssim snapshot",

@@ -26,12 +26,12 @@ pub(super) fn of_change(comparison: &Comparison, source: Source<'_>) -> Vec<Defe
         Some(model)
     };
     let (Some(after), before) = (load(comparison.after()), load(comparison.before())) else { return Vec::new() };
-    let facts = |model: &sim_eks::Model| {
-        let quotas = quota_defects(before.as_ref().unwrap_or(model), model);
-        (model.cluster.name.clone(), model.cluster.version.minor, [model.objects.defects.clone(), quotas].concat())
-    };
-    let (name, version, mut defects) = facts(&after);
-    let (earlier_name, earlier_version, earlier) = before.as_ref().map(facts).unwrap_or_default();
+    let quotas = quota_defects(before.as_ref(), &after);
+    let facts =
+        |model: sim_eks::Model| (model.cluster.name.clone(), model.cluster.version.minor, model.objects.defects);
+    let (name, version, mut defects) = facts(after);
+    let (earlier_name, earlier_version, earlier) = before.map(facts).unwrap_or_default();
+    defects.extend(quotas);
     let is_old =
         |new: &Defect| earlier.iter().any(|old| is_same(old, new) && old.severity <= new.severity.max(Severity::Open));
     // The comparison has its own entry for each reference that breaks.

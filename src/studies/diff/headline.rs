@@ -30,16 +30,13 @@ impl Diff<'_> {
     /// with, so the result is `None` unless the cost limit is exceeded.
     pub(super) fn verdict(&self, rows: &[IncidentResult]) -> Option<VerdictStatus> {
         let has = |finding| rows.iter().any(|row| row.most_severe_finding() == finding);
-        // A regression is hard to detect in a cluster that is already mostly down.
-        let is_broken =
-            |row: &IncidentResult| row.preexisting_unavailability.as_ref().is_some_and(|loss| loss.availability < 0.5);
         if has(MetricFinding::Worse) || self.exceeds_cost_limit(rows) || self.fails_for_removals() {
             Some(VerdictStatus::Missed)
         } else if self.comparison.before().is_none() && self.comparison.after().is_some() {
             None
         } else if has(MetricFinding::Inconclusive)
             || !self.unsimulated_changes().is_empty()
-            || rows.iter().any(is_broken)
+            || rows.iter().any(IncidentResult::is_mostly_down_before)
         {
             Some(VerdictStatus::Open)
         } else {
@@ -80,6 +77,9 @@ impl Diff<'_> {
             _ if rows.iter().all(|row| row.total_runs == 0 && row.lines.is_empty()) => {
                 match (deletion_clause, self.unsimulated_changes().len()) {
                     (Some(clause), _) => format!("This change {clause}, and nothing was simulated"),
+                    (None, 0) if self.defects.iter().any(|it| it.kind == sim_eks::objects::DefectKind::ThinMargin) => {
+                        "This change affects no incident".to_owned()
+                    }
                     (None, 0) => {
                         "This change does not affect the model of the cluster, so nothing was simulated".to_owned()
                     }

@@ -67,6 +67,11 @@ pub(super) struct IncidentResult {
 }
 
 impl IncidentResult {
+    /// A regression is hard to detect in a cluster that is already mostly down.
+    pub fn is_mostly_down_before(&self) -> bool {
+        self.preexisting_unavailability.as_ref().is_some_and(|loss| loss.availability < 0.5)
+    }
+
     pub fn most_severe_finding(&self) -> MetricFinding {
         self.lines.iter().map(|line| line.finding).min().unwrap_or(MetricFinding::Same)
     }

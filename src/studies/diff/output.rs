@@ -64,6 +64,11 @@ impl Diff<'_> {
         answer.extend(regression_causes(rows));
         answer.extend(rows.iter().filter_map(|row| Some(Label::Fix.entry(row.safer_update_advice.as_ref()?))));
         answer.extend(self.caveats(rows));
+        if !self.unsimulated_changes().is_empty() {
+            answer.screen.decide_by("review by hand what cannot be simulated");
+        } else if rows.iter().any(IncidentResult::is_mostly_down_before) {
+            answer.screen.decide_by("first repair what is down before the change");
+        }
         answer.screen.next_steps.extend(self.step_that_accepts(rows));
         if let Some([before, after]) = self.monthly_costs(rows) {
             let count = |finding| rows.iter().filter(|row| row.most_severe_finding() == finding).count().to_string();

@@ -47,7 +47,7 @@ fn sentence(study: &Headroom<'_>, limits: &[Limit], mut fix: Option<&Fix>, condi
     }
     let reach = leading.and_then(|limit| limit.breaks_at).unwrap_or(f64::INFINITY);
     let mut clauses = vec![figure(study, leading, reach)];
-    clauses.extend(fix.filter(|_| reach > 1.0).and_then(next_step));
+    clauses.extend(fix.filter(|_| reach > 1.0).and_then(|fix| next_step(fix, reach <= study.required_growth)));
     clauses.extend(condition.map(str::to_owned));
     if let Some((growth, first)) = limits.first().and_then(|it| Some((it.breaks_at.filter(|at| *at < reach)?, it))) {
         let when = if growth <= 1.0 { "today".to_owned() } else { format!("at {}", format_reach(growth)) };
@@ -76,9 +76,10 @@ fn figure(study: &Headroom<'_>, limit: Option<&Limit>, reach: f64) -> String {
     }
 }
 
-fn next_step(fix: &Fix) -> Option<String> {
+fn next_step(fix: &Fix, is_needed: bool) -> Option<String> {
+    let word = if is_needed { "but" } else { "or" };
     Some(match fix.added_usd_a_month? {
-        ..1.0 => format!("or {}x with a free fix", fix.growth),
-        usd => format!("or {}x with a fix and {} a month more", fix.growth, Cell::usd(usd).text),
+        ..1.0 => format!("{word} {}x with a free fix", fix.growth),
+        usd => format!("{word} {}x with a fix and {} a month more", fix.growth, Cell::usd(usd).text),
     })
 }

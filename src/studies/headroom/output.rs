@@ -77,10 +77,8 @@ pub(super) fn build_result(
             Some(unknown) => unknown.step,
             None if !doubtful.is_empty() => STATE_REPLICAS,
             None if !study.has_own_pods() => "add your cluster and its workloads, or use ekssim snapshot",
-            None if fix.is_some()
-                && nearest.is_some_and(|it| it.harms_at.is_some() && it.today.kind.holds_back_pods()) =>
-            {
-                "make the fix above, which leaves a margin"
+            None if nearest.is_some_and(|it| it.harms_at.is_some() && matches!(it.today.kind, Kind::NodeGroup(_))) => {
+                "raise the node groups' maximum"
             }
             None => "replace the assumed value as Check says, or use ekssim snapshot",
         });
@@ -335,7 +333,7 @@ fn notes(study: &Headroom<'_>) -> Vec<String> {
     vec![
         format!(
             "Growth multiplies traffic, API requests, pod churn, and the replicas of {}, up to each HPA's maximum. Stores, quorums, \
-             singletons, add-ons and workloads with a pod for each node or zone keep their replicas. No zone fails: ekssim size answers that question.",
+             singletons, add-ons and workloads with a pod for each node or zone keep their replicas. The limits assume that no zone fails: ekssim size answers that question.",
             counted(growing, "workload")
         ),
         format!(

@@ -107,8 +107,14 @@ pub(crate) fn names_of_unmeasured_services(model: &Model, growing: &GrowingWorkl
         let name = model.workload_full_name(index);
         let is_measured = model.objects.measured.workloads.get(&name).is_some_and(|it| it.milli_cpu.mean.is_some())
             || loads.iter().any(|margin| margin.workload == index);
-        let matters =
-            !any_grows || graph.services_of(index).iter().any(|service| is_user_facing(model, &graph, *service));
+        // That a pod on each node serves no growing load is only a guess.
+        let workload = Spec::of(model).workload(index);
+        let is_guess = growing.kinds()[index] == WorkloadGrowth::Load
+            && !scenarios::internal::keeps_data(model, index)
+            && (workload.has_one_pod_per(sim_eks::objects::HOSTNAME_LABEL) || !workload.host_ports().is_empty());
+        let matters = is_guess
+            || !any_grows
+            || graph.services_of(index).iter().any(|service| is_user_facing(model, &graph, *service));
         // A DaemonSet grows with the nodes.
         if matters && !is_measured && !Spec::of(model).workload(index).serves_daemon_set() {
             names.push(name);
@@ -122,8 +128,10 @@ pub(crate) fn names_of_unmeasured_services(model: &Model, growing: &GrowingWorkl
 pub(crate) fn defects_for_capacity(model: &Model) -> Vec<Defect> {
     let (graph, mut defects) = (ServiceGraph::of(model), model.objects.defects.clone());
     for defect in defects.iter_mut().filter(|it| it.severity == Severity::Open) {
-        let is_about_path = defect.is_of(DiagnosticKind::DoubtfulRoute)
-            || defect.kind == DefectKind::Unresolved && graph.find(&defect.object).is_some();
+        let is_about_path = match defect.is_of(DiagnosticKind::DoubtfulRoute) {
+            true => defect.object.starts_with("Ingress/"),
+            false => defect.kind == DefectKind::Unresolved && graph.find(&defect.object).is_some(),
+        };
         if is_about_path && !model.has_traffic() || defect.kind == DefectKind::BlockedUpgrade {
             defect.severity = Severity::Named;
         }

@@ -43,6 +43,8 @@ pub(crate) struct ExceededQuota {
     pub is_known: bool,
     pub key: &'static str,
     pub text: String,
+    name: String,
+    needed: f64,
 }
 
 /// Returns the quotas that the cluster exceeds as it is, the known ones first.
@@ -71,18 +73,28 @@ pub(crate) fn exceeded_quotas_after_change(today: &Model, model: &Model) -> Vec<
             it.capacity,
             it.effect
         );
-        ExceededQuota { is_known: it.basis == Basis::Known, key: it.kind.name(), text }
+        ExceededQuota {
+            is_known: it.basis == Basis::Known,
+            key: it.kind.name(),
+            text,
+            name: it.name,
+            needed: it.needed,
+        }
     };
     usage.into_iter().map(describe).collect()
 }
 
-/// Returns a defect for each quota that the cluster exceeds. A default may have been raised, so it gives no miss.
-pub(crate) fn quota_defects(today: &Model, model: &Model) -> Vec<Defect> {
+/// Returns a defect for each quota that a change exceeds, or exceeds further. A default may have been raised, so it gives
+/// no miss.
+pub(crate) fn quota_defects(before: Option<&Model>, after: &Model) -> Vec<Defect> {
+    let mut quotas = exceeded_quotas_after_change(before.unwrap_or(after), after);
+    let earlier = before.filter(|_| !quotas.is_empty()).map(exceeded_quotas).unwrap_or_default();
+    quotas.retain(|new| !earlier.iter().any(|old| old.name == new.name && old.needed >= new.needed));
     let defect = |quota: ExceededQuota| {
         let severity = if quota.is_known { Severity::Missed } else { Severity::Open };
         Defect::new(DefectKind::ThinMargin, quota.key, severity, quota.text)
     };
-    exceeded_quotas_after_change(today, model).into_iter().map(defect).collect()
+    quotas.into_iter().map(defect).collect()
 }
 
 /// Returns the first of the account's own quotas that `model` exceeds.

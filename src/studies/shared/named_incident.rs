@@ -4,7 +4,7 @@ use super::cluster_incidents::{
     Event, Incident, Scope, incidents_of, node_failure_in, node_failure_of, rollout_of, running_workloads,
 };
 use super::margins::{Margin, Resource};
-use scenarios::internal::{QUIET_HOUR, is_application};
+use scenarios::internal::{QUIET_HOUR, is_application, replica_floors};
 use sim_eks::Model;
 use sim_eks::spec::ServiceGraph;
 
@@ -57,7 +57,7 @@ pub(super) fn settings(name: &str, model: &Model) -> Result<Vec<String>, String>
         titles.push(title);
         sets.extend(own);
     }
-    sets.push(format!("title={:?}", titles.join(" with ")));
+    sets.push(format!("title={}", titles.join(" with ")));
     Ok(sets)
 }
 
@@ -67,8 +67,9 @@ fn find(name: &str, model: &Model) -> Result<(String, Vec<String>), String> {
     match (kind, target) {
         ("zone-lost", None) => find("zone-outage", model),
         ("zone-cut-off", None) => {
-            single("a zone is cut off", "faults+=zone.cut_off,zone=every,internet=false,duration=30m")
+            single("a network partition of a zone", "faults+=zone.cut_off,zone=every,internet=false,duration=30m")
         }
+        ("quiet-hour", None) if replica_floors(model).is_empty() => Err(lacks(name)),
         ("quiet-hour", None) => single("the HPAs' minimum", QUIET_HOUR),
         ("node-failure" | "node-lost", None) => single("the failure of a random node", &node_failure_in(None)),
         ("node-failure" | "node-lost", Some(target)) => {

@@ -401,6 +401,9 @@ impl<'c> ChosenSize<'c> {
                 "No size that was tried can schedule {}, so the capacity is unknown. The results are for {size}",
                 format_name_list(&unschedulable)
             ),
+            (true, Some(range)) if request_range.is_some_and(|it| it.starts_below(&summary)) => {
+                format!("Keep {size}, until the pods are measured: they need {range}")
+            }
             (true, Some(range)) => format!("The pods need {range}"),
             (false, Some(range)) => {
                 format!("{none} every objective, and the pods need {range}")

@@ -20,7 +20,7 @@ impl SizeRange {
         }
         let low = describe(low);
         let range = match high.map(describe) {
-            Some(high) if high == low => low,
+            Some(high) if high == low => return Some(format!("{low}, on assumed values for those without requests")),
             Some(high) => format!("between {low} and {high}"),
             None => format!("{low} or more"),
         };
@@ -29,7 +29,11 @@ impl SizeRange {
 
     pub fn assumption() -> String {
         let [small, large] = ASSUMED_REQUESTS.map(AssumedRequests::describe);
-        format!("that assumes {small} to {large} for each pod without requests")
+        format!("the range assumes {small} to {large} for each pod without requests")
+    }
+
+    pub fn starts_below(&self, size: &ChosenSizeSummary) -> bool {
+        self.0[0].as_ref().is_some_and(|low| low.nodes_before < size.nodes_before)
     }
 
     /// Returns whether the larger requests need more than `size`.

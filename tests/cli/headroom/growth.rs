@@ -205,7 +205,7 @@ fn only_workloads_that_serve_load_get_more_pods() {
         (apart("kubernetes.io/hostname"), "", 1),
         (apart("topology.kubernetes.io/zone"), "", 1),
         (String::new(), "--leader-elect", 1),
-        (String::new(), "--leader-elect=false", 2),
+        (String::new(), "--leader-elect=0", 2),
     ];
     for (affinity, flag, growing) in cases {
         let dir = cluster_dir(3, "");

@@ -112,9 +112,12 @@ fn a_change_that_adds_routes_beyond_an_albs_limits_is_not_met() {
         format!("---\n{text}")
     };
     // AWS raises the quota of rules, but not that of target groups.
-    for (before, after, verdict) in
-        [((99, 1), (101, 1), "missed"), ((2, 49), (2, 51), "open"), ((2, 49), (2, 50), "met")]
-    {
+    for (before, after, verdict) in [
+        ((99, 1), (101, 1), "missed"),
+        ((2, 49), (2, 51), "open"),
+        ((2, 49), (2, 50), "met"),
+        ((2, 51), (2, 60), "open"),
+    ] {
         dir.write("old.yaml", &manifests(before.0, before.1));
         dir.write("new.yaml", &manifests(after.0, after.1));
         let result = super::study(&dir, "diff old.yaml new.yaml --replications 2").1;

@@ -44,7 +44,9 @@ impl<'r> Focus<'r> {
         let is_met = deciding.is_none_or(|first| first.outcome == VerdictStatus::Met);
         let lead = if is_met { effect_metric.or(objective_metric) } else { objective_metric };
         let subject = match lead.map(subject_of_metric) {
-            Some(Subject::Services) | None if effect_metric.map(subject_of_metric) == Some(Subject::Api) => {
+            Some(Subject::Services) | None
+                if effect_metric.map(subject_of_metric) == Some(Subject::Api) && !has_paused_service(report) =>
+            {
                 Subject::Api
             }
             Some(Subject::Services) | None if report.plan.has_traffic() => Subject::Requests,
@@ -121,6 +123,11 @@ impl<'r> Focus<'r> {
         names.retain(|name| seen.insert(*name));
         names
     }
+}
+
+fn has_paused_service(report: &Report) -> bool {
+    let mut services = report.blast_radius.limits.iter().flat_map(|limits| &limits.services);
+    services.any(|service| service.is_public && !service.is_brief())
 }
 
 fn subject_of_metric(metric: &str) -> Subject {

@@ -15,7 +15,7 @@
 //!   service, recovery does not wait for it.
 //!
 //! A Service is only for metrics if the last word of its name, or a word in each port's name, is `metrics`, `exporter`,
-//! `prom`, `telemetry` or `monitoring`. Advice changes neither DaemonSets nor bare pods. `ekssim import` shows a
+//! `prom`, `telemetry` or `monitoring`. Advice adds no replica to a DaemonSet or bare pod. `ekssim import` shows a
 //! serving DaemonSet twice: its entry in `deployments` has `one_per_node = true`, and is the name for `--traffic`,
 //! faults and metrics. Its requests, node constraints and update strategy come from its entry in `daemon_sets`.
 //!

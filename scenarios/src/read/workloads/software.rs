@@ -150,7 +150,7 @@ impl Candidate<'_> {
         }
         let Some(row) = self.row else {
             let settings = self.evidence.settings();
-            if LEADER_ELECTION.iter().any(|key| settings.values(key).iter().any(|value| *value != "false")) {
+            if LEADER_ELECTION.iter().any(|key| settings.satisfies(key)) {
                 table.set_flag("elects_leader", line, true);
             }
             if self.evidence.is_stateful_set() && self.replicas > 1 {
