@@ -19,9 +19,10 @@ import cases
 
 KINDS = ["hpa", "zonal groups", "karpenter", "small subnets", "fixed group"]
 ZONES = "abc"
-RUN = "--sensitivity off --seed 77 --set add_on_load=false"
+OPTIONS = "--sensitivity off --seed 77 --set add_on_load=false"
+RUN = f"--replications 6 {OPTIONS}"
 # `headroom` stops where one of 24 runs fails, which fewer runs often do not show.
-THOROUGH_RUN = f"--replications 24 {RUN}"
+THOROUGH_RUN = f"--replications 24 {OPTIONS}"
 # For each kind of limit, the causes that a run may give for the harm beyond it.
 CAUSES = {
     "hpa": ["hpa-maximum"],
@@ -37,8 +38,6 @@ class Cluster:
     def __init__(self, seed: int) -> None:
         self.draw = draw = random.Random(seed)
         self.kind = KINDS[seed % len(KINDS)]
-        # Runs with requests are slow, and their limit does not depend on the placement.
-        self.run = f"--replications {2 if self.kind == 'hpa' else 6} {RUN}"
         self.plain = {f"app-{it}": draw.randint(2, 12) for it in range(draw.randint(2, 6))}
         self.requests = {name: draw.choice([100, 250, 500, 900, 1500]) for name in self.plain}
         self.instance_type, self.vcpus = draw.choice([("m5.xlarge", 4), ("m6i.2xlarge", 8), ("c6i.4xlarge", 16)])
@@ -107,7 +106,7 @@ def check_growth(program: Path, directory: Path, cluster: Cluster, growth: float
     changes += ' --set objectives={"pods.pending.end"="<=0"}'
 
     def misses(command: str) -> bool:
-        return bool(call(program, directory, f"{command} {cluster.run} {sets}")["verdict"] == "missed")
+        return bool(call(program, directory, f"{command} {RUN} {sets}")["verdict"] == "missed")
 
     gradual, sudden = f"run incidents/growth --set growth={growth}", f"run steady-state {changes}"
     problems = [f"MISSED: {gradual} {sets}"] if misses(gradual) else []
@@ -132,7 +131,7 @@ def check(program: Path, seed: int) -> list[str]:
         if first["breaks_at"]:
             harmful = first.get("harms_at") or first["breaks_at"]
             command = f"run incidents/growth --set growth={harmful * 1.25}"
-            beyond = call(program, directory, f"{command} {cluster.run}")
+            beyond = call(program, directory, f"{command} {RUN}")
             if beyond["verdict"] == "met":
                 beyond = call(program, directory, f"{command} {THOROUGH_RUN}")
             # More nodes that start at once can share a subnet's last addresses better than fewer.

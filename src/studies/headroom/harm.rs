@@ -145,9 +145,11 @@ fn why_pending(trial: &Trial, part: Option<&Part>, workload: Option<usize>) -> R
     use Cause::{AutoscalerUnavailable, NoSpareCapacity, NodeGroupMaximum, PodAffinity, Preemption, TopologySpread};
     let (model, mean) = (&trial.model, |metric| reports::Cell::measured(&trial.findings, metric).value.unwrap_or(0.0));
     let max_nodes = model.objects.node_autoscaling.cluster_autoscaler.max_nodes_total;
+    let free = trial.findings.total.iter().find(|estimate| estimate.name == "subnet.free.min");
+    let fewest_free = free.and_then(|it| it.range).map_or(mean("subnet.free.min"), |[lowest, _]| lowest);
     let Some(part) = part else { return Reason::Other };
     match part.cause {
-        Cause::IpAddresses if mean("subnet.free.min") < INTERFACE_ADDRESSES_MAX => Reason::Addresses,
+        Cause::IpAddresses if fewest_free < INTERFACE_ADDRESSES_MAX => Reason::Addresses,
         Cause::AwsQuota => Reason::FargateQuota,
         NoSpareCapacity | NodeGroupMaximum | AutoscalerUnavailable | TopologySpread | PodAffinity | Preemption => {
             let named =

@@ -44,9 +44,13 @@ impl<'r> Focus<'r> {
         let is_met = deciding.is_none_or(|first| first.outcome == VerdictStatus::Met);
         let lead = if is_met { effect_metric.or(objective_metric) } else { objective_metric };
         let subject = match lead.map(subject_of_metric) {
-            Some(Subject::Services) | None
-                if effect_metric.map(subject_of_metric) == Some(Subject::Api) && !has_paused_service(report) =>
+            // Without an objective on the API, its latency matters less than a public service that is down.
+            Some(Subject::Api)
+                if objective_metric == Some(sim_eks::record::SERVICES_OVER_LIMIT) && has_paused_service(report) =>
             {
+                Subject::Services
+            }
+            Some(Subject::Services) | None if effect_metric.map(subject_of_metric) == Some(Subject::Api) => {
                 Subject::Api
             }
             Some(Subject::Services) | None if report.plan.has_traffic() => Subject::Requests,

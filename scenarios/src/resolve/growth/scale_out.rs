@@ -63,6 +63,8 @@ impl GrowingWorkloads {
         steps.sort_by_key(|step| step.at);
         model.plan.steps = steps;
         keep_pods_for_the_load(model, &replicas);
+        // A scale-down would start just as the run ends, and the pods that it moves would count as Pending.
+        model.plan.parameters.cluster_autoscaler.scale_down_unneeded_time = model.duration + ready;
         ramp_traffic(model, [ready, ready + NODE_LAUNCH], factor);
         grow_api_load(model, factor);
         model.plan.warm_up += ready;
