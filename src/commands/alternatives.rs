@@ -39,7 +39,13 @@ pub(super) fn compare_alternatives(arguments: &Compare) -> Result<Completion, Fa
     let fit = loader.fit_check_for(&model)?;
     let mut others = Vec::new();
     for setting in &arguments.alternative_settings {
-        others.push((setting.clone(), loader.load_variation(std::slice::from_ref(setting))?));
+        let other = loader.load_variation(std::slice::from_ref(setting))?;
+        // A setting that names one of the scenario's examples adds them all to the user's workloads.
+        if setting.starts_with("run_on_fargate") && other.deployments.len() > model.deployments.len() {
+            let problem = "that is the scenario's example workload, which does not run in your cluster";
+            return Err(Failure::Usage(format!("--try {setting}: {problem}. Name one of your own")));
+        }
+        others.push((setting.clone(), other));
     }
     for other in &arguments.others {
         let name = other.to_string_lossy().into_owned();

@@ -157,7 +157,8 @@ objectives = {{ 'workload.recovery' = '<= 10m' }}"
     ]);
     let text = advice.summary_text();
     assert!(
-        text.starts_with("MET: the objectives are met, but services go down") && text.contains("default/web stays up")
+        text.starts_with("MET: the objectives are met, and fewer services go down")
+            && text.contains("default/web stays up")
     );
     assert!(
         text.contains("remains: default/cache still goes down") && text.contains("must replicate its data"),

@@ -66,3 +66,10 @@ fn a_lost_etcd_quorum_is_not_called_a_failover() {
         .1;
     assert!(screen.contains("quorum") && !screen.contains("fails over"), "{screen}");
 }
+
+#[test]
+fn an_alternative_that_moves_an_example_workload_to_fargate_is_refused() {
+    let (code, _, errors) =
+        shop().run("compare scale-out-10x -f cluster.yaml -f manifests --try run_on_fargate=shop --replications 2");
+    assert!(code == 2 && errors.contains("example workload"), "{errors}");
+}

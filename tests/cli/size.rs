@@ -112,7 +112,8 @@ fn each_group_is_sized_for_its_own_pods() {
     ];
     let batch = "{ name = 'batch', replicas = 4, cpu = '100m', memory = '10Gi', node_selector = { role = 'batch' }, tolerations = ['batch'] }";
     run_size_on_node_groups(&groups, &format!("deployments = [{}, {batch}]", web_deployment(3, "1", "")), "")
-        .assert_value("/best/groups/0/nodes_before", 3)
+        // Three nodes hold web, but the audit finds no node for one more of its pods.
+        .assert_value("/best/groups/0/nodes_before", 4)
         .assert_value("/best/groups/1/nodes_before", 4)
         .assert_value("/best/groups/2/nodes_before", 0)
         .assert_summary_contains(
@@ -308,8 +309,8 @@ fn missing_resource_requests_prevent_recommending_fewer_nodes() {
     );
     let sized = run_size_on_node_groups(&[THREE_M5_LARGE_NODES], &workloads, "");
     sized.assert_value("/best/nodes", 3).assert_summary_contains("ekssim snapshot --prometheus");
-    let second = sized.summary_line(1);
-    assert!(second.starts_with("check: 2 of 6 pods (33 %) lack a CPU or memory request: default/db"), "{second}");
+    let third = sized.summary_line(2);
+    assert!(third.starts_with("check: 2 of 6 pods (33 %) lack a CPU or memory request: default/db"), "{third}");
     run_size_on_node_groups(&[THREE_M5_LARGE_NODES], &workloads, "--nodes 2")
         .assert_summary_contains("may not be safe");
 }
@@ -323,7 +324,8 @@ fn missing_resource_requests_give_a_range_of_sizes() {
         .assert_value("/best/nodes", 3)
         .assert_value("/range/low/nodes_before", 1)
         .assert_value("/range/high/nodes_before", 4)
-        .assert_summary_contains("The pods need between 1 × m5.large")
+        .assert_value("/verdict", "open")
+        .assert_summary_contains("they need between 1 × m5.large")
         .assert_summary_contains("assumes 100m CPU and 128 MiB to 500m CPU and 1024 MiB");
 }
 
@@ -386,8 +388,9 @@ fn node_groups_from_a_kubectl_dump_are_resized_by_name() {
     let (code, out, _) =
         dir.run("size outage.toml -f nodes.json -f apps.toml --group general --still --replications 2 --format json");
     SizeResult { exit_code: code, json: parse_json(&out) }
-        .assert_value("/best/nodes", 3)
-        .assert_summary_contains("node group general of the running cluster: desired 6 → 3");
+        .assert_value("/best/nodes", 4)
+        .assert_summary_contains("3 × m5.large misses: adds the weakness no-spare-capacity")
+        .assert_summary_contains("node group general of the running cluster: desired 6 → 4");
 }
 
 /// Returns an eksctl file with the YAML section `compute` (such as Fargate profiles) instead of node groups.

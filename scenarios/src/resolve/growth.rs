@@ -131,7 +131,7 @@ fn keeps_its_size(model: &Model, graph: &ServiceGraph, index: usize) -> bool {
     let software = workload.software();
     let is_alone_on_node = workload.has_one_pod_per(HOSTNAME_LABEL) || !workload.host_ports().is_empty();
     keeps_data(model, index)
-        || matches!(ReplicaSafety::of(model, graph, index), ReplicaSafety::Unsafe(_) | ReplicaSafety::Unlikely(_))
+        || matches!(ReplicaSafety::of(model, graph, index), ReplicaSafety::Unsafe(_))
         || software.votes
         || software.availability != Availability::AnyReplica
         || software.elects_leader && !graph.receives_requests(index)

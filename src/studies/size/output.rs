@@ -414,11 +414,12 @@ impl<'c> ChosenSize<'c> {
             }
             (true, None) if search.question != Question::Objectives && !search.has_smaller_candidates => {
                 format!(
-                    "The pods fit on {size} when a zone is lost, if each workload without a replica count has one pod"
+                    "When a zone is lost, the pods fit on {size}, if each workload without a replica count has one pod"
                 )
             }
             (true, None) if search.question != Question::Objectives => {
-                format!("The cheapest size that holds the pods when a zone is lost is {size}")
+                let outages = if self.outages().is_some() { ", but services can still go down" } else { "" };
+                format!("The cheapest size that holds the pods when a zone is lost is {size}{outages}")
             }
             (true, None) => self.headline_for_met_objectives(&size),
             (false, None) => format!("{none} every objective, although there is enough capacity with {size}"),

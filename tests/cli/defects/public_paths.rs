@@ -74,6 +74,11 @@ fn route_to_nothing_simulated_is_open_in_every_command() {
             "run steady-state -f in.json --replications 2",
         ] {
             let result = result_of(&dir, command);
+            // Only the Service is missing. Its pods are counted, so the growth is known.
+            if command.starts_with("headroom") && behind.len() == 1 {
+                assert_eq!(defects(&result), ["unresolved:shop/web named"]);
+                continue;
+            }
             assert_eq!(
                 (&result["verdict"], defects(&result)),
                 (&json!("open"), vec!["unresolved:shop/web open".into()])
