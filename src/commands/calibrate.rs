@@ -31,7 +31,7 @@ pub fn calibrate(arguments: &Calibrate) -> Result<Completion, Failure> {
         Some(value) if observed.len() == 1 && arguments.fault_time.is_none() => compare_value(arguments, value),
         Some(value) => Err(Failure::Usage(format!(
             "{value:?} is not a file or directory. A measured value cannot be combined with another, with --observed \
-             or with --fault-time"
+             or with --fault-time. Pass your cluster with -f"
         ))),
     }
 }

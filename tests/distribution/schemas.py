@@ -20,7 +20,7 @@ STUDIES = [
     "headroom .",
     "availability .",
     "benchmark three-zones",
-    "calibrate zone-outage.toml . workload.recovery=8m",
+    "calibrate zone-outage.toml workload.recovery=8m -f cluster.yaml -f manifests",
     "diff manifests changed -f cluster.yaml --scenario zone-outage",
 ]
 WITHOUT_REQUESTS = "apiVersion: v1\nkind: Pod\nmetadata: {name: x}\nspec: {containers: [{name: x, image: x}]}\n"

@@ -62,7 +62,13 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
         "workload.growth" => diagnose_scale_out(&run, record.last_pods.get(metric), value),
         "workload.availability" => diagnose_missing_replicas(&run, &run.all_pod_waits()),
         DOWNTIME | REPLICATED_DOWNTIME | SERVICES_DOWN | DEGRADED => diagnose_service_metric(&run, metric),
-        "pods.pending.end" | "pods.without_capacity" => diagnose_pending_at_end(&run),
+        "pods.pending.end" => diagnose_pending_at_end(&run),
+        "pods.without_capacity" => {
+            // The metric does not count the pods that wait for the zone of their volume.
+            let mut parts = diagnose_pending_at_end(&run);
+            parts.retain(|part| part.cause != Cause::ZonalVolume);
+            parts
+        }
         STRANDED_PODS => stranded::causes(&run, |_| true),
         "pods.ready.p99_without_room" | "fargate.ready.p99" | "fargate.placed.max" => {
             diagnose_startup_latency(&run, metric, value)
