@@ -48,7 +48,7 @@ def main(program: Path, shop: Path) -> int:
         runs = "--set replications=2" if out.name == "headroom" else "--replications 2"
         output(f"{command} {runs} --out ../{out.name}")
         problems += errors("result", command, json.loads((out / "result.json").read_text()))
-    problems += errors("scenario", "import", tomli.loads(output("import cluster.yaml changed")))
+    problems += errors("scenario", "import", tomli.loads(output("import -f cluster.yaml -f changed")))
     print(*problems, f"{len(STUDIES) + 1} outputs, {len(problems)} problems", sep="\n")
     return int(bool(problems))
 
