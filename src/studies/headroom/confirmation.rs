@@ -30,6 +30,7 @@ const ATTEMPTS_MAX: usize = 10;
 const RESOLUTION: f64 = 1.05;
 
 /// The ratio below the estimate from which pods that are Pending in only some runs get [`FURTHER_WAIT`] to start.
+/// Both values are assumptions.
 const SURPRISING_RATIO: f64 = 1.25;
 const FURTHER_WAIT: SimDuration = SimDuration::from_mins(20);
 const MONTHLY_COST: &str = "cost.month.end";
