@@ -45,6 +45,7 @@ mod patch_diff;
 mod planted;
 mod prepared_cluster;
 mod prometheus;
+mod refused_changes;
 mod remedy_data;
 mod replay_data;
 mod repositories;

@@ -19,6 +19,7 @@ mod legacy_records;
 mod memory;
 mod phases;
 mod preconditions;
+mod refused_changes;
 mod scheduling;
 mod shared_claims;
 mod stranded;
@@ -59,7 +60,7 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
         _ if super::metrics::has_best_value(record, metric) => Vec::new(),
         "workload.recovery" => diagnose_recovery_time(&run, record.last_pod.as_ref(), value, &run.all_pod_waits()),
         SERVICE_RECOVERY => diagnose_service_recovery(&run, value),
-        "workload.growth" => diagnose_scale_out(&run, record.last_pods.get(metric), value),
+        "workload.growth" => refused_changes::diagnose_growth(&run, record.last_pods.get(metric), value),
         "workload.availability" => diagnose_missing_replicas(&run, &run.all_pod_waits()),
         DOWNTIME | REPLICATED_DOWNTIME | SERVICES_DOWN | DEGRADED => diagnose_service_metric(&run, metric),
         "pods.pending.end" => diagnose_pending_at_end(&run),
@@ -74,7 +75,7 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
             diagnose_startup_latency(&run, metric, value)
         }
         "pods.restarts.max" => phases::diagnose_restarts(&run, value),
-        "deployments.rollout" => updates::diagnose_rollout_duration(&run, value),
+        "deployments.rollout" => refused_changes::diagnose_rollout(&run, value),
         "node_groups.update" => updates::diagnose_node_group_update(&run, value),
         DRAIN_BLOCKERS => updates::diagnose_drain_blockers(&run, &record.details.drain_blockers),
         "evictions.refused" => updates::diagnose_refused_evictions(&run),

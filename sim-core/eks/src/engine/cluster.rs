@@ -510,7 +510,10 @@ impl ClusterState {
         end: SimTime,
         control_plane_update_start: Option<SimTime>,
     ) -> (Vec<Metric>, Vec<Series>, Vec<Balance>) {
-        let rollout = self.unfinished_rollouts().map(|(_, start)| start).min();
+        let rollout = self
+            .unfinished_rollouts()
+            .map(|(index, start)| self.metrics.refused_changes.rollout_due_at(WorkloadId(index as u32), start))
+            .min();
         self.metrics.close_unfinished_updates(end, rollout, control_plane_update_start);
         let mut metrics = self.metrics.finish_metrics(end, &self.pods);
         metrics.extend(self.pod_latency.finish_metrics());

@@ -12,7 +12,7 @@
 //!
 //! | Files | Contents |
 //! | --- | --- |
-//! | `state` | the schedule and the active faults |
+//! | `state`, `scale_order` | the schedule and the active faults |
 //! | `selector` | the random selection of target nodes and pods |
 //! | `effects`, `stress` | the combined effect of the active faults on a pod or node |
 //! | `messages` | the timeline events with which faults begin and end |
@@ -42,6 +42,7 @@ mod alarm;
 mod effects;
 pub(crate) mod handlers;
 mod messages;
+mod scale_order;
 pub(crate) mod selector;
 pub(crate) mod state;
 mod stress;

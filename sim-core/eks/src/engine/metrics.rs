@@ -15,7 +15,7 @@
 //! | `api_failure_causes`, `affected_zone_latency` | the effect of faults on API requests |
 //! | `bottlenecks`, `control_plane_latency` | control plane bottlenecks, etcd latency and watch lag |
 //! | `cluster`, `pod_counts`, `pod_latency`, `node_scaling`, `image_pulls`, `cpu`, `cluster_creation` | nodes and pods |
-//! | `recovery`, `last_available_pod`, `pod_waits`, `service_outages`, `replica_loss` | recovery time and downtime |
+//! | `recovery`, `last_available_pod`, `pod_waits`, `service_outages`, `replica_loss`, `refused_changes` | recovery time and downtime |
 //! | `traffic`, `failure_episodes`, `failure_bursts`, `proxied_calls`, `dependencies` | application requests |
 //! | `api_reachability`, `service_connections`, `ip_addresses`, `coredns` | the network |
 //! | `bill`, `costs` | billable quantities and their prices |
@@ -55,6 +55,7 @@ pub(crate) mod pod_latency;
 pub(crate) mod pod_waits;
 pub(crate) mod proxied_calls;
 pub(crate) mod recovery;
+mod refused_changes;
 pub(crate) mod replica_loss;
 pub(crate) mod requests;
 mod service_connections;

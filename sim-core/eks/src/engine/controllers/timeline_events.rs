@@ -13,7 +13,7 @@ use crate::model::Model;
 use crate::plan::ZoneId;
 use crate::quantity::format_elapsed;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::SimTime;
 
 /// Records the controllers' timeline events. Some events are also saved on the affected node, pod or volume, so that
 /// later events can refer to the saved event as their cause.
@@ -155,8 +155,10 @@ impl EventRecorder<'_> {
         self.timeline.record(now, Weight::Turn, cause, EventKind::StatefulBack, subject, text);
     }
 
-    /// Records that a rolling update has completed. `duration` is the time that the update took.
-    pub(super) fn record_rollout_completed(&mut self, now: SimTime, workload: WorkloadId, duration: SimDuration) {
+    /// Records that a rolling update has completed.
+    pub(super) fn record_rollout_completed(&mut self, now: SimTime, workload: WorkloadId, started_at: SimTime) {
+        let duration = now.saturating_since(self.cluster.metrics.refused_changes.rollout_due_at(workload, started_at));
+        self.cluster.metrics.refused_changes.on_rollout_completed(workload);
         self.cluster.metrics.on_rollout_completed(duration);
         let (name, cause) =
             (self.model.workload_name(workload.index()), self.cluster.deployments[workload.index()].story);

@@ -7,6 +7,7 @@ use crate::cause::Cause;
 use crate::engine::cluster::pod::Pod;
 use crate::engine::event::steps::ControlPlaneProcess;
 use crate::engine::faults::alarm::StopConditionAlarm;
+use crate::engine::faults::scale_order::ScaleOrder;
 use crate::fault::{Effect, Fault, FaultOrChange, Target, compile};
 use crate::ids::{ApiServerId, MemberId, NodeId, VolumeId, WorkloadId};
 use crate::model::Model;
@@ -25,6 +26,7 @@ pub(crate) struct Faults {
 
     /// The start time of the first fault.
     pub(super) first_fault_at: Option<SimTime>,
+    pub(super) scale_order: ScaleOrder,
     /// The first timeline event that the most recent fault, change or traffic surge recorded.
     pub latest_cause: Cause,
     /// The latest major timeline event of each zone. Later failures in the zone refer to it as their cause.
@@ -137,6 +139,7 @@ impl Faults {
             step_order: order.into(),
             active: Vec::new(),
             first_fault_at: None,
+            scale_order: ScaleOrder::default(),
             latest_cause: None,
             latest_cause_by_zone: vec![None; model.cluster.zones.len()],
             stop_condition_alarms: vec![StopConditionAlarm::default(); model.stop_conditions.len()],

@@ -2,6 +2,7 @@
 //! NotReady, a node was tainted and a pod was evicted.
 
 use super::recovery::{AvailabilityWait, FaultTimes, RecoveryTimer, UnrelatedShortfall, WorkloadRecoveryMetrics};
+use super::refused_changes::{RefusedChanges, TimedChange};
 use super::service_connections::ServiceReachability;
 use crate::engine::cluster::node::{Instance, Node, Ready};
 use crate::engine::cluster::pod::{Pod, PodEndpointStatus, PodObjectState};
@@ -48,6 +49,7 @@ pub struct ClusterMetrics {
     unrelated_shortfall: UnrelatedShortfall,
     /// The recovery and availability of each workload.
     workload_recoveries: WorkloadRecoveryMetrics,
+    pub(crate) refused_changes: RefusedChanges,
     /// The start time of each workload's scale-up in progress.
     scale_up_start_times: BTreeMap<WorkloadId, SimTime>,
     /// The duration of the longest scale-up.
@@ -151,6 +153,7 @@ impl ClusterMetrics {
             recovery: RecoveryTimer::default(),
             unrelated_shortfall: UnrelatedShortfall::default(),
             workload_recoveries: WorkloadRecoveryMetrics::new(plan),
+            refused_changes: RefusedChanges::default(),
             scale_up_start_times: BTreeMap::new(),
             longest_scale_up: None,
             longest_scale_up_start: None,
@@ -202,7 +205,7 @@ impl ClusterMetrics {
         self.update_gauges(now);
         let scaled = &deployments[deployment.index()];
         if scaled.wanted() > before.max(scaled.serving) {
-            self.scale_up_start_times.entry(deployment).or_insert(now);
+            self.start_scale_up(deployment, self.refused_changes.scale_up_due_at(deployment, now));
         }
         self.try_complete_recovery(now)
     }
@@ -313,6 +316,9 @@ impl ClusterMetrics {
         if self.total_replicas.desired > 0 && self.recovery.finish(end, &self.fault_times, oldest_unschedulable) {
             self.unfinished_metrics.push("workload.recovery".to_owned());
         }
+        if let Some((workload, due_at)) = self.refused_changes.oldest_pending(TimedChange::ScaleUp) {
+            self.start_scale_up(workload, due_at);
+        }
         if let Some((&workload, _)) = self.scale_up_start_times.iter().min_by_key(|(_, since)| **since) {
             self.unfinished_metrics.push("workload.growth".to_owned());
             self.finish_scale_up(end, workload);
@@ -351,6 +357,11 @@ impl ClusterMetrics {
     /// Returns whether a workload has been scaled up, and still waits for its new replicas.
     pub(crate) fn is_scaling_up(&self, workload: WorkloadId) -> bool {
         self.scale_up_start_times.contains_key(&workload)
+    }
+
+    fn start_scale_up(&mut self, workload: WorkloadId, due_at: SimTime) {
+        let start = self.scale_up_start_times.entry(workload).or_insert(due_at);
+        *start = due_at.min(*start);
     }
 
     /// Records the duration of a workload's scale-up, if one is in progress.
@@ -485,6 +496,8 @@ impl ClusterMetrics {
     /// `rollout` is the start time of an unfinished Deployment rollout, and `control_plane` is the start time of an
     /// unfinished control plane update.
     pub fn close_unfinished_updates(&mut self, end: SimTime, rollout: Option<SimTime>, control_plane: Option<SimTime>) {
+        let refused = self.refused_changes.oldest_pending(TimedChange::Rollout).map(|(_, due_at)| due_at);
+        let rollout = rollout.into_iter().chain(refused).min();
         let group = self.active_node_group_updates.iter().map(|(_, started_at)| *started_at).min();
         for (name, since, duration) in [
             ("deployments.rollout", rollout, &mut self.longest_rollout),

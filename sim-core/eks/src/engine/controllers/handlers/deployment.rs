@@ -170,7 +170,7 @@ impl World {
         if let Some(since) = state.rollout_since().filter(|_| is_complete) {
             state.rollout_ends();
             self.controllers.argo_rollout_progress.remove(&deployment);
-            self.controller_event_recorder().record_rollout_completed(now, deployment, now.saturating_since(since));
+            self.controller_event_recorder().record_rollout_completed(now, deployment, since);
         }
     }
 

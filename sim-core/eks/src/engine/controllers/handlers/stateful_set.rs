@@ -108,7 +108,7 @@ impl World {
         if let Some(since) =
             self.cluster.stateful_sets[index].rollout_ends(|pod| stateful_pod_state(&pods[pod.index()], now, min_ready))
         {
-            self.controller_event_recorder().record_rollout_completed(now, workload, now.saturating_since(since));
+            self.controller_event_recorder().record_rollout_completed(now, workload, since);
         }
     }
 

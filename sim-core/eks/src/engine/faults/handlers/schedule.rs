@@ -60,9 +60,12 @@ impl World {
         if is_too_late || step.is_fault && self.faults.is_cancelled {
             return;
         }
-        if step.is_api_write && !self.is_api_writable() {
+        let is_behind = self.faults.scale_order.enqueue(index, &step);
+        if is_behind || step.is_api_write && !self.is_api_writable() {
             return self.schedule_plan_step_retry(now, index, &step, calendar);
         }
+        self.faults.scale_order.on_applied(index);
+        self.cluster.metrics.refused_changes.on_accepted(now, index);
         self.freeze_baseline_bill(now);
         self.faults.first_fault_at = self.faults.first_fault_at.or(step.is_fault.then_some(now));
         let event_count = self.metrics.timeline.event_count();
@@ -75,10 +78,17 @@ impl World {
     }
 
     fn schedule_plan_step_retry(&mut self, now: SimTime, index: u32, step: &FaultOrChange, calendar: &mut Calendar) {
+        if let Action::Change(change) = &step.action
+            && now == step.start
+        {
+            self.cluster.metrics.refused_changes.on_first_refusal(now, index, change, &self.cluster.deployments);
+        }
         let text = || format!("{}: the API server rejects writes, and kubectl keeps retrying", step.description);
         let server_failure = self.api.servers.iter().find_map(ApiServer::down_since).and_then(|(_, cause)| cause);
         let cause = server_failure.or_else(|| self.etcd.failure_cause());
-        self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::ChangeRefused, u64::from(index), text);
+        if !self.is_api_writable() {
+            self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::ChangeRefused, u64::from(index), text);
+        }
         calendar.schedule(now + self.model.parameters.ci.retry_backoff, Event::RetryPlanStep(index));
     }
 
