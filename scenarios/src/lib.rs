@@ -97,12 +97,14 @@ pub mod internal {
     pub use crate::read::telemetry::api::{scraped_server, trim_scrape};
     pub use crate::read::terraform::TerraformAssignment;
     pub use crate::resolve::growth::{
-        ASSUMED_RESPONSE_TIME_S, GrowingWorkloads, RequestLoad, WorkloadGrowth, parse_factor, serves_daemon_set,
+        ASSUMED_RESPONSE_TIME_S, GrowingWorkloads, RequestLoad, WorkloadGrowth, has_one_pod_per_node, parse_factor,
+        serves_daemon_set,
     };
     pub use crate::resolve::quiet_hour::{QUIET_HOUR, replica_floors};
     pub use crate::resolve::scenario::accepted_file::with_accepted_weaknesses;
     pub use crate::resolve::scenario::api_load::sample_requests;
     pub use crate::resolve::scenario::node_pools::declared_name;
+    pub use crate::resolve::scenario::own_cluster::adds_examples;
     pub use crate::resolve::scenario::own_cluster::clients::is_stand_in_client;
     pub use crate::tables::account::{AccountEntry, Fate};
     pub use crate::tables::import_notes::SKIPPED_FILE_PLACE;

@@ -8,6 +8,7 @@ use ekssim::studies::Source;
 use ekssim::study_model_without_replays;
 use reports::internal::answer::NextStep;
 use reports::pairs;
+use scenarios::internal::adds_examples;
 use sim_eks::Model;
 use sim_eks::plan::Variant;
 use std::sync::Arc;
@@ -40,9 +41,8 @@ pub(super) fn compare_alternatives(arguments: &Compare) -> Result<Completion, Fa
     let mut others = Vec::new();
     for setting in &arguments.alternative_settings {
         let other = loader.load_variation(std::slice::from_ref(setting))?;
-        // A setting that names one of the scenario's examples adds them all to the user's workloads.
-        if setting.starts_with("run_on_fargate") && other.deployments.len() > model.deployments.len() {
-            let problem = "that is the scenario's example workload, which does not run in your cluster";
+        if adds_examples(&other) && !adds_examples(&model) && other.deployments.len() > model.deployments.len() {
+            let problem = "that names one of the scenario's examples, which do not run in your cluster";
             return Err(Failure::Usage(format!("--try {setting}: {problem}. Name one of your own")));
         }
         others.push((setting.clone(), other));

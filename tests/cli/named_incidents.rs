@@ -5,7 +5,7 @@ use crate::studies::parse_json;
 use crate::support::TestDir;
 use std::path::Path;
 
-fn shop() -> TestDir {
+pub fn shop() -> TestDir {
     let dir = TestDir::new();
     copy_folder(&Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/shop"), dir.path());
     dir
@@ -68,8 +68,9 @@ fn a_lost_etcd_quorum_is_not_called_a_failover() {
 }
 
 #[test]
-fn an_alternative_that_moves_an_example_workload_to_fargate_is_refused() {
-    let (code, _, errors) =
-        shop().run("compare scale-out-10x -f cluster.yaml -f manifests --try run_on_fargate=shop --replications 2");
-    assert!(code == 2 && errors.contains("example workload"), "{errors}");
+fn an_alternative_that_names_an_example_workload_is_refused() {
+    for setting in ["run_on_fargate=shop", "deployments.shop.cpu=1"] {
+        let (code, _, errors) = shop().run(&format!("compare scale-out-10x . --try {setting} --replications 2"));
+        assert!(code == 2 && errors.contains("the scenario's examples"), "{setting}: {errors}");
+    }
 }

@@ -124,19 +124,25 @@ impl GrowingWorkloads {
     }
 }
 
+/// Returns whether no two pods of a workload can share a node.
+pub fn has_one_pod_per_node(model: &Model, index: usize) -> bool {
+    let workload = Spec::of(model).workload(index);
+    workload.has_one_pod_per(HOSTNAME_LABEL) || !workload.host_ports().is_empty()
+}
+
 /// Returns whether something other than the load sets a workload's replicas: its data, a quorum, a standby, or the number
 /// of nodes or zones.
 fn keeps_its_size(model: &Model, graph: &ServiceGraph, index: usize) -> bool {
     let (workload, replicas) = (Spec::of(model).workload(index), model.deployments[index].replicas);
     let software = workload.software();
-    let is_alone_on_node = workload.has_one_pod_per(HOSTNAME_LABEL) || !workload.host_ports().is_empty();
     keeps_data(model, index)
         || matches!(ReplicaSafety::of(model, graph, index), ReplicaSafety::Unsafe(_))
         || software.votes
         || software.availability != Availability::AnyReplica
         || software.elects_leader && !graph.receives_requests(index)
         || workload.has_one_pod_per(ZONE_LABEL)
-        || is_alone_on_node && (replicas <= REDUNDANT_REPLICAS_MAX || replicas == model.cluster.nodes())
+        || has_one_pod_per_node(model, index)
+            && (replicas <= REDUNDANT_REPLICAS_MAX || replicas == model.cluster.nodes())
 }
 
 /// An HPA that does not follow a known CPU load is taken to be at its target today.

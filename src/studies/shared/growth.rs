@@ -108,10 +108,9 @@ pub(crate) fn names_of_unmeasured_services(model: &Model, growing: &GrowingWorkl
         let is_measured = model.objects.measured.workloads.get(&name).is_some_and(|it| it.milli_cpu.mean.is_some())
             || loads.iter().any(|margin| margin.workload == index);
         // That a pod on each node serves no growing load is only a guess.
-        let workload = Spec::of(model).workload(index);
         let is_guess = growing.kinds()[index] == WorkloadGrowth::Load
             && !scenarios::internal::keeps_data(model, index)
-            && (workload.has_one_pod_per(sim_eks::objects::HOSTNAME_LABEL) || !workload.host_ports().is_empty());
+            && scenarios::internal::has_one_pod_per_node(model, index);
         let matters = is_guess
             || !any_grows
             || graph.services_of(index).iter().any(|service| is_user_facing(model, &graph, *service));

@@ -31,6 +31,9 @@ use std::path::Path;
 /// The scenario keys that say what happens during a run. The baseline model omits these keys.
 const EVENT_KEYS: [&str; 5] = ["faults", "changes", "variants", "base", "created"];
 
+/// The object of the diagnostic that [`adds_examples`] looks for.
+const ADDED_EXAMPLES: &str = "examples";
+
 /// The length of the run if the scenario does not apply. Such a run exists only to produce the report files.
 const NOT_APPLICABLE_DURATION: SimDuration = SimDuration::from_secs(30);
 
@@ -70,8 +73,13 @@ pub(super) fn build(
     let built = build_from_tree(source, scenario, overrides, hooks);
     let mut model = built.map_err(|errors| adapted_errors.unwrap_or(errors))?;
     let text = "the scenario's examples run together with your files, because the command line refers to them";
-    add_late(&mut model, false, [note(DiagnosticKind::RunSetup, Spec::SUBJECT_FIELD, text)]);
+    add_late(&mut model, false, [note(DiagnosticKind::RunSetup, Spec::SUBJECT_FIELD, text).about(ADDED_EXAMPLES)]);
     Ok(model)
+}
+
+/// Returns whether a setting has made the scenario's examples run together with the user's files.
+pub fn adds_examples(model: &Model) -> bool {
+    model.diagnostics.iter().any(|it| it.kind == DiagnosticKind::RunSetup && it.object == ADDED_EXAMPLES)
 }
 
 /// The inputs shared by all models that are built while one scenario is adapted.
