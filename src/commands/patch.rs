@@ -35,7 +35,7 @@ impl From<&Recommendation> for Change {
     fn from(change: &Recommendation) -> Change {
         let Recommendation { name, sets, check_first, cause, drawback, usd_a_month, .. } = change.clone();
         let price = match change.has_other_costs {
-            true if usd_a_month.abs() < 0.5 => "not simulated".to_owned(),
+            true if usd_a_month < 0.5 => "not simulated".to_owned(),
             true => format!("{}, plus a cost that is not simulated", Fix::price(usd_a_month)),
             false => Fix::price(usd_a_month),
         };

@@ -464,7 +464,7 @@ fn ip_exhaustion_is_named_and_only_fargate_meets_the_objectives() {
         "--objective workload.recovery<=15m --allow-downtime",
     );
     assert!(
-        sized.summary_line(0).contains("meets every objective. Fargate meets every objective for "),
+        sized.summary_line(0).contains("meets every objective, while Fargate meets every objective for "),
         "{}",
         sized.summary_line(0)
     );
@@ -498,7 +498,7 @@ fn fargate_only_cluster_has_no_nodes_to_size() {
         &format!("deployments = [{}]", web_deployment(3, "250m", "")),
         "",
     )
-    .assert_summary_contains("The cluster has no nodes to size. Every objective is met");
+    .assert_summary_contains("The cluster has no nodes to size, and every objective is met");
 }
 
 #[test]

@@ -13,9 +13,18 @@ const STATED_DEFECTS_MAX: usize = 20;
 /// The number of those that a first screen keeps as long as it can.
 const LEADING_DEFECTS: usize = 2;
 
-/// Returns a sentence that states a defect and its source.
-pub(super) fn statement(defect: &Defect) -> String {
-    let text = capitalized_unless_a_name(&defect.text);
+/// Returns the sentence that states a defect, with its source.
+pub(super) fn headline(defect: &Defect) -> String {
+    with_source(split_first_sentence(defect).0, defect)
+}
+
+/// The text of a defect states it in its first sentence. Any others explain it, or say what to do.
+fn split_first_sentence(defect: &Defect) -> (&str, &str) {
+    defect.text.split_once(". ").unwrap_or((&defect.text, ""))
+}
+
+fn with_source(text: &str, defect: &Defect) -> String {
+    let text = capitalized_unless_a_name(text);
     if defect.source.is_empty() { text } else { format!("{text} [{}]", defect.source) }
 }
 
@@ -25,15 +34,23 @@ pub(super) fn entries(defects: &[Defect], screen: &ShortAnswer) -> Vec<Entry> {
     let is_left = |it: &&Defect| it.accepted.is_none() && (screen.problems.is_empty() || !it.is(Severity::Missed));
     let left: Vec<&Defect> = defects.iter().filter(is_left).collect();
     let entry = |(position, defect): (usize, &&Defect)| {
-        let (statement, fix) = (statement(defect), capitalized(Cause::from(defect.kind).info().by_hand));
+        let (statement, fix) =
+            (with_source(&defect.text, defect), capitalized(Cause::from(defect.kind).info().by_hand));
+        let is_stated = screen.conclusion.contains(&headline(defect));
         let weight = match defect.severity {
+            _ if is_stated => Weight::Essential,
             _ if position >= LEADING_DEFECTS => Weight::Useful,
             Severity::Named if screen.verdict == Some(VerdictStatus::Missed) => Weight::Important,
             _ => Weight::Essential,
         };
-        let entry = match (screen.conclusion.first() == Some(&statement), defect.severity) {
-            (true, _) if fix.is_empty() => return None,
-            (true, _) => Entry::also(fix).under(Topic::Fix),
+        let (_, rest) = split_first_sentence(defect);
+        // The remedy follows the statement, which is under `Also` unless it is the headline.
+        let topic = if screen.conclusion.first() == Some(&headline(defect)) { Topic::Fix } else { Topic::Also };
+        let entry = match (is_stated, defect.severity) {
+            (true, _) if fix.is_empty() && rest.is_empty() => return None,
+            (true, _) if fix.is_empty() => Entry::also(rest).under(topic),
+            (true, _) if rest.is_empty() => Entry::also(fix).under(topic),
+            (true, _) => Entry::also(format!("{rest}. {fix}")).under(topic),
             _ if fix.is_empty() => Label::Caveat.entry(statement),
             (_, Severity::Missed) => Label::Broken.entry(format!("{statement}. {fix}")),
             _ => Label::Caveat.entry(format!("{statement}. {fix}")),

@@ -64,8 +64,8 @@ impl Entry {
     }
 
     /// Creates a further sentence of the conclusion.
-    pub fn conclusion(label: Option<Label>, text: impl Into<String>) -> Entry {
-        Entry::new(label, Part::Conclusion, Weight::Essential, text.into())
+    pub fn conclusion(text: impl Into<String>) -> Entry {
+        Entry::new(None, Part::Conclusion, Weight::Essential, text.into())
     }
 
     /// Creates the entry of a cause.
@@ -138,7 +138,8 @@ impl Entry {
 impl ShortAnswer {
     /// Adds an entry, if it is for the first screen.
     pub(crate) fn show(&mut self, Entry { label, text, part, weight, problem, .. }: Entry) {
-        let lacks_remedy = self.actions.is_empty() && self.verdict == Some(VerdictStatus::Missed);
+        let is_unfixed = self.actions.is_empty() || self.remarks.iter().any(|it| it.topic == Topic::Left);
+        let lacks_remedy = is_unfixed && self.verdict == Some(VerdictStatus::Missed);
         let weight = if lacks_remedy && label == Some(Label::Question) { Weight::Essential } else { weight };
         let mut remark = |topic, text| self.remarks.push(Remark { topic, text, weight, problem });
         match part {

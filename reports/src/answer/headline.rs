@@ -23,7 +23,7 @@ use crate::results::numbers::format_estimate;
 use crate::results::short_answer::ShortAnswer;
 use crate::results::{Sentence, VerdictStatus, summary};
 use sim_eks::internal::HarmKind;
-use sim_eks::record::SERVICES_OVER_LIMIT;
+use sim_eks::record::{EventKind, SERVICES_OVER_LIMIT};
 use sim_study::Objective;
 
 impl Report {
@@ -135,6 +135,7 @@ pub(crate) fn describe_unmet_limit(report: &Report, judgement: &Judgement) -> Op
         );
     }
     let is_rejected = || report.detailed_records().iter().any(|record| !record.details.rejected_releases.is_empty());
+    let mut events = report.records.iter().flat_map(|record| &record.timeline);
     let failure = match HarmKind::of_metric(&objective.measure)? {
         HarmKind::Outage => "a service is down for too long",
         HarmKind::StrandedPods => "pods stay Pending indefinitely",
@@ -147,6 +148,9 @@ pub(crate) fn describe_unmet_limit(report: &Report, judgement: &Judgement) -> Op
         HarmKind::FailedJob => "a Job fails permanently",
         HarmKind::LostBarePod => "a bare pod loses its work",
         HarmKind::BlockedDaemonPods => "pods of a DaemonSet cannot start",
+        HarmKind::RefusedOperation if events.any(|it| it.is(EventKind::ClusterNotDeleted)) => {
+            "the cluster cannot be deleted"
+        }
         HarmKind::RefusedOperation => "the operation cannot be completed",
     };
     match missed {

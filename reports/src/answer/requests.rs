@@ -15,6 +15,9 @@ use sim_eks::record::RunPhase;
 use sim_kernel::internal::CompactSort;
 use sim_study::{Estimate, Findings, Unit};
 
+/// The time down from which a client matters as much as one with an objective. The value is an assumption.
+const LONG_OUTAGE_S: f64 = 600.0;
+
 /// What a row of the table stands for.
 pub(crate) const ROW_NOUN: &str = "client row";
 /// Runs that are slow for this many times as long as the median run, and for over a minute, are a group of their own.
@@ -53,14 +56,15 @@ impl<'a> Requests<'a> {
         all
     }
 
-    /// Ranks users' traffic first, then a client with an objective, and then the longer harm.
+    /// Ranks users' traffic first, then a client with an objective or a long outage, and then the longer harm.
     fn relevance(self, plan: &Plan) -> (bool, bool, u64) {
         let has_objective = plan.objectives.iter().any(|objective| {
             Requester::parse(self.findings.pooled_or_same(&objective.measure)).is_some_and(|it| it.0 == self.requester)
         });
         let harm_s: f64 =
             [RequestMetric::TimeDown, RequestMetric::TimeSlow].iter().filter_map(|it| self.value(*it)).sum();
-        (self.is_traffic(), has_objective, harm_s as u64)
+        let is_long_down = self.value(RequestMetric::TimeDown) > Some(LONG_OUTAGE_S);
+        (self.is_traffic(), has_objective || is_long_down, harm_s as u64)
     }
 
     pub fn is_traffic(self) -> bool {

@@ -8,6 +8,7 @@ mod zone_failure;
 use super::{Answer, Entry};
 use crate::answer::headline::focus::{Focus, Subject};
 use crate::answer::headline::{self, clause, conclusion};
+use crate::diagnosis::blast_radius::BlastRadius;
 use crate::diagnosis::scope::Scope;
 use crate::diagnosis::scope::uses_examples;
 use crate::diagnosis::verdict::verdict;
@@ -82,20 +83,18 @@ impl Report {
             rows.filter(|row| row.verdict == Some(VerdictStatus::Missed)).for_each(|row| row.verdict = answer.verdict);
         }
         super::defects::entries(&scope.defects, &answer).into_iter().for_each(|entry| answer.show(entry));
-        // What the runs show stays on the screen if the scope has taken the headline.
-        for sentence in answer.conclusion.split_off(answer.conclusion.len().min(1)) {
-            answer.add(Topic::Also, Weight::Essential, sentence);
-        }
         answer.incidents = incident_table(report, answer.verdict);
-        answer
+        // What the runs show stays on the screen if the scope has taken the headline.
+        answer.with_single_headline()
     }
 
     /// Adds the verdict of this run and its cause to the answer of a study that tried to improve on it.
     #[doc(hidden)]
     pub fn add_as_baseline(&self, answer: &mut Answer, repeated: &[RunWarning]) {
         let (today, first) = (self.short_answer(), self.headline().swap_remove(0));
-        let brief = format!("Without changes: {}", today.conclusion.first().map_or("", String::as_str));
-        let state = Entry::conclusion(Some(Label::CurrentState), brief).in_full(first.text).stating(first.outcome);
+        let state = Label::CurrentState.entry(today.conclusion.concat()).in_full(first.text).stating(first.outcome);
+        // The table of objectives has today's values, but names no service.
+        let state = if self.blast_radius.exceeds_a_limit() { state } else { state.weighing(Weight::Important) };
         answer.add(
             if crate::diagnosis::verdict::verdict(self).outcome() == Some(VerdictStatus::Met)
                 || self.blast_radius.doubt().is_some()
@@ -114,7 +113,13 @@ impl Report {
             }
         }
         let is_context = |it: &Remark| matches!(it.topic, Topic::Cause | Topic::Tested | Topic::Limits);
-        answer.screen.remarks.extend(today.remarks.into_iter().filter(is_context));
+        for mut remark in today.remarks.into_iter().filter(is_context) {
+            // The command names the scenario, and the objectives need the space.
+            if remark.topic == Topic::Tested && !self.objects().has_example_cluster {
+                remark.weight = remark.weight.max(Weight::Important);
+            }
+            answer.screen.remarks.push(remark);
+        }
         (answer.screen.not_covered, answer.screen.incidents) = (today.not_covered, today.incidents);
         answer.screen.incidents.iter_mut().flat_map(|table| &mut table.rows).for_each(|row| row.cells[0] += ", today");
     }
@@ -154,7 +159,12 @@ fn add_explanations(answer: &mut ShortAnswer, entries: Vec<Entry>, report: &Repo
             Some(Label::WithinLimits) if focus.leads_with_services(report) && report.blast_radius.is_empty() => {}
             Some(Label::WithinLimits) => {
                 let others = headline::limits::describe_services_not_in_table(report);
-                others.into_iter().for_each(|text| answer.add(Topic::Services, Weight::Important, text));
+                let weight = if report.blast_radius.exceeds_a_limit() { Weight::Useful } else { Weight::Important };
+                others.into_iter().for_each(|text| answer.add(Topic::Services, weight, text));
+            }
+            // The limits judge a dependency too, and the table has it if it matters.
+            Some(Label::Dependency) if report.blast_radius.limits.is_some() => {
+                answer.show(entry.weighing(Weight::Useful))
             }
             Some(Label::Redundancy) => answer.show(entry.weighing(Weight::Important)),
             Some(Label::Api | Label::Requests | Label::OverLimit | Label::Fix | Label::Question) => {}
@@ -209,13 +219,18 @@ fn add_fix(answer: &mut ShortAnswer, report: &Report, verdict: &Verdict) {
 
 impl ShortAnswer {
     /// Adds what the quick trial of a run's fix shows, and the `caveats` on it.
-    pub fn add_result_of_fix(&mut self, trial: &TrialSummary, caveats: Vec<String>) {
+    pub fn add_result_of_fix(&mut self, trial: &TrialSummary, radius: &BlastRadius, caveats: Vec<String>) {
         let misses = trial.figures.iter().filter(|figure| figure.outcome == VerdictStatus::Missed);
         let missed = misses.min_by_key(|figure| figure.estimate.name != SERVICES_OVER_LIMIT);
         let result = missed.or(trial.figures.first()).map(|figure| clause::clause_with_mean(&figure.estimate));
         match (result, missed) {
-            (Some(result), Some(_)) => {
-                self.add(Topic::Left, Weight::Essential, format!("Not enough: in an average run, {result}"))
+            (Some(result), Some(missed)) => {
+                let outage = headline::limits::describe_first_over_limit(radius);
+                let left = match outage.filter(|_| missed.estimate.name == SERVICES_OVER_LIMIT) {
+                    Some(outage) => outage,
+                    None => format!("in an average run, {result}"),
+                };
+                self.add(Topic::Left, Weight::Essential, format!("Not enough: {left}"))
             }
             (Some(result), None) => self.add(Topic::After, Weight::Important, format!("in a quick trial, {result}")),
             (None, _) => {}

@@ -34,12 +34,12 @@ impl Scope {
     pub fn qualify(&self, answer: &mut ShortAnswer) -> bool {
         let verdict = self.limit(answer.verdict);
         let (reason, rest) = match (self.defect(Severity::Missed), answer.verdict) {
-            (Some(defect), _) => (Some(defects::statement(defect)), "If that were fixed: "),
+            (Some(defect), _) => (Some(defects::headline(defect)), "If that were fixed: "),
             (_, Some(VerdictStatus::Missed)) if !self.assumes_replicas => {
-                (self.doubt().map(defects::statement), "In the model: ")
+                (self.doubt().map(defects::headline), "In the model: ")
             }
             (_, Some(VerdictStatus::Missed)) => (Some(DEPENDS_ON_REPLICAS.to_owned()), "With one replica: "),
-            _ => (self.describe_first_gap().or(self.defect(Severity::Open).map(defects::statement)), APART_FROM_THAT),
+            _ => (self.describe_first_gap().or(self.defect(Severity::Open).map(defects::headline)), APART_FROM_THAT),
         };
         if let Some(step) = self.deciding_step().filter(|_| verdict == Some(VerdictStatus::Open)) {
             answer.decide_by(step);
@@ -85,7 +85,7 @@ impl Scope {
         let of_source =
             kinds.iter().find_map(|kind| self.defects.iter().find(|it| it.is(Severity::Open) && it.is_of(*kind)));
         if of_source.is_some() {
-            return of_source.map(defects::statement);
+            return of_source.map(defects::headline);
         }
         Some(match self.missing.first()? {
             Gap::FaultWithoutEffect { text } | Gap::UndeliveredLoad { text } => capitalized(text),
@@ -126,7 +126,7 @@ impl StudyResult {
             let is_qualified = scope.qualify(screen);
             let figure = screen.conclusion.get(1).and_then(|it| it.strip_prefix(APART_FROM_THAT)).map(str::to_owned);
             if let Some(figure) = figure.filter(|_| is_qualified && leads_with_figure) {
-                screen.conclusion[1] = figure;
+                screen.conclusion[1] = format!("{figure}, and the input leaves a doubt");
                 screen.conclusion.rotate_left(1);
             }
             if is_qualified && let Some(first) = account.first_mut() {
@@ -135,6 +135,7 @@ impl StudyResult {
             }
             let is_undecided = screen.verdict == Some(VerdictStatus::Open) && screen.deciding_step.is_some();
             screen.next_steps.retain(|step| !((scope.uses_examples || is_undecided) && *step == NextStep::Audit));
+            screen.next_steps.retain(|step| !(is_qualified && is_undecided && *step == NextStep::Edit));
         });
         self.verdict = scope.limit(self.verdict);
         scope.store_in(self);

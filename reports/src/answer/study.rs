@@ -49,6 +49,7 @@ pub fn format_cell(cell: &Cell) -> String {
         // A latency can look lower only because more requests fail, and the full text says so.
         _ if cell.difference.as_ref().is_some_and(Difference::has_survivor_bias_remark) => cell.display_text(),
         Some(VerdictStatus::Met) => cell.brief().to_owned(),
+        Some(VerdictStatus::Open) => format!("{} (unsure)", cell.brief()),
         _ => format!("{}{}", cell.verdict_symbol(), cell.brief()),
     }
 }
@@ -67,7 +68,7 @@ fn row_weight(rows: &[&Row], index: usize) -> Weight {
 impl StudyResult {
     /// Returns the key results, for the short summary and the top of the HTML report.
     pub fn view(&self) -> View {
-        View(self.short_answer())
+        View(self.short_answer().with_single_headline())
     }
 
     /// Returns the stored answer, with the sentences that were added since. A result that stores none, such as one of

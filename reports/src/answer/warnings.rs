@@ -51,7 +51,7 @@ fn limits_comparison(topic: NoteTopic<'_>) -> bool {
 
 /// Returns whether a note is about an entry of an input directory that was not read. Its field is then the path.
 fn is_skipped_path(note: &Note) -> bool {
-    note.place == "-f" && NoteTopic::of(note) == NoteTopic::Field
+    note.place == "-f" && matches!(NoteTopic::of(note), NoteTopic::Field | NoteTopic::SkippedScenario)
 }
 
 /// A warning about the input, with the number of plans in a study that produce it.
@@ -155,7 +155,7 @@ fn input_warning_entries(
         let topic = NoteTopic::of(note);
         let weight = match is_missed {
             _ if is_pinned(topic) => Weight::Essential,
-            _ if !plays_a_part(note) => Weight::Background,
+            _ if !plays_a_part(note) || topic == NoteTopic::SkippedScenario => Weight::Background,
             // A miss under an invented load may be none at the real one. Only a pinned warning matters more.
             true if topic == NoteTopic::AssumedTraffic(TrafficGuess::Load) && !has_pinned => Weight::Essential,
             true => Weight::Useful,

@@ -133,6 +133,10 @@ impl DownService {
 }
 
 impl BlastRadius {
+    pub(crate) fn exceeds_a_limit(&self) -> bool {
+        self.limits.as_ref().is_some_and(|it| !it.with_status(sim_eks::record::LimitStatus::Over).is_empty())
+    }
+
     /// The duration in seconds below which an outage counts as brief. The value is an assumption. It is chosen to
     /// exceed both a pod restart and the time that a healthy node stays NotReady while its kubelet reconnects.
     pub const BRIEF_S: f64 = 30.0;

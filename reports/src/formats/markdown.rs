@@ -12,7 +12,7 @@ impl StudyResult {
             return self.to_pull_request_comment();
         }
         let mut blocks = vec![format!("## {}", escape_markdown(&self.title))];
-        blocks.extend(answer_blocks(&self.short_answer()));
+        blocks.extend(answer_blocks(&self.view().0));
         blocks.push("### Details".to_owned());
         blocks.push(render_list(self.sentences.iter().skip(1).map(|sentence| sentence.told())));
         for table_ref in self.for_display().tables().filter(|table_ref| table_ref.summary_rows().next().is_some()) {

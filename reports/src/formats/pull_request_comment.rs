@@ -72,7 +72,7 @@ impl StudyResult {
             Some(VerdictStatus::Met) => "✓ ",
             Some(VerdictStatus::Unknown) | None => "",
         };
-        let answer = self.short_answer();
+        let answer = self.view().0;
         let first = truncate_and_escape(&answer.conclusion_text(), SENTENCE_WIDTH_MAX);
         let mut blocks = vec![COMMENT_MARKER.to_owned(), format!("**{mark}{first}**")];
         let table_ref = BorrowedTable { heading: &self.heading, columns: &self.columns, rows: &self.rows };

@@ -28,7 +28,8 @@ pub struct View(pub(crate) ShortAnswer);
 pub struct ShortAnswer {
     /// The overall verdict, if the result has one.
     pub verdict: Option<VerdictStatus>,
-    /// The sentences that say what is wrong and how bad it is, without the verdict and without final periods.
+    /// The sentences that say what is wrong and how bad it is, without the verdict and without final periods. The
+    /// first is the headline, and must be true alone.
     pub conclusion: Vec<String>,
     /// The figures at the top of the page, each with its caption.
     pub figures: Vec<(String, String)>,
@@ -188,7 +189,7 @@ pub struct Remark {
     pub problem: Option<usize>,
 }
 
-/// The subject of a remark, in display order. The name of a variant is its heading.
+/// The subject of a remark, in display order. The name of most variants is their heading.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Topic {
@@ -196,6 +197,8 @@ pub enum Topic {
     Input,
     /// The scenario, and what it targets.
     Tested,
+    /// The cluster without the recommended changes.
+    Today,
     /// An object that is still needed after a change, but is gone.
     Broken,
     /// An object that a change deletes, with an unknown effect.
@@ -255,6 +258,7 @@ impl Topic {
         match self {
             Topic::Api => "API".to_owned(),
             Topic::Etcd => "etcd".to_owned(),
+            Topic::Question => "Option".to_owned(),
             _ => format!("{self:?}"),
         }
     }
@@ -289,6 +293,14 @@ impl ShortAnswer {
     /// Adds a table without its empty columns, unless it has no rows.
     pub fn add_table(&mut self, table: Table) {
         self.tables.extend(table.without_empty_columns());
+    }
+
+    /// Keeps the first sentence of the conclusion as the headline. The others become remarks.
+    pub(crate) fn with_single_headline(mut self) -> ShortAnswer {
+        let others = self.conclusion.split_off(self.conclusion.len().min(1));
+        let remark = |text| Remark { topic: Topic::Also, text, weight: Weight::Essential, problem: None };
+        self.remarks.splice(..0, others.into_iter().map(remark));
+        self
     }
 
     /// Returns the conclusion as one paragraph.

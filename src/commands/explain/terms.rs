@@ -94,6 +94,11 @@ const TERMS: &[(&str, &str)] = &[
         "monthly cost, a month",
         "The simulated AWS bill of the cluster before any fault, at list prices unless you give your own.",
     ),
+    (
+        "impaired",
+        "In a benchmark, the time spent recovering, scaling out or rolling out, or with the API down or slow.",
+    ),
+    ("unsure", "The runs cannot tell whether this value meets its target. More --replications can."),
     ("p99", "The value that 99 % of the samples do not exceed."),
     (
         "patch, manual step",
@@ -110,6 +115,7 @@ const TERMS: &[(&str, &str)] = &[
     ("etcd", "The database of the control plane. It takes writes while it has a leader and a quorum of its members."),
     ("Pods", "What the pods in a failed zone go through."),
     ("Tested", "The scenario that was simulated."),
+    ("Today", "The cluster without the recommended changes."),
     ("Fix", "The remedy for a cause, with its drawback or what to check first."),
     ("Change", "The lines to edit, or the --set options that simulate the edit."),
     (
@@ -117,7 +123,7 @@ const TERMS: &[(&str, &str)] = &[
         "The simulated result with all changes. A retest has few runs, and the next audit confirms it. `ekssim advise` does so for a quick trial.",
     ),
     ("Left", "The harm that the fixes leave, and why."),
-    ("Question", "A change that helps, but that only you can tell is safe. --patch DIR --only NAME writes it."),
+    ("Option, question", "A change that helps, but that only you can tell is safe. --patch DIR --only NAME writes it."),
     ("Also, note", "A further finding that does not decide the verdict."),
     ("Rarer, pair", "Harm that needs two failures, or the loss of a node group. It decides only with --fail-on-pairs."),
     ("Broken", "An object that is still needed after a change, but is gone."),

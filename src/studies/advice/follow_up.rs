@@ -254,7 +254,7 @@ fn find_fix(
     change.why =
         Some([vec![describe_terms(&changes, search.added_monthly_cost_usd)], caveats.clone()].concat().join(". "));
     steps.actions = changes.iter().map(Recommendation::to_action).collect();
-    steps.add_result_of_fix(&change, caveats);
+    steps.add_result_of_fix(&change, &changed.blast_radius, caveats);
     let questions = search.find_questions(&changed.evidence(), changed.seed, affordable_runs)?;
     Ok((Some(Fix::Found { change, sets, usd_a_month: search.added_monthly_cost_usd }), questions))
 }

@@ -59,6 +59,9 @@ pub(super) fn build_result(advice: &Advice) -> StudyResult {
 fn answer(advice: &Advice, result: &StudyResult) -> Answer {
     let effects = advice.after.as_ref().map_or_else(String::new, |after| describe_all_effects(advice, after));
     let mut answer = Answer::naming_verdict(advice.result().verdict, vec![conclusion(advice)], &effects);
+    if (advice.before.verdict, advice.result().verdict) == (Some(VerdictStatus::Missed), Some(VerdictStatus::Met)) {
+        answer.screen.conclusion[0] += ", but are missed today";
+    }
     answer.screen.add_table(objectives_table(advice, result));
     let (needed, others): (Vec<_>, Vec<_>) = advice.changes.iter().partition(|change| change.serves_objectives);
     for (index, change) in needed.into_iter().chain(others).enumerate() {
@@ -97,7 +100,7 @@ fn answer(advice: &Advice, result: &StudyResult) -> Answer {
     answer
 }
 
-/// Returns a row for each objective that is not met both before and after the changes.
+/// Returns a row for each objective that is not met both before and after the changes. The remaining misses lead.
 fn objectives_table(advice: &Advice, result: &StudyResult) -> Table {
     let row = |column: usize| {
         let cells: Vec<&Cell> = result.rows.iter().map(|row| &row.cells[column]).collect();
@@ -109,7 +112,10 @@ fn objectives_table(advice: &Advice, result: &StudyResult) -> Table {
         let values = cells.iter().map(|cell| format_cell(cell)).chain([String::new()]).take(2);
         Some(TableRow::new(None, weight, [name].into_iter().chain(values).chain([target]).collect()))
     };
-    let rows = (0..result.columns.len()).filter_map(row).collect();
+    let is_left =
+        |column: &usize| result.rows.last().is_some_and(|it| it.cells[*column].outcome == Some(VerdictStatus::Missed));
+    let (left, others): (Vec<_>, Vec<_>) = (0..result.columns.len()).partition(is_left);
+    let rows = left.into_iter().chain(others).filter_map(row).collect();
     Table::new("objective", &["objective", "today", "with the changes", "target"], 1..3, rows)
 }
 
@@ -138,15 +144,18 @@ fn conclusion(advice: &Advice) -> String {
         (Some(VerdictStatus::Missed | VerdictStatus::Open), _) if describe_gains(advice, after).is_empty() => {
             format!("the objectives are not met with {changes}, and the runs cannot tell the benefit from chance")
         }
-        (Some(VerdictStatus::Met), false) => {
+        (Some(VerdictStatus::Met), false) if advice.before.verdict != Some(VerdictStatus::Missed) => {
             format!("the objectives are met, and fewer services go down with {changes}")
         }
-        (Some(VerdictStatus::Met), true) => format!("the objectives can be met with {changes}"),
+
+        (Some(VerdictStatus::Met), _) => format!("the objectives can be met with {changes}"),
         (Some(VerdictStatus::Missed), false) => {
             format!("no change meets the objectives, but fewer services go down with {changes}")
         }
         (Some(VerdictStatus::Missed), true) => {
-            format!("the objectives are still missed, but the results improve with {changes}")
+            let missed = judgements(after).iter().filter(|it| it.outcome == VerdictStatus::Missed).count();
+            let subject = if missed > 1 { format!("{missed} objectives are") } else { "an objective is".to_owned() };
+            format!("{subject} still missed, but the results improve with {changes}")
         }
         (_, false) if advice.before.verdict == Some(VerdictStatus::Missed) => {
             format!("an objective is missed today, and the verdict is inconclusive with {changes}")
@@ -212,7 +221,9 @@ fn no_change_summary(advice: &Advice) -> String {
         Some(VerdictStatus::Met) if goes_down => format!("every objective is met, but services go down and {tried}"),
         Some(VerdictStatus::Met) if has_caveat => "every objective is already met, but see the caveat below".to_owned(),
         Some(VerdictStatus::Met) => "every objective is already met, so no change is needed".to_owned(),
-        Some(VerdictStatus::Missed) if !advice.questions.is_empty() => "the fix needs your decision".to_owned(),
+        Some(VerdictStatus::Missed) if !advice.questions.is_empty() => {
+            "the objectives are missed, and the fix needs your decision".to_owned()
+        }
         Some(VerdictStatus::Missed) => format!("no fix was found, because {tried}"),
         _ if !advice.questions.is_empty() => {
             "some objectives are inconclusive, and the change that helps needs your decision".to_owned()

@@ -50,7 +50,7 @@ pub(super) fn add_causes_and_fixes(
             } else {
                 format!(" ({})", format_cost(question.usd_a_month, false))
             };
-            entries.push(Entry::context(Topic::Fix, Weight::Essential, question.summary + &price));
+            entries.push(Entry::context(Topic::Fix, Weight::Essential, capitalized(&question.summary) + &price));
         }
         entries.extend(remainders(cause, survey, fixes));
         answer.extend(entries.into_iter().map(|entry| entry.about(index).weighing(Problem::weight_at(index))));
@@ -321,6 +321,9 @@ pub(super) fn conclusion(
         if exceptions.is_empty() { String::new() } else { format!(", apart from {}", exceptions.join(" and ")) };
     match verdict {
         VerdictStatus::Missed => describe_misses(&services, weaknesses, survey),
+        VerdictStatus::Met if !survey.cluster.has_application => {
+            vec![format!("No single incident takes an add-on over its limit{apart}")]
+        }
         VerdictStatus::Met if service_count == 1 => {
             vec![format!("No single incident takes the one service over its limit{apart}")]
         }
@@ -343,11 +346,15 @@ fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> 
     }
     let (down, public) = services_down(weaknesses, survey);
     let is_guessed =
-        |it: &Finding| it.impact.cause.id.kind == reports::diagnosis::Cause::GuessedCall && it.accepted.is_none();
-    let callers =
-        if public == 0 && survey.dropped.iter().any(is_guessed) { ", but a caller probably fails too" } else { "" };
-    let public = if public == 0 { "none".to_owned() } else { public.to_string() };
-    let outages = format!("{} of {services} ({public} public{callers}) can be down for too long", down.len());
+        |it: &&Finding| it.impact.cause.id.kind == reports::diagnosis::Cause::GuessedCall && it.accepted.is_none();
+    let count = format!("{} of {services}", down.len());
+    let outages = match (public, survey.dropped.iter().find(is_guessed)) {
+        (0, Some(Finding { impact, .. })) => {
+            format!("{count} can be down for too long, and probably {} (public) too", impact.service)
+        }
+        (0, None) => format!("{count} (none public) can be down for too long"),
+        _ => format!("{count} ({public} public) can be down for too long"),
+    };
     let mut sentences = Vec::from_iter(broken.into_iter().chain((!down.is_empty()).then_some(outages)));
     let others = [
         (Harm::BlockedOperation, "block a routine operation"),
@@ -365,6 +372,10 @@ fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> 
         let count = deciding().filter(|weakness| weakness.primary_findings().any(has_other)).count();
         let harms: Vec<&str> = others.iter().map(|(_, text)| *text).collect();
         sentences.push(format!("{} can {}", wording::count_weaknesses(count), harms.join(", and ")));
+    }
+    let stores = survey.dropped.iter().filter(|it| it.impact.harm == Harm::LostData && it.accepted.is_none()).count();
+    if stores > 0 {
+        sentences.push(format!("{} without a volume can lose data", counted(stores, "store")));
     }
     let mut sentences = vec![sentences.join(", and ")];
     let harmed: SortedSet<&String> = findings().map(|finding| &finding.impact.service).collect();

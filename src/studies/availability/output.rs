@@ -48,18 +48,12 @@ pub(super) fn build_result(
         describe_subject(services)
     );
     let mut answer = Answer::new(None, chance);
-    let outlook = match (typical > allowed, bad > allowed) {
-        (true, _) => ". Both miss the target",
-        (false, true) => ". Only the bad year misses the target",
-        (false, false) => ". Both meet the target",
-    };
     let [in_typical, in_bad] = [typical, bad].map(format_minutes);
-    answer.add(Entry::conclusion(
-        None,
-        format!(
-            "A typical year has {in_typical} of downtime, and a bad year (the worst 5 % of years) has {in_bad}{outlook}"
-        ),
-    ));
+    let mut years = format!("A typical year has {in_typical} of downtime, and 95 % of years have at most {in_bad}");
+    if mean.value > bad {
+        years += &format!(". Rare long outages raise the mean to {}", format_minutes(mean.value));
+    }
+    answer.add(Entry::also(years).weighing(Weight::Essential));
     let average = format_with_interval(mean, format_minutes);
     let average = format!("The long-term average is {average} of downtime a year, or {mean_availability} availability");
     answer.add(Entry::also(average).weighing(Weight::Background));
@@ -77,7 +71,7 @@ pub(super) fn build_result(
     let worst_service = services.first().map(|worst| ("service", json!(worst.name)));
     let columns = [
         ("rate", "events a year"),
-        ("each", "downtime each"),
+        ("each", "mean downtime each"),
         ("a_year", "downtime a year"),
         ("chance_without", "chance without it"),
     ];

@@ -29,7 +29,7 @@ impl Wording<'_> {
         let (ranking, choice) = (self.ranking, self.ranking.choice());
         let mut answer = Answer::new(None, self.headline());
         if self.names.len() > 1 && ranking.is_decided() {
-            answer.add(Entry::conclusion(None, self.next_step()));
+            answer.add(Entry::conclusion(self.next_step()));
         } else if self.names.len() > 1 && !ranking.fits_nowhere() {
             let runs = (2 * ranking.replications()).max(crate::StoppingRule::FIRST as usize);
             answer.screen.next_note = Some(format!("To decide, repeat it with --replications {runs}."));
@@ -39,16 +39,22 @@ impl Wording<'_> {
             let pairs = Vec::from_iter(
                 beaten.iter().map(|(loser, by)| format!("{} by {}", self.names[*loser], self.names[*by])),
             );
-            answer.add(Entry::conclusion(
-                None,
-                format!("Beaten or matched on price and, within 10 %, on every row: {}", format_names(&pairs)),
-            ));
+            answer.add(Entry::conclusion(format!(
+                "Beaten or matched on price and, within 10 %, on every row: {}",
+                format_names(&pairs)
+            )));
         }
         if !ranking.too_small.is_empty() && !ranking.fits_nowhere() {
             let names = Vec::from_iter(ranking.too_small.iter().map(|it| &self.names[*it]));
-            answer.add(Entry::conclusion(None, format!("The workloads do not fit on {}", format_names(&names))));
+            answer.add(Entry::conclusion(format!("The workloads do not fit on {}", format_names(&names))));
         }
         answer.screen.add_table(self.table());
+        let scenarios = counted(ranking.figures.by_scenario().count(), "scenario");
+        answer.add(Entry::context(
+            Topic::Tested,
+            Weight::Essential,
+            format!("The totals add up {scenarios}, each once"),
+        ));
         answer.extend(self.next_step_down().map(Entry::also));
         for other in ranking.by_price.iter().rev().filter(|it| **it != choice) {
             let Some(loss) = ranking.advantages(choice, *other).first().map(|row| self.versus(row, *other, choice))
@@ -88,7 +94,7 @@ impl Wording<'_> {
                     self.impaired
                 );
             }
-            _ if ranking.replications() < Sample::PAIRS_MIN => "cannot show a difference".to_owned(),
+            _ if ranking.replications() < Sample::PAIRS_MIN => "cannot prove it".to_owned(),
             Some(rival) => {
                 format!("do not decide between it and {}, at {}", self.names[rival], usd(ranking.usd[rival]))
             }
@@ -175,9 +181,7 @@ impl Wording<'_> {
             let harmed = rows.iter().filter(|row| row.samples[choice].value() > 0.0);
             let mut figures =
                 Vec::from_iter(harmed.map(|row| format!("{} {}", row.figure, row.samples[choice].mean.brief())));
-            if figures.is_empty() {
-                figures.push("the suite's target is missed".to_owned());
-            }
+            figures.push("the suite's target is missed".to_owned());
             let (index, name, figures) = (answer.screen.problems.len(), &self.names[choice], figures.join("; "));
             if index > 0 && self.names.len() > FEW_ARCHITECTURES {
                 let text = format!("for {name} when {} ({figures}): {fix}", verdicts.name);

@@ -54,7 +54,7 @@ pub(super) fn build(result: &StudyResult, leading: Option<Answer>) -> Answer {
     let all = 0..result.columns.len();
     let best = all.clone().find(|one| all.len() > 1 && all.clone().all(|other| other == *one || beats(*one, other)));
     answer.extend(best.map(|best| {
-        placed(Entry::conclusion(None, format!("The most scenarios are met with {}", result.columns[best].name)))
+        placed(Entry::conclusion(format!("The most scenarios are met with {}", result.columns[best].name)))
     }));
     let mut missed: Vec<&Row> = scenarios.iter().filter(|row| has(row, VerdictStatus::Missed)).collect();
     missed.compact_sort_by_key(|row| !has(row, VerdictStatus::Met));

@@ -60,8 +60,8 @@ impl Diff<'_> {
                 let (missed, all) = self.count_incidents(rows, misses);
                 let all = counted(all, "incident");
                 format!(
-                    "This change creates a cluster that costs {} a month{limit_note} and misses its target in {missed} of {all}. \
-                     There is no earlier cluster to compare it with",
+                    "This change creates a cluster that costs {} a month{limit_note} and misses its target in {missed} of {all}, \
+                     with no earlier cluster to compare it with",
                     usd(after)
                 )
             }

@@ -8,6 +8,9 @@ use crate::studies::shared::limits::limit::Limit;
 use reports::Cell;
 use sim_study::VerdictStatus;
 
+/// A growth below this is shown as 1x.
+const BARELY_GROWN: f64 = 1.01;
+
 /// `condition` is the clause on the first unknown that could change the figure.
 pub(super) fn conclusion(
     study: &Headroom<'_>,
@@ -52,7 +55,8 @@ fn sentence(study: &Headroom<'_>, limits: &[Limit], mut fix: Option<&Fix>, condi
     if let Some((growth, first)) = limits.first().and_then(|it| Some((it.breaks_at.filter(|at| *at < reach)?, it))) {
         let when = if growth <= 1.0 { "today".to_owned() } else { format!("at {}", format_reach(growth)) };
         clauses.push(match study.unmeasured_hpa(first) {
-            Some(_) => format!("but an unmeasured HPA may reach its maximum {when}"),
+            Some(name) if growth < BARELY_GROWN => format!("but the HPA of {name} may be at its maximum already"),
+            Some(name) => format!("but the HPA of {name} may reach its maximum {when}"),
             None => format!("but an assumed limit may be reached {when} ({})", first.today.name),
         });
     }
@@ -77,9 +81,13 @@ fn figure(study: &Headroom<'_>, limit: Option<&Limit>, reach: f64) -> String {
 }
 
 fn next_step(fix: &Fix, is_needed: bool) -> Option<String> {
-    let word = if is_needed { "but" } else { "or" };
-    Some(match fix.added_usd_a_month? {
-        ..1.0 => format!("{word} {}x with a free fix", fix.growth),
-        usd => format!("{word} {}x with a fix and {} a month more", fix.growth, Cell::usd(usd).text),
+    let price = match fix.added_usd_a_month? {
+        ..1.0 => "a free fix".to_owned(),
+        usd => format!("a fix for {} a month more", Cell::usd(usd).text),
+    };
+    Some(if is_needed {
+        format!("and needs {price} to reach {}x", fix.growth)
+    } else {
+        format!("or {}x with {price}", fix.growth)
     })
 }

@@ -61,9 +61,11 @@ pub(super) fn build_result(
     let doubtful: Vec<String> = doubtful.collect();
     let condition = unknowns.open.first().map(|it| it.condition.as_str());
     let condition = condition.or((!doubtful.is_empty()).then_some("if the assumed replica counts hold"));
-    let (mut verdict, mut headline) = headline::conclusion(study, limits, etcd, fix.as_ref(), condition);
+    let (mut verdict, growth) = headline::conclusion(study, limits, etcd, fix.as_ref(), condition);
+    let mut conclusion = vec![growth];
     if let Some(failure) = services::first_failure(study, margins) {
-        (verdict, headline) = (VerdictStatus::Missed, format!("A service has no margin left: {failure}. {headline}"));
+        verdict = VerdictStatus::Missed;
+        conclusion.insert(0, format!("A service has no margin left: {failure}"));
     }
     let (streams, demand) = control_plane::demand(study.model(), study.tier(), size);
     let is_load_known = control_plane::is_load_known(study.model());
@@ -71,7 +73,7 @@ pub(super) fn build_result(
     let today = tiers.iter().find(|tier| tier.tier == study.tier()).and_then(|tier| tier.replays.first());
     let cheapest = api::cheapest_tier(study, tiers).filter(|_| is_load_known);
 
-    let mut answer = Answer::naming_verdict(Some(verdict), vec![headline], "");
+    let mut answer = Answer::naming_verdict(Some(verdict), conclusion, "");
     if verdict == VerdictStatus::Open {
         answer.screen.decide_by(match unknowns.open.first() {
             Some(unknown) => unknown.step,
@@ -112,7 +114,8 @@ pub(super) fn build_result(
         let in_full = if sets.is_empty() { text.clone() } else { format!("{text}. Try it with {}", set_flags(&sets)) };
         let brief = if is_optional { format!("Only to grow further: {text}") } else { text };
         answer.add(Label::Fix.entry(brief).in_full(in_full));
-        answer.extend((!sets.is_empty()).then(|| Entry::context(Topic::Change, Weight::Important, set_flags(&sets))));
+        let weight = if is_optional { Weight::Useful } else { Weight::Important };
+        answer.extend((!sets.is_empty()).then(|| Entry::context(Topic::Change, weight, set_flags(&sets))));
     }
     if let Some(command) = command_that_breaks(study, nearest) {
         answer.add(Label::NextStep.entry(format!("to see it break: {command}")).only_in_account());

@@ -59,7 +59,8 @@ impl<'a> Confirmation<'a> {
                 Some(_) => continue,
             };
             let text = format!("{verb} the weakness {}", new.name);
-            return Ok(Some(RejectionReason::new(Rejection::Downtime, text).because(&new.title)));
+            let reason = RejectionReason::new(Rejection::Downtime, text).because(&new.title);
+            return Ok(Some(RejectionReason { brief: format!("{verb} a weakness: {}", new.title), ..reason }));
         }
         Ok(None)
     }

@@ -17,7 +17,7 @@ use crate::studies::shared::limits::exceeded_quotas_after_change;
 use crate::studies::shared::missing_requests::{MissingRequests, SET_REQUESTS};
 use crate::studies::shared::pod_limit::lacks_addresses;
 use crate::trial::{Trial, replications_that_miss};
-use reports::internal::answer::{Answer, Entry, Label, NextStep, STATE_REPLICAS, Weight};
+use reports::internal::answer::{Answer, Entry, Label, NextStep, STATE_REPLICAS, Topic, Weight};
 use reports::{Cell, Column, Detail, Row, RunWarning, StudyResult};
 use serde_json::{Value, json};
 use sim_eks::internal::{ListStyle, short_list};
@@ -80,7 +80,7 @@ pub(super) fn build_result(
         None => explain_no_sufficient_size(searcher),
     };
     let (best_fargate, other_fargate): (Vec<_>, Vec<_>) = comparisons.fargate.iter().partition(|it| it.is_best());
-    best_fargate.iter().for_each(|fargate| conclusion += &format!(". {}", fargate.headline_suffix()));
+    best_fargate.iter().for_each(|fargate| conclusion += &format!(", while {}", fargate.headline_suffix()));
     let today = search.current_model.as_ref().zip(chosen.as_ref());
     let quotas =
         today.map_or_else(Vec::new, |(today, it)| exceeded_quotas_after_change(today, &it.state.candidate.model));
@@ -323,7 +323,12 @@ impl<'c> ChosenSize<'c> {
     }
 
     fn entries(&self, comparisons: &ComparisonResults<'_>) -> Vec<Entry> {
-        let mut entries = Vec::from_iter(self.describe_current(comparisons).map(|text| Entry::conclusion(None, text)));
+        let mut entries = Vec::from_iter(self.describe_current(comparisons).map(|text| {
+            Entry::also(format!("the cluster has {text}"))
+                .under(Topic::Today)
+                .weighing(Weight::Essential)
+                .in_full(format!("Today the cluster has {text}"))
+        }));
         if comparisons.request_range.is_some() {
             let text = format!("{}. The results below are for {}", SizeRange::assumption(), self.summary().name);
             entries.push(Label::Caveat.entry(text).weighing(Weight::Essential));
@@ -394,11 +399,11 @@ impl<'c> ChosenSize<'c> {
         let unschedulable: Vec<&str> = run_analysis::unschedulable_before_fault(self.trial).into_keys().collect();
         match (self.searcher.are_objectives_met(), request_range.and_then(SizeRange::describe)) {
             _ if !search.confined_workloads.is_empty() => format!(
-                "No size holds {} when a zone is lost, because no node in a second zone can run them. The results are for {size}",
+                "No size holds {} when a zone is lost, because no node in a second zone can run them (results for {size})",
                 format_name_list(&search.confined_workloads)
             ),
             (false, _) if !unschedulable.is_empty() => format!(
-                "No size that was tried can schedule {}, so the capacity is unknown. The results are for {size}",
+                "No size that was tried can schedule {}, so the capacity is unknown (results for {size})",
                 format_name_list(&unschedulable)
             ),
             (true, Some(range)) if request_range.is_some_and(|it| it.starts_below(&summary)) => {
@@ -410,7 +415,7 @@ impl<'c> ChosenSize<'c> {
             }
             (true, None) if lacks_requests => format!("Every objective is met with {size}, but {unsure}"),
             (false, None) if lacks_requests => {
-                format!("{none} every objective, and {unsure}. The results are for {size}")
+                format!("{none} every objective, and {unsure} (results for {size})")
             }
             (true, None) if search.question != Question::Objectives && !search.has_smaller_candidates => {
                 format!(
@@ -453,7 +458,7 @@ impl<'c> ChosenSize<'c> {
     fn headline_for_met_objectives(&self, size: &str) -> String {
         let claim = match self.searcher.candidate_states.len() {
             1 if self.trial.model.cluster.node_groups.is_empty() => {
-                format!("The cluster has no nodes to size. Every objective is met with {size}")
+                format!("The cluster has no nodes to size, and every objective is met with {size}")
             }
             1 => format!("Every objective is met with {size}"),
             _ if !self.searcher.search.has_smaller_candidates => {
@@ -526,14 +531,11 @@ impl<'c> ChosenSize<'c> {
         }
     }
 
-    /// Describes the cluster as it is, unless it has this size.
+    /// Gives the nodes and the price of the cluster as it is, unless it has this size.
     fn describe_current(&self, comparisons: &ComparisonResults<'_>) -> Option<String> {
         let trial = comparisons.current_cluster.as_ref().filter(|_| !self.changes.display_lines.is_empty())?;
         let nodes = counted(RunningNodes::of(trial)?.count_before_fault() as usize, "node");
-        Some(format!(
-            "Today the cluster has {nodes}, at {} a month",
-            format_usd(current_cost(self.searcher, comparisons))
-        ))
+        Some(format!("{nodes}, at {} a month", format_usd(current_cost(self.searcher, comparisons))))
     }
 
     /// Describes the nodes' utilization, and whether the other zones can absorb a zone failure without new nodes.

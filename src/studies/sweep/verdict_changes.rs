@@ -23,7 +23,11 @@ pub(super) fn answer(all_series: &[Series<'_>], columns: &[Column]) -> Answer {
     answer.extend((more > 0).then(|| Entry::also(format!("The table has {more} more combinations"))));
     match all_series.iter().find_map(|series| Some((series, *find_verdict_changes(&series.verdicts()).first()?))) {
         Some((series, verdict_change)) => answer.extend(describe_verdict_change(series, verdict_change)),
-        None => answer.extend(describe_largest_change(all_series, columns)),
+        None => {
+            let rows = all_series.iter().flat_map(|series| &series.points).map(|(_, point)| &point.row);
+            answer.extend(rows.rev().find_map(explain_miss));
+            answer.extend(describe_largest_change(all_series, columns));
+        }
     }
     answer.screen.next_steps.extend(next_step(all_series));
     answer
@@ -98,7 +102,7 @@ fn describe_verdicts(series: &Series<'_>) -> (Option<VerdictStatus>, String) {
     let range = format!("{path} from {} to {}", value(0), value(verdicts.len() - 1));
     let text = match (same, &find_verdict_changes(&verdicts)[..]) {
         (Some(VerdictStatus::Unknown), _) => format!("sweep of {range} has no verdict, because no objective applies"),
-        (Some(verdict), _) => format!("objectives are {} for every value of {range}", verdict_label(verdict)),
+        (Some(verdict), _) => format!("objectives are {} for every tested value of {range}", verdict_label(verdict)),
         (None, []) => format!("objectives are {}", all_verdicts()),
         (None, &[[before, after]]) => {
             let inconclusive = values_with_verdict(VerdictStatus::Open)
@@ -124,10 +128,14 @@ fn verdict_label(verdict: VerdictStatus) -> &'static str {
     if verdict == VerdictStatus::Open { "inconclusive" } else { verdict.word() }
 }
 
+fn explain_miss(row: &Row) -> Option<Entry> {
+    let why = row.why.as_ref().filter(|_| row.outcome == Some(VerdictStatus::Missed))?;
+    Some(Label::Why.entry(format!("{} misses: {why}", row.name)))
+}
+
 fn describe_verdict_change(series: &Series<'_>, verdict_change: [usize; 2]) -> impl Iterator<Item = Entry> {
     let [before, after] = verdict_change.map(|at| series.points[at].1);
-    let missed = if before.row.outcome == Some(VerdictStatus::Missed) { &before.row } else { &after.row };
-    let why = missed.why.as_ref().map(|why| Label::Why.entry(format!("{} misses: {why}", missed.name)));
+    let why = explain_miss(&before.row).or(explain_miss(&after.row));
     let is_new = |(old, _): &(&Cell, &Cell)| before.row.cells.iter().all(|cell| cell.measure != old.measure);
     let others = changed_metrics(&before.summary_metrics, &after.summary_metrics).into_iter().filter(is_new);
     let all = changed_metrics(&before.row.cells, &after.row.cells).into_iter().chain(others);
@@ -177,7 +185,7 @@ mod tests {
         for (verdicts, expected) in [
             ([Missed, Open, Met], "The objectives are missed up to n=7 and met from n=9 (inconclusive at n=8)"),
             ([Open, Met, Met], "The objectives are met at n=8, 9 and inconclusive at n=7"),
-            ([Met, Met, Met], "The objectives are met for every value of n from 7 to 9"),
+            ([Met, Met, Met], "The objectives are met for every tested value of n from 7 to 9"),
             ([Met, Missed, Met], "The objectives are met at n=7, 9 and missed at n=8, with no single threshold"),
         ] {
             let points = verdicts.map(|verdict| SweepPoint {

@@ -197,6 +197,9 @@ fn guessed_call_is_named_with_the_line_that_makes_it_decide() {
     // A subnet cut has no bound, so login misses even this limit of its own. The guessed call does not decide.
     let guessed = result_of(&dir, &format!("{AUDIT} --set service_limits.other=1h"));
     assert_eq!(deciding(&guessed), ["single-replica:shop/login"]);
+    assert!(guessed["short_answer"]["conclusion"].to_string().contains("probably shop/web (public)"));
+    let findings = guessed["audit"]["findings"].as_array().expect("findings");
+    assert!(findings.iter().filter(|it| it["harm"] == "probable-outage").count() > 1, "one for each incident");
     let mut weaknesses = guessed["audit"]["weaknesses"].as_array().into_iter().flatten();
     let fix =
         weaknesses.find(|it| it["name"] == "guessed-call:shop/login").and_then(|it| it["fix"].as_str()).expect("a fix");

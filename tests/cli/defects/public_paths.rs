@@ -83,12 +83,30 @@ fn route_to_nothing_simulated_is_open_in_every_command() {
                 (&result["verdict"], defects(&result)),
                 (&json!("open"), vec!["unresolved:shop/web open".into()])
             );
-            let headline = result["short_answer"]["conclusion"].to_string();
-            assert!(headline.contains(remedy), "{headline}");
-            assert_eq!(first_line(&result).contains(remedy), !command.starts_with("headroom"), "{headline}");
+            let screen = first_screen(&result);
+            assert!(screen.contains(remedy), "{screen}");
+            assert_eq!(first_line(&result).contains("Ingress shop/web"), !command.starts_with("headroom"), "{screen}");
         }
         dir.write("limits.toml", "[service_limits.accepted]\n\"unresolved:shop/web\" = \"retired\"\n");
         assert_eq!(result_of(&dir, &format!("{AUDIT} -f limits.toml"))["verdict"], "met");
+    }
+}
+
+fn first_screen(result: &serde_json::Value) -> String {
+    let result = reports::StudyResult::from_json(&result.to_string()).expect("a result");
+    let screen = result.view().to_brief(reports::Style { colour: false, width: 100 }, None);
+    Vec::from_iter(screen.split_whitespace()).join(" ")
+}
+
+#[test]
+fn called_service_without_pods_keeps_headroom_open() {
+    let (mut caller, mut callee) = (deployment(), service());
+    caller["spec"]["template"]["spec"]["containers"][0]["env"] =
+        json!([{ "name": "API_URL", "value": "http://api:80" }]);
+    (callee["metadata"]["name"], callee["spec"]["selector"]) = (json!("api"), json!({ "app": "api" }));
+    for (web, verdict) in [(caller, "open"), (deployment(), "met")] {
+        let dir = dir_with(&[web, service(), alb(), callee.clone()]);
+        assert_eq!(result_of(&dir, "headroom --set replications=1 -f in.json -f cluster.yaml")["verdict"], verdict);
     }
 }
 
@@ -99,8 +117,8 @@ fn namespace_option_places_objects_without_one() {
     bare["spec"]["replicas"] = json!(1);
     let dir = dir_with(&[bare, service(), alb()]);
     let headroom = result_of(&dir, "headroom --set replications=1 -f in.json -f cluster.yaml");
-    let headline = headroom["short_answer"]["conclusion"].to_string();
-    assert!(headline.contains("add --namespace shop"), "{headline}");
+    let screen = first_screen(&headroom);
+    assert!(screen.contains("add --namespace shop"), "{screen}");
     let result = result_of(&dir, &format!("{AUDIT} -n shop"));
     assert_eq!((deciding(&result), defects(&result)), (vec!["single-replica:shop/web"], vec![]));
     assert!(result["audit"]["weaknesses"][0]["command"].as_str().is_some_and(|it| it.contains("--namespace shop")));

@@ -41,6 +41,15 @@ fn a_store_is_open_until_its_load_is_known() {
 }
 
 #[test]
+fn pods_that_are_only_guessed_not_to_grow_keep_the_answer_open() {
+    for (keys, verdict) in [("", "met"), (", host_ports = ['8080']", "open")] {
+        let worker = format!("{{ name = 'worker', replicas = 3, cpu = '100m', memory = '128Mi'{keys} }}");
+        let dir = edited(cluster_dir(30, ""), WEB_END, &format!("{WEB_END}, {worker}"));
+        assert_eq!(headroom(&dir, "--traffic-grows 2x")["verdict"], verdict, "{keys}");
+    }
+}
+
+#[test]
 fn pods_without_requests_are_not_free_capacity() {
     let dir = edited(cluster_dir(9, ""), "cpu = '1', memory = '256Mi'", "cpu = '0', memory = '0'");
     assert_eq!(headroom(&dir, "--traffic-grows 8x")["verdict"], "open");
@@ -173,7 +182,7 @@ fn an_unmeasured_hpa_does_not_hide_the_known_limit() {
     let result = headroom(&edited(cluster_dir(9, ""), "'256Mi' }", worker), "");
     let headline = result["answer"][0]["text"].to_string();
     assert!(headline.contains("can grow 3") && headline.contains("limit: node group general"), "{headline}");
-    assert!(headline.contains("unmeasured HPA may reach its maximum at 1x"), "{headline}");
+    assert!(headline.contains("HPA of default/worker may be at its maximum already"), "{headline}");
 }
 
 #[test]

@@ -77,6 +77,8 @@ fn checked_answer(dir: &TestDir, command: &str) -> (Value, String) {
     for term in remarks.chain(answer["verdict"].as_str()) {
         assert!(dir.run(&format!("explain {term}")).1.contains("(a term)"), "{term}");
     }
+    let headline = Vec::from_iter(printed.lines().take_while(|line| !line.is_empty())).join(" ");
+    assert!(!headline.contains(". "), "a headline is one sentence: {printed}");
     let conclusion = answer["conclusion"].as_array().expect("sentences").iter().filter_map(Value::as_str);
     assert!(conclusion.flat_map(|it| it.split(". ")).all(|it| it.split(' ').count() <= 30), "{printed}");
     (answer, words.join(" "))

@@ -1,10 +1,11 @@
 //! Builds the result of `ekssim compare`, which lists every metric that differs, the largest differences first.
 
 use super::{columns, metric_comparison_cells, row_with_differences};
-use crate::answer::Answer;
+use crate::answer::headline::limits::describe_first_over_limit;
 use crate::answer::requests::comparison::{RequestRows, add_request_tables};
+use crate::answer::{Answer, Entry};
 use crate::diagnosis::{Report, RunWarning, variants};
-use crate::results::short_answer::NextStep;
+use crate::results::short_answer::{NextStep, Topic, Weight};
 use crate::results::study_result::label::Label;
 use crate::results::{Cell, Column, Detail, Row, RunResults, StudyResult, VerdictStatus};
 use sim_eks::measures::requests::{RequestMetric, Requester};
@@ -32,7 +33,12 @@ impl Report {
         order.compact_sort_by(|a, b| distance_of(*b).total_cmp(&distance_of(*a)));
         let mut result = StudyResult { study: "compare".to_owned(), ..self.choices(&order) };
         let others = other_metrics_table(self, &order);
-        let mut answer = conclude(&result.rows, &others);
+        let unchanged = if self.objects().has_example_cluster { "the example cluster" } else { "today's cluster" };
+        let mut answer = conclude(&result.rows, &others, unchanged);
+        answer.extend(self.exceeded_limits(&order));
+        for variant in self.variants.iter().filter(|it| it.findings.runs == self.findings.runs) {
+            answer.add(Entry::also(format!("{} changes no result of any run", variant.name)));
+        }
         answer.extend(self.service_outage_sentences());
         result.notes.extend(self.worst_zone().map(|_| "Each row shows the results for its worst zone.".to_owned()));
         let minor = others.rows.iter().filter(|row| row.is_minor);
@@ -53,6 +59,18 @@ impl Report {
             .with_defects_of_original(&self.objects().defects)
             .with_run_warnings(&self.run_warnings_by_row())
             .with_warnings(&self.base_and_variant_plans())
+    }
+
+    /// Names a service over its limit for each row that has one. The table has only the chance of that.
+    fn exceeded_limits(&self, order: &[usize]) -> Vec<Entry> {
+        let mut texts =
+            Vec::from_iter(describe_first_over_limit(&self.blast_radius).map(|it| format!("without a change, {it}")));
+        for &index in order {
+            if let Some(outage) = self.variant_blast_radii.get(index).and_then(describe_first_over_limit) {
+                texts.push(format!("with {}, {outage}", self.variants[index].name));
+            }
+        }
+        texts.into_iter().map(|text| Entry::context(Topic::Down, Weight::Important, text)).collect()
     }
 
     /// Returns the warnings about the runs. Each warning is labeled with the name of its table row: the base plan or a
@@ -84,12 +102,9 @@ pub fn pairs(results: &RunResults) -> Detail {
     Detail { heading: "each against each".to_owned(), columns: columns(objectives, &[]), rows }
 }
 
-/// Returns the name of a row as the subject of a sentence.
-fn subject(row: &Row) -> &str {
-    if row.name == UNCHANGED { "today's cluster" } else { &row.name }
-}
-
-fn conclude(rows: &[Row], others: &Detail) -> Answer {
+/// `unchanged` is what a sentence calls the row without any change.
+fn conclude(rows: &[Row], others: &Detail, unchanged: &str) -> Answer {
+    let subject = |row: &Row| if row.name == UNCHANGED { unchanged.to_owned() } else { row.name.clone() };
     let Some((base, verdict)) = rows.first().and_then(|row| Some((row, row.outcome?))) else {
         let largest = others.rows.first().map(|row| {
             let values = rows.iter().zip(&row.cells).map(|(it, cell)| format!("{} with {}", cell.brief(), subject(it)));
@@ -116,22 +131,27 @@ fn conclude(rows: &[Row], others: &Detail) -> Answer {
                 format!("{}, at {price} a month, is {qualifier} every objective", subject(best)),
             )
         }
-        None => Answer::new(
-            Some(verdict),
-            match &rows[1..] {
-                [only] => format!("neither {} nor {} is shown to meet every objective", subject(base), only.name),
-                others => format!(
-                    "neither {} nor any of {} alternatives is shown to meet every objective",
-                    subject(base),
-                    others.len()
-                ),
-            },
-        ),
+        None => {
+            let alternatives = match &rows[1..] {
+                [only] => only.name.clone(),
+                others => format!("any of {} alternatives", others.len()),
+            };
+            let is_decided = rows.iter().all(|row| row.outcome == Some(VerdictStatus::Missed));
+            let verb = if is_decided { "meets" } else { "is shown to meet" };
+            Answer::new(Some(verdict), format!("neither {} nor {alternatives} {verb} every objective", subject(base)))
+        }
     };
-    let why = base.why.as_ref().filter(|_| verdict == VerdictStatus::Missed);
-    answer.extend(why.map(|why| {
-        Label::Why.entry(format!("{} misses: {why}", subject(base))).in_full(format!("\"{}\" misses: {why}", base.name))
-    }));
+    let why_missed = |row: &Row| row.why.clone().filter(|_| row.outcome == Some(VerdictStatus::Missed));
+    if let Some(why) = why_missed(base) {
+        let is_shared = rows.iter().all(|row| why_missed(row) == why_missed(base));
+        let who = if is_shared { "every row".to_owned() } else { subject(base) };
+        answer
+            .add(Label::Why.entry(format!("{who} misses: {why}")).in_full(format!("\"{}\" misses: {why}", base.name)));
+    }
+    for row in rows.iter().filter(|row| why_missed(row) != why_missed(base)) {
+        let text = why_missed(row).map(|why| format!("{} misses: {why}", row.name));
+        answer.extend(text.map(|text| Entry::context(Topic::Cause, Weight::Important, text)));
+    }
     if verdict == VerdictStatus::Missed {
         // An alternative of `--try` is named after its setting. The command drops this step for any other.
         answer.suggest(best.map_or(NextStep::Advise(Vec::new()), |best| NextStep::Run(vec![best.name.clone()])));

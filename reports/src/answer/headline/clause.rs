@@ -19,6 +19,7 @@ const CLAUSE_TEMPLATES: &[(&str, &str, &str)] = &[
     ("workload.*.downtime", "service * is down for {}", "service * stays up"),
     ("workload.degraded", "a service lacks a replica for {}", "no service loses a replica"),
     ("workload.*.degraded", "service * lacks a replica for {}", "service * keeps all its replicas"),
+    ("workload.*.replicas.peak", "service * reaches a replica count of {}", ""),
     ("workload.down", "{} services go down", "no service goes down"),
     ("service.downtime", "the longest service outage lasts {}", "no service goes down"),
     ("service.public_downtime", "the longest outage of a public service lasts {}", "no public service goes down"),
@@ -26,6 +27,7 @@ const CLAUSE_TEMPLATES: &[(&str, &str, &str)] = &[
     ("service.over_limit", "{} services exceed their limit", "every service stays within its limit"),
     ("deployments.deadlocked", "{} rollouts are deadlocked", "no rollout is deadlocked"),
     ("node_groups.failed_updates", "{} node group updates fail", "no node group update fails"),
+    (sim_eks::record::DRAIN_BLOCKERS, "drains are blocked by {} workloads", "no drain is blocked"),
     ("pods.stranded", "{} pods stay Pending indefinitely", "no pod is stranded"),
     ("dns.overloads", "cluster DNS is overloaded {} times", "cluster DNS is not overloaded"),
     ("jobs.failed", "{} Jobs fail", "no Job fails"),
@@ -52,7 +54,8 @@ const CLAUSE_TEMPLATES: &[(&str, &str, &str)] = &[
     ("api.latency.p99.*", "p99 API latency for * clients is {}", ""),
     ("api.rejected", "{} API requests are rejected with 429", "no API request is rejected"),
     ("etcd.election", "the etcd cluster has no leader for {}", "the etcd cluster keeps its leader"),
-    ("etcd.writes_lost", "{} etcd writes are lost", "no etcd write is lost"),
+    ("etcd.writes_lost", "{} uncommitted etcd writes are lost", "no etcd write is lost"),
+    ("etcd.database_gb", "the etcd database reaches {} GB", ""),
     ("etcd.alarm", "the etcd database refuses writes for {}", "the etcd database stays within its quota"),
     ("controllers.failover", "the controller manager has no leader for {}", "the controller manager keeps its leader"),
     ("control_plane.update", "the control plane update takes {}", ""),
@@ -61,6 +64,7 @@ const CLAUSE_TEMPLATES: &[(&str, &str, &str)] = &[
     ("nodes.not_ready", "{} nodes become NotReady", "no node becomes NotReady"),
     ("nodes.not_ready_falsely", "{} healthy nodes become NotReady", "no healthy node becomes NotReady"),
     ("nodes.peak", "the cluster peaks at {} nodes", ""),
+    ("nodes.end", "the cluster ends with {} nodes", ""),
     ("nodes.drained", "{} nodes are drained", ""),
     ("nodes.moved", "{} instances are launched to rebalance zones", ""),
     (
@@ -89,6 +93,8 @@ const CLAUSE_TEMPLATES: &[(&str, &str, &str)] = &[
     ("memory.killed", "{} containers are OOMKilled", "no container is OOMKilled"),
     ("dns.names.failed", "{} DNS lookups fail", "no DNS lookup fails"),
     ("ci.jobs.failed", "{} CI jobs fail", "no CI job fails"),
+    ("exec.failed", "{} kubectl exec commands fail", "no kubectl exec command fails"),
+    ("exec.broken", "{} kubectl exec streams are broken", "no kubectl exec stream is broken"),
     ("cost.total", "the run costs {}", ""),
     ("cost.month.total", "the cluster costs {} a month", ""),
     ("cost.month.cross_zone", "cross-zone traffic costs {} a month", ""),
@@ -133,8 +139,13 @@ pub(crate) fn clause_with_value(estimate: &Estimate, value: &str) -> String {
         // A heading can end in a qualifier after a comma, as in `request latency p99, web`. Put the qualifier in
         // parentheses so that the heading fits into a sentence.
         let label = label.split_once(", ").map_or(label.clone(), |(quantity, owner)| format!("{quantity} ({owner})"));
-        let subject = if estimate.unit == Unit::Count { "the value of" } else { "the" };
-        return format!("{subject} {label} is {value}");
+        return match label.split_once(' ') {
+            _ if estimate.unit != Unit::Count => format!("the {label} is {value}"),
+            Some((statistic @ ("peak" | "final" | "minimum" | "maximum" | "mean"), things)) => {
+                format!("the {statistic} number of {things} is {value}")
+            }
+            _ => format!("the number of {label} is {value}"),
+        };
     };
     let Some((before, after)) = clause.split_once("{}") else { return clause };
     // The trailing spaces let the last pattern in `SINGULAR_REPLACEMENTS` match a plural at the end of the clause.

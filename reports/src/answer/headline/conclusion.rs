@@ -16,7 +16,7 @@ use sim_eks::record::{DOWNTIME, LimitStatus, SERVICES_OVER_LIMIT};
 use sim_study::{Estimate, Findings, Unit};
 
 /// A mean is called one if some run exceeds it by this factor.
-const NOTABLE_SPREAD: f64 = 1.25;
+pub(super) const NOTABLE_SPREAD: f64 = 1.25;
 
 /// Like [`sentences`], but the first can stand alone: that services keep working says little without the objective.
 pub(crate) fn for_first_screen(report: &Report, focus: &Focus<'_>) -> Vec<String> {

@@ -4,7 +4,7 @@
 use crate::answer::Entry;
 use crate::answer::requests;
 use crate::diagnosis::Report;
-use crate::diagnosis::blast_radius::{LimitResults, ServiceResult, format_outage_duration};
+use crate::diagnosis::blast_radius::{BlastRadius, LimitResults, ServiceResult, format_outage_duration};
 use crate::results::VerdictStatus;
 use crate::results::numbers::{format_chance, format_longest_time, show};
 use crate::results::short_answer::format_names;
@@ -48,14 +48,26 @@ pub(crate) fn describe_unmet_limits(spec: Spec<'_>, limits: &LimitResults, outco
     };
     let (name, time) = (name_or_count(&[first]), longest_downtime(&[first]));
     let limit = show(Unit::Seconds, first.limit_s.unwrap_or_default());
+    let is_mean = first.longest_downtime_s > Some(super::conclusion::NOTABLE_SPREAD * first.downtime_s);
     let time = match first.lasts_until_repair {
         true if Some(first.downtime_s) <= first.limit_s => {
             format!("{} ({time} here), which can be", until_repair(spec))
         }
+        true if is_mean => format!("for {time} on average (at worst {}),", until_repair(spec)),
+        false if is_mean => format!("for {time} on average,"),
         true => format!("for {time} ({}),", until_repair(spec)),
         false => format!("for {time},"),
     };
     Some(format!("{name} {verb} down {time} over its limit of {limit}{chance}{remark}"))
+}
+
+/// Returns a clause on the most important service that exceeds its limit, and counts the others.
+pub(crate) fn describe_first_over_limit(radius: &BlastRadius) -> Option<String> {
+    let over = radius.limits.as_ref()?.with_status(LimitStatus::Over);
+    let (first, others) = over.split_first()?;
+    let time = format_outage_duration(first.longest_downtime_s.unwrap_or(first.downtime_s), first.has_no_bound());
+    let more = if others.is_empty() { String::new() } else { format!("; {} more over the limit", others.len()) };
+    Some(format!("{} can be down for {time} (limit {}{more})", first.name, show(Unit::Seconds, first.limit_s?)))
 }
 
 /// Says how long an outage lasts that only the end of the fault ends.
@@ -104,7 +116,7 @@ pub(crate) fn describe_met_limits(limits: &LimitResults) -> String {
         ),
         _ if paused.iter().any(|it| it.limit_s.is_some_and(|limit| it.downtime_s > limit)) => {
             format!(
-                "{} pause for {}, which their limits allow in a database's failover",
+                "{} pause for {}, which is excused in a database's failover",
                 name_or_count(&paused),
                 longest_downtime(&paused)
             )
@@ -116,7 +128,7 @@ pub(crate) fn describe_met_limits(limits: &LimitResults) -> String {
 fn describe_limit_status(service: &ServiceResult) -> &'static str {
     match service.limit_s {
         None => "and has no limit",
-        Some(limit) if service.downtime_s > limit => "which is expected of a failover",
+        Some(limit) if service.downtime_s > limit => "which is excused in a database's failover",
         Some(_) => "within its limit",
     }
 }

@@ -39,7 +39,13 @@ impl Outage {
             seconds: service.downtime_s,
             longest_s: service.longest_downtime_s.unwrap_or(service.downtime_s),
             is_unfinished: service.has_no_bound(),
-            limit: service.limit_s.map_or_else(|| "none".to_owned(), |seconds| show(Unit::Seconds, seconds)),
+            limit: match service.limit_s {
+                None => "none".to_owned(),
+                Some(limit_s) if service.status == LimitStatus::Within && service.downtime_s > limit_s => {
+                    format!("{} (excused)", show(Unit::Seconds, limit_s))
+                }
+                Some(limit_s) => show(Unit::Seconds, limit_s),
+            },
             chance: service.chance(),
             cause: service.cause.clone(),
         }

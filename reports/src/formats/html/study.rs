@@ -55,7 +55,7 @@ struct TableCell {
 impl StudyResult {
     /// Renders the result as a single HTML page that works offline.
     pub fn to_html(&self) -> String {
-        let (mut answer, audit) = (self.short_answer(), AuditData::of(self));
+        let (mut answer, audit) = (self.view().0, AuditData::of(self));
         let (picture, evidence) = match &audit {
             Some(audit) => audit::render_audit(audit, answer.verdict),
             None if self.is_scorecard() => render_benchmark(self),

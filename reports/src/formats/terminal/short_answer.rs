@@ -77,7 +77,7 @@ fn ranked_entries(answer: &ShortAnswer) -> Vec<(Weight, usize, Entry)> {
         // The first fix of the next problem comes before a further one of this problem.
         Some(problem) if answer.actions[..at].iter().any(|it| it.problem == Some(problem)) => problem.saturating_add(2),
         Some(problem) => problem,
-        None => at,
+        None => at.saturating_sub(1),
     };
     let actions = answer.actions.iter().enumerate().map(|(at, it)| (it.weight, position(at), Entry::Action(at)));
     let fixes = actions.clone().zip(&answer.actions).filter(|(_, action)| action.problem.is_some());
@@ -92,10 +92,13 @@ fn ranked_entries(answer: &ShortAnswer) -> Vec<(Weight, usize, Entry)> {
     let mut counts: BTreeMap<(Topic, Weight), usize> = BTreeMap::new();
     for (at, remark) in answer.remarks.iter().enumerate() {
         let earlier = *counts.entry((remark.topic, remark.weight)).and_modify(|count| *count += 1).or_default();
-        // The first caveats that could overturn a pass rank with the first fix, and so does what the fixes achieve.
-        let is_urgent =
-            matches!(remark.topic, Topic::Input | Topic::Tested | Topic::After | Topic::Left | Topic::Question)
-                || remark.topic.is_caveat() && !has_miss;
+        // The first caveats that could overturn a pass rank with the first fix, and so do what the fixes achieve
+        // and the rest of the conclusion.
+        let is_urgent = matches!(
+            remark.topic,
+            Topic::Input | Topic::Tested | Topic::Today | Topic::Change | Topic::After | Topic::Left | Topic::Question
+        ) || remark.topic.is_caveat() && !has_miss
+            || (remark.topic, remark.weight) == (Topic::Also, Weight::Essential);
         let mut rank = (remark.weight, remark.problem.unwrap_or(if is_urgent { earlier / 2 } else { earlier + 1 }));
         // The second problem with its fix comes before the result of all fixes.
         if remark.topic == Topic::After && !answer.problems.is_empty() {

@@ -51,7 +51,7 @@ labels! {
     /// The edit that applies a recommendation to the input files.
     Change("change", Change, Essential)
     /// The verdict that `ekssim advise` gives for the current cluster, before any recommended change is applied.
-    CurrentState("as it is", Also, Background)
+    CurrentState("as it is", Today, Essential)
     /// A problem that remains after the changes that `ekssim advise` recommends.
     RemainingProblem("remains", Left, Essential)
     /// The suggested next step if `ekssim size` finds no cluster size that meets the objectives.

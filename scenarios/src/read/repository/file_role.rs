@@ -13,7 +13,7 @@ use crate::read::telemetry::{api, metrics};
 use crate::read::terraform;
 use crate::text::source::{self, stream};
 use crate::text::yaml::parse_documents;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::internal::{DiagnosticKind, NoteTopic};
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
@@ -64,7 +64,7 @@ impl Role {
     }
 
     pub fn scenario() -> Role {
-        Role::Skipped(DiagnosticKind::SkippedScenario, "not read, because a scenario is for ekssim run".to_owned())
+        Role::Skipped(DiagnosticKind::SkippedScenario, NoteTopic::SKIPPED_SCENARIO_TEXT.to_owned())
     }
 
     /// Whether the file is read as it is.

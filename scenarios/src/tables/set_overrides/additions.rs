@@ -263,8 +263,11 @@ fn added_steps<'i>(scenario: &'i Item, overrides: &'i [KeyOverride]) -> impl Ite
 }
 
 /// Appends the kinds of the faults and changes from the command line to the scenario's title, as in `TITLE, with
-/// zone.cut_off`.
+/// zone.cut_off`. A title from `--set` is never changed.
 pub(crate) fn append_steps_to_title(scenario: &mut Item, overrides: &[KeyOverride]) {
+    if overrides.iter().any(|set| set.segments == ["title"]) {
+        return;
+    }
     let mut kinds: Vec<&str> = added_steps(scenario, overrides).filter_map(|step| step.text("kind")).collect();
     kinds.dedup();
     if let Some(title) = scenario.text("title").filter(|_| !kinds.is_empty()) {

@@ -1,5 +1,5 @@
 //! What a note of a stored plan is about, for ordering and wording a report. Such a [`Note`] has lost the kind of its
-//! diagnostic, and says so only in its `field`.
+//! diagnostic, and mostly says so only in its `field`.
 
 use super::Spec;
 use crate::plan::{Note, NoteKind};
@@ -57,6 +57,8 @@ pub enum NoteTopic<'n> {
     UnusedMeasurement,
     /// The faults or changes of a scenario file, which `-f` ignores.
     IgnoredSteps,
+    /// A scenario file in an input directory was not read.
+    SkippedScenario,
     /// What the scenario targets in the user's cluster.
     ScenarioTargets,
     /// A release, by its kind and name, whose workloads are not in the input.
@@ -93,6 +95,8 @@ impl<'n> NoteTopic<'n> {
     pub const NAT_FIELD: &'static str = "network.nat";
     /// The `field` of [`NoteTopic::AssumedAutoshift`], which is the name of the parameter.
     pub const AUTOSHIFT_FIELD: &'static str = "zonal_shift.autoshift";
+    /// The `text` of [`NoteTopic::SkippedScenario`], whose `field` is a path.
+    pub const SKIPPED_SCENARIO_TEXT: &'static str = "not read, because a scenario is for ekssim run";
     /// The start of the `field` of [`NoteTopic::Fit`].
     pub const FIT_FIELD_PREFIX: &'static str = "measured.";
 
@@ -130,6 +134,7 @@ impl<'n> NoteTopic<'n> {
             "ec2_quotas" => Self::Ec2Quotas,
             "faults" | "changes" => Self::IgnoredSteps,
             Spec::SUBJECT_FIELD => Self::ScenarioTargets,
+            _ if note.text == Self::SKIPPED_SCENARIO_TEXT => Self::SkippedScenario,
             _ if field.starts_with(Self::FIT_FIELD_PREFIX) => Self::Fit,
             _ if field.starts_with("measured[") && is_warning => Self::UnusedMeasurement,
             _ if field.rsplit('.').next() == Some("version") => Self::Version,

@@ -15,20 +15,25 @@ use sim_study::Unit;
 /// The runs in which a service is down, each with the downtime in seconds.
 type Outages<'s> = Vec<(&'s PlannedRun, f64)>;
 
-/// Returns a finding for each service that such a call leads to, the longest outage first.
+/// Returns a finding for each service that such a call leads to, and each incident. A service's most frequent incident
+/// comes first, and so does the service with the longest outage in that one.
 pub(super) fn findings(survey: &Survey) -> Vec<Finding> {
-    let mut by_service: SortedMap<&String, Outages<'_>> = SortedMap::new();
+    let mut by_service: SortedMap<&String, SortedMap<usize, Outages<'_>>> = SortedMap::new();
     for (run, outcome) in survey.runs.iter().filter(|(run, _)| !survey.cluster.cases[run.case].is_secondary()) {
         let over_limit = outcome.impacts.iter().map(|it| (&it.service, &it.root, it.downtime_s));
         let within_limit = outcome.outages_within_limit.iter().map(|it| (&it.service, &it.root, it.downtime_s));
         for (service, _, downtime_s) in over_limit.chain(within_limit).filter(|(service, root, _)| service == root) {
-            by_service.entry(service).or_default().push((run, downtime_s));
+            by_service.entry(service).or_default().entry(run.case).or_default().push((run, downtime_s));
         }
     }
-    let mut findings: Vec<_> =
-        by_service.iter().filter_map(|(service, outages)| finding(survey, service, outages)).collect();
-    findings.compact_sort_by(|a, b| b.0.total_cmp(&a.0));
-    findings.into_iter().map(|(_, finding)| finding).collect()
+    let mut findings: Vec<Vec<(f64, Finding)>> = Vec::new();
+    for (service, by_case) in by_service.iter() {
+        // The cases are in the order of their frequency.
+        findings.push(by_case.values().filter_map(|outages| finding(survey, service, outages)).collect());
+    }
+    findings.retain(|of_service| !of_service.is_empty());
+    findings.compact_sort_by(|a, b| b[0].0.total_cmp(&a[0].0));
+    findings.into_iter().flatten().map(|(_, finding)| finding).collect()
 }
 
 fn finding(survey: &Survey, name: &String, outages: &Outages<'_>) -> Option<(f64, Finding)> {
@@ -41,9 +46,7 @@ fn finding(survey: &Survey, name: &String, outages: &Outages<'_>) -> Option<(f64
     // The documented failover of a managed database counts against no default limit.
     let excused = services[callee].limit.filter(|_| services[callee].is_dependency).unwrap_or_default();
     let too_long = || outages.iter().filter(|(_, downtime_s)| *downtime_s > limit.max(excused).as_secs_f64());
-    // The cases are in the order of their frequency.
-    let &(run, downtime_s) =
-        too_long().min_by_key(|(run, downtime_s)| (run.case, std::cmp::Reverse(*downtime_s as u64)))?;
+    let &(run, downtime_s) = too_long().min_by_key(|(_, downtime_s)| std::cmp::Reverse(*downtime_s as u64))?;
     let placements = |runs: Vec<&PlannedRun>| {
         runs.iter().filter(|it| it.has_same_command(run)).map(|it| it.replication).collect::<SortedSet<_>>().len()
             as f64

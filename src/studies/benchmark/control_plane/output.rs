@@ -112,10 +112,7 @@ fn answer(points: &[Vec<BreakingPoint<'_>>]) -> Answer {
     );
     if let Some(loads) = simulated(1) {
         let more = Cell::usd((points[0][1].tier.usd_a_month - points[0][0].tier.usd_a_month).round()).text;
-        answer.add(Entry::conclusion(
-            None,
-            format!("The next step up, XL, costs {more} a month more and serves {loads}"),
-        ));
+        answer.add(Entry::conclusion(format!("The next step up, XL, costs {more} a month more and serves {loads}")));
     }
     for point in points.iter().map(|of_load| &of_load[0]).filter(|point| point.overload.is_some()) {
         let text = format!("Beyond Standard's limit for {}, {}", point.load.model.title, point.failure().1);

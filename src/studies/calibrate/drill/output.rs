@@ -71,17 +71,17 @@ fn describe_agreement(comparison: &Comparison) -> String {
 fn describe_difference(stage: &ComparedStage) -> String {
     let how = match (stage.observed, stage.predicted_duration()) {
         (Some(observed), Some(predicted)) => format!(
-            "It came {} after {}, and the simulation predicts {}",
+            "it came {} after {}, and the simulation predicts {}",
             seconds(observed.duration_s()),
             observed.after.map_or_else(|| "the fault".to_owned(), |after| format!("\"{}\"", rule_of(after).name)),
             range(predicted)
         ),
         (Some(observed), None) => {
-            format!("It came {} after the fault, but in no simulated run", seconds(observed.to_s))
+            format!("it came {} after the fault, but in no simulated run", seconds(observed.to_s))
         }
-        (None, _) => "It comes in every simulated run, but not in the drill".to_owned(),
+        (None, _) => "it comes in every simulated run, but not in the drill".to_owned(),
     };
-    format!("The first milestone that differs is \"{}\". {how}", stage.milestone.name)
+    format!("The first milestone that differs is \"{}\": {how}", stage.milestone.name)
 }
 
 fn explain(comparison: &Comparison, stage: &ComparedStage, proposals: &[Proposal]) -> Entry {

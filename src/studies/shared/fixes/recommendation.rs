@@ -81,7 +81,8 @@ pub(crate) fn recommendation(change: &Proposal, usd_a_month: f64) -> Recommendat
 
 pub(crate) fn format_cost(usd_a_month: f64, has_other_costs: bool) -> String {
     match has_other_costs {
-        true if usd_a_month.abs() < 0.5 => "at a cost that is not simulated".to_owned(),
+        // The other costs can exceed a saving.
+        true if usd_a_month < 0.5 => "at a cost that is not simulated".to_owned(),
         true => format!("{}, plus a cost that is not simulated", Fix::price(usd_a_month)),
         false => Fix::price(usd_a_month),
     }

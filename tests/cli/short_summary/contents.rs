@@ -1,0 +1,40 @@
+//! What the first screens say about the example shop.
+
+use crate::named_incidents::shop;
+
+fn screen(command: &str) -> String {
+    let (_, printed, errors) = shop().run(&format!("{command} --brief"));
+    assert!(!printed.is_empty(), "{command}: {errors}");
+    Vec::from_iter(printed.split_whitespace()).join(" ")
+}
+
+#[test]
+fn partial_fix_names_the_service_that_it_leaves_down_and_the_rest_of_the_fix() {
+    let screen = screen("run zone-outage . --replications 6 --sensitivity off");
+    assert!(screen.contains("Not enough: shop/storefront can be down for "), "{screen}");
+    assert!(screen.contains("API, kubelets"), "they lose the API for the whole outage: {screen}");
+    assert!(screen.contains("run 2 replicas of payments"), "{screen}");
+}
+
+#[test]
+fn downtime_over_a_limit_is_marked_if_it_is_excused() {
+    let failover = "run failover . --replications 2 --sensitivity off";
+    let excused = screen(failover);
+    assert!(excused.starts_with("MET") && excused.contains("60 s (excused)"), "{excused}");
+    assert!(!excused.contains("peak.toml"), "a scenario file says nothing about the verdict: {excused}");
+    let stated = screen(&format!("{failover} --set service_limits.public=30s"));
+    assert!(stated.starts_with("MISSED") && !stated.contains("excused"), "{stated}");
+}
+
+#[test]
+fn sweep_that_misses_everywhere_gives_the_cause() {
+    let screen = screen("sweep zone-outage.toml . nodes=6,9 --replications 2");
+    assert!(screen.contains("Cause nodes=9 misses: "), "{screen}");
+}
+
+#[test]
+fn comparison_names_the_service_over_its_limit_and_an_alternative_without_effect() {
+    let screen = screen("compare node-failure:shop/payments . --try network.nat=Single --replications 2");
+    assert!(screen.contains("With network.nat=Single, shop/storefront can be down for "), "{screen}");
+    assert!(screen.contains("network.nat=Single changes no result"), "{screen}");
+}
