@@ -119,6 +119,9 @@ class Page:
             lines.append([f"`{it['scenario']}`", f"{it['better']} beats {it['worse']}", it["because"], outcome])
         return markdown_table(["Scenario", "Prediction", "Because", "Result"], lines)
 
+    def release(self) -> str:
+        return str(self.results["suite-1"].data["program"]).split("+")[0]
+
     def commands(self) -> str:
         return "\n".join(f"    ekssim {command}" for command in COMMANDS.values())
 

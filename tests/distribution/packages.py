@@ -1,4 +1,4 @@
-"""Installs the archive and the wheel as docs/guides/install.md says, and audits the example shop with each.
+"""Installs the archive and the wheel as docs/guides/install.md says, and runs `run` and `audit` with each.
 
 Usage: packages.py DIR, where DIR holds the output of .ci/release.py.
 """
@@ -32,6 +32,13 @@ def check_licenses(folder: Path) -> None:
     assert not {"criterion", "sim-eks"} & first_words, "a test library or our own crate is listed"
 
 
+def run_in_empty_folder(program: Path) -> None:
+    with tempfile.TemporaryDirectory() as empty:
+        command = [str(program), "run", "zone-outage", "--quiet"]
+        subprocess.run(command, cwd=empty, env={}, stdout=subprocess.DEVNULL, check=True)
+        assert json.loads(Path(empty, "ekssim-out/zone-outage-1/result.json").read_bytes())["verdict"] == "met"
+
+
 def audit_in_empty_folder(program: Path, shop: Path) -> list[Finding]:
     with tempfile.TemporaryDirectory() as empty:
         bare = subprocess.run([program, "audit", "."], cwd=empty, env={}, capture_output=True, text=True, check=False)
@@ -52,6 +59,7 @@ def check_archive(archive: Path, scratch: Path) -> list[Finding]:
     check_licenses(folder)
     for name in ["ekssim.bash", "_ekssim", "ekssim.fish"]:
         assert "audit" in (folder / "completions" / name).read_text("utf-8"), name
+    run_in_empty_folder(folder / "ekssim")
     return audit_in_empty_folder(folder / "ekssim", folder / "examples/shop")
 
 
@@ -62,6 +70,7 @@ def check_wheel(wheel: Path, scratch: Path) -> list[Finding]:
     subprocess.run([venv / "bin/pip", "install", "--quiet", "--no-index", wheel], check=True)
     [licenses] = venv.glob("lib/*/site-packages/ekssim-*.dist-info/licenses")
     check_licenses(licenses)
+    run_in_empty_folder(venv / "bin/ekssim")
     return audit_in_empty_folder(venv / "bin/ekssim", SHOP)
 
 
