@@ -6,10 +6,10 @@
 //!
 //! # Later releases
 //!
-//! `api/check.py` compares the Rust API with those of commits da985f0, b2905642, b3c9a91d, ee6675dc and 7189b66f. It
-//! leaves out what only an `internal` module offers, and hidden members with such types. The files in `outputs/` list
-//! the files and JSON fields that those commits wrote, with the identifiers in them from 7189b66f on, and `stored/` has
-//! directories of ee6675dc.
+//! `api/check.py` compares the Rust API with those of commits da985f0, b2905642, b3c9a91d, ee6675dc and 7189b66f, and
+//! of 0.2.2. It leaves out what only an `internal` module offers, and hidden members with such types. The files in
+//! `outputs/` list the files and JSON fields that those releases wrote, with the identifiers in them from 7189b66f on,
+//! and `stored/` has directories of ee6675dc.
 //!
 //! The API check compares a listing from rustdoc's JSON, because compiling cargo-semver-checks would take much of CI's
 //! time.

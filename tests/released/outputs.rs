@@ -1,7 +1,7 @@
 //! The files that released versions wrote, the fields of their JSON, and the identifiers in those fields.
 //!
-//! Each file in `outputs/` lists them for one commit. To add a release, build it and run this test with
-//! `EKSSIM_RELEASE=PATH/COMMIT`, where the last part is the name of the program.
+//! Each file in `outputs/` lists them for one release. To add a release, build it and run this test with
+//! `EKSSIM_RELEASE=PATH/RELEASE`, where the last part is the name of the program.
 
 use crate::file;
 use crate::stored;
@@ -55,7 +55,7 @@ fn released_files_json_fields_and_identifiers_are_still_written() {
         return fs::write(file(&format!("outputs/{commit}.txt")), lines).expect("writable");
     }
     let current = outputs_of(Path::new(env!("CARGO_BIN_EXE_ekssim")));
-    for commit in ["da985f0", "b2905642", "b3c9a91d", "ee6675dc", "7189b66f"] {
+    for commit in ["da985f0", "b2905642", "b3c9a91d", "ee6675dc", "7189b66f", "0.2.2"] {
         let released = fs::read_to_string(file(&format!("outputs/{commit}.txt"))).expect("a listing");
         let lost: Vec<&str> = released.lines().filter(|line| !current.contains(*line)).collect();
         assert!(!released.is_empty() && lost.is_empty(), "since {commit}: {lost:#?}");
