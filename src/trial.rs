@@ -198,13 +198,8 @@ impl Trial {
         let plan = if self.other_zones.is_empty() { plan } else { &self.model.plan };
         let mut row =
             self.blast_radius.with_doubt(reports::diagnosed_row(plan, &self.findings, &self.diagnoses, metrics));
-        // The latency of the requests that were served says little if many were not.
-        if row.outcome == Some(VerdictStatus::Met)
-            && let Some(warning) = self.warnings().into_iter().find(|warning| warning.is_undelivered_load())
-        {
-            row.why = Some(warning.text);
-            let outcomes = row.cells.iter_mut().map(|cell| &mut cell.outcome).chain([&mut row.outcome]);
-            outcomes.flatten().for_each(|outcome| *outcome = VerdictStatus::Open);
+        if row.outcome == Some(VerdictStatus::Met) {
+            self.warnings().iter().for_each(|warning| warning.qualify(&mut row));
         }
         row
     }

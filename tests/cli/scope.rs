@@ -108,22 +108,38 @@ fn fault_without_a_target_is_open_but_an_absorbed_one_is_met() {
     assert_eq!(result_of(&dir, &format!("{RUN} --fault node.stop,count=1")).1["verdict"], "met");
 }
 
+/// Runs a command on a cluster whose controllers can create five pods a second. `more` is added to its scenario.
+fn result_with_churn(churn: u32, more: &str, command: &str) -> Value {
+    let dir = TestDir::new();
+    let scenario = format!(
+        "duration = '3m'\ncluster.node_groups = [{{ name = 'general', desired = 40, instance_type = 'm5.2xlarge' }}]\n\
+         workload = {{ pods_per_node = 30, churn = '{churn}/s' }}\nparameters = {{ 'controllers.qps' = 5 }}\n\
+         objectives = {{ 'api.availability' = '>= 99%' }}\n{more}"
+    );
+    dir.write("churn.toml", &scenario);
+    let (code, _, err) = dir.run(&format!("{command} --replications 1 --quiet --out out"));
+    assert_eq!(code, 0, "{err}");
+    parse_and_validate_result(&dir.read("out/result.json"))
+}
+
 #[test]
 fn churn_is_open_only_if_it_is_not_delivered() {
-    let verdict_at = |churn: u32| {
-        let dir = TestDir::new();
-        let scenario = format!(
-            "duration = '3m'\ncluster.node_groups = [{{ name = 'general', desired = 40, instance_type = 'm5.2xlarge' }}]\n\
-             workload = {{ pods_per_node = 30, churn = '{churn}/s' }}\nparameters = {{ 'controllers.qps' = 5 }}\n\
-             objectives = {{ 'api.availability' = '>= 99%' }}\n"
-        );
-        dir.write("churn.toml", &scenario);
-        let (code, _, err) = dir.run("run churn.toml --replications 1 --sensitivity off --quiet --out out");
-        assert_eq!(code, 0, "{err}");
-        parse_and_validate_result(&dir.read("out/result.json"))
-    };
+    let verdict_at = |churn: u32| result_with_churn(churn, "", "run churn.toml --sensitivity off");
     assert_eq!(verdict_at(2)["verdict"], "met");
     assert_open(&verdict_at(20), "undelivered_load", "OPEN: The churn asks for 10.0 new pods a second, but only");
+}
+
+#[test]
+fn alternative_or_variant_is_not_met_without_its_load() {
+    for (churn, verdict) in [(3, "met"), (20, "open")] {
+        let compared = result_with_churn(2, "", &format!("compare churn.toml --try workload.churn={churn}/s"));
+        assert_eq!(compared["rows"][0]["verdict"], "met");
+        assert_eq!(compared["rows"][1]["verdict"], verdict);
+        let variant = format!(
+            "[[variants]]\nname = 'busy'\nworkload.churn = '{churn}/s'\nobjectives = {{ 'api.availability' = '>= 98%' }}\n"
+        );
+        assert_eq!(result_with_churn(2, &variant, "run churn.toml --sensitivity off")["verdict"], verdict);
+    }
 }
 
 #[test]

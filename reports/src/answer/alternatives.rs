@@ -30,8 +30,12 @@ impl Report {
             let row = Row { name: variant.name.clone(), why: variant.why.clone(), ..row };
             Some(self.variant_blast_radii.get(*index).into_iter().fold(row, |row, radius| radius.with_doubt(row)))
         };
-        let rows: Vec<Row> =
+        let mut rows: Vec<Row> =
             std::iter::once(self.blast_radius.with_doubt(first)).chain(order.iter().filter_map(other)).collect();
+        for warning in self.run_warnings() {
+            let name = warning.configuration.as_ref().unwrap_or(&plan.base);
+            rows.iter_mut().filter(|row| row.name == *name).for_each(|row| warning.qualify(row));
+        }
         let runs = summary::count_with_noun(u64::from(findings.replications), "replication");
         let note = format!(
             "Each row has {runs}, with the same random numbers. Parentheses show the difference from the first row. \

@@ -123,13 +123,11 @@ impl Report {
         diagnoses: &[Diagnosis],
     ) {
         let variant_spec = self.plan.variants.iter().find(|variant| variant.name == name);
-        let warnings = crate::diagnosis::RunWarning::of(
-            variant_spec.map_or(&self.plan, |variant| &variant.plan),
-            &findings,
-            &records,
-        );
-        // A variant may exist to take the fault's target away.
-        let warnings = warnings.into_iter().filter(|warning| !warning.is_gap());
+        let plan = variant_spec.map_or(&self.plan, |variant| &variant.plan);
+        let is_missed = crate::diagnosis::Verdict::evaluate(&plan.objectives, &findings).missed;
+        let warnings = crate::diagnosis::RunWarning::of(plan, &findings, &records).into_iter();
+        // A variant may exist to take the fault's target away, but it cannot pass by serving less load.
+        let warnings = warnings.filter(|warning| !warning.is_gap() || warning.is_undelivered_load() && !is_missed);
         self.variant_warnings.extend(warnings.map(|warning| warning.in_configuration(name)));
         self.document.add_variant_results(name, findings, records, diagnoses);
     }

@@ -68,6 +68,11 @@ impl Scope {
         scope.defects.extend(assumed_maximum(report.spec()).filter(|_| misses_only_for_lack_of_nodes(report)));
         scope.defects.extend(assumed_rate(report));
         scope.add_runs(&RunWarning::of_gaps(&report.plan, &report.findings, report.records.iter()));
+        for warning in report.variant_warnings.iter().filter(|warning| warning.is_gap()) {
+            if verdict(report).objectives.iter().any(|it| it.objective.variant == warning.configuration) {
+                scope.add_runs(std::slice::from_ref(warning));
+            }
+        }
         let misses_in_variant = || {
             verdict(report)
                 .objectives

@@ -27,10 +27,10 @@ pub(super) fn add_tables(answer: &mut ShortAnswer, report: &Report, verdict: &Ve
 fn variants_table(report: &Report, focus: &Focus<'_>) -> Table {
     let all: Vec<&Findings> =
         std::iter::once(&report.findings).chain(report.variants.iter().map(|variant| &variant.findings)).collect();
-    let verdict_of = |findings| Verdict::evaluate(&report.plan.objectives, findings).outcome();
+    let judged = report.choices(&Vec::from_iter(0..report.variants.len())).rows;
     let row = |(index, name): (usize, String)| {
-        let verdict = verdict_of(all[index]);
-        let is_essential = index < 2 || verdict != verdict_of(all[0]);
+        let verdict = judged[index].outcome;
+        let is_essential = index < 2 || verdict != judged[0].outcome;
         TableRow::new(verdict, if is_essential { Weight::Essential } else { Weight::Important }, vec![name])
     };
     let rows = variants::names(report).into_iter().enumerate().map(row).collect();

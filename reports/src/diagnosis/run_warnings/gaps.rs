@@ -2,7 +2,7 @@
 
 use super::RunWarning;
 use crate::results::numbers::show;
-use crate::results::summary;
+use crate::results::{Row, VerdictStatus, summary};
 use sim_eks::record::{EventKind, TimelineEvent};
 use sim_eks::spec::{Spec, StepSpec};
 use sim_eks::{Plan, Record};
@@ -44,6 +44,16 @@ impl RunWarning {
     /// Returns whether the warning says that the stated load was not delivered.
     pub fn is_undelivered_load(&self) -> bool {
         self.kind == UNDELIVERED_LOAD_KIND
+    }
+
+    /// Makes a row OPEN if it is met without its load. The latency of the served requests says little if many were not.
+    #[doc(hidden)]
+    pub fn qualify(&self, row: &mut Row) {
+        if self.is_undelivered_load() && row.outcome == Some(VerdictStatus::Met) {
+            row.why = Some(self.text.clone());
+            let outcomes = row.cells.iter_mut().map(|cell| &mut cell.outcome).chain([&mut row.outcome]);
+            outcomes.flatten().for_each(|outcome| *outcome = VerdictStatus::Open);
+        }
     }
 
     /// Returns whether the warning says that the runs did not ask the scenario's question. They cannot then be MET.
