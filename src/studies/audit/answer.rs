@@ -350,7 +350,10 @@ fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> 
     let count = format!("{} of {services}", down.len());
     let outages = match (public, survey.dropped.iter().find(is_guessed)) {
         (0, Some(Finding { impact, .. })) => {
-            format!("{count} can be down for too long, and probably {} (public) too", impact.service)
+            format!(
+                "{count} can be down for too long, and probably {} (public) too, through {}",
+                impact.service, impact.root
+            )
         }
         (0, None) => format!("{count} (none public) can be down for too long"),
         _ => format!("{count} ({public} public) can be down for too long"),
@@ -373,9 +376,11 @@ fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> 
         let harms: Vec<&str> = others.iter().map(|(_, text)| *text).collect();
         sentences.push(format!("{} can {}", wording::count_weaknesses(count), harms.join(", and ")));
     }
-    let stores = survey.dropped.iter().filter(|it| it.impact.harm == Harm::LostData && it.accepted.is_none()).count();
-    if stores > 0 {
-        sentences.push(format!("{} without a volume can lose data", counted(stores, "store")));
+    let stores = survey.dropped.iter().filter(|it| it.impact.harm == Harm::LostData && it.accepted.is_none());
+    let stores = Vec::from_iter(stores.map(|it| &it.impact.service));
+    if !stores.is_empty() {
+        let names = short_list(&stores, 1, ListStyle::And);
+        sentences.push(format!("{names} can lose data for lack of a volume"));
     }
     let mut sentences = vec![sentences.join(", and ")];
     let harmed: SortedSet<&String> = findings().map(|finding| &finding.impact.service).collect();
