@@ -173,7 +173,7 @@ impl Trial {
 
     /// Returns the warnings about the runs.
     pub fn warnings(&self) -> Vec<RunWarning> {
-        let mut warnings = RunWarning::of(&self.model, &self.findings, &self.records);
+        let mut warnings = RunWarning::of_model(&self.model, &self.findings, &self.records);
         warnings.extend(self.blast_radius.doubt());
         warnings
     }

@@ -4,11 +4,13 @@
 pub use crate::answer::alternatives::{UNCHANGED, name_and_target};
 pub use crate::answer::leading_outage::leading_outage;
 pub use crate::diagnosis::autoscaler_tags::{MissingTag, missing_tags};
+pub use crate::diagnosis::egress::zone_of_shared_nat_gateway;
 pub use crate::diagnosis::run_warnings::{
     assumed_replicas_warning, is_met_on_average, is_same_warning, is_unfinished_change,
 };
 pub use crate::diagnosis::scope::{
-    assumed_maximum, assumed_rate, may_explain, only_name_if_gap, rate_gap, shows_overload, unevaluated_policies,
+    assumed_maximum, assumed_rate, base_scenario, may_explain, only_name_if_gap, rate_gap, shows_overload,
+    unevaluated_policies, unjudged_variant_notes,
 };
 pub use crate::diagnosis::verdict::limits::{
     decide, is_judged_by_placement, is_limit, judged_metric, reported_metric, test_count,

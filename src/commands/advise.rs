@@ -29,7 +29,7 @@ pub fn advise(arguments: &Advise) -> Result<Completion, Failure> {
             .map(|(patcher, loader)| (Some(patcher), loader))?,
         None => (None, ModelLoader::new(&scenario_args)?),
     };
-    let model = loader.load(&[])?.without_variants();
+    let model = reports::internal::base_scenario(loader.load(&[])?);
     if let Some(reason) = Spec::of(&model).why_not_applicable() {
         return Err(Failure::Usage(format!("{scenario}: {reason}")));
     }

@@ -84,8 +84,7 @@ pub(super) fn model_and_variants(model: &Model) -> Vec<Arc<Model>> {
 pub(super) fn replace_variants(model: &mut Model, mut others: Vec<(String, Model)>) -> Result<(), Failure> {
     scenarios::share_default_warm_up(others.iter_mut().map(|(_, other)| &mut other.plan).chain([&mut model.plan]));
     model.base = reports::internal::UNCHANGED.to_owned();
-    model.variants.clear();
-    model.variant_objects.clear();
+    *model = reports::internal::base_scenario(model.clone());
     for (name, mut other) in others {
         if other.duration != model.duration || other.warm_up != model.warm_up {
             let problem =
@@ -95,7 +94,7 @@ pub(super) fn replace_variants(model: &mut Model, mut others: Vec<(String, Model
         if model.variants.iter().any(|variant| variant.name == name) {
             return Err(Failure::Usage(format!("{name}: specified more than once")));
         }
-        other.variants.clear();
+        other = reports::internal::base_scenario(other);
         other.objectives.clone_from(&model.objectives);
         model.variants.push(Variant { name, plan: other.plan });
         model.variant_objects.push(other.objects);

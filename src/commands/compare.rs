@@ -9,8 +9,6 @@ use crate::signals::Signals;
 use crate::{output, shell, terminal};
 use reports::internal::answer::{Entry, Topic, Weight};
 use reports::{RunResults, StudyResult, Style};
-use sim_eks::Plan;
-use sim_eks::plan::Variant;
 use std::path::Path;
 
 /// Prints how each stored result differs from the first result, and which differences are statistically significant.
@@ -33,8 +31,7 @@ pub fn compare(arguments: &Compare) -> Result<Completion, Failure> {
     let names = display_names(&paths);
     let mut base = read_stored_report(&arguments.first)?.report;
     let model = base.model();
-    base.document.variants.clear();
-    base.document.plan.variants.clear();
+    base.clear_variants();
     base.document.plan.base.clone_from(&names[0]);
     let mut differences: Vec<Vec<String>> = Vec::new();
     let mut have_same_objectives = true;
@@ -42,10 +39,7 @@ pub fn compare(arguments: &Compare) -> Result<Completion, Failure> {
         let report = read_stored_report(other)?.report;
         have_same_objectives &= format_objectives(&base) == format_objectives(&report);
         differences.push(metadata_differences(&base, &report).chain(model.differences(&report.model())).collect());
-        let plan = Plan { variants: Vec::new(), ..report.plan.clone() };
-        base.document.plan.variants.push(Variant { name: name.clone(), plan });
-        base.add_variant(name, report.findings.clone(), report.detailed_records(), &report.diagnoses_of_objectives());
-        report.fit.iter().for_each(|fit| base.add_fit_of_variant(name, fit));
+        base.add_run_as_variant(name, &report);
     }
     if !have_same_objectives {
         base.document.plan.objectives.clear(); // A run must not be judged by another run's objectives.

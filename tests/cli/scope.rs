@@ -135,10 +135,89 @@ fn alternative_or_variant_is_not_met_without_its_load() {
         let compared = result_with_churn(2, "", &format!("compare churn.toml --try workload.churn={churn}/s"));
         assert_eq!(compared["rows"][0]["verdict"], "met");
         assert_eq!(compared["rows"][1]["verdict"], verdict);
+        assert_eq!(compared["short_answer"]["verdict"], "met", "today's cluster passes");
+        let shared = format!("[[variants]]\nname = 'busy'\nworkload.churn = '{churn}/s'\n");
+        let answer = result_with_churn(2, &shared, "run churn.toml --sensitivity off")["answer"].to_string();
+        assert_eq!(answer.contains("meets every objective"), verdict == "met", "{answer}");
+        assert_eq!(answer.contains("churn asks for"), verdict == "open", "{answer}");
         let variant = format!(
             "[[variants]]\nname = 'busy'\nworkload.churn = '{churn}/s'\nobjectives = {{ 'api.availability' = '>= 98%' }}\n"
         );
         assert_eq!(result_with_churn(2, &variant, "run churn.toml --sensitivity off")["verdict"], verdict);
+    }
+}
+
+#[test]
+fn study_without_variants_is_open_if_one_has_its_own_objectives() {
+    let dir = dir_with(&[deployment("web", 3)]);
+    dir.write(
+        "own.toml",
+        "duration = '3m'\nobjectives = { 'api.availability' = '>= 99%' }\n\
+         [[variants]]\nname = 'cut'\nfaults = [{ kind = 'nat.loss', at = '2m' }]\nobjectives = { 'nodes.end' = '<= 1' }\n",
+    );
+    let (code, run) = result_of(&dir, "run own.toml --replications 2 --sensitivity off");
+    assert!(code == 99 && run["answer"].to_string().contains("misses an objective of its own"), "{}", run["answer"]);
+    let (_, stored, errors) = dir.run("compare out out --brief");
+    assert!(stored.starts_with("OPEN"), "{stored}{errors}");
+    dir.write("plain.toml", "duration = '3m'\nobjectives = { 'api.availability' = '>= 99%' }\n");
+    let studies = [
+        "advise own.toml",
+        "size own.toml",
+        "sweep own.toml nodes=3,4",
+        // These runs end before the variant's fault.
+        "sweep own.toml duration=80s,90s",
+        "compare own.toml --try nodes=4",
+        "compare plain.toml own.toml",
+    ];
+    for study in studies {
+        let result = result_of(&dir, &format!("{study} --replications 2")).1;
+        assert_eq!(result["short_answer"]["verdict"], "open", "{study}");
+        assert_eq!(result["scope"]["missing"][0]["reason"], "unjudged_variant", "{study}");
+        let base = result_of(&dir, &format!("{study} --replications 2 --set variants=null")).1;
+        assert_eq!(base["short_answer"]["verdict"], "met", "{study}");
+    }
+}
+
+#[test]
+fn met_names_the_lost_internet_only_if_running_pods_lose_it() {
+    let (zone, gateway) = ("zone.power_loss,zone=every,duration=2m", "nat.loss,zone=a,duration=2m");
+    let cases = [
+        ("Single", true, zone, true),
+        ("Single", true, gateway, true),
+        ("HighlyAvailable", true, gateway, true),
+        ("HighlyAvailable", true, zone, false),
+        ("Single", true, "zone.power_loss,zone=b,duration=2m", false),
+        ("Single", true, "subnet.disrupt,zone=a,subnets=public,duration=2m", true),
+        ("Single", true, "subnet.disrupt,zone=a,subnets=private,duration=2m", false),
+        ("Single", false, zone, false),
+        ("Single", true, "node.stop,count=1", false),
+    ];
+    for (nat, is_private, fault, is_named) in cases {
+        let dir = dir_with(&[deployment("web", 3)]);
+        let group = format!("privateNetworking: {is_private}, desiredCapacity");
+        dir.write(
+            "cluster.yaml",
+            &dir.read("cluster.yaml").replace("HighlyAvailable", nat).replace("desiredCapacity", &group),
+        );
+        let (_, screen, errors) = dir.run(&format!("{RUN} -f cluster.yaml --fault {fault} --brief"));
+        let screen = Vec::from_iter(screen.split_whitespace()).join(" ");
+        assert!(screen.starts_with("MET"), "{nat}, {fault}: {screen}{errors}");
+        assert_eq!(screen.contains("lose the internet"), is_named, "{nat}, {fault}: {screen}");
+    }
+}
+
+#[test]
+fn compared_runs_keep_their_own_warning_about_the_internet() {
+    let dir = dir_with(&[deployment("web", 3)]);
+    dir.write(
+        "cluster.yaml",
+        &dir.read("cluster.yaml").replace("desiredCapacity", "privateNetworking: true, desiredCapacity"),
+    );
+    dir.run(&format!("{RUN} -f cluster.yaml --out calm"));
+    dir.run(&format!("{RUN} -f cluster.yaml --fault subnet.disrupt,zone=a,subnets=public,duration=2m --out cut"));
+    for order in ["calm cut", "cut calm"] {
+        let text = Vec::from_iter(dir.run(&format!("compare {order}")).1.split_whitespace()).join(" ");
+        assert!(text.contains("\"cut\", without the NAT gateway") && !text.contains("would fail (likewise"), "{text}");
     }
 }
 

@@ -11,7 +11,7 @@ use crate::diagnosis::variants::survivor_bias;
 use crate::diagnosis::verdict::limits::is_limit;
 use crate::diagnosis::{Diagnosis, Report, Verdict};
 use crate::results::numbers::{MISSING_VALUE, format_chance};
-use crate::results::{Cell, Column, Difference, Row, RunResults, StudyResult, VariantFindings, summary};
+use crate::results::{Cell, Column, Difference, Row, RunResults, StudyResult, VariantFindings, VerdictStatus, summary};
 use sim_eks::Plan;
 use sim_study::{Estimate, Findings, Objective};
 
@@ -32,6 +32,14 @@ impl Report {
         };
         let mut rows: Vec<Row> =
             std::iter::once(self.blast_radius.with_doubt(first)).chain(order.iter().filter_map(other)).collect();
+        // The columns have only the objectives that all rows share.
+        for own in crate::diagnosis::verdict::verdict(self).objectives {
+            for row in rows.iter_mut().filter(|row| Some(&row.name) == own.objective.variant.as_ref()) {
+                if own.outcome == VerdictStatus::Missed || row.outcome == Some(VerdictStatus::Met) {
+                    row.outcome = Some(own.outcome);
+                }
+            }
+        }
         for warning in self.run_warnings() {
             let name = warning.configuration.as_ref().unwrap_or(&plan.base);
             rows.iter_mut().filter(|row| row.name == *name).for_each(|row| warning.qualify(row));

@@ -68,6 +68,7 @@ impl Scope {
             Some(Gap::Unrendered { .. }) => "add the rendered manifests of each release, or use ekssim snapshot",
             Some(Gap::FaultWithoutEffect { .. }) => "aim the fault at something that the cluster has at that time",
             Some(Gap::UndeliveredLoad { .. }) => "raise the client's own limits, or lower its rate",
+            Some(Gap::UnjudgedVariant { .. }) => "use ekssim run, or leave the variants out with --set variants=null",
             None if self.doubt().is_some() => "state the missing value that is named above",
             None => self
                 .defect(Severity::Open)
@@ -88,7 +89,9 @@ impl Scope {
             return of_source.map(defects::headline);
         }
         Some(match self.missing.first()? {
-            Gap::FaultWithoutEffect { text } | Gap::UndeliveredLoad { text } => capitalized(text),
+            Gap::FaultWithoutEffect { text } | Gap::UndeliveredLoad { text } | Gap::UnjudgedVariant { text } => {
+                capitalized(text)
+            }
             Gap::NoWorkloads => {
                 "Your files have no application, so none was judged: add its manifests, or use ekssim snapshot"
                     .to_owned()

@@ -8,6 +8,7 @@ use crate::diagnosis::Report;
 use crate::diagnosis::RunWarning;
 use crate::diagnosis::fit::Fit;
 use crate::diagnosis::run_warnings::is_same_warning;
+use crate::diagnosis::scope::{Gap, Scope};
 use crate::results::short_answer::{Topic, Weight, format_names};
 use crate::results::study_result::label::Label;
 use crate::results::summary::count_with_noun;
@@ -174,10 +175,10 @@ fn input_warning_entries(
     entries
 }
 
-/// Removes the first gap if the objectives are met, because the first line then states it.
-fn without_stated_gap(mut warnings: Vec<RunWarning>, is_met: bool) -> Vec<RunWarning> {
-    if let Some(first) = warnings.iter().position(RunWarning::is_gap).filter(|_| is_met) {
-        warnings.remove(first);
+/// Removes the scope's first gap if the objectives are met, because the first line then states it.
+fn without_stated_gap(mut warnings: Vec<RunWarning>, scope: &Scope, is_met: bool) -> Vec<RunWarning> {
+    if let Some(first) = scope.missing.first().filter(|_| is_met) {
+        warnings.retain(|warning| Gap::of_warning(warning).as_ref() != Some(first));
     }
     warnings
 }
@@ -224,7 +225,8 @@ impl Report {
     /// because its notes already include the notes of the variants.
     pub(crate) fn warning_entries(&self) -> Vec<Entry> {
         let verdict = crate::diagnosis::verdict::verdict(self).outcome();
-        let on_runs = without_stated_gap(self.run_warnings(), verdict == Some(VerdictStatus::Met));
+        let on_runs =
+            without_stated_gap(self.run_warnings(), &Scope::of_report(self), verdict == Some(VerdictStatus::Met));
         let mut warnings = input_warning_texts(&distinct_warnings(&[&self.plan], false), 1);
         warnings.retain(|(note, _)| !self.objects().defects.iter().any(|defect| defect.restates(note)));
         let topics: Vec<NoteTopic<'_>> = warnings.iter().map(|(note, _)| NoteTopic::of(note)).collect();
@@ -276,7 +278,15 @@ impl StudyResult {
     pub fn with_run_warnings(mut self, warnings: &[RunWarning]) -> StudyResult {
         let was_met = self.verdict == Some(VerdictStatus::Met);
         self.extend_scope(|scope| scope.add_runs(warnings));
-        self.edit_answer(|answer| answer.add_run_warnings(&without_stated_gap(warnings.to_vec(), was_met)));
+        let unstated = without_stated_gap(warnings.to_vec(), &self.scope(), was_met);
+        self.edit_answer(|answer| answer.add_run_warnings(&unstated));
+        self.add_json_warnings(warnings.iter().map(run_warning_json));
+        self
+    }
+
+    /// Adds warnings that the verdicts of their rows already reflect. The study's verdict stays as it is.
+    pub(super) fn with_row_warnings(mut self, warnings: &[RunWarning]) -> StudyResult {
+        self.edit_answer(|answer| answer.add_run_warnings(warnings));
         self.add_json_warnings(warnings.iter().map(run_warning_json));
         self
     }

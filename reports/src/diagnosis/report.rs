@@ -122,14 +122,37 @@ impl Report {
         records: Vec<DetailedRecord>,
         diagnoses: &[Diagnosis],
     ) {
-        let variant_spec = self.plan.variants.iter().find(|variant| variant.name == name);
-        let plan = variant_spec.map_or(&self.plan, |variant| &variant.plan);
+        let index = self.plan.variants.iter().position(|variant| variant.name == name);
+        let plan = index.map_or(&self.plan, |index| &self.plan.variants[index].plan);
+        let objects = index.and_then(|index| self.variant_objects.get(index)).unwrap_or(&self.objects);
         let is_missed = crate::diagnosis::Verdict::evaluate(&plan.objectives, &findings).missed;
-        let warnings = crate::diagnosis::RunWarning::of(plan, &findings, &records).into_iter();
+        let warnings = crate::diagnosis::RunWarning::with_objects(plan, objects, &findings, &records).into_iter();
         // A variant may exist to take the fault's target away, but it cannot pass by serving less load.
         let warnings = warnings.filter(|warning| !warning.is_gap() || warning.is_undelivered_load() && !is_missed);
         self.variant_warnings.extend(warnings.map(|warning| warning.in_configuration(name)));
         self.document.add_variant_results(name, findings, records, diagnoses);
+    }
+
+    /// Removes the variants with their results, so that other runs can take their place.
+    #[doc(hidden)]
+    pub fn clear_variants(&mut self) {
+        self.document.plan = super::scope::base_scenario(self.model()).plan;
+        self.document.variants.clear();
+        self.variant_objects.clear();
+        self.variant_blast_radii.clear();
+        self.variant_warnings.clear();
+    }
+
+    /// Appends the base scenario of another run as a variant.
+    #[doc(hidden)]
+    pub fn add_run_as_variant(&mut self, name: &str, other: &Report) {
+        let model = super::scope::base_scenario(other.model());
+        self.document.plan.variants.push(sim_eks::plan::Variant { name: name.to_owned(), plan: model.plan });
+        self.variant_objects.push(model.objects);
+        self.add_variant(name, other.findings.clone(), other.detailed_records(), &other.diagnoses_of_objectives());
+        if let Some(fit) = &other.fit {
+            self.add_fit_of_variant(name, fit);
+        }
     }
 
     /// Adds a warning about the variant `name` if its model fits the real cluster's measurements poorly. Use this

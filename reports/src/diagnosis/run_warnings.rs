@@ -11,11 +11,12 @@ use crate::results::short_answer::format_names;
 use crate::results::{VerdictStatus, summary};
 pub(crate) use gaps::FAULT_WITHOUT_EFFECT_KIND;
 use serde::{Deserialize, Serialize};
-use sim_eks::Plan;
+use sim_eks::objects::Objects;
 use sim_eks::record::{
     CpuRecord, DOWNTIME, DetailedRecord, EventKind, REPLICATED_DOWNTIME, SERVICE_DOWNTIME, service_downtime_metric,
 };
 use sim_eks::spec::{Spec, StepSpec};
+use sim_eks::{Model, Plan};
 use sim_study::{Findings, Unit};
 
 /// The fraction of runs that must miss an objective to trigger the warning that the objective is met only on average.
@@ -28,6 +29,9 @@ const MET_ON_AVERAGE_KIND: &str = "met_on_average";
 
 /// The `RunWarning::kind` for a downtime objective that is met only because its metric counts nothing but pods.
 const PODS_ONLY_KIND: &str = "pods_only";
+
+/// The `RunWarning::kind` for a fault that cuts running pods off from the internet.
+const LOST_EGRESS_KIND: &str = "lost_egress";
 
 /// The `RunWarning::kind` for a rollout or update that is not complete when the run ends.
 const UNFINISHED_CHANGE_KIND: &str = "unfinished_change";
@@ -44,7 +48,8 @@ const CONTROL_PLANE_UPDATE_METRIC: &str = "control_plane.update";
 #[non_exhaustive]
 pub struct RunWarning {
     /// The machine-readable kind: `cpu_overload`, `bandwidth`, `cpu_credits`, `cpu_shortage`, `met_on_average`,
-    /// `pods_only`, `unfinished_change`, `etcd_growth`, `fault_without_effect`, `undelivered_load` or `measured.fit`.
+    /// `pods_only`, `unfinished_change`, `lost_egress`, `etcd_growth`, `fault_without_effect`, `undelivered_load` or
+    /// `measured.fit`.
     pub kind: String,
     /// The warning, without a final period.
     pub text: String,
@@ -65,6 +70,21 @@ fn etcd_growth_warning(findings: &Findings) -> Option<String> {
 impl RunWarning {
     /// Returns the warnings from a plan's runs. `records` holds one record for each entry of `findings.cases`.
     pub fn of(plan: &Plan, findings: &Findings, records: &[DetailedRecord]) -> Vec<RunWarning> {
+        RunWarning::with_objects(plan, &Objects::default(), findings, records)
+    }
+
+    /// Like [`RunWarning::of`], but it also sees the faults that only a model has.
+    #[doc(hidden)]
+    pub fn of_model(model: &Model, findings: &Findings, records: &[DetailedRecord]) -> Vec<RunWarning> {
+        RunWarning::with_objects(&model.plan, &model.objects, findings, records)
+    }
+
+    pub(super) fn with_objects(
+        plan: &Plan,
+        objects: &Objects,
+        findings: &Findings,
+        records: &[DetailedRecord],
+    ) -> Vec<RunWarning> {
         let cpu: Vec<&CpuRecord> = records.iter().filter_map(|record| record.details.cpu.as_ref()).collect();
         let verdict = Verdict::evaluate(&plan.objectives, findings);
         // If an objective is missed, the caveats on met objectives are skipped. So are the CPU shortage warnings,
@@ -75,10 +95,13 @@ impl RunWarning {
         let changes = changes.map(|text| (UNFINISHED_CHANGE_KIND, text));
         let outages = judgements().find_map(|judgement| pods_only_warning(judgement, plan, findings, records));
         let outages = outages.map(|text| (PODS_ONLY_KIND, text));
+        let egress =
+            super::egress::warning(plan, objects).filter(|_| !verdict.missed).map(|text| (LOST_EGRESS_KIND, text));
         let found = outages
             .into_iter()
             .chain(changes)
             .chain(misses)
+            .chain(egress)
             .chain(etcd_growth_warning(findings).map(|text| ("etcd_growth", text)))
             .chain(crate::diagnosis::cpu::cpu_and_bandwidth_warnings(plan, &cpu, verdict.missed));
         let mut warnings = RunWarning::of_gaps(plan, findings, records.iter().map(|record| &record.record));
@@ -89,7 +112,7 @@ impl RunWarning {
     /// Returns whether the warning is a caveat on an objective's verdict, rather than a resource or measurement
     /// problem.
     pub fn is_about_verdict(&self) -> bool {
-        [MET_ON_AVERAGE_KIND, PODS_ONLY_KIND, UNFINISHED_CHANGE_KIND, ASSUMED_REPLICAS_KIND]
+        [MET_ON_AVERAGE_KIND, PODS_ONLY_KIND, UNFINISHED_CHANGE_KIND, LOST_EGRESS_KIND, ASSUMED_REPLICAS_KIND]
             .contains(&self.kind.as_str())
     }
 
@@ -211,7 +234,7 @@ impl Report {
     /// matches the user's measurements poorly, it comes first.
     pub fn run_warnings(&self) -> Vec<RunWarning> {
         let mut warnings = Vec::from_iter(self.fit.as_ref().and_then(Fit::warning));
-        warnings.extend(RunWarning::of(&self.plan, &self.findings, &self.detailed_records()));
+        warnings.extend(RunWarning::with_objects(&self.plan, self.objects(), &self.findings, &self.detailed_records()));
         warnings.extend(self.blast_radius.doubt());
         let of_variants = self.variants.iter().zip(&self.variant_blast_radii);
         warnings.extend(of_variants.filter_map(|(variant, it)| Some(it.doubt()?.in_configuration(&variant.name))));

@@ -10,11 +10,12 @@ use crate::results::VerdictStatus;
 use crate::results::short_answer::format_names;
 use crate::results::summary::count_with_noun;
 use serde::{Deserialize, Serialize};
-use sim_eks::Plan;
 use sim_eks::internal::{DiagnosticKind, NoteTopic};
 use sim_eks::objects::{Defect, DefectKind, Severity};
+use sim_eks::plan::{Note, NoteKind};
 use sim_eks::record::LimitStatus;
 use sim_eks::spec::Spec;
+use sim_eks::{Model, Plan};
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -55,6 +56,48 @@ pub(crate) enum Gap {
     UndeliveredLoad {
         text: String,
     },
+    /// A variant with objectives of its own, in a study that runs no variants.
+    UnjudgedVariant {
+        text: String,
+    },
+}
+
+impl Gap {
+    pub fn of_warning(warning: &RunWarning) -> Option<Gap> {
+        if !warning.is_gap() {
+            return None;
+        }
+        let text = match &warning.configuration {
+            Some(name) => format!("with \"{name}\", {}", warning.text),
+            None => warning.text.clone(),
+        };
+        Some(match warning.kind.as_str() {
+            FAULT_WITHOUT_EFFECT_KIND => Gap::FaultWithoutEffect { text },
+            _ => Gap::UndeliveredLoad { text },
+        })
+    }
+}
+
+/// The `field` of the note behind [`Gap::UnjudgedVariant`].
+const UNJUDGED_VARIANT_FIELD: &str = "variants.objectives";
+
+/// Returns a note for each variant that has objectives of its own. In a plan without the variant, it keeps a MET open.
+pub fn unjudged_variant_notes(plan: &Plan) -> Vec<Note> {
+    let mut notes = Vec::new();
+    for variant in &plan.variants {
+        if variant.plan.objectives.iter().any(|objective| objective.variant.is_some()) {
+            let text = format!("the objectives of the variant \"{}\" are judged only by ekssim run", variant.name);
+            let field = UNJUDGED_VARIANT_FIELD.to_owned();
+            notes.push(Note { kind: NoteKind::NotModelled, place: String::new(), field, text });
+        }
+    }
+    notes
+}
+
+/// Removes the variants of a scenario for a study of its base, and notes the objectives that go with them.
+pub fn base_scenario(mut model: Model) -> Model {
+    model.plan.notes.extend(unjudged_variant_notes(&model.plan));
+    model.without_variants()
 }
 
 impl Scope {
@@ -93,20 +136,16 @@ impl Scope {
         for (kind, name) in plans.iter().flat_map(|plan| Spec::of_plan(plan).unrendered_releases()) {
             self.add(Gap::Unrendered { kind: kind.to_owned(), name: name.to_owned() });
         }
+        for note in plans.iter().flat_map(|plan| &plan.notes).filter(|note| note.field == UNJUDGED_VARIANT_FIELD) {
+            self.add(Gap::UnjudgedVariant { text: note.text.clone() });
+        }
     }
 
     pub fn add_runs(&mut self, warnings: &[RunWarning]) {
         self.assumes_replicas |=
             warnings.iter().any(|it| it.kind == ASSUMED_REPLICAS_KIND && it.configuration.is_none());
-        for warning in warnings.iter().filter(|warning| warning.is_gap()) {
-            let text = match &warning.configuration {
-                Some(name) => format!("with \"{name}\", {}", warning.text),
-                None => warning.text.clone(),
-            };
-            self.add(match warning.kind.as_str() {
-                FAULT_WITHOUT_EFFECT_KIND => Gap::FaultWithoutEffect { text },
-                _ => Gap::UndeliveredLoad { text },
-            });
+        for gap in warnings.iter().filter_map(Gap::of_warning) {
+            self.add(gap);
         }
     }
 

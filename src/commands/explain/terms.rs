@@ -98,7 +98,10 @@ const TERMS: &[(&str, &str)] = &[
         "impaired",
         "In a benchmark, the time spent recovering, scaling out or rolling out, or with the API down or slow.",
     ),
-    ("unsure", "The runs cannot tell whether this value meets its target. More --replications can."),
+    (
+        "unsure",
+        "The runs cannot tell whether this value meets its target. More --replications can, unless a warning gives another reason.",
+    ),
     ("p99", "The value that 99 % of the samples do not exceed."),
     (
         "patch, manual step",

@@ -64,7 +64,7 @@ impl<'a> Advisor<'a> {
     /// Creates an advisor for `model`. `resolve` loads the same model with additional `--set` arguments, as
     /// [`crate::studies::shared::Source::model_variation`] does. `resolve` must return `None` if the arguments are invalid.
     pub fn new(model: Model, resolve: &'a dyn Fn(&[String]) -> Option<Model>) -> Self {
-        Advisor { model: Arc::new(model.without_variants()), load_variation: resolve }
+        Advisor { model: Arc::new(reports::internal::base_scenario(model)), load_variation: resolve }
     }
 
     /// Searches for changes, confirms them, and returns the advice.

@@ -43,7 +43,7 @@ pub(super) fn build_result(advice: &Advice) -> StudyResult {
     result.named.insert("alternatives".to_owned(), alternatives.collect());
     result.named.extend(advice.after.as_ref().map(|after| ("advised".to_owned(), result_as_json(advice, after))));
     let Assessment { model, findings, records, blast_radius, .. } = advice.result();
-    let mut warnings = RunWarning::of(model, findings, records);
+    let mut warnings = RunWarning::of_model(model, findings, records);
     warnings.extend(blast_radius.doubt());
     let mut answer = answer(advice, &result);
     before.add_as_baseline(&mut answer, &warnings);
@@ -216,7 +216,7 @@ fn no_change_summary(advice: &Advice) -> String {
     };
     let goes_down = !advice.before.outcomes.services_down().is_empty();
     let Assessment { model, findings, records, .. } = &advice.before;
-    let has_caveat = RunWarning::of(model, findings, records).iter().any(RunWarning::is_about_verdict);
+    let has_caveat = RunWarning::of_model(model, findings, records).iter().any(RunWarning::is_about_verdict);
     match advice.before.verdict {
         Some(VerdictStatus::Met) if goes_down => format!("every objective is met, but services go down and {tried}"),
         Some(VerdictStatus::Met) if has_caveat => "every objective is already met, but see the caveat below".to_owned(),

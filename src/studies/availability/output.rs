@@ -196,8 +196,8 @@ fn notes(availability: &Availability, order: &[usize]) -> Vec<String> {
         format!("{}: {}.", incident_name(&availability.incidents[*at].name), availability.incidents[*at].source)
     });
     let exclusions = "Each event is assumed to affect a whole zone. Not included: bad releases and other human errors (which \
-         cause more outages than AWS does), events that AWS does not publish, other AWS services, Spot \
-         interruptions, and rollouts unless you pass --rollouts.";
+         cause more outages than AWS does), events that AWS does not publish, other AWS services, calls to the \
+         internet, Spot interruptions, and rollouts unless you pass --rollouts.";
     [method].into_iter().chain(sources).chain([exclusions.to_owned()]).collect()
 }
 

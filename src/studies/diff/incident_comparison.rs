@@ -346,7 +346,10 @@ fn run_warnings_after_change(kind: IncidentKind, sides: &[RunsByZone; 2]) -> Vec
     // Only a scenario that the user has chosen must have an effect.
     let is_chosen = kind == IncidentKind::Fault && !is_suite_scenario(&sides[1].0[0].model);
     let [before, after] = sides.each_ref().map(|side| {
-        side.0.iter().flat_map(|zone| RunWarning::of(&zone.model, &zone.findings, &zone.records)).collect::<Vec<_>>()
+        side.0
+            .iter()
+            .flat_map(|zone| RunWarning::of_model(&zone.model, &zone.findings, &zone.records))
+            .collect::<Vec<_>>()
     });
     let mut kept: Vec<RunWarning> = Vec::new();
     for warning in after.into_iter().filter(|warning| is_chosen || !warning.is_gap()) {

@@ -49,10 +49,17 @@ impl Source<'_> {
     /// Returns all errors in the input.
     pub fn model_variation(&self, scenario: &str, sets: &[String]) -> Result<Model, InputErrors> {
         let load_without_variants = |sets: &[String]| match self.model(scenario, sets) {
-            Ok(model) => Ok(model.without_variants()),
+            Ok(model) => Ok(reports::internal::base_scenario(model)),
             // A setting can be valid for the base scenario but invalid for one of its variants, so retry without the
             // variants.
-            Err(errors) => self.model(scenario, &[sets, &["variants=null".to_owned()]].concat()).map_err(|_| errors),
+            Err(errors) => {
+                let mut model =
+                    self.model(scenario, &[sets, &["variants=null".to_owned()]].concat()).map_err(|_| errors)?;
+                if let Ok(whole) = self.model(scenario, &[]) {
+                    model.plan.notes.extend(reports::internal::unjudged_variant_notes(&whole));
+                }
+                Ok(model)
+            }
         };
         let plan = load_without_variants(sets);
         let is_cluster_setting =

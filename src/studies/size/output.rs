@@ -445,7 +445,7 @@ impl<'c> ChosenSize<'c> {
             false => return None,
         };
         // The warning that a target is met only on average already counts the runs, if it is about this target.
-        let warnings = RunWarning::of(&self.trial.model, &self.trial.findings, &self.trial.records);
+        let warnings = RunWarning::of_model(&self.trial.model, &self.trial.findings, &self.trial.records);
         let has_other_misses = self.trial.model.objectives.iter().any(|it| {
             it.measure != failing.metric()
                 && replications_that_miss(it, &self.trial.findings).into_iter().next().is_some()

@@ -144,7 +144,7 @@ impl<'a> Sizing<'a> {
     /// [`SizingError`] if the input is invalid, the growth cannot be applied, or the options do not apply to the
     /// cluster.
     pub fn new(source: Source<'a>, scenario: &'a str, options: &SizingOptions) -> Result<Self, SizingError> {
-        let current = Arc::new(source.model(scenario, &[])?.without_variants());
+        let current = Arc::new(reports::internal::base_scenario(source.model(scenario, &[])?));
         validate_scenario(&current, scenario)?;
         let measured = &current.objects.measured;
         let at_peak = (!measured.workloads.is_empty() && measured.load.is_none()).then(|| AT_PEAK.to_owned());

@@ -33,8 +33,14 @@ fn sweep_that_misses_everywhere_gives_the_cause() {
 }
 
 #[test]
+fn full_comparison_keeps_what_the_alternative_leaves_down() {
+    let screen = screen("compare zone-outage . --try network.nat=HighlyAvailable --replications 6");
+    assert!(screen.contains("With network.nat=HighlyAvailable too, shop/storefront can be down for "), "{screen}");
+}
+
+#[test]
 fn comparison_names_the_service_over_its_limit_and_an_alternative_without_effect() {
     let screen = screen("compare node-failure:shop/payments . --try network.nat=Single --replications 2");
-    assert!(screen.contains("With network.nat=Single, shop/storefront can be down for "), "{screen}");
+    assert!(screen.contains("With network.nat=Single too, shop/storefront can be down for "), "{screen}");
     assert!(screen.contains("network.nat=Single changes no result"), "{screen}");
 }

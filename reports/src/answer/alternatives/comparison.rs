@@ -55,21 +55,29 @@ impl Report {
             let plan = self.plan.variants.get(index).map_or(&self.plan, |variant| &variant.plan);
             requests.push(RequestRows::of(plan, &self.variants[index].findings));
         }
+        let (of_rows, of_study): (Vec<_>, Vec<_>) = self
+            .run_warnings_by_row()
+            .into_iter()
+            .partition(|it| it.is_undelivered_load() && it.configuration.as_ref() != Some(&self.plan.base));
         add_request_tables(result, answer, tables, &Vec::from_iter(&requests))
             .with_defects_of_original(&self.objects().defects)
-            .with_run_warnings(&self.run_warnings_by_row())
+            .with_run_warnings(&of_study)
+            .with_row_warnings(&of_rows)
             .with_warnings(&self.base_and_variant_plans())
     }
 
     /// Names a service over its limit for each row that has one. The table has only the chance of that.
     fn exceeded_limits(&self, order: &[usize]) -> Vec<Entry> {
-        let mut texts =
-            Vec::from_iter(describe_first_over_limit(&self.blast_radius).map(|it| format!("without a change, {it}")));
+        let (today, mut texts) = (describe_first_over_limit(&self.blast_radius), Vec::new());
+        // Today's line may not fit, and the outage must not look like the alternative's doing.
+        let too = if self.blast_radius.exceeds_a_limit() { " too" } else { "" };
         for &index in order {
             if let Some(outage) = self.variant_blast_radii.get(index).and_then(describe_first_over_limit) {
-                texts.push(format!("with {}, {outage}", self.variants[index].name));
+                texts.push(format!("with {}{too}, {outage}", self.variants[index].name));
             }
         }
+        // The question is about the alternatives, so they come first on a full screen.
+        texts.extend(today.map(|it| format!("without a change, {it}")));
         texts.into_iter().map(|text| Entry::context(Topic::Down, Weight::Important, text)).collect()
     }
 

@@ -206,9 +206,15 @@ fn variant_sentence(report: &Report, variant: &VariantFindings, reported: &[&str
         replaced.map(|event| format!("in one run, at {}: {}", summary::format_clock_time(event.first), event.text)),
     );
     let listed = verdict.without_absent_harms();
+    let index = report.variants.iter().position(|it| it.name == variant.name);
+    let overall = report.choices(index.as_slice()).rows.get(1).and_then(|row| row.outcome);
     let verdict_text = match verdict.outcome() {
         None => "was run too".to_owned(),
-        Some(VerdictStatus::Met) => "meets every objective".to_owned(),
+        Some(VerdictStatus::Met) => match overall {
+            Some(VerdictStatus::Met) => "meets every objective".to_owned(),
+            Some(VerdictStatus::Missed) => "misses an objective of its own".to_owned(),
+            _ => "is not shown to meet every objective".to_owned(),
+        },
         Some(VerdictStatus::Missed) => {
             format!("misses {}", summary::format_objective_count(missed.len(), listed.objectives.len()))
         }

@@ -6,7 +6,7 @@ use crate::studies::audit::findings::Finding;
 use crate::studies::audit::schedule::PlannedRun;
 use crate::studies::audit::spread_decay;
 use crate::studies::audit::survey::{Cluster, Simulator, Survey};
-use crate::studies::shared::cluster_incidents::{Event, groups_with_nodes, rollout_of, running_workloads};
+use crate::studies::shared::cluster_incidents::{Event, rollout_of, running_workloads};
 use crate::studies::shared::cron_jobs::make_due;
 use crate::studies::shared::impact::{Impact, source_of};
 use crate::studies::shared::remedies::Evictor;
@@ -16,7 +16,6 @@ use reports::internal::audit::Harm;
 use sim_eks::Model;
 use sim_eks::internal::DiagnosticKind;
 use sim_eks::internal::disruptions_allowed;
-use sim_eks::plan::RouteTarget;
 use sim_eks::spec::Spec;
 use sim_kernel::internal::SortedSet;
 
@@ -35,15 +34,7 @@ pub(super) fn findings(survey: &Survey, simulator: &Simulator<'_>) -> Vec<Findin
 /// Finds a NAT gateway through which the nodes of another zone reach the internet. An assumed one has its own warning.
 fn shared_nat_gateway(survey: &Survey) -> Option<Finding> {
     let model = Some(&survey.cluster.model).filter(|model| !model.has_diagnostic(DiagnosticKind::AssumedNat))?;
-    let (network, on_fargate) =
-        (&model.cluster.network, model.cluster.fargate_profiles.iter().flat_map(|it| &it.subnets));
-    let used = groups_with_nodes(model).flat_map(|(_, group)| &group.subnets).chain(on_fargate);
-    let zone = used.map(|subnet| &network.subnets[*subnet]).find_map(|subnet| {
-        subnet.routes.iter().find_map(|route| match route.target {
-            RouteTarget::Nat(gateway) => Some(network.nat_gateways.get(gateway)?.zone).filter(|it| *it != subnet.zone),
-            _ => None,
-        })
-    })?;
+    let zone = reports::internal::zone_of_shared_nat_gateway(&model.cluster)?;
     let name = &model.cluster.zones[zone.index()].name;
     let cause = RootCause::new(
         Cause::SingleNatGateway,

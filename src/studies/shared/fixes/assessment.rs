@@ -88,7 +88,7 @@ impl Assessment {
         let missed = judgements.iter().filter(|it| it.outcome == VerdictStatus::Missed);
         let targets: Vec<String> =
             missed.map(|it| reports::internal::name_and_target(&it.objective).join(" ")).collect();
-        format!("with all changes, the cluster misses the target {}", targets.join(" and "))
+        format!("in a retest, the changes cause a new miss ({})", targets.join(" and "))
     }
 
     pub(crate) fn evidence(&self) -> FullRunResults<'_> {
