@@ -9,6 +9,7 @@ use reports::internal::benchmark::{FigureRow, Sample};
 use serde_json::{Value, json};
 use sim_eks::quantity::counted;
 use sim_kernel::internal::CompactSort;
+use sim_study::Unit;
 
 /// With more architectures than this, a second numbered problem would push one of them off the first screen.
 const FEW_ARCHITECTURES: usize = 4;
@@ -33,6 +34,7 @@ impl Wording<'_> {
         } else if self.names.len() > 1 && !ranking.fits_nowhere() {
             let runs = (2 * ranking.replications()).max(crate::StoppingRule::FIRST as usize);
             answer.screen.next_note = Some(format!("To decide, repeat it with --replications {runs}."));
+            answer.extend(self.largest_lead().map(|text| Entry::context(Topic::Also, Weight::Essential, text)));
         }
         let beaten = ranking.beaten();
         if !beaten.is_empty() {
@@ -153,6 +155,21 @@ impl Wording<'_> {
             ranking.advantages(other, choice)[0].when,
             down(other).mean.brief()
         ))
+    }
+
+    /// Names the time in which an undecided choice is furthest ahead of its rival, by the means alone.
+    fn largest_lead(&self) -> Option<String> {
+        let (ranking, choice) = (self.ranking, self.ranking.choice());
+        let rival = ranking.undecided_rival().or_else(|| ranking.candidates().find(|it| *it != choice))?;
+        let (mut largest, mut largest_s) = (None, 0.0);
+        for row in &ranking.figures.rows {
+            let [own, other] = [choice, rival].map(|it| &row.samples[it]);
+            let lead_s = other.value() - own.value();
+            if own.mean.unit == Some(Unit::Seconds) && !own.values.is_empty() && lead_s > largest_s {
+                (largest, largest_s) = (Some(row), lead_s);
+            }
+        }
+        Some(format!("{} falls behind most {}", self.names[rival], self.versus(largest?, rival, choice)))
     }
 
     fn versus(&self, row: &FigureRow, one: usize, other: usize) -> String {

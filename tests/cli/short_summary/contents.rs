@@ -44,3 +44,9 @@ fn comparison_names_the_service_over_its_limit_and_an_alternative_without_effect
     assert!(screen.contains("With network.nat=Single too, shop/storefront can be down for "), "{screen}");
     assert!(screen.contains("network.nat=Single changes no result"), "{screen}");
 }
+
+#[test]
+fn undecided_benchmark_names_the_scenario_behind_its_choice() {
+    let screen = screen("benchmark three-zones single-nat --replications 2");
+    assert!(screen.contains("cannot prove it") && screen.contains("ingle-nat falls behind most when a "), "{screen}");
+}
