@@ -35,7 +35,7 @@ pub struct Report {
     /// The plan, its aggregated results, and one full record for each initial placement of the control plane.
     pub document: RunResults,
     objects: Objects,
-    variant_objects: Vec<Objects>,
+    pub(crate) variant_objects: Vec<Objects>,
     /// The additional data, such as pod waits and outages, of each stored record, by replication number.
     details: BTreeMap<u32, Details>,
     /// The diagnosis of each objective's metric over all replications. Empty if `record.json` was written by an earlier
@@ -131,28 +131,6 @@ impl Report {
         let warnings = warnings.filter(|warning| !warning.is_gap() || warning.is_undelivered_load() && !is_missed);
         self.variant_warnings.extend(warnings.map(|warning| warning.in_configuration(name)));
         self.document.add_variant_results(name, findings, records, diagnoses);
-    }
-
-    /// Removes the variants with their results, so that other runs can take their place.
-    #[doc(hidden)]
-    pub fn clear_variants(&mut self) {
-        self.document.plan = super::scope::base_scenario(self.model()).plan;
-        self.document.variants.clear();
-        self.variant_objects.clear();
-        self.variant_blast_radii.clear();
-        self.variant_warnings.clear();
-    }
-
-    /// Appends the base scenario of another run as a variant.
-    #[doc(hidden)]
-    pub fn add_run_as_variant(&mut self, name: &str, other: &Report) {
-        let model = super::scope::base_scenario(other.model());
-        self.document.plan.variants.push(sim_eks::plan::Variant { name: name.to_owned(), plan: model.plan });
-        self.variant_objects.push(model.objects);
-        self.add_variant(name, other.findings.clone(), other.detailed_records(), &other.diagnoses_of_objectives());
-        if let Some(fit) = &other.fit {
-            self.add_fit_of_variant(name, fit);
-        }
     }
 
     /// Adds a warning about the variant `name` if its model fits the real cluster's measurements poorly. Use this

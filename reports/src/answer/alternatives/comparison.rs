@@ -4,6 +4,7 @@ use super::{columns, metric_comparison_cells, row_with_differences};
 use crate::answer::headline::limits::describe_first_over_limit;
 use crate::answer::requests::comparison::{RequestRows, add_request_tables};
 use crate::answer::{Answer, Entry};
+use crate::diagnosis::scope::base_scenario;
 use crate::diagnosis::{Report, RunWarning, variants};
 use crate::results::short_answer::{NextStep, Topic, Weight};
 use crate::results::study_result::label::Label;
@@ -20,6 +21,28 @@ const SHOWN_METRICS_MAX: usize = 12;
 pub const UNCHANGED: &str = "as it is";
 
 impl Report {
+    /// Removes the variants with their results, so that other runs can take their place.
+    #[doc(hidden)]
+    pub fn clear_variants(&mut self) {
+        self.document.plan = base_scenario(self.model()).plan;
+        self.document.variants.clear();
+        self.variant_objects.clear();
+        self.variant_blast_radii.clear();
+        self.variant_warnings.clear();
+    }
+
+    /// Appends the base scenario of another run as a variant.
+    #[doc(hidden)]
+    pub fn add_run_as_variant(&mut self, name: &str, other: &Report) {
+        let model = base_scenario(other.model());
+        self.document.plan.variants.push(sim_eks::plan::Variant { name: name.to_owned(), plan: model.plan });
+        self.variant_objects.push(model.objects);
+        self.add_variant(name, other.findings.clone(), other.detailed_records(), &other.diagnoses_of_objectives());
+        if let Some(fit) = &other.fit {
+            self.add_fit_of_variant(name, fit);
+        }
+    }
+
     /// Compares the unmodified scenario with its variants. The variants are sorted by their largest difference in a
     /// metric that has an objective, in descending order. A second table lists the other metrics that differ.
     pub fn compared(&self) -> StudyResult {
