@@ -205,33 +205,29 @@ fn variant_sentence(report: &Report, variant: &VariantFindings, reported: &[&str
     values.extend(
         replaced.map(|event| format!("in one run, at {}: {}", summary::format_clock_time(event.first), event.text)),
     );
-    let listed = verdict.without_absent_harms();
-    let index = report.variants.iter().position(|it| it.name == variant.name);
-    let overall = report.choices(index.as_slice()).rows.get(1).and_then(|row| row.outcome);
-    let verdict_text = match verdict.outcome() {
-        None => "was run too".to_owned(),
-        Some(VerdictStatus::Met) => match overall {
-            Some(VerdictStatus::Met) => "meets every objective".to_owned(),
-            Some(VerdictStatus::Missed) => "misses an objective of its own".to_owned(),
-            _ => "is not shown to meet every objective".to_owned(),
-        },
-        Some(VerdictStatus::Missed) => {
-            format!("misses {}", summary::format_objective_count(missed.len(), listed.objectives.len()))
-        }
-        Some(other) => {
-            format!(
-                "leaves {} {}",
-                summary::format_objective_count(listed.count(other), listed.objectives.len()),
-                other.word()
-            )
-        }
-    };
+    let verdict_text = describe_variant_verdict(report, variant, &verdict);
     let extra_cost_usd = summary::find_estimate(&variant.differences, "cost.month.total").and_then(|found| found.mean);
     let price = extra_cost_usd
         .filter(|usd| usd.abs() >= 0.5)
         .map_or_else(String::new, |usd| format!(", {}", crate::results::Fix::price(usd)));
     let first = format!("\"{}\" {verdict_text}{price}", variant.name);
     Label::Variant.entry(sentence_format::join_as_sentences(std::iter::once(first).chain(values)).unwrap_or_default())
+}
+
+/// `verdict` covers only the plan's objectives. The variant's row also counts its own objectives and its load.
+fn describe_variant_verdict(report: &Report, variant: &VariantFindings, verdict: &Verdict) -> String {
+    let listed = verdict.without_absent_harms();
+    let of_all = |count: usize| summary::format_objective_count(count, listed.objectives.len());
+    let index = report.variants.iter().position(|it| it.name == variant.name);
+    let of_row = report.choices(index.as_slice()).rows.get(1).and_then(|row| row.outcome);
+    match (verdict.outcome(), of_row) {
+        (None, _) => "was run too".to_owned(),
+        (Some(VerdictStatus::Met), Some(VerdictStatus::Met)) => "meets every objective".to_owned(),
+        (Some(VerdictStatus::Met), Some(VerdictStatus::Missed)) => "misses an objective of its own".to_owned(),
+        (Some(VerdictStatus::Met), _) => "is not shown to meet every objective".to_owned(),
+        (Some(VerdictStatus::Missed), _) => format!("misses {}", of_all(verdict.count(VerdictStatus::Missed))),
+        (Some(other), _) => format!("leaves {} {}", of_all(listed.count(other)), other.word()),
+    }
 }
 
 /// Describes how a metric differs between a variant and the base plan. Returns `None` unless the difference is
