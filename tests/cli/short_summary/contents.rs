@@ -39,6 +39,12 @@ fn full_comparison_keeps_what_the_alternative_leaves_down() {
 }
 
 #[test]
+fn comparison_does_not_pass_off_a_new_miss_as_an_old_one() {
+    let screen = screen("compare node-failure:shop/payments . --try service_limits.other=1m --replications 2");
+    assert!(screen.contains("With service_limits.other=1m, shop/"), "{screen}");
+}
+
+#[test]
 fn comparison_names_the_service_over_its_limit_and_an_alternative_without_effect() {
     let screen = screen("compare node-failure:shop/payments . --try network.nat=Single --replications 2");
     assert!(screen.contains("With network.nat=Single too, shop/storefront can be down for "), "{screen}");

@@ -4,12 +4,14 @@ use super::{columns, metric_comparison_cells, row_with_differences};
 use crate::answer::headline::limits::describe_first_over_limit;
 use crate::answer::requests::comparison::{RequestRows, add_request_tables};
 use crate::answer::{Answer, Entry};
+use crate::diagnosis::blast_radius::BlastRadius;
 use crate::diagnosis::scope::base_scenario;
 use crate::diagnosis::{Report, RunWarning, variants};
 use crate::results::short_answer::{NextStep, Topic, Weight};
 use crate::results::study_result::label::Label;
 use crate::results::{Cell, Column, Detail, Row, RunResults, StudyResult, VerdictStatus};
 use sim_eks::measures::requests::{RequestMetric, Requester};
+use sim_eks::record::LimitStatus;
 use sim_kernel::internal::CompactSort;
 use sim_study::{Unit, paired_among};
 
@@ -91,16 +93,19 @@ impl Report {
 
     /// Names a service over its limit for each row that has one. The table has only the chance of that.
     fn exceeded_limits(&self, order: &[usize]) -> Vec<Entry> {
-        let (today, mut texts) = (describe_first_over_limit(&self.blast_radius), Vec::new());
-        // Today's line may not fit, and the outage must not look like the alternative's doing.
-        let too = if self.blast_radius.exceeds_a_limit() { " too" } else { "" };
+        let (over_today, mut texts) = (names_over_limit(&self.blast_radius), Vec::new());
         for &index in order {
-            if let Some(outage) = self.variant_blast_radii.get(index).and_then(describe_first_over_limit) {
+            if let Some(radius) = self.variant_blast_radii.get(index)
+                && let Some(outage) = describe_first_over_limit(radius)
+            {
+                // Today's line may not fit, and an old outage must not look like the alternative's doing.
+                let is_old = names_over_limit(radius).iter().all(|name| over_today.contains(name));
+                let too = if is_old { " too" } else { "" };
                 texts.push(format!("with {}{too}, {outage}", self.variants[index].name));
             }
         }
         // The question is about the alternatives, so they come first on a full screen.
-        texts.extend(today.map(|it| format!("without a change, {it}")));
+        texts.extend(describe_first_over_limit(&self.blast_radius).map(|it| format!("without a change, {it}")));
         texts.into_iter().map(|text| Entry::context(Topic::Down, Weight::Important, text)).collect()
     }
 
@@ -113,6 +118,10 @@ impl Report {
         };
         self.run_warnings().into_iter().map(named).collect()
     }
+}
+
+fn names_over_limit(radius: &BlastRadius) -> Vec<&String> {
+    radius.limits.iter().flat_map(|limits| limits.with_status(LimitStatus::Over)).map(|service| &service.name).collect()
 }
 
 /// Returns a table that compares all pairs of alternatives, including the base plan. The 5 % significance level is
