@@ -102,7 +102,7 @@ pub mod internal {
     };
     pub use crate::resolve::quiet_hour::{QUIET_HOUR, replica_floors};
     pub use crate::resolve::scenario::accepted_file::with_accepted_weaknesses;
-    pub use crate::resolve::scenario::api_load::sample_requests;
+    pub use crate::resolve::scenario::api_load::reduce_api_load;
     pub use crate::resolve::scenario::node_pools::declared_name;
     pub use crate::resolve::scenario::own_cluster::adds_examples;
     pub use crate::resolve::scenario::own_cluster::clients::is_stand_in_client;

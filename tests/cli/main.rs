@@ -50,6 +50,7 @@ mod remedy_data;
 mod replay_data;
 mod repositories;
 mod robustness;
+mod sampling;
 mod scenario_flags;
 mod scope;
 mod sensitivity;

@@ -61,7 +61,7 @@ pub(super) fn task(cluster: &GrowingCluster, growth: f64, options: &RunOptions<'
 
 pub(super) fn leave_out_other_limits(model: &mut Model) {
     // The control plane has simulations of its own.
-    scenarios::internal::sample_requests(model);
+    scenarios::internal::reduce_api_load(model);
     model.objects.api_load.observed = Default::default();
     model.objects.api_load.other_memory_bytes = 0;
     model.plan.churn = 0.0;

@@ -263,7 +263,7 @@ fn add_on_requests(model: &Model) -> Vec<RequestStream> {
     ]
 }
 
-/// Simulates only a sample of a measured load that is too light to matter, unless the scenario asks about the control
+/// Lets the engine sample a light load while the control plane is steady, unless the scenario asks about the control
 /// plane. Replaying every request would make a study of node failures many times slower.
 pub(super) fn sample_light_load(model: &mut Model) {
     let requests = &model.objects.api_load.requests;
@@ -275,22 +275,46 @@ pub(super) fn sample_light_load(model: &mut Model) {
     {
         return;
     }
-    let (_, demand) = present_demand(model, 0);
-    let etcd_size = demand.etcd_bytes / demand.etcd_quota_bytes / 2.0;
-    let highest = demand.seats.into_iter().chain([demand.etcd_throughput, etcd_size]).fold(demand.cpu, f64::max);
-    if highest <= LIGHT_UTILIZATION_MAX && sample_requests(model) {
+    let interval = sampling_interval(model);
+    if interval > 1 && is_load_light(model) {
+        model.objects.api_load.sampling = Some(interval);
         let text = format!(
-            "the API load is light, so only 1 in {} of its requests is simulated. --exact simulates all",
-            model.objects.api_load.sampling.unwrap_or(1)
+            "the API load is light, so as few as 1 in {interval} of its requests is simulated while the control plane is steady. \
+             --exact simulates all"
         );
         model.diagnostics.push(Diagnostic::new(DiagnosticKind::AppliedDefault, "", "clients", text));
     }
 }
 
-/// Simulates only about one of a model's open-loop requests a second. Returns whether it has more.
-pub fn sample_requests(model: &mut Model) -> bool {
-    let processes = |it: &ApiRequests| f64::from(model.workloads[it.client].replicas.unwrap_or(model.cluster.nodes()));
-    let total: f64 = model.objects.api_load.requests.iter().map(|it| it.per_second * processes(it)).sum();
-    model.objects.api_load.sampling = Some((total / SAMPLED_RATE) as u32).filter(|interval| *interval > 1);
-    model.objects.api_load.sampling.is_some()
+/// Returns whether the healthy control plane is far from each of its limits, once all clients have started.
+fn is_load_light(model: &Model) -> bool {
+    let size = ClusterSize::of(model);
+    let parameters = control_plane_parameters(model, model.parameters.control_plane.tier, size.nodes);
+    let streams = [RequestStream::of_model(model, size), RequestStream::of_clients(model, size, true)].concat();
+    let [idle, demand] = [&[][..], &streams].map(|streams| ControlPlaneDemand::of(model, &parameters, streams, size));
+    let free_memory_used = (demand.memory - idle.memory) / (1.0 - idle.memory).max(f64::MIN_POSITIVE);
+    let etcd_size = demand.etcd_bytes / demand.etcd_quota_bytes / 2.0;
+    let others = [demand.cpu, free_memory_used, demand.etcd_throughput, etcd_size];
+    demand.seats.into_iter().chain(others).fold(0.0, f64::max) <= LIGHT_UTILIZATION_MAX
+}
+
+/// Returns by how much the open-loop requests at the start of a run exceed [`SAMPLED_RATE`].
+fn sampling_interval(model: &Model) -> u32 {
+    let mut total = 0.0;
+    for requests in &model.objects.api_load.requests {
+        if !RequestStream::is_client_late(model, requests.client) {
+            let processes = model.workloads[requests.client].replicas.unwrap_or(model.cluster.nodes());
+            total += requests.per_second * f64::from(processes);
+        }
+    }
+    ((total / SAMPLED_RATE) as u32).max(1)
+}
+
+/// Cuts a model's open-loop load to about one request a second, for a study that judges the control plane separately.
+pub fn reduce_api_load(model: &mut Model) {
+    let divisor = f64::from(sampling_interval(model));
+    model.objects.api_load.sampling = None;
+    for requests in &mut model.objects.api_load.requests {
+        requests.per_second /= divisor;
+    }
 }

@@ -25,7 +25,7 @@
 //! | `authentication`, `flow_control`, `webhooks` | the stages that can reject a request |
 //! | `cores`, `memory`, `watch_cache`, `watchers` | the resources of one API server |
 //! | `load_balancer`, `health` | the NLB, and the health of its targets |
-//! | `fast_path` | the state and samples of the fast path |
+//! | `fast_path`, `load_meter` | the state and samples of the fast path, and the load that ends it |
 //!
 //! `handlers/request.rs` moves a request between its client and an API server. `handlers/request_processing.rs`
 //! processes the request inside the server. The thresholds of the fast path are in `objects/fast_path_limits.rs`.
@@ -57,8 +57,9 @@ pub(crate) mod fast_path;
 pub(crate) mod fleet;
 pub(crate) mod flow_control;
 mod handlers;
-mod health;
+pub(crate) mod health;
 pub(crate) mod load_balancer;
+pub(crate) mod load_meter;
 pub(crate) mod memory;
 mod request_costs;
 pub(crate) mod requests;

@@ -14,6 +14,7 @@
 //! | `informer`, `backoff` | list-and-watch state |
 //! | `external`, `exec_streams` | administrators, CI systems and `kubectl exec` |
 //! | `in_cluster` | agents and operators that run on the nodes |
+//! | `sampling` | when only a sample of the open-loop requests is simulated |
 //! | `load_generator`, `runaway_client` | the load generator, and clients that fill etcd |
 //! | `outage` | the periods in which all requests of a client failed |
 //!
@@ -36,4 +37,5 @@ pub(crate) mod informer;
 pub(crate) mod load_generator;
 pub(crate) mod outage;
 pub(crate) mod runaway_client;
+pub(crate) mod sampling;
 pub(crate) mod state;

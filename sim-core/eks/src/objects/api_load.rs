@@ -20,7 +20,7 @@ pub struct ApiLoad {
     /// Whether all senders with a single process use the same API server, instead of a random one each.
     #[serde(skip_serializing_if = "is_default")]
     pub shares_one_server: bool,
-    /// If set, only one in this many requests is simulated, and counts for all of them.
+    /// If set, only one in this many requests is simulated while the control plane is steady, and counts for all of them.
     #[serde(skip_serializing_if = "is_default")]
     pub sampling: Option<u32>,
     /// The factor by which the requests cost more CPU time than the parameters say, according to a measurement.
@@ -125,11 +125,6 @@ impl ApiLoad {
 
     pub(crate) fn is_open_loop(&self, client: usize) -> bool {
         self.indices_of_client(client).next().is_some()
-    }
-
-    /// Returns the number of requests that each simulated one stands for.
-    pub(crate) fn weight(&self) -> f64 {
-        f64::from(self.sampling.unwrap_or(1).max(1))
     }
 }
 

@@ -65,3 +65,9 @@ pub(crate) const MAX_SAMPLES_KEPT: usize = 128;
 pub(crate) const MAX_LISTED_PODS: u64 = 250;
 /// The relative change in the number of pods at which the latency samples of `kubectl get pods` are discarded.
 pub(crate) const POD_COUNT_DRIFT_THRESHOLD: f64 = 0.25;
+
+/// How long before a planned step the sampling of open-loop requests pauses. API Priority and Fairness adapts its seats
+/// every 10 s.
+pub(crate) const SAMPLING_LEAD_TIME: SimDuration = SimDuration::from_secs(15);
+/// How long such a pause outlasts its reason. A request on a dead connection takes up to 45 s to fail.
+pub(crate) const SAMPLING_SETTLING_TIME: SimDuration = SimDuration::from_secs(60);

@@ -55,20 +55,15 @@ impl World {
         let counted = self.metrics.clients.load_by_client[self.model.clients.len() + index];
         let seconds = end.saturating_since(SimTime::ZERO + self.model.warm_up).as_secs_f64().max(f64::MIN_POSITIVE);
         let processes = self.clients.in_cluster_processes.iter().filter(|it| it.client as usize == index).count();
-        let weight = if load.is_open_loop(index) { load.weight() } else { 1.0 };
         let stated: f64 = load.indices_of_client(index).map(|at| load.requests[at].per_second).sum();
         let offered = match () {
             () if !load.is_open_loop(index) => unhindered_rate(client, &self.model.parameters) * processes as f64,
             () if processes == 0 => stated * f64::from(client.replicas.unwrap_or(0)),
-            () => counted.sent as f64 * weight / seconds,
+            () => counted.sent as f64 / seconds,
         };
         let latency = (counted.answered > 0).then(|| counted.time_at_server.as_secs_f64() / counted.answered as f64);
-        [
-            ("offered", Some(offered)),
-            ("rate", Some(count.succeeded as f64 * weight / seconds)),
-            ("server_time", latency),
-        ]
-        .map(|(suffix, value)| build_metric(format!("client.{}.{suffix}", client.name), value))
+        [("offered", Some(offered)), ("rate", Some(count.succeeded as f64 / seconds)), ("server_time", latency)]
+            .map(|(suffix, value)| build_metric(format!("client.{}.{suffix}", client.name), value))
     }
 
     /// Returns whether the plan adds objects that are never deleted. All runs of a plan must have the same metrics, so this

@@ -26,13 +26,19 @@ impl World {
         // Record the requests in order of start time, because an outage is measured from the first failed request.
         hung.sort_by_key(|request| request.begun);
         for request in hung {
+            let weight = self.clients.request_weight(request.caller, request.begun);
             // The latency SLOs are measured at the API server. A hanging request therefore counts toward the SLOs only
             // if a running server is still processing the request.
             let has_reached_server = !matches!(request.standing, ServerPhase::Outside | ServerPhase::Arriving);
             if has_reached_server && self.api.servers[request.server.index()].is_up() {
-                self.metrics.slo.answered(end, request.arrived, request.aim);
+                self.metrics.slo.record_responses(end, request.arrived, request.aim, weight);
             }
-            self.metrics.requests.record_attempt(end, request.begun, request.aim, Outcome::TimedOut);
+            self.metrics.requests.record_outcomes(
+                (request.begun, end - request.begun),
+                request.aim,
+                Outcome::TimedOut,
+                weight,
+            );
             self.record_client_outcome(end, request.begun, request.caller, request.aim, Outcome::TimedOut);
         }
     }

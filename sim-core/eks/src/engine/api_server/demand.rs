@@ -150,16 +150,25 @@ impl RequestStream {
         let mut streams = Vec::from(RequestStream::of_heartbeats(&model.parameters, size.nodes));
         streams.push(churn("pods", POD_WRITES_PER_REPLACEMENT, bytes.pod));
         streams.push(churn("replicasets", WORKLOAD_WRITES_PER_REPLACEMENT, bytes.workload));
-        let is_started_later = |index| {
-            model.steps.iter().any(|step| step.change == crate::plan::Change::StartWorkload { workload: index })
-        };
+        streams.extend(RequestStream::of_clients(model, size, false));
+        streams.retain(|stream| stream.requests.per_second > 0.0);
+        streams
+    }
+
+    /// Returns the requests of the clients that a step starts, or of those that run from the start.
+    pub fn of_clients(model: &Model, size: ClusterSize, are_late: bool) -> Vec<RequestStream> {
+        let mut streams = Vec::new();
         for (index, client) in model.workloads.iter().enumerate() {
-            if client.does != WorkloadCall::Watch && !is_started_later(index) {
+            if client.does != WorkloadCall::Watch && RequestStream::is_client_late(model, index) == are_late {
                 streams.extend(streams_of_client(model, index, size));
             }
         }
-        streams.retain(|stream| stream.requests.per_second > 0.0);
         streams
+    }
+
+    /// Returns whether a step starts the in-cluster client with this index.
+    pub fn is_client_late(model: &Model, workload: usize) -> bool {
+        model.steps.iter().any(|step| step.change == crate::plan::Change::StartWorkload { workload })
     }
 
     /// Adds open-loop clients that send `streams` to a model: one for each verb, named like `PREFIX-get`.

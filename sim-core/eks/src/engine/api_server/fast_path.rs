@@ -7,14 +7,14 @@ pub(super) mod lease_request_batch;
 pub(super) mod samples;
 
 use crate::api_op::{ApiOp, Caller, Level, WorkKind};
+use crate::engine::api_server::load_meter::{LoadMeter, next_periodic_check};
 use crate::engine::api_server::state::ApiLayer;
-use crate::engine::etcd::state::EtcdCluster;
 use crate::engine::network::api_endpoint_dns::Addresses;
 use crate::ids::{ApiServerId, Component, MemberId, RequestRef};
 use crate::model::Model;
 use crate::objects::fast_path_limits::{
-    BURST_WINDOW, LOAD_CHECK_PERIOD, MARGIN_AROUND_CHANGES, MAX_CPU_UTILIZATION, MAX_LATENCY, MAX_SEAT_UTILIZATION,
-    MIN_FREE_SEATS, MIN_LATENCY_SAMPLES, MIN_SAMPLES_FOR_CACHED_READS, SAMPLED_SLICE_FRACTIONS, TIME_SLICE_LENGTH,
+    BURST_WINDOW, MARGIN_AROUND_CHANGES, MAX_LATENCY, MIN_FREE_SEATS, MIN_LATENCY_SAMPLES,
+    MIN_SAMPLES_FOR_CACHED_READS, SAMPLED_SLICE_FRACTIONS, TIME_SLICE_LENGTH,
 };
 use crate::parameters::Parameters;
 use crate::plan::ZoneId;
@@ -40,10 +40,8 @@ pub(crate) struct FastPathState {
     last_change_at: Option<SimTime>,
     /// The times of upcoming changes to the control plane that may make requests fail.
     upcoming_disruptions: BTreeSet<SimTime>,
-    /// The time of the last load measurement.
-    load_measured_at: SimTime,
-    /// The total CPU seconds of each etcd member at the last load measurement.
-    etcd_cpu_seconds: Vec<f64>,
+    /// Requests of a priority level that it finds busy do not take the fast path.
+    pub(super) load: LoadMeter,
     /// The leader, zones and connections of etcd at the time when the current latency samples were recorded.
     etcd_layout: EtcdLayout,
     /// The fast path's state for each API server.
@@ -85,13 +83,6 @@ pub(crate) struct EtcdLayout {
 pub(crate) struct ServerFastPathState {
     /// Whether the API server is ready and all its calls to etcd succeed.
     pub(super) is_healthy: bool,
-    /// The server's total CPU time at the last load measurement.
-    last_cpu_total: SimDuration,
-    /// The total seat-seconds of each priority level at the last load measurement.
-    last_seat_seconds: [f64; Level::COUNT],
-    /// Whether each priority level exceeded [`MAX_SEAT_UTILIZATION`] at the last load measurement. Requests of such a
-    /// level do not take the fast path.
-    is_level_busy: [bool; Level::COUNT],
     /// The recorded latencies and costs of recent requests that reached this server over connections that were already
     /// open.
     pub(super) samples: RequestSamples,
@@ -197,11 +188,6 @@ impl FastPathState {
         }
     }
 
-    /// Whether the next periodic measurement of the control plane's load is due.
-    pub(super) fn is_load_measurement_due(&self, now: SimTime) -> bool {
-        now >= next_periodic_check(self.load_measured_at)
-    }
-
     /// Stores etcd's current leader, member zones and connections. If any of them has changed, discards all recorded
     /// request latencies.
     pub(super) fn set_etcd_layout(&mut self, etcd: EtcdLayout) {
@@ -265,34 +251,13 @@ impl FastPathState {
         self.fast_path_request[slot as usize].expect("a request on the fast path has its sample")
     }
 
-    /// Measures the load on the API servers and etcd since the last measurement. The load includes fast-path requests.
-    /// Returns whether CPU utilization is low enough for the fast path.
-    pub(super) fn check_load_is_light(&mut self, api: &ApiLayer, etcd: &EtcdCluster, now: SimTime) -> bool {
-        let seconds = now.saturating_since(std::mem::replace(&mut self.load_measured_at, now)).as_secs_f64();
-        let mut is_light = true;
-        for (server, server_state) in api.servers.iter().zip(&mut self.servers) {
-            let cpu = server.cores.busy_time();
-            let consumed = cpu.as_secs_f64() - std::mem::replace(&mut server_state.last_cpu_total, cpu).as_secs_f64();
-            is_light &= consumed <= MAX_CPU_UTILIZATION * seconds * server.cores.count() as f64;
-            for level in Level::ALL {
-                let (seats, demand) = (server.flow_control.seats(level), server.flow_control.seats_wanted(level));
-                let consumed = demand - std::mem::replace(&mut server_state.last_seat_seconds[level.index()], demand);
-                server_state.is_level_busy[level.index()] = consumed > MAX_SEAT_UTILIZATION * seconds * seats as f64;
-            }
-        }
-        self.etcd_cpu_seconds.resize(etcd.raft.ids().count(), 0.0);
-        for ((cpu, cores), before) in etcd.cpus.wanted().zip(&mut self.etcd_cpu_seconds) {
-            is_light &= cpu - std::mem::replace(before, cpu) <= MAX_CPU_UTILIZATION * seconds * cores;
-        }
-        is_light
-    }
-
     /// Whether API server `id` is healthy, and a request of priority `level` would get a seat and a core at once.
     #[inline]
     pub(super) fn can_serve_immediately(&self, api: &ApiLayer, id: ApiServerId, level: Level) -> bool {
         let server = &api.servers[id.index()];
         let server_state = self.servers.get(id.index());
-        server_state.is_some_and(|server_state| server_state.is_healthy && !server_state.is_level_busy[level.index()])
+        server_state.is_some_and(|server_state| server_state.is_healthy)
+            && !self.load.is_level_busy(id, level)
             && server.flow_control.has_free_seats(level, MIN_FREE_SEATS)
             && server.cores.has_idle_core()
     }
@@ -400,11 +365,6 @@ impl ServerFastPathState {
         self.burst_backlog_ends_at = self.burst_backlog_ends_at.max(now) + BURST_WINDOW / cores as u64;
         self.last_burst_check.1
     }
-}
-
-/// Returns the time of the first periodic load check that is later than `after`.
-fn next_periodic_check(after: SimTime) -> SimTime {
-    SimTime::ZERO + LOAD_CHECK_PERIOD * (after.as_nanos() / LOAD_CHECK_PERIOD.as_nanos() + 1)
 }
 
 #[inline]

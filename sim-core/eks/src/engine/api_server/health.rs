@@ -131,7 +131,7 @@ pub(super) fn health_check_draw_key(node: ZoneId, server: ApiServerId) -> u64 {
 /// Whether the fast path for API requests can stay enabled during a fault. This is true if the fault does not affect
 /// API requests. It is also true if the fast path's own checks detect all effects of the fault. Those checks detect
 /// stopped processes, blocked network paths and unresponsive connections.
-fn is_compatible_with_fast_path(fault: &ActiveFault) -> bool {
+pub(crate) fn is_compatible_with_fast_path(fault: &ActiveFault) -> bool {
     use Effect::*;
     let is_detected_by_fast_path = match fault.target {
         Target::Zone(_) => {

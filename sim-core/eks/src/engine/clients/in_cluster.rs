@@ -126,6 +126,11 @@ impl Process {
         std::mem::take(&mut self.is_running)
     }
 
+    /// Makes the timers of the process's workers stale.
+    pub(super) fn cancel_timers(&mut self) {
+        self.generation += 1;
+    }
+
     /// Reserves a token from the rate limiter, and returns the time at which the request may be sent.
     pub fn turn(&mut self, now: SimTime) -> SimTime {
         self.rate_limiter.reserve(now)
@@ -198,14 +203,44 @@ impl Clients {
         Some(&model.objects.api_load.requests[(*self.open_loop_kinds.get(worker as usize)?)?])
     }
 
-    /// Draws the time until an open-loop worker's next request. Returns `None` for any other worker.
-    pub(super) fn draw_open_loop_interval(&self, model: &Model, key: RunKey, worker: u32) -> Option<SimDuration> {
+    /// Whether only a sample of a worker's requests may be simulated.
+    #[inline]
+    pub(super) fn may_sample(&self, worker: u32) -> bool {
+        self.sampling.is_enabled() && self.open_loop_kinds.get(worker as usize).is_some_and(Option::is_some)
+    }
+
+    /// Returns the number of requests that one counts for, if `caller` has sent it at `sent_at`.
+    #[inline]
+    pub(crate) fn request_weight(&self, caller: Caller, sent_at: SimTime) -> u64 {
+        match caller {
+            Caller::Workload(worker) if self.may_sample(worker) => {
+                self.sampling.weight_at(self.client_of_worker(worker), sent_at)
+            }
+            _ => 1,
+        }
+    }
+
+    /// Draws the time until an open-loop worker's next request, which may be the first of a sample. Returns `None` for
+    /// any other worker.
+    pub(super) fn draw_open_loop_interval(
+        &self,
+        model: &Model,
+        key: RunKey,
+        worker: u32,
+        is_first: bool,
+    ) -> Option<SimDuration> {
         let rate = self.open_loop_requests(model, Caller::Workload(worker))?.per_second
             * self.rate_factors.get(worker as usize).unwrap_or(&1.0);
-        let ordinal = u64::from(self.workers[worker as usize].requests);
-        let seconds = key.draw(OPEN_LOOP_STREAM, u64::from(worker), ordinal).exponential()
-            * model.objects.api_load.weight()
-            / rate;
+        let ordinal = self.sampling.switch_count() << 32 | u64::from(self.workers[worker as usize].requests);
+        let mut draw = key.draw(OPEN_LOOP_STREAM, u64::from(worker), ordinal);
+        // A sample takes every nth arrival, so that its count is as precise as that of the whole load. The gap has the
+        // mean and the variance of n exponential ones.
+        let gap = match self.request_weight(Caller::Workload(worker), SimTime::MAX) {
+            1 => draw.exponential(),
+            weight if is_first => weight as f64 * draw.uniform(),
+            weight => weight as f64 + (weight as f64).sqrt() * (draw.exponential() - 1.0),
+        };
+        let seconds = gap / rate;
         Some(SimDuration::from_secs_f64(seconds.min(2.0 * model.duration.as_secs_f64())))
     }
 

@@ -6,6 +6,7 @@ use crate::engine::clients::external::ExternalClientState;
 use crate::engine::clients::in_cluster::{Process, Worker};
 use crate::engine::clients::load_generator::Submitter;
 use crate::engine::clients::runaway_client::Runaway;
+use crate::engine::clients::sampling::LoadSampling;
 use crate::engine::kubelet::client::Kubelet;
 use crate::engine::network::vpc::{SiteId, Vpc};
 use crate::engine::network::zones::{NetworkLocation, Origin, Zones};
@@ -36,6 +37,7 @@ pub(crate) struct Clients {
     pub(super) open_loop_kinds: Vec<Option<usize>>,
     /// The factor on each open-loop worker's rate, for the senders whose requests it replays.
     pub(super) rate_factors: Vec<f64>,
+    pub sampling: LoadSampling,
     /// The FIFO timer queues for request timeouts. They are cheaper than the main event queue for timers that rarely
     /// fire.
     pub timeout_queues: TimeoutQueuesByClient,
@@ -56,6 +58,7 @@ impl Clients {
             workers: Vec::new(),
             open_loop_kinds: Vec::new(),
             rate_factors: Vec::new(),
+            sampling: LoadSampling::new(model),
             timeout_queues: TimeoutQueuesByClient::new(model, add_lane),
             current_retry_after: SimDuration::ZERO,
         }

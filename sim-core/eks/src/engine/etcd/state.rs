@@ -176,10 +176,12 @@ impl EtcdCluster {
     }
 
     /// Records a committed write, which adds a revision to the database.
-    pub(crate) fn record_write(&mut self, now: SimTime, request: &Request, parameters: &Parameters) {
+    pub(crate) fn record_write(&mut self, now: SimTime, request: &Request, weight: u64, parameters: &Parameters) {
         self.watch_cache_lag.write(now, request.aim.resource());
-        self.database.write(revision_bytes(request, parameters));
-        self.client_created_object_count += u64::from(matches!(request.aim, ApiOp::Workload(InClusterCall::Create, _)));
+        self.database.write(revision_bytes(request, parameters) * weight);
+        if matches!(request.aim, ApiOp::Workload(InClusterCall::Create, _)) {
+            self.client_created_object_count += weight;
+        }
         if let Some(runaway) = self.runaway_client_index(request.caller) {
             self.runaway_clients[runaway].objects += 1;
         }

@@ -87,16 +87,23 @@ impl ClientMetrics {
 
     /// Records the outcome and latency of a request by the client with index `client_index`.
     pub fn ends(&mut self, now: SimTime, started_at: SimTime, client_index: usize, outcome: Outcome) {
-        self.record_attempt(now, started_at, client_index, outcome);
+        self.record_attempts(now, started_at, client_index, outcome, 1);
         if outcome.is_error() && !self.is_disabled {
-            self.logs[client_index].record_not_served(started_at);
+            self.logs[client_index].record_not_served(started_at, 1);
         }
     }
 
     /// Like [`ClientMetrics::ends`], but leaves it to the caller to log which due requests a failure has cost.
-    pub(crate) fn record_attempt(&mut self, now: SimTime, started_at: SimTime, client_index: usize, outcome: Outcome) {
+    pub(crate) fn record_attempts(
+        &mut self,
+        now: SimTime,
+        started_at: SimTime,
+        client_index: usize,
+        outcome: Outcome,
+        weight: u64,
+    ) {
         if outcome == Outcome::Succeeded {
-            self.logs[client_index].record_served(started_at, now.saturating_since(started_at), 1);
+            self.logs[client_index].record_served(started_at, now.saturating_since(started_at), weight);
         }
         if self.is_disabled || started_at < self.counted_from {
             return;
@@ -104,26 +111,28 @@ impl ClientMetrics {
         let count = &mut self.stats_by_client[client_index];
         match outcome {
             Outcome::Succeeded => {
-                count.succeeded += 1;
+                count.succeeded += weight;
                 if self.records_latency {
-                    count.latency.record(now.saturating_since(started_at));
+                    count.latency.record_many(now.saturating_since(started_at), weight);
                 }
             }
-            outcome if outcome.is_error() => count.failed += 1,
+            outcome if outcome.is_error() => count.failed += weight,
             _ => {}
         }
     }
 
     /// Counts a request of an open-loop client.
-    pub(crate) fn on_sent(&mut self, now: SimTime, client_index: usize) {
-        self.load_by_client[client_index].sent += u64::from(!self.is_disabled && now >= self.counted_from);
+    pub(crate) fn on_sent(&mut self, now: SimTime, client_index: usize, weight: u64) {
+        if !self.is_disabled && now >= self.counted_from {
+            self.load_by_client[client_index].sent += weight;
+        }
     }
 
     /// Records an API server's response to a request that arrived at `arrived`.
-    pub(crate) fn on_answered(&mut self, now: SimTime, arrived: SimTime, client_index: usize) {
+    pub(crate) fn on_answered(&mut self, now: SimTime, arrived: SimTime, client_index: usize, weight: u64) {
         if !self.is_disabled && arrived >= self.counted_from {
-            self.load_by_client[client_index].answered += 1;
-            self.load_by_client[client_index].time_at_server += now.saturating_since(arrived);
+            self.load_by_client[client_index].answered += weight;
+            self.load_by_client[client_index].time_at_server += now.saturating_since(arrived) * weight;
         }
     }
 

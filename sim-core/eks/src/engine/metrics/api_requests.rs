@@ -71,7 +71,7 @@ impl ApiRequestMetrics {
     }
 
     #[inline(always)]
-    fn record_starts(&mut self, now: SimTime, op: ApiOp, count: u64) {
+    pub(crate) fn record_starts(&mut self, now: SimTime, op: ApiOp, count: u64) {
         if self.is_disabled {
             return;
         }
@@ -96,21 +96,16 @@ impl ApiRequestMetrics {
             && let Some(period) = self.controller_period
         {
             let log = &mut self.logs[ClientClass::Controllers as usize];
-            Missed::between(lost_at, now, period).times().for_each(|due_at| log.record_not_served(due_at));
+            Missed::between(lost_at, now, period).times().for_each(|due_at| log.record_not_served(due_at, 1));
         }
     }
 
     /// Records the outcome and latency of a request.
     pub fn ends(&mut self, now: SimTime, started_at: SimTime, op: ApiOp, outcome: Outcome) {
-        self.record_attempt(now, started_at, op, outcome);
-        if outcome.is_error() && !self.is_disabled {
-            self.logs[op.class() as usize].record_not_served(started_at);
-        }
-    }
-
-    /// Like [`ApiRequestMetrics::ends`], but leaves it to the caller to log which due requests a failure has cost.
-    pub(crate) fn record_attempt(&mut self, now: SimTime, started_at: SimTime, op: ApiOp, outcome: Outcome) {
         self.record_outcomes((started_at, now.saturating_since(started_at)), op, outcome, 1);
+        if outcome.is_error() && !self.is_disabled {
+            self.logs[op.class() as usize].record_not_served(started_at, 1);
+        }
     }
 
     /// Counts `count` successful requests. `timing` holds their common start time and latency.
@@ -120,8 +115,9 @@ impl ApiRequestMetrics {
         self.record_outcomes(timing, op, Outcome::Succeeded, count);
     }
 
+    /// Like [`ApiRequestMetrics::ends`], but leaves it to the caller to log which due requests a failure has cost.
     #[inline(always)]
-    fn record_outcomes(
+    pub(crate) fn record_outcomes(
         &mut self,
         (started_at, latency): (SimTime, SimDuration),
         op: ApiOp,

@@ -38,22 +38,20 @@ impl FlowControlMetrics {
     /// Records that a request was dispatched (got its seats) after queueing for `waited`.
     #[inline]
     pub fn seated(&mut self, now: SimTime, level: Level, waited: SimDuration) {
+        self.record_dispatches(now, level, waited, 1);
+    }
+
+    /// Like [`Self::seated`], for `count` requests.
+    #[inline]
+    pub(crate) fn record_dispatches(&mut self, now: SimTime, level: Level, waited: SimDuration, count: u64) {
         if self.is_disabled || now < self.counted_from {
             return;
         }
         let level = &mut self.levels[level.index()];
         if waited == SimDuration::ZERO {
-            level.immediate_dispatches += 1;
+            level.immediate_dispatches += count;
         } else {
-            level.queue_waits.record(waited);
-        }
-    }
-
-    /// Counts requests that got their seats without queueing.
-    #[inline]
-    pub(crate) fn record_immediate_dispatches(&mut self, now: SimTime, level: Level, count: u64) {
-        if !self.is_disabled && now >= self.counted_from {
-            self.levels[level.index()].immediate_dispatches += count;
+            level.queue_waits.record_many(waited, count);
         }
     }
 

@@ -51,6 +51,7 @@ impl World {
         };
         if !is_harmless {
             self.api_fast_path.register_upcoming_disruption(at);
+            self.clients.sampling.expect_step(at, &self.faults.step(step).action);
         }
     }
 
@@ -98,8 +99,8 @@ impl World {
     fn check_steady_state(&mut self, now: SimTime) {
         self.api_fast_path.begin_steady_state_check(now);
         self.api_fast_path.servers.resize_with(self.api.servers.len(), Default::default);
-        let is_periodic = self.api_fast_path.is_load_measurement_due(now);
-        let is_light = !is_periodic || self.api_fast_path.check_load_is_light(&self.api, &self.etcd, now);
+        let is_periodic = self.api_fast_path.load.is_due(now);
+        let is_light = !is_periodic || self.api_fast_path.load.measure(&self.api, &self.etcd, now);
         if !is_light || !self.control_plane_health().is_healthy(now) {
             return self.api_fast_path.disable_fast_path(now);
         }

@@ -143,7 +143,7 @@ impl World {
         self.record_fast_path_server_metrics(started_at, caller, op, &fast_path_request, 1);
         if op.work() == WorkKind::Write {
             self.api_fast_path.writes_not_in_raft_log += 1;
-            self.etcd.record_write(now, self.requests.at(slot), &self.model.parameters);
+            self.etcd.record_write(now, self.requests.at(slot), 1, &self.model.parameters);
             self.on_write_committed(now, caller, op, started_at, cause, calendar);
         }
         if !self.requests.lives(request) {
@@ -204,7 +204,7 @@ impl World {
         let FastPathRequest { sample, authentication_latency: authentication } = fast_path_request;
         let (level, arrived) =
             (priority_level(&self.model.parameters, caller, op), started_at + sample.client_to_server_latency);
-        self.metrics.flow.record_immediate_dispatches(arrived, level, count);
+        self.metrics.flow.record_dispatches(arrived, level, SimDuration::ZERO, count);
         self.metrics.api_failure_causes.add_cpu_time(
             arrived,
             self.client_metrics_index(caller),

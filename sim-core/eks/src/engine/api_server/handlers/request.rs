@@ -50,7 +50,7 @@ impl World {
         (request.cause, request.body_bytes) = (cause, body_bytes);
         self.requests.attach_to_connection(&mut self.connections, slot, connection);
         if self.is_counted_in_client_metrics(caller) {
-            self.metrics.requests.begins(now, op);
+            self.metrics.requests.record_starts(now, op, self.clients.request_weight(caller, now));
         }
         if !self.try_fast_path(now, slot, calendar) {
             self.simulate_request_fully(now, slot, calendar);
@@ -223,12 +223,13 @@ impl World {
         }
         request.next_try();
         request.answer = outcome;
-        let Request { caller, arrived, aim: op, .. } = *request;
-        self.metrics.slo.answered(now, arrived, op);
+        let Request { caller, arrived, aim: op, begun: started_at, .. } = *request;
+        let weight = self.clients.request_weight(caller, started_at);
+        self.metrics.slo.record_responses(now, arrived, op, weight);
         if matches!(caller, Caller::Workload(_))
             && let Some(client) = self.client_metrics_index(caller)
         {
-            self.metrics.clients.on_answered(now, arrived, client);
+            self.metrics.clients.on_answered(now, arrived, client, weight);
         }
         let request = self.requests.at_mut(slot);
         if !request.is_awaited() {
@@ -360,7 +361,8 @@ impl World {
         if !self.is_counted_in_client_metrics(caller) {
             return (caller, op, cause.or(failure_cause.filter(|_| outcome.is_error())));
         }
-        self.metrics.requests.record_attempt(now, started_at, op, outcome);
+        let weight = self.clients.request_weight(caller, started_at);
+        self.metrics.requests.record_outcomes((started_at, now.saturating_since(started_at)), op, outcome, weight);
         if let (Caller::Kubelet(_), NetworkLocation::Zone(zone), Outcome::Succeeded) = (caller, location, outcome) {
             self.metrics.struck_zone.succeeds(now, started_at, zone);
         }

@@ -117,16 +117,22 @@ impl World {
 
     /// Starts to execute a request that has acquired its seats.
     fn execute_request(&mut self, now: SimTime, slot: u32, seat: Seat, calendar: &mut Calendar) {
-        self.metrics.flow.seated(seat.since, seat.level, seat.waited);
+        let Request { caller, aim: op, server, begun: started_at, .. } = *self.requests.at(slot);
+        let weight = self.clients.request_weight(caller, started_at);
+        self.metrics.flow.record_dispatches(seat.since, seat.level, seat.waited, weight);
         self.requests.at_mut(slot).standing = ServerPhase::OnCores(seat);
         if self.needs_uninitialized_watch_cache(slot) {
             return self.release_seats_and_reject_with_429(now, slot, calendar);
         }
         self.allocate_list_memory(now, slot, calendar);
-        let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
         let cpu = self.request_costs().draw_cpu_time(slot);
         if !self.etcd.is_runaway_client(caller) {
-            self.metrics.api_failure_causes.add_cpu_time(now, self.client_metrics_index(caller), op.class(), cpu);
+            self.metrics.api_failure_causes.add_cpu_time(
+                now,
+                self.client_metrics_index(caller),
+                op.class(),
+                cpu * weight,
+            );
         }
         let job = CpuJob::Request(self.requests.life(slot));
         self.api.servers[server.index()].cores.wakes(self.model.parameters.api_server.wake_up_cpu);

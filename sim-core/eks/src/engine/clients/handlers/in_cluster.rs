@@ -66,7 +66,7 @@ impl World {
         let process = self.clients.workers[worker as usize].process;
         let state = &self.clients.in_cluster_processes[process as usize];
         let workload = &self.model.workloads[state.client as usize];
-        if let Some(interval) = self.clients.draw_open_loop_interval(&self.model, self.key, worker) {
+        if let Some(interval) = self.clients.draw_open_loop_interval(&self.model, self.key, worker, true) {
             let due = Event::InClusterClient(worker, state.generation(), ApiClientStep::Due);
             return calendar.schedule(SimTime::ZERO + interval, due);
         }
@@ -121,6 +121,12 @@ impl World {
                 && !self.cluster.nodes[node.index()].is_being_emptied()
             {
                 self.metrics.schedules.lost_processes.insert(process, now);
+                // Each of its due requests is counted, so those of its replicas must be too.
+                if self.clients.may_sample(self.clients.in_cluster_processes[process as usize].worker)
+                    && let Some(time) = super::outage_metrics::time_due_after_loss(self, process)
+                {
+                    self.clients.sampling.pause_through(now + time);
+                }
             }
             self.stop_client_process(now, process);
         }
@@ -168,6 +174,10 @@ impl World {
 
     fn start_client_process(&mut self, now: SimTime, process: u32, calendar: &mut Calendar) {
         super::outage_metrics::log_lost_process(self, now, process);
+        if self.clients.may_sample(self.clients.in_cluster_processes[process as usize].worker) {
+            self.clients.sampling.pause_through(now);
+            update_sampling(self, now, calendar);
+        }
         self.clients.in_cluster_processes[process as usize].starts();
         let generation = self.clients.in_cluster_processes[process as usize].generation();
         for worker in self.clients.workers_of_process(process) {
@@ -214,10 +224,13 @@ impl World {
                 self.metrics.clients.on_sent(
                     now,
                     self.model.clients.len() + self.clients.in_cluster_processes[process].client as usize,
+                    self.clients.request_weight(Caller::Workload(worker), now),
                 );
                 self.send_worker_request(now, worker, calendar);
-                let interval = self.clients.draw_open_loop_interval(&self.model, self.key, worker).unwrap_or_default();
+                let interval =
+                    self.clients.draw_open_loop_interval(&self.model, self.key, worker, false).unwrap_or_default();
                 calendar.schedule(now + interval, Event::InClusterClient(worker, generation, step));
+                update_sampling(self, now, calendar);
             }
             ApiClientStep::Due => {
                 let send_at = self.clients.in_cluster_processes[process].turn(now);
@@ -260,7 +273,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         if self.clients.open_loop_kinds[worker as usize].is_some() {
-            return;
+            return update_sampling(self, now, calendar);
         }
         let informer = &mut self.clients.workers[worker as usize].informer;
         match (outcome, op) {
@@ -345,6 +358,30 @@ impl World {
                 self.stop_worker_watch(worker, synced_until);
                 self.retry_worker_request(now, worker, calendar);
             }
+        }
+    }
+}
+
+/// Pauses or resumes the sampling of open-loop requests. The next request of each worker is then drawn again.
+fn update_sampling(world: &mut World, now: SimTime, calendar: &mut Calendar) {
+    let clients = &mut world.clients;
+    if !clients.sampling.is_enabled() {
+        return;
+    }
+    clients.sampling.watch_control_plane(now, &world.api, &world.etcd, &world.faults);
+    if !clients.sampling.update(now) {
+        return;
+    }
+    for index in 0..clients.in_cluster_processes.len() {
+        let process = &clients.in_cluster_processes[index];
+        if !process.is_running() || !clients.may_sample(process.worker) {
+            continue;
+        }
+        clients.in_cluster_processes[index].cancel_timers();
+        let generation = clients.in_cluster_processes[index].generation();
+        for worker in clients.workers_of_process(index as u32) {
+            let interval = clients.draw_open_loop_interval(&world.model, world.key, worker, true).unwrap_or_default();
+            calendar.schedule(now + interval, Event::InClusterClient(worker, generation, ApiClientStep::Due));
         }
     }
 }

@@ -22,7 +22,14 @@ impl World {
     ) {
         let metrics_index = self.client_metrics_index(caller);
         if let Some(metrics_index) = metrics_index {
-            self.metrics.clients.record_attempt(now, started_at, metrics_index, outcome);
+            let weight = self.clients.request_weight(caller, started_at);
+            self.metrics.clients.record_attempts(now, started_at, metrics_index, outcome, weight);
+        }
+        if let Caller::Workload(worker) = caller
+            && self.clients.may_sample(worker)
+        {
+            let client = self.clients.client_of_worker(worker);
+            self.clients.sampling.on_response(now, started_at, client, outcome);
         }
         if outcome.is_error() || matches!(caller, Caller::Workload(_)) || self.metrics.schedules.has_blocked_lease() {
             log_attempt(self, caller, op, Attempt { sent_at: started_at, ended_at: now, outcome });
@@ -122,47 +129,53 @@ fn log_attempt(world: &mut World, caller: Caller, op: ApiOp, attempt: Attempt) {
         }
         _ => {}
     }
-    missed.into_iter().for_each(|missed| log_missed(world, caller, op.class(), missed));
+    let weight = world.clients.request_weight(caller, attempt.sent_at);
+    missed.into_iter().for_each(|missed| log_missed(world, caller, op.class(), missed, weight));
 }
 
 /// Logs the requests that were due from a blocked worker until it stopped, or until the run ended.
 pub(super) fn log_stopped_worker(world: &mut World, now: SimTime, worker: u32) {
     let missed =
         world.metrics.schedules.on_worker_stopped(now, world.clients.client_of_worker(worker), worker as usize);
-    log_missed(world, Caller::Workload(worker), ClientClass::Workload, missed);
+    log_missed(world, Caller::Workload(worker), ClientClass::Workload, missed, 1);
 }
 
-/// Logs the requests that were due from a process since it was lost with its node, if it was. The model does not move
+/// Returns for how long requests are due from a process that is lost with its node, if any are. The model does not move
 /// the process, so they are due only until Kubernetes would have evicted its pod.
+pub(super) fn time_due_after_loss(world: &World, process: u32) -> Option<SimDuration> {
+    let (model, client) = (&world.model, world.clients.in_cluster_processes[process as usize].client as usize);
+    let is_operator =
+        model.workloads[client].replicas.is_some() && !model.objects.api_load.replaying_clients.contains(&client);
+    if !is_operator || model.workloads[client].does == WorkloadCall::Watch {
+        return None;
+    }
+    Some(model.parameters.node_lifecycle.grace_period + model.parameters.node_lifecycle.toleration)
+}
+
+/// Logs the requests that were due from a process since it was lost with its node, if it was.
 pub(super) fn log_lost_process(world: &mut World, now: SimTime, process: u32) {
     let Some(since) = world.metrics.schedules.lost_processes.remove(&process) else { return };
-    let model = world.model.clone();
-    let (client, load) =
-        (world.clients.in_cluster_processes[process as usize].client as usize, &model.objects.api_load);
-    let is_operator = model.workloads[client].replicas.is_some() && !load.replaying_clients.contains(&client);
-    if !is_operator || model.workloads[client].does == WorkloadCall::Watch {
-        return;
-    }
-    let until =
-        now.min(since + model.parameters.node_lifecycle.grace_period + model.parameters.node_lifecycle.toleration);
+    let Some(time_due) = time_due_after_loss(world, process) else { return };
+    let (model, until) = (world.model.clone(), now.min(since + time_due));
+    let client = world.clients.in_cluster_processes[process as usize].client as usize;
     for caller in world.clients.workers_of_process(process).map(Caller::Workload) {
-        let period = match world.clients.open_loop_requests(&model, caller).map(|it| load.weight() / it.per_second) {
+        let period = match world.clients.open_loop_requests(&model, caller).map(|it| 1.0 / it.per_second) {
             Some(seconds) if seconds > model.duration.as_secs_f64() => continue,
             Some(seconds) => SimDuration::from_secs_f64(seconds),
             None => world.metrics.schedules.usual_period(client),
         };
-        log_missed(world, caller, ClientClass::Workload, Missed::between(since, until, period));
+        log_missed(world, caller, ClientClass::Workload, Missed::between(since, until, period), 1);
     }
 }
 
-fn log_missed(world: &mut World, caller: Caller, class: ClientClass, missed: Missed) {
+fn log_missed(world: &mut World, caller: Caller, class: ClientClass, missed: Missed, weight: u64) {
     if world.model.modes.probes_off {
         return;
     }
     for due_at in missed.times() {
-        world.metrics.requests.logs[class as usize].record_not_served(due_at);
+        world.metrics.requests.logs[class as usize].record_not_served(due_at, weight);
         if let Some(client) = world.client_metrics_index(caller) {
-            world.metrics.clients.logs[client].record_not_served(due_at);
+            world.metrics.clients.logs[client].record_not_served(due_at, weight);
         } else if let Caller::Kubelet(node) = caller {
             world.metrics.struck_zone.record_due(due_at, world.cluster.nodes[node.index()].zone, None);
         }

@@ -284,7 +284,8 @@ impl World {
                 "the new etcd leader commits a write from the previous leader's log".to_owned()
             });
         }
-        self.etcd.record_write(now, self.requests.at(slot), &self.model.parameters);
+        let weight = self.clients.request_weight(caller, started_at);
+        self.etcd.record_write(now, self.requests.at(slot), weight, &self.model.parameters);
         self.on_write_committed(now, caller, op, started_at, cause, calendar);
     }
 
@@ -308,7 +309,8 @@ impl World {
     /// write.
     fn complete_etcd_call(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
-        self.metrics.inner.etcd_answers(now, request.at_member, request.asks == WorkKind::Write);
+        let weight = self.clients.request_weight(request.caller, request.begun);
+        self.metrics.inner.record_etcd_responses(now, request.at_member, request.asks == WorkKind::Write, weight);
         let work = request.aim.work();
         if request.asks == work {
             return self.finish_request_on_server(now, slot, Outcome::Succeeded, calendar);

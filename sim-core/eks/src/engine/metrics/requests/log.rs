@@ -144,11 +144,11 @@ impl RequestLog {
         self.recorder.record(latency, count);
     }
 
-    pub fn record_not_served(&mut self, due_at: SimTime) {
-        self.not_served += u64::from(due_at >= self.counted_from);
+    pub fn record_not_served(&mut self, due_at: SimTime, count: u64) {
+        self.not_served += if due_at >= self.counted_from { count } else { 0 };
         if self.keeps_windows {
             let window = self.window_at(due_at);
-            window.requests.record(None, 1);
+            window.requests.record(None, count);
             let (first, last) = window.failures.unwrap_or((due_at, due_at));
             window.failures = Some((first.min(due_at), last.max(due_at)));
         }

@@ -17,7 +17,7 @@ fn log(duration_s: f64, spacing_s: f64, mut latency: impl FnMut(f64) -> Option<f
     for due in (0..(duration_s / spacing_s) as u32).map(|index| f64::from(index) * spacing_s) {
         match latency(due) {
             Some(seconds) => log.record_served(at(due), SimDuration::from_secs_f64(seconds), 1),
-            None => log.record_not_served(at(due)),
+            None => log.record_not_served(at(due), 1),
         }
     }
     log.take_windows(at(duration_s))
