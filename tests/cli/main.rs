@@ -53,6 +53,7 @@ mod robustness;
 mod sampling;
 mod scenario_flags;
 mod scope;
+mod second_replica;
 mod sensitivity;
 mod service_backends;
 mod shards;

@@ -13,7 +13,7 @@ use std::fs;
 use std::path::Path;
 
 /// Each command writes to the directory `out`. A release that lacks a command has no entries for it.
-const COMMANDS: [&str; 14] = [
+const COMMANDS: [&str; 15] = [
     "run study.toml",
     "advise study.toml",
     "size study.toml",
@@ -25,7 +25,8 @@ const COMMANDS: [&str; 14] = [
     "diff study.toml smaller.toml --scenario study.toml",
     "diff study.toml smaller.toml",
     "audit -f smaller.toml --set service_limits.other=1m",
-    // Some fields exist only for a recommended fix, and doubling unknown software is a question.
+    // Some fields exist only for a question, and some only for a fix without a condition.
+    "audit -f smaller.toml --set service_limits.other=1m --set deployments.web.keeps_sessions=true",
     "audit -f smaller.toml --set service_limits.other=1m --set deployments.web.more_replicas=safe",
     "headroom -f smaller.toml",
     "headroom -f snapshot",
@@ -55,7 +56,7 @@ fn released_files_json_fields_and_identifiers_are_still_written() {
         return fs::write(file(&format!("outputs/{commit}.txt")), lines).expect("writable");
     }
     let current = outputs_of(Path::new(env!("CARGO_BIN_EXE_ekssim")));
-    for commit in ["da985f0", "b2905642", "b3c9a91d", "ee6675dc", "7189b66f", "0.2.2"] {
+    for commit in ["da985f0", "b2905642", "b3c9a91d", "ee6675dc", "7189b66f", "0.2.2", "1987bb17"] {
         let released = fs::read_to_string(file(&format!("outputs/{commit}.txt"))).expect("a listing");
         let lost: Vec<&str> = released.lines().filter(|line| !current.contains(*line)).collect();
         assert!(!released.is_empty() && lost.is_empty(), "since {commit}: {lost:#?}");

@@ -71,7 +71,11 @@ impl ScenarioTrees {
             VERSION_LABELS.into_iter().filter(|label| self.is_unused_by_selectors(label)).collect();
         all.retain(|edit| match edit.path_segments()[..] {
             [list, _, "labels", label] if WORKLOAD_LIST_KEYS.contains(&list) => !unselected.contains(&label),
-            ["deployments", _, "replicas_assumed" | "more_replicas_reason" | "assumed_replication"] => false,
+            [
+                "deployments",
+                _,
+                "replicas_assumed" | "more_replicas_reason" | "keeps_sessions" | "assumed_replication",
+            ] => false,
             [list, .., "image"] if WORKLOAD_LIST_KEYS.contains(&list) => {
                 repository_in(&edit.before) != repository_in(&edit.after)
             }

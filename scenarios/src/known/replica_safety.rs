@@ -1,7 +1,8 @@
 //! Decides whether advice may give a workload more replicas. `check`, `run`, `advise` and `audit` all ask here.
 //!
 //! More replicas need positive evidence: several run already, an HPA may add them, or the software is known to scale. A
-//! sign of local state or of a singleton outweighs that. Requests are no evidence, because a server may keep sessions.
+//! sign of local state or of a singleton outweighs that. A server whose rolling update already runs two pods is weaker
+//! evidence, and any sign of sessions outweighs it.
 
 use crate::known::known_software::is_data_store_image;
 use sim_eks::Model;
@@ -35,7 +36,8 @@ const BACKGROUND_NAME_HINTS: [&str; 11] = [
 pub enum ReplicaSafety {
     /// The evidence is positive, and nothing outweighs it.
     Safe,
-    /// It serves requests, and nothing speaks against more replicas. But only the owner knows the software.
+    /// It serves requests, also from two pods during a rollout, and nothing speaks against more replicas. They are
+    /// recommended with a condition, because only the owner knows the software.
     Unproven,
     /// Only the owner can tell, and there is a reason for doubt.
     Unknown(String),
@@ -91,11 +93,13 @@ impl ReplicaSafety {
             }
             () if !software.more_replicas_reason.is_empty() => ReplicaSafety::Unknown(reason_or("")),
             () if !is_alone || may_autoscale => ReplicaSafety::Safe,
-            () if has_stated_traffic(model, index) => ReplicaSafety::Unproven,
+            () if software.keeps_sessions => ReplicaSafety::Unknown("it seems to keep sessions in its pod".to_owned()),
             () if has_word(&BACKGROUND_NAME_HINTS) => {
                 ReplicaSafety::Unknown("its name suggests background work, which may have to run once".to_owned())
             }
-            () if graph.receives_requests(index) || serves_webhook => ReplicaSafety::Unproven,
+            () if has_stated_traffic(model, index) || graph.receives_requests(index) || serves_webhook => {
+                ReplicaSafety::Unproven
+            }
             () => ReplicaSafety::Unknown("no route or workload is known to send it requests".to_owned()),
         }
     }

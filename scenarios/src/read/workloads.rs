@@ -88,6 +88,7 @@ use registry::{
     CreationSortKey, Workload, WorkloadKey, WorkloadKind, WorkloadRegistry, WorkloadSource, controller_reference,
 };
 pub(crate) use timestamps::epoch_seconds;
+pub(crate) use traffic::is_sticky_annotation;
 pub use traffic::trim_istio_config;
 pub(crate) use traffic::{RouteSummary, RouteTarget, Routes};
 use update_strategy::WorkloadRefRollouts;
@@ -312,7 +313,7 @@ impl WorkloadImporter {
             self.templates.clock.latest,
             scenario,
         );
-        software::write_keys(&mut self.registry, &self.address_resolver, diagnostics);
+        software::write_keys(&mut self.registry, &self.address_resolver, &self.traffic, diagnostics);
         for (key, workload) in &mut self.registry.workloads {
             self.priority_classes.resolve_pod_priority(&mut workload.pod);
             self.traffic.apply_irsa_credentials(key, workload);

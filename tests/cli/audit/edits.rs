@@ -54,7 +54,7 @@ pub(super) fn offered(result: &Value, text: &str) -> [bool; 2] {
 fn doubts_second_replica(parts: &[&str]) -> bool {
     let (_, result) = audit_of(parts);
     let has_reason = result["answer"].to_string().contains("may not be safe, because");
-    assert_eq!(offered(&result, "replicas=2"), [false, !has_reason]);
+    assert_eq!(offered(&result, "replicas=2"), [!has_reason, false]);
     has_reason
 }
 
@@ -121,7 +121,7 @@ fn patch_keeps_the_delay_of_a_probe() {
 fn fargate_gets_replicas_but_no_spread() {
     let profile = "fargateProfiles: [{name: all, selectors: [{namespace: default}, {namespace: kube-system}]}]\n";
     let (_, result) = audit_of(&[profile, WEB, SERVICE, INGRESS]);
-    assert_eq!([offered(&result, "replicas=2"), offered(&result, "spread")], [[false, true], [false; 2]]);
+    assert_eq!([offered(&result, "replicas=2"), offered(&result, "spread")], [[true, false], [false; 2]]);
 }
 
 #[test]

@@ -41,7 +41,7 @@ fn weakness_gets_only_the_remedy_of_its_cause_from_every_command_and_seed() {
     assert!(edits.iter().all(|edit| *edit == edits[0]), "{edits:#?}");
     let (_, out, _) = dir.run("run zone-outage -f all.yaml --replications 6 --sensitivity off --format json");
     let record: Value = serde_json::from_str(&out).expect("JSON");
-    assert!(record.to_string().contains(&edits[0]));
+    assert!(record.to_string().contains(edits[0].trim_matches(['[', ']'])));
     assert!(out.contains("network.nat=HighlyAvailable"));
 }
 
@@ -59,8 +59,9 @@ fn problem_is_on_the_screen_only_with_its_remedy() {
 }
 
 #[test]
-fn unknown_software_is_doubled_only_if_its_owner_chooses_that() {
-    let (dir, result) = audit_of(&[NODES, WEB, SERVICE, INGRESS]);
+fn server_with_sticky_sessions_is_doubled_only_if_its_owner_chooses_that() {
+    let (dir, result) =
+        audit_of(&[NODES, WEB, &SERVICE.replace("ports:", "sessionAffinity: ClientIP, ports:"), INGRESS]);
     assert_eq!(offered(&result, "replicas=2"), [false, true]);
     audit(&dir, &format!("{OPTIONS} --patch fix"));
     assert!(!dir.read("fix/manifests.diff").contains("replicas: 2"));

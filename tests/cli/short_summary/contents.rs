@@ -10,7 +10,8 @@ fn screen(command: &str) -> String {
 
 #[test]
 fn partial_fix_names_the_service_that_it_leaves_down_and_the_rest_of_the_fix() {
-    let screen = screen("run zone-outage . --replications 6 --sensitivity off");
+    let screen =
+        screen("run zone-outage . --replications 6 --sensitivity off --set deployments.payments.keeps_sessions=true");
     assert!(screen.contains("Not enough: shop/storefront can be down for "), "{screen}");
     assert!(screen.contains("API, kubelets"), "they lose the API for the whole outage: {screen}");
     assert!(screen.contains("run 2 replicas of payments"), "{screen}");

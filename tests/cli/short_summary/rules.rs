@@ -148,7 +148,7 @@ fn next_commands_lead_from_a_miss_to_its_patch() {
     let mut command = format!("run zone-outage {FILES} --replications 6 --sensitivity off");
     let apply = format!("git apply fix/manifests.diff && ekssim run zone-outage {FILES} --seed 2");
     let advise = format!("ekssim advise zone-outage {FILES} --patch fix/");
-    for expected in [advise.clone(), advise + " --only single-replica", apply] {
+    for expected in [advise, apply] {
         assert_eq!(checked_answer(&dir, &command).0["next_command"], expected);
         command = expected.replace("ekssim ", "");
     }
@@ -160,7 +160,7 @@ fn name_of_a_remedy_lists_every_workload() {
     let dir = cluster_with_public_services(12, 12);
     checked_answer(&dir, &format!("advise zone-outage {FILES} --replications 2"));
     let result: Value = serde_json::from_str(&dir.read("out/result.json")).expect("JSON");
-    let remedy = &result["questions"][0];
+    let remedy = &result["remedies"][0];
     let objects = remedy["objects"].as_array().expect("objects");
     let is_named =
         |object: &Value| remedy["name"].as_str().zip(object.as_str()).is_some_and(|(it, name)| it.contains(name));

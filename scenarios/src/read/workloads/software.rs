@@ -13,6 +13,7 @@ pub(super) use snapshot::equivalent_variables;
 use super::addresses::{AddressResolver, DATA_STORE_PORTS};
 use super::pod::Pod;
 use super::registry::{WorkloadKey, WorkloadRegistry};
+use super::traffic::TrafficImporter;
 use crate::known::known_software::strip_image_tag;
 use crate::known::known_software::{Fact, ROWS, Row};
 use crate::tables::diagnostics::Diagnostics;
@@ -46,7 +47,13 @@ struct Candidate<'a> {
 }
 
 /// Writes the keys `software`, `availability`, `more_replicas` and related keys of each Deployment and StatefulSet.
-pub(super) fn write_keys(registry: &mut WorkloadRegistry, resolver: &AddressResolver, diagnostics: &mut Diagnostics) {
+pub(super) fn write_keys(
+    registry: &mut WorkloadRegistry,
+    resolver: &AddressResolver,
+    traffic: &TrafficImporter,
+    diagnostics: &mut Diagnostics,
+) {
+    let sticky_services = traffic.sticky_services();
     let candidates = recognize(registry, resolver);
     let mut installations: SortedMap<InstallationKey, Vec<&Candidate<'_>>> = SortedMap::new();
     for candidate in &candidates {
@@ -61,6 +68,11 @@ pub(super) fn write_keys(registry: &mut WorkloadRegistry, resolver: &AddressReso
         let found = candidate.installation_key().and_then(|key| installations.get(&key));
         let members = found.map_or(&alone[..], Vec::as_slice);
         let mut table = candidate.to_table(members);
+        let evidence = &candidate.evidence;
+        let is_sticky = sticky_services.iter().any(|it| it.selects(evidence.key, &evidence.pod.labels));
+        if candidate.replicas <= 1 && (is_sticky || evidence.settings().has_local_sessions()) {
+            table.set_flag("keeps_sessions", table.line(), true);
+        }
         if members.len() > 1 {
             // Name the group after its first workload, because the settings that identify the group may be secrets.
             table.set_text("software_group", table.line(), registry.name_in_scenario(members[0].evidence.key));

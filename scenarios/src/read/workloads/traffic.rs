@@ -22,6 +22,7 @@ mod calls;
 mod config_maps;
 mod entry_points;
 mod released_objects;
+mod sticky_sessions;
 mod webhooks;
 
 use super::addresses::EXTERNAL_NAME_CHAIN_MAX;
@@ -40,6 +41,7 @@ pub use entry_points::trim_istio_config;
 pub(crate) use entry_points::{RouteSummary, RouteTarget};
 use sim_eks::internal::DiagnosticKind;
 use sim_kernel::internal::{SortedMap, SortedSet};
+pub(crate) use sticky_sessions::is_sticky_annotation;
 
 /// A namespace and a name.
 type NamespacedName = (String, String);
@@ -59,6 +61,7 @@ pub(super) struct TrafficImporter {
     services: SortedMap<NamespacedName, Service>,
     pub entry_points: entry_points::EntryPoints,
     config_maps: ConfigMaps,
+    sticky_objects: sticky_sessions::StickyObjects,
     /// The labels of the Namespace objects.
     namespace_labels: SortedMap<String, Labels>,
     /// The admission webhooks, by the kind and name of their MutatingWebhookConfiguration or
@@ -141,6 +144,7 @@ impl TrafficImporter {
             return false;
         };
         let name = (namespace.to_owned(), name.to_owned());
+        self.sticky_objects.record(kind, &name, object.node);
         let entry = |path: &str, key: &str| object.at(path)?.get(key);
         match kind {
             _ if !is_known => return self.entry_points.import(kind, &name, object),
@@ -177,6 +181,12 @@ impl TrafficImporter {
                 || service.headless_line.is_none() && !service.is_node_local && !service.is_for_metrics
         };
         self.services.iter().filter(has_clients).map(|(_, service)| &service.selector).collect()
+    }
+
+    /// Returns the selectors of the Services whose clients are kept on one pod.
+    pub fn sticky_services(&self) -> Vec<&ServiceSelector> {
+        let names = self.sticky_objects.services(&self.routes());
+        names.iter().filter_map(|name| Some(&self.services.get(name)?.selector)).collect()
     }
 
     fn public_services(&self) -> SortedSet<NamespacedName> {

@@ -110,6 +110,12 @@ pub(super) const DEPLOYMENT_KEYS: &[Key] = &[
     ),
     key("more_replicas_reason", Text, Derived("none"), "The reason for more_replicas, which advice quotes."),
     key(
+        "keeps_sessions",
+        Flag,
+        Default("false"),
+        "Whether each pod seems to keep its own sessions, which makes a second replica a question.",
+    ),
+    key(
         "replicas_assumed",
         Flag,
         Default("false"),

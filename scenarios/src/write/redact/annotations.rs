@@ -111,6 +111,9 @@ pub fn redact(annotations: &mut Value) {
             None if KEPT_WITHOUT_VALUE.contains(&key.as_str()) => *value = REDACTED.into(),
             None if key.starts_with("delay-deletion.cluster-autoscaler.kubernetes.io/") => *value = REDACTED.into(),
             None if ingress::redact_annotation(key, value) => {}
+            None if crate::read::workloads::is_sticky_annotation(key, value.as_str().unwrap_or_default()) => {
+                *value = REDACTED.into()
+            }
             None => {
                 return KEPT_NAMES.contains(&key.as_str())
                     || KEPT_PREFIXES.iter().any(|prefix| key.starts_with(prefix));

@@ -57,6 +57,9 @@ pub struct Software {
     /// Whether the pods elect a leader, for which the others stand by.
     #[serde(skip_serializing_if = "is_default")]
     pub elects_leader: bool,
+    /// Whether each pod seems to keep the sessions of its own clients.
+    #[serde(skip_serializing_if = "is_default")]
+    pub keeps_sessions: bool,
 }
 
 /// How a store divides its data into shards, and how many copies of a shard a write needs.

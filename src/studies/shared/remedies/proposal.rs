@@ -27,6 +27,8 @@ pub(crate) enum Effort {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Caution {
     MayBeSingleton,
+    /// Nothing suggests a singleton, but two pods have only run during rollouts.
+    UnprovenReplica,
     AssumedReplicas,
     MayHaveOperatorBudget,
     /// The simulation keeps the volumes in their zones too.
@@ -52,12 +54,12 @@ pub(super) enum Caution {
 
 impl Caution {
     fn is_question(self) -> bool {
-        !matches!(self, Caution::MayHaveOperatorBudget | Caution::VolumesStay)
+        !matches!(self, Caution::UnprovenReplica | Caution::MayHaveOperatorBudget | Caution::VolumesStay)
     }
 
     fn describe(self, names: &str) -> String {
         match self {
-            Caution::MayBeSingleton => format!("check first that {names} can run twice"),
+            Caution::MayBeSingleton | Caution::UnprovenReplica => format!("check first that {names} can run twice"),
             Caution::AssumedReplicas => {
                 format!("check first what scales {names}, because one replica is assumed without spec.replicas")
             }

@@ -172,7 +172,7 @@ fn more_replicas_edit(workload: Workload<'_>, keys: Vec<String>) -> Option<Edit>
     let caution = if workload.keeps_data() { Caution::NewMembers } else { Caution::MayBeSingleton };
     match workload.replica_safety() {
         ReplicaSafety::Safe => Some(edit),
-        ReplicaSafety::Unproven => Some(edit.with_caution(caution)),
+        ReplicaSafety::Unproven => Some(edit.with_caution(Caution::UnprovenReplica)),
         ReplicaSafety::Unknown(reason) => Some(edit.with_caution(caution).with_doubt(reason)),
         ReplicaSafety::Unlikely(_) | ReplicaSafety::Unsafe(_) => None,
     }

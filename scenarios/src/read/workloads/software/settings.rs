@@ -31,6 +31,11 @@ const DEVELOPMENT_SETTINGS: [&str; 9] = [
 /// Parts of the values that select an embedded database.
 const EMBEDDED_DATABASES: [&str; 4] = ["sqlite", "jdbc:h2", "jdbc:hsqldb", "jdbc:derby"];
 
+/// The setting that stands for any local session store in a snapshot.
+pub(super) const LOCAL_SESSIONS: (&str, &str) = ("session_store", "memory");
+/// The words with which a setting keeps sessions in the pod, as `SESSION_DRIVER=file` does. The list is a heuristic.
+const LOCAL_STORES: [&str; 8] = ["memory", "inmemory", "memorystore", "inproc", "local", "file", "files", "filesystem"];
+
 /// The most parents that a key starts with.
 const DEPTH_MAX: usize = 8;
 
@@ -122,6 +127,12 @@ impl Settings {
                 || EMBEDDED_DATABASES.iter().any(|name| value.contains(name))
         };
         DEVELOPMENT_SETTINGS.iter().any(|setting| self.satisfies(setting)) || self.0.iter().any(is_sign)
+    }
+
+    pub fn has_local_sessions(&self) -> bool {
+        let is_local =
+            |value: &str| value.rsplit(['.', '-', '_']).next().is_some_and(|word| LOCAL_STORES.contains(&word));
+        self.0.iter().any(|(key, value)| key.contains("session") && is_local(value) && !value.ends_with(".local"))
     }
 
     /// Returns the number at the end of a setting's value, such as 5000 for `down-after-milliseconds mymaster 5000`.

@@ -3,7 +3,7 @@
 
 use super::super::addresses::ConfigurationText;
 use super::super::selectors::Labels;
-use super::settings::{CONFIG_MAPS_READ, DEVELOPMENT_MODE, Settings};
+use super::settings::{CONFIG_MAPS_READ, DEVELOPMENT_MODE, LOCAL_SESSIONS, Settings};
 use crate::known::known_software::strip_image_tag;
 use crate::known::known_software::{Fact, ROWS, Row};
 
@@ -27,6 +27,9 @@ pub(in crate::read::workloads) fn equivalent_variables(
         kept.push((CONFIG_MAPS_READ, "true".to_owned()));
     }
     kept.extend(settings.is_development_mode().then(|| (DEVELOPMENT_MODE, "true".to_owned())));
+    if settings.has_local_sessions() {
+        kept.push((LOCAL_SESSIONS.0, LOCAL_SESSIONS.1.to_owned()));
+    }
     let variable = |(index, (key, value)): (usize, (&str, String))| {
         (format!("SETTING_{:02}_{}", index + 1, key.to_ascii_uppercase()), value)
     };
