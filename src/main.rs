@@ -30,7 +30,8 @@ fn main() -> ExitCode {
     let mut arguments = Arguments::parse_or_exit();
     terminal::set_color_mode(arguments.color);
     let checked = arguments.command.validate_output_options().and_then(|()| arguments.command.resolve_paths());
-    match checked.and_then(|()| panics::catch_panics(|| dispatch(&arguments.command))) {
+    let outcome = checked.and_then(|()| panics::catch_panics(|| dispatch(&arguments.command)));
+    match signals::unhandled_interruption().map_or(outcome, Err) {
         Ok(completion) => completion.exit_code(),
         Err(failure) => {
             terminal::print_error(&failure);
@@ -46,6 +47,8 @@ fn main() -> ExitCode {
 }
 
 fn dispatch(command: &Command) -> Result<Completion, Failure> {
+    #[cfg(unix)]
+    signals::guard_rendering().map_err(signals::handler_failure)?;
     match command {
         Command::Run(run) => commands::run(run),
         Command::Advise(advise) => commands::advise(advise),

@@ -61,8 +61,9 @@ impl PlannedRuns {
         PlannedRuns { tasks }
     }
 
-    /// Returns the runs of several studies together.
-    pub(crate) fn concat(all: impl IntoIterator<Item = PlannedRuns>) -> PlannedRuns {
+    /// Returns the runs of several studies together. Not part of the API.
+    #[doc(hidden)]
+    pub fn concat(all: impl IntoIterator<Item = PlannedRuns>) -> PlannedRuns {
         PlannedRuns { tasks: all.into_iter().flat_map(|runs| runs.tasks).collect() }
     }
 

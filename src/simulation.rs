@@ -1,9 +1,12 @@
 //! A builder that runs a scenario or a study on the user's files and returns the report.
 
-use crate::studies::{Audit, AuditReport, FitCheck, Headroom, HeadroomReport, Source};
+mod inputs;
+
+use crate::studies::{Audit, AuditReport, FitCheck, Headroom, HeadroomReport};
 use crate::{Report, RunOptions, StoppingRule, study_model};
-use reports::internal::shell_quote;
-use scenarios::{Extras, Filenames, Imported, InputErrors};
+use inputs::Inputs;
+use scenarios::internal::ImportedEnvironment;
+use scenarios::{Imported, InputErrors};
 use sim_eks::Model;
 use sim_study::StudyError;
 use std::path::PathBuf;
@@ -13,9 +16,7 @@ use std::path::PathBuf;
 #[must_use]
 pub struct Simulation {
     scenario: String,
-    files: Vec<PathBuf>,
-    is_recursive: bool,
-    overrides: Vec<String>,
+    inputs: Inputs,
     seed: u64,
     stopping_rule: StoppingRule,
     threads: Option<usize>,
@@ -46,33 +47,13 @@ impl Simulation {
     /// Creates a simulation from the name of a built-in scenario, or the path of a scenario file.
     pub fn new(scenario: impl Into<String>) -> Simulation {
         let RunOptions { seed, runs, threads, .. } = RunOptions::default();
-        Simulation {
-            scenario: scenario.into(),
-            files: Vec::new(),
-            is_recursive: false,
-            overrides: Vec::new(),
-            seed,
-            stopping_rule: runs,
-            threads,
-        }
+        Simulation { scenario: scenario.into(), inputs: Inputs::default(), seed, stopping_rule: runs, threads }
     }
 
     /// Creates a simulation of the cluster and workloads at `path`, with the scenario `steady-state`. Directories are
     /// read recursively, including those that [`Simulation::file`] adds.
     pub fn from_path(path: impl Into<PathBuf>) -> Simulation {
-        Simulation { is_recursive: true, ..Simulation::new("steady-state") }.file(path)
-    }
-
-    /// Adds a file or directory with manifests, `kubectl get` output or an eksctl file, as `-f` does.
-    pub fn file(mut self, path: impl Into<PathBuf>) -> Simulation {
-        self.files.push(path.into());
-        self
-    }
-
-    /// Overrides a scenario key or a parameter, as `--set` does. An example of `setting` is `nodes=9`.
-    pub fn set(mut self, setting: impl Into<String>) -> Simulation {
-        self.overrides.push(setting.into());
-        self
+        Simulation::new("steady-state").recursive().file(path)
     }
 
     /// Sets the seed of all random draws. The default is 1.
@@ -97,7 +78,9 @@ impl Simulation {
     /// # Errors
     /// Returns all errors in the input.
     pub fn load(&self) -> Result<Model, InputErrors> {
-        self.source(self.import()?.as_ref()).model(&self.scenario, &[])
+        self.inputs
+            .source(self.inputs.import()?.as_ref(), self.inputs.read_prices()?.as_ref())
+            .model(&self.scenario, &[])
     }
 
     /// Reads the input and runs the scenario with its variants.
@@ -106,8 +89,8 @@ impl Simulation {
     /// [`SimulationError`] if the input is invalid or the replications cannot be run.
     pub fn run(&self) -> Result<Report, SimulationError> {
         let options = self.options();
-        let imported = self.import()?;
-        let source = self.source(imported.as_ref());
+        let (imported, prices) = (self.inputs.import()?, self.inputs.read_prices()?);
+        let source = self.inputs.source(imported.as_ref(), prices.as_ref());
         let model = source.model(&self.scenario, &[])?;
         let fit = FitCheck::new(source, &self.scenario, &model)?.run(&options)?;
         let mut report = study_model(model, &options)?;
@@ -116,13 +99,27 @@ impl Simulation {
     }
 
     /// Finds what can take each service down, and the changes that prevent it, as `ekssim audit` does. The audit
-    /// derives its own incidents, and does not use the scenario.
+    /// derives its own incidents, and does not use the scenario. If several environments may be production, it audits
+    /// each and returns the worst.
     ///
     /// # Errors
     /// [`SimulationError`] if the input is missing or invalid, or the replications cannot be run.
     pub fn audit(&self) -> Result<AuditReport, SimulationError> {
-        let imported = self.import()?.ok_or(SimulationError::NoFiles)?;
-        let (source, options) = (self.source(Some(&imported)), self.options());
+        let environments = self.inputs.files().ok_or(SimulationError::NoFiles)?.import_candidates(false)?;
+        let mut reports = Vec::new();
+        for ImportedEnvironment { name, imported, .. } in &environments {
+            let report = match name {
+                Some(name) => self.clone().environment(name).audit_imported(imported)?,
+                None => self.audit_imported(imported)?,
+            };
+            reports.push((name.as_deref().unwrap_or_default(), report));
+        }
+        Ok(AuditReport::worst_of(reports).1)
+    }
+
+    fn audit_imported(&self, imported: &Imported) -> Result<AuditReport, SimulationError> {
+        let prices = self.inputs.read_prices()?;
+        let (source, options) = (self.inputs.source(Some(imported), prices.as_ref()), self.options());
         let format_command = |sets: &[String]| self.run_command(Audit::SCENARIO, sets);
         let audit = Audit::new(source, &format_command)?;
         if !audit.can_judge() {
@@ -144,9 +141,10 @@ impl Simulation {
         if !(1.0..=1000.0).contains(&growth) {
             return Err(SimulationError::InvalidGrowth(growth));
         }
-        let imported = self.import()?.ok_or(SimulationError::NoFiles)?;
+        let imported = self.inputs.import()?.ok_or(SimulationError::NoFiles)?;
+        let prices = self.inputs.read_prices()?;
         let format_command = |sets: &[String]| self.run_command(Headroom::SCENARIO, sets);
-        let study = Headroom::new(self.source(Some(&imported)), Some(growth), &format_command)?;
+        let study = Headroom::new(self.inputs.source(Some(&imported), prices.as_ref()), Some(growth), &format_command)?;
         Ok(study.run(&RunOptions { runs: StoppingRule::default(), ..self.options() })?)
     }
 
@@ -156,19 +154,6 @@ impl Simulation {
 
     /// Returns the command that runs `scenario` on the same input, with further settings.
     fn run_command(&self, scenario: &str, sets: &[String]) -> String {
-        let mut command = format!("ekssim run {scenario} --seed {}", self.seed);
-        command.extend(self.files.iter().map(|path| format!(" -f {}", shell_quote(&path.to_string_lossy()))));
-        command.extend(self.is_recursive.then_some(" -R"));
-        command.extend(self.overrides.iter().chain(sets).map(|set| format!(" --set {}", shell_quote(set))));
-        command
-    }
-
-    fn import(&self) -> Result<Option<Imported>, InputErrors> {
-        let files = Filenames { paths: &self.files, recursive: self.is_recursive, variables: None };
-        (!self.files.is_empty()).then(|| scenarios::import(&files)).transpose()
-    }
-
-    fn source<'a>(&'a self, imported: Option<&'a Imported>) -> Source<'a> {
-        Source { extras: Extras { imported, ..Extras::default() }, sets: &self.overrides, ..Source::default() }
+        format!("ekssim run {scenario} --seed {}{}", self.seed, self.inputs.to_options(sets))
     }
 }

@@ -90,10 +90,10 @@ pub mod internal {
     pub use crate::known::platform_limits::{LARGEST_SUBNET_PREFIX, PlatformLimit, quota_command};
     pub use crate::known::replica_safety::{ReplicaSafety, keeps_data};
     pub use crate::load::import::experiment::import_experiment;
-    pub use crate::load::import::input_files::InputFiles;
+    pub use crate::load::import::input_files::{ImportedEnvironment, InputFiles};
     pub use crate::load::import::source_roots::FIELD as TERRAFORM_SOURCE_FIELD;
     pub use crate::read::fis::{ExperimentClock, experiment_clock, is_experiment_file};
-    pub use crate::read::repository::{FolderOptions, has_environment};
+    pub use crate::read::repository::{FolderOptions, abort_rendering, check_namespace, has_environment};
     pub use crate::read::telemetry::api::{scraped_server, trim_scrape};
     pub use crate::read::terraform::TerraformAssignment;
     pub use crate::resolve::growth::{

@@ -177,7 +177,7 @@ pub struct InputFiles {
     #[arg(help_heading = help::INPUT)]
     pub namespace: Option<String>,
 
-    /// The environment to read, if a directory has several. You can write --env NAME
+    /// The environment to read, if a directory has several. You can write --env NAME [default: production]
     #[arg(long, value_name = "NAME", hide_short_help = true)]
     #[arg(help_heading = help::INPUT)]
     pub environment: Option<String>,
@@ -199,6 +199,10 @@ pub struct InputFiles {
     /// How many of the first `filenames` a suggested command names without `-f`. They imply `recursive`.
     #[arg(skip)]
     pub positional_count: usize,
+
+    /// Whether the command has `--cluster`.
+    #[arg(skip)]
+    pub has_cluster: bool,
 }
 
 impl InputFiles {
@@ -223,6 +227,7 @@ impl InputFiles {
             excluded: &self.excluded,
             no_render: self.no_render,
             assignments: &self.terraform_variables.0,
+            has_cluster: self.has_cluster,
             command: &super::environment::COMMAND_WITHOUT_NAME,
         };
         scenarios::internal::InputFiles { names, namespace: self.namespace.as_deref(), folders }
@@ -230,9 +235,7 @@ impl InputFiles {
 }
 
 fn parse_namespace(text: &str) -> Result<String, &'static str> {
-    let is_allowed = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit() || letter == '-';
-    let is_label = (1..=63).contains(&text.len()) && text.chars().all(is_allowed) && text.trim_matches('-') == text;
-    is_label.then(|| text.to_owned()).ok_or("expected the name of a namespace, such as shop")
+    scenarios::internal::check_namespace(text).map(|()| text.to_owned())
 }
 
 fn parse_savings_plan(text: &str) -> Result<String, String> {

@@ -49,6 +49,7 @@ impl Command {
     /// # Errors
     /// If a directory of `-f` would be read recursively with them.
     pub fn resolve_paths(&mut self) -> Result<(), Failure> {
+        self.note_cluster_option();
         let (paths, inputs) = match self {
             Command::Run(Run { scenario, .. }) if is_input_path(scenario) && Path::new(scenario).is_dir() => {
                 let path = crate::shell::join_quoted([scenario.as_str()]);
@@ -96,6 +97,20 @@ impl Command {
             _ => return Ok(()),
         };
         inputs.input_files.prepend(paths)
+    }
+
+    fn note_cluster_option(&mut self) {
+        let (cluster, files) = match self {
+            Command::Create(create) => (&create.cluster, &mut create.input_files),
+            Command::Check(Check { inputs, .. })
+            | Command::Paths(Paths { inputs, .. })
+            | Command::Show(Show { inputs, .. }) => (&inputs.cluster, &mut inputs.input_files),
+            study => {
+                let Some(common) = study.common_args_mut() else { return };
+                (&common.inputs.cluster, &mut common.inputs.input_files)
+            }
+        };
+        files.has_cluster = cluster.is_some();
     }
 }
 

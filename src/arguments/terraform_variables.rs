@@ -16,13 +16,11 @@ pub struct TerraformVariables(pub Vec<TerraformAssignment>);
 impl TerraformVariables {
     /// Returns the options as words of a command.
     pub fn to_args(&self) -> Vec<String> {
-        let words = self.0.iter().flat_map(|assignment| match assignment {
-            TerraformAssignment::Value(name, value) => [format!("--{VAR}"), format!("{name}={value}")],
-            TerraformAssignment::File(path) | TerraformAssignment::FoundFile(path) => {
-                [format!("--{VAR_FILE}"), path.display().to_string()]
-            }
-        });
-        words.collect()
+        self.0
+            .iter()
+            .map(TerraformAssignment::to_option)
+            .flat_map(|(option, value)| [option.to_owned(), value])
+            .collect()
     }
 }
 

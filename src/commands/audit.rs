@@ -1,21 +1,20 @@
 //! `ekssim audit`: finds what can take each service down.
 
+mod environment;
 mod stored;
 
 use super::execution::Execution;
-use super::model_loader::ModelLoader;
 use super::next_step::Request;
 use super::patch::{Change, Contents, PatchWriter};
-use super::run::format_run_command;
-use crate::arguments::{self, CommonArgs, Inputs};
+use crate::arguments::{self, CommonArgs, Inputs, env_lookup};
 use crate::exit::{Completion, Failure};
 use crate::progress_bar::ProgressDisplay;
 use crate::signals::Signals;
 use crate::{output, terminal};
-use ekssim::RunOptions;
+use ekssim::PlannedRuns;
 use ekssim::studies::{Audit, AuditObserver, AuditPhase, AuditReport, StudyDefinition, StudyResult, WeaknessPatch};
+use environment::Environment;
 use reports::internal::audit::AuditData;
-use scenarios::Imported;
 use scenarios::internal::with_accepted_weaknesses;
 use sim_eks::quantity::counted;
 use std::io::ErrorKind;
@@ -41,54 +40,49 @@ pub fn audit(arguments: &arguments::Audit) -> Result<Completion, Failure> {
             "audit derives its own incidents; to add a fault or change, use `ekssim run`".to_owned(),
         ));
     }
-    let scenario_args = common.with_scenario(Audit::SCENARIO);
-    let (patcher, loader) = match &arguments.patch {
-        Some(folder) => PatchWriter::open(folder, &scenario_args, common).map(|(it, loader)| (Some(it), loader))?,
-        None => (None, ModelLoader::new(&scenario_args)?),
-    };
+    let shared_args = common.with_scenario(Audit::SCENARIO);
+    if let Some(folder) = &arguments.patch {
+        PatchWriter::check_folder(folder, &shared_args, common)?;
+    }
+    let files = common.inputs.input_files.with_variables(env_lookup(common.inputs.env));
+    let imports = files.import_candidates(arguments.patch.is_some())?;
+    let mut all_args = vec![shared_args; imports.len()];
+    let mut environments = Vec::new();
+    for (import, args) in imports.into_iter().zip(&mut all_args) {
+        environments.push(Environment::new(import, args, arguments)?);
+    }
+    audit_environments(arguments, &environments)
+}
+
+/// Audits each environment. The result and the patch are those of the worst.
+fn audit_environments(arguments: &arguments::Audit, environments: &[Environment<'_>]) -> Result<Completion, Failure> {
+    let (common, mut worst) = (&arguments.common, &environments[0]);
     // `--accept-all` changes its own input, so its result is never used again.
-    let is_reusable = !arguments.no_fixes && arguments.accept_all.is_none();
-    let digest = is_reusable.then(|| InputDigest::new(&common.inputs, loader.source().extras.imported).ok()).flatten();
-    let format_command = |sets: &[String]| run_command(&common.inputs, common.seed, sets);
-    let audit = Audit::new(loader.source(), &format_command)?
-        .with_pairs_in_verdict(arguments.fail_on_pairs)
-        .with_all_runs(arguments.exhaustive)
-        .with_all_accepted(arguments.accept_all.is_some())
-        .with_accepted_omitted(arguments.omit_accepted)
-        .with_fixes(!arguments.no_fixes);
-    if let Some(file) = &arguments.accept_all {
-        // Refuse a file that cannot take the entries before the audit takes its time.
-        limits_file_with(file, &["any".to_owned()])?;
-        let inputs = loader.source().extras.imported.map_or(&[][..], Imported::files);
-        if file.canonicalize().is_ok_and(|own| !inputs.iter().any(|it| it.canonicalize().is_ok_and(|it| it == own))) {
-            let file = file.display();
-            return Err(Failure::Usage(format!(
-                "--accept-all {file}: its limits decide what is a weakness; add -f {file}"
-            )));
-        }
-    }
-    if !audit.can_judge() {
-        return Err(Failure::Usage(
-            "audit judges services by their downtime limits, but your settings remove them all, or your files have no service".to_owned(),
-        ));
-    }
+    let is_reusable = !arguments.no_fixes && arguments.accept_all.is_none() && environments.len() == 1;
+    let digest =
+        is_reusable.then(|| InputDigest::new(&common.inputs, worst.loader.source().extras.imported).ok()).flatten();
+    let audits = environments.iter().map(|it| it.audit(arguments)).collect::<Result<Vec<_>, _>>()?;
     let is_sharded = common.shard.is_some() || common.merged_shards.is_some();
     let signals = Signals::install_handlers()?;
-    let execution =
-        Execution::new(common, &signals, |it| if is_sharded { audit.work(it) } else { audit.identity(it) })?;
+    let execution = Execution::new(common, &signals, |options| {
+        PlannedRuns::concat(audits.iter().map(|it| if is_sharded { it.work(options) } else { it.identity(options) }))
+    })?;
     if let Some(shard) = common.shard {
         return execution.run_shard(shard);
     }
     common.out.as_deref().map(output::check_out_dir).transpose()?;
-    let key =
-        digest.map(|it| it.finish(&audit.identity(&execution.run_options).hash(), &execution.command_without_patch()));
-    let stored =
-        key.as_ref().filter(|_| patcher.is_some()).and_then(|key| StoredPatch::find(&execution.out_dir("audit"), key));
+    let key = digest
+        .map(|it| it.finish(&audits[0].identity(&execution.run_options).hash(), &execution.command_without_patch()));
+    let stored = key
+        .as_ref()
+        .filter(|_| arguments.patch.is_some())
+        .and_then(|key| StoredPatch::find(&execution.out_dir("audit"), key));
     let (result, patch, newly_accepted) = match stored {
         Some((result, patch)) => (result, patch, Vec::new()),
         None => {
-            let AuditReport { mut result, changes, questions, newly_accepted, .. } =
-                simulate(&audit, &execution, &loader, common)?;
+            let (name, AuditReport { mut result, changes, questions, newly_accepted, .. }) =
+                simulate(environments, &audits, &execution, common)?;
+            worst = environments.iter().find(|it| it.name == name).expect("each audit is of an environment");
             let mut patch = StoredPatch {
                 key,
                 changes: changes.iter().map(Change::from).collect(),
@@ -102,13 +96,13 @@ pub fn audit(arguments: &arguments::Audit) -> Result<Completion, Failure> {
         }
     };
     let mut files = None;
-    if let Some(patcher) = patcher {
+    if let Some(patcher) = &worst.patcher {
         let pairs = if arguments.fail_on_pairs { " --fail-on-pairs" } else { "" };
         let verify = |inputs: &Inputs| format!("{}{pairs}", super::run::format_command(&["audit"], inputs));
         let patches = WeaknessPatch::all_in(&result);
         let remaining = &weaknesses_without_patch(&result, &patches);
         let contents = Contents { changes: &patch.changes, patches, only: &arguments.only, remaining };
-        files = Some(patcher.prepare(&loader, contents, &verify));
+        files = Some(patcher.prepare(&worst.loader, contents, &verify));
     }
     let accept = || arguments.accept_all.iter().try_for_each(|file| accept_all(file, &newly_accepted));
     // The result is kept even if `--only` is wrong, so that the corrected command needs no runs.
@@ -120,21 +114,26 @@ pub fn audit(arguments: &arguments::Audit) -> Result<Completion, Failure> {
     files.transpose().map(|_| completion)
 }
 
-fn simulate(
-    audit: &Audit<'_>,
+/// Returns the worst environment with its report.
+fn simulate<'e>(
+    environments: &'e [Environment<'_>],
+    audits: &[Audit<'_>],
     execution: &Execution<'_>,
-    loader: &ModelLoader<'_>,
     common: &CommonArgs,
-) -> Result<AuditReport, Failure> {
-    let (fit, display) = (loader.load_fit_check(), &execution.progress);
+) -> Result<(&'e str, AuditReport), Failure> {
+    let display = &execution.progress;
     execution.run_all(Duration::ZERO, |options| {
         let on_phase = |phase| show_phase(display, phase);
         let on_findings = |findings: &StudyResult| display.show_findings(|| output::format_preview(&findings.view()));
-        let has_preview = common.printing.is_brief() && terminal::stdout_is_terminal();
-        let observer = AuditObserver { on_phase: &on_phase, on_findings: has_preview.then_some(&on_findings) };
-        let mut report = audit.run_observed(options, observer)?;
-        report.result = fit.add_to(report.result, options)?;
-        Ok(report)
+        let has_preview = common.printing.is_brief() && terminal::stdout_is_terminal() && audits.len() == 1;
+        let mut reports = Vec::new();
+        for (environment, audit) in environments.iter().zip(audits) {
+            let observer = AuditObserver { on_phase: &on_phase, on_findings: has_preview.then_some(&on_findings) };
+            let mut report = audit.run_observed(options, observer)?;
+            report.result = environment.loader.load_fit_check().add_to(report.result, options)?;
+            reports.push((environment.name.as_str(), report));
+        }
+        Ok(AuditReport::worst_of(reports))
     })
 }
 
@@ -184,20 +183,4 @@ fn show_phase(display: &ProgressDisplay, phase: AuditPhase) {
         _ => return,
     };
     display.show_phase(&name, None);
-}
-
-/// Returns the command that runs an incident, given as `--set` arguments, on the user's inputs.
-fn run_command(inputs: &Inputs, seed: u64, sets: &[String]) -> String {
-    let mut inputs = inputs.clone();
-    for set in sets {
-        let (list, value) = match set.split_once("+=") {
-            Some(("faults", value)) => (&mut inputs.additions.faults, value),
-            Some(("changes", value)) => (&mut inputs.additions.changes, value),
-            Some(("objectives", value)) => (&mut inputs.additions.objectives, value),
-            _ => (&mut inputs.sets, set.as_str()),
-        };
-        list.push(value.to_owned());
-    }
-    let command = format_run_command(Audit::SCENARIO, &inputs);
-    if seed == RunOptions::default().seed { command } else { format!("{command} --seed {seed}") }
 }

@@ -21,9 +21,9 @@ const TIME_SLICES: u64 = 120;
 /// If the input is invalid, the command is interrupted, or stdout cannot be written. If the simulated creation fails,
 /// this function returns [`Completion::ObjectiveMissed`] instead of an error.
 pub fn create(arguments: &Create) -> Result<Completion, Failure> {
-    let signals = Signals::install_handlers()?;
     let variables = env_lookup(arguments.env);
     let imported = arguments.input_files.import(variables)?;
+    let signals = Signals::install_handlers()?;
     let faults = arguments.faults.iter().map(|fault| format!("faults+={fault}"));
     let exact = arguments.exact.then(|| EXACT_OVERRIDE.to_owned());
     let sets: Vec<String> = faults.chain(exact).chain(arguments.sets.iter().cloned()).collect();

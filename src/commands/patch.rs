@@ -102,18 +102,32 @@ impl<'a> PatchWriter<'a> {
         scenario_args: &'a ScenarioArgs,
         common: &CommonArgs,
     ) -> Result<(Self, ModelLoader<'a>), Failure> {
-        directory::check_no_overlap(folder, scenario_args, common.out.as_deref())?;
-        directory::check_contents(folder)?;
+        PatchWriter::check_folder(folder, scenario_args, common)?;
         let files = scenario_args.inputs.input_files.with_variables(env_lookup(scenario_args.inputs.env));
         let (imported, manifests) =
             (!files.names.paths.is_empty()).then(|| files.import_with_manifests()).transpose()?.unzip();
-        // `check_no_overlap` saw only the paths on the command line. Also check each file that was read, because a
+        let writer = PatchWriter::new(folder, scenario_args, imported.as_ref(), manifests.unwrap_or_default())?;
+        Ok((writer, ModelLoader::with_imported(scenario_args, imported)?))
+    }
+
+    /// Checks the patch directory, before any input is read.
+    pub fn check_folder(folder: &Path, scenario_args: &ScenarioArgs, common: &CommonArgs) -> Result<(), Failure> {
+        directory::check_no_overlap(folder, scenario_args, common.out.as_deref())?;
+        directory::check_contents(folder)?;
+        Ok(())
+    }
+
+    /// Takes a directory that has passed [`Self::check_folder`].
+    pub fn new(
+        folder: &'a Path,
+        scenario_args: &'a ScenarioArgs,
+        imported: Option<&Imported>,
+        manifests: Manifests,
+    ) -> Result<Self, Failure> {
+        // `check_folder` saw only the paths on the command line. Also check each file that was read, because a
         // symlink in an input directory may point into the patch directory.
-        directory::check_contains_no_input(folder, imported.as_ref().map_or(&[][..], Imported::files))?;
-        Ok((
-            PatchWriter { folder, scenario_args, manifests: manifests.unwrap_or_default() },
-            ModelLoader::with_imported(scenario_args, imported)?,
-        ))
+        directory::check_contains_no_input(folder, imported.map_or(&[][..], Imported::files))?;
+        Ok(PatchWriter { folder, scenario_args, manifests })
     }
 
     /// Builds the patches and their instructions. `verify` returns the command that checks patched inputs.

@@ -32,9 +32,9 @@ const JOURNAL_DELAY: Duration = Duration::from_millis(500);
 /// output directory unchanged.
 pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     let total_stopwatch = Stopwatch::start();
-    let signals = Signals::install_handlers()?;
     let (common, scenario_args) = (&arguments.common, arguments.common.with_scenario(&arguments.scenario));
     let loader = ModelLoader::new(&scenario_args)?;
+    let signals = Signals::install_handlers()?;
     let mut model = loader.load(&[])?;
     let fit = loader.fit_check_for(&model)?;
     model.modes = debug_modes(&arguments.debug);

@@ -31,6 +31,7 @@
 pub(crate) mod cluster_incidents;
 pub(crate) mod combination;
 pub(crate) mod cron_jobs;
+pub(crate) mod environments;
 pub(crate) mod experience;
 mod fit;
 pub(crate) mod fixes;

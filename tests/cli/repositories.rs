@@ -4,6 +4,9 @@ mod changes;
 mod environments;
 mod files;
 #[cfg(unix)]
+mod guards;
+mod library;
+#[cfg(unix)]
 mod rendering;
 mod terraform;
 
@@ -65,10 +68,10 @@ impl Repository {
         all.filter(|it| it["effect"] == "unjudged").map(|it| it["kind"].as_str().expect("a name").to_owned()).collect()
     }
 
-    /// Returns the names in the list of environments that `check .` prints.
+    /// Returns the names in the list of environments that an unknown name prints.
     fn environments(&self) -> Vec<String> {
-        let (_, _, errors) = self.run("check .");
-        let names = errors.lines().filter_map(|line| line.split_once("--env")?.1[1..].split(' ').next());
+        let (_, _, errors) = self.run("check . --env=absent");
+        let names = errors.lines().skip(1).filter_map(|line| line.split_once("--env")?.1[1..].split(' ').next());
         names.map(str::to_owned).collect()
     }
 

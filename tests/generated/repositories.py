@@ -3,7 +3,7 @@
 - A harmful edit of a manifest, patch, template or values file is MISSED in `diff`, with `--before` and `--after`, and in
   the Action. If the layout needs a tool that is not on the path, the edit is not MET.
 - The files of other tools change neither the model nor a verdict.
-- Without `--env`, a repository with environments gets one command for each.
+- Without `--env`, production is read. An unknown name gets one command for each environment.
 - The healthy twin is MET in `diff` and `audit`, if its tools are on the path.
 
 The Action needs bash and jq.
@@ -320,7 +320,9 @@ def unrelated_files_change_nothing(place: Place, repository: Repository, is_read
 
 
 def environments_are_not_mixed(place: Place) -> list[str]:
-    code, text = place.call("check old")
+    if "environment production (--env also takes staging)" not in place.call("check old --format json")[1]:
+        return ["check does not choose production and name staging"]
+    code, text = place.call("check old --env=absent")
     commands = [line.partition("#")[0].split() for line in text.splitlines() if " --env " in line]
     expected = [f"ekssim check old --env {environment}".split() for environment in ENVIRONMENTS]
     return [] if (code, commands) == (2, expected) else [f"check lists no command for each environment: {text}"]

@@ -6,15 +6,16 @@
 //!
 //! # Later releases
 //!
-//! `api/check.py` compares the Rust API with those of commits da985f0, b2905642, b3c9a91d, ee6675dc and 7189b66f, and
-//! of 0.2.2. It leaves out what only an `internal` module offers, and hidden members with such types. The files in
+//! `api/check.py` compares the Rust API with those of commits da985f0, b2905642, b3c9a91d, ee6675dc, 7189b66f and
+//! 1987bb17, and of 0.2.2. It leaves out what only an `internal` module offers, and hidden members with such types. The files in
 //! `outputs/` list the files and JSON fields that those releases wrote, with the identifiers in them from 7189b66f on,
-//! and `stored/` has directories of ee6675dc.
+//! and `stored/` has directories of ee6675dc. `folders.rs` has the input folders of scripts, with their exit codes and files.
 //!
 //! The API check compares a listing from rustdoc's JSON, because compiling cargo-semver-checks would take much of CI's
 //! time.
 
 mod command_line;
+mod folders;
 mod library;
 mod names;
 mod outputs;

@@ -101,8 +101,7 @@ fn touched_environments(
     let mut names = after.environment_names();
     names.extend(before.environment_names().into_iter().filter(|name| !after.has_environment(name)));
     names.retain(|name| *name != DEFAULT_ENVIRONMENT || successor_of_default(sides).is_none());
-    if common.environment_names().len() > 1 && (names.is_empty() || !names.iter().all(|it| common.has_environment(it)))
-    {
+    if common.environment_names().len() > 1 && !names.iter().all(|it| common.has_environment(it)) {
         return Err(common.choice_error());
     }
     let is_touched = |name: &&str| {

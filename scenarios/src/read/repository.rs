@@ -49,6 +49,7 @@ use folder::{Folder, shell_word};
 use labels::Label;
 use listing::Listing;
 pub(crate) use render::Renderer;
+pub use render::abort_rendering;
 pub(crate) use selection::Selection;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::CompactSort;
@@ -68,6 +69,8 @@ pub struct FolderOptions<'a> {
     pub no_render: bool,
     /// `--var` and `--var-file`.
     pub assignments: &'a [TerraformAssignment],
+    /// Whether `--cluster` gives the cluster.
+    pub has_cluster: bool,
     /// The command to which a list of environments adds `--env`.
     pub command: &'a str,
 }
@@ -77,6 +80,16 @@ pub fn has_environment(directory: &Path, name: &str) -> bool {
     let (paths, options) = (&[directory.to_owned()], FolderOptions::default());
     let arguments = Arguments { paths, is_recursive: true, namespace: None, options, others: &[], is_compared: false };
     Repository::read(arguments, &Renderer::new(true)).is_ok_and(|it| it.has_environment(name))
+}
+
+/// Checks the value of `--namespace`.
+///
+/// # Errors
+/// Says what was expected.
+pub fn check_namespace(text: &str) -> Result<(), &'static str> {
+    let is_allowed = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit() || letter == '-';
+    let is_label = (1..=63).contains(&text.len()) && text.chars().all(is_allowed) && text.trim_matches('-') == text;
+    if is_label { Ok(()) } else { Err("expected the name of a namespace, such as shop") }
 }
 
 /// The arguments of one side of a command.
@@ -106,6 +119,9 @@ pub(crate) struct Repository<'a> {
 impl<'a> Repository<'a> {
     /// Lists the directories among the arguments, and renders their sources. Other arguments are not opened yet.
     pub fn read(arguments: Arguments<'a>, renderer: &Renderer) -> Result<Repository<'a>, InputErrors> {
+        if let Some(Err(problem)) = arguments.namespace.map(check_namespace) {
+            return Err(InputError::new(Path::new("--namespace"), 0, "", problem).into());
+        }
         let mut listing = Listing::default();
         let others = Vec::from_iter(arguments.others.iter().filter_map(|path| path.canonicalize().ok()));
         for (index, path) in arguments.paths.iter().enumerate().filter(|(_, path)| path.is_dir()) {
@@ -122,7 +138,14 @@ impl<'a> Repository<'a> {
             );
             return Err(InputError::new(&listing.folders[0].given, 0, "", problem).into());
         };
-        Ok(Repository { arguments, environments: Environments::of(&units), listing, units, orphans, terraform })
+        Ok(Repository {
+            arguments,
+            environments: Environments::of(&units, arguments.is_compared),
+            listing,
+            units,
+            orphans,
+            terraform,
+        })
     }
 
     /// Checks each `--var` against the Terraform variables of this side and of `others`.
@@ -140,10 +163,18 @@ impl<'a> Repository<'a> {
         self.environments.find(&self.units, name).is_some()
     }
 
-    /// Returns the input of the environment that the options name, or of the only one.
+    /// Returns the environments that may be production, the likeliest first, unless the options name one.
+    pub fn candidates(&self) -> Vec<&str> {
+        if self.arguments.options.environment.is_some() {
+            return Vec::new();
+        }
+        self.environments.candidates(&self.units).into_iter().map(|it| it.name.as_str()).collect()
+    }
+
+    /// Returns the input of the environment that the options name, or else of production.
     pub fn select_as_asked(&self) -> Result<Selection, InputErrors> {
         let name = self.arguments.options.environment;
-        if name.map_or(self.environments.all.len() > 1, |name| !self.has_environment(name)) {
+        if name.is_some_and(|name| !self.has_environment(name)) {
             return Err(self.choice_error().into());
         }
         let selection = self.select(name);
@@ -152,12 +183,18 @@ impl<'a> Repository<'a> {
     }
 
     /// Returns the input of an environment. If the repository lacks it, that is what all its environments share.
+    /// Without a name, it takes the one that is likeliest to be production.
     pub fn select(&self, name: Option<&str>) -> Selection {
-        Selection::of(self, &self.environment(name))
+        let environment = self.environment(name);
+        let mut selection = Selection::of(self, &environment);
+        if name.is_none() {
+            selection.name_others(self, &[&environment.name]);
+        }
+        selection
     }
 
     fn environment(&self, name: Option<&str>) -> Environment {
-        let Some(name) = name else { return self.environments.all[0].clone() };
+        let Some(name) = name else { return self.environments.candidates(&self.units)[0].clone() };
         self.environments.find(&self.units, name).unwrap_or_else(|| {
             let mut members = self.environments.members_of(&self.units, &Label::new(name));
             let all = &self.environments.all;

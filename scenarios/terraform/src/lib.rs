@@ -20,6 +20,7 @@
 //! Source: the recordings of OpenTofu in `tests/terraform`. Numbers have 64 bits instead of
 //! 512, and empty collections and null have no element type. Validation rules and conditions are not checked.
 
+mod boundary;
 mod configuration;
 mod evaluator;
 mod functions;
@@ -32,6 +33,7 @@ mod value;
 
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::boundary::{Access, is_git_metadata};
     pub use crate::configuration::{Outline, Variable, is_configuration_file};
     pub use crate::evaluator::{
         Assignment, Evaluation, Gap, Inputs, Instance, REGION_VARIABLE, STACK_BYTES, WORKSPACE_VARIABLE, evaluate,

@@ -1,10 +1,11 @@
 //! The files of a repository. Nothing outside it is opened, and each module is parsed once.
 
+use crate::boundary::Access;
 use crate::configuration::{Configuration, is_configuration_file};
 use crate::syntax::{Block, Expression, Node, Parser};
 use crate::unknown::{Outcome, Stop};
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 /// What the rest of the program already knows how to do.
@@ -67,24 +68,17 @@ impl Sources {
 
     /// Returns the canonical path, or `None` if nothing is there. Whether a path outside exists is not revealed.
     pub(crate) fn resolve(&self, path: &Path) -> Outcome<Option<PathBuf>> {
-        let existing = path.ancestors().find_map(|it| Some((it, it.canonicalize().ok()?)));
-        let is_inside = |real: &Path| {
-            // A checkout's credentials are in `.git`.
-            let is_private = |inner: &Path| inner.components().any(|it| it == Component::Normal(".git".as_ref()));
-            self.boundaries.iter().any(|it| real.strip_prefix(it).is_ok_and(|inner| !is_private(inner)))
-        };
-        match existing {
-            Some((found, real)) if is_inside(&real) => Ok((found == path).then_some(real)),
-            _ => Err(Stop::limit("a path leads outside the repository")),
+        match Access::of(path, &self.boundaries) {
+            Access::Allowed(real) => Ok(Some(real)),
+            Access::Missing => Ok(None),
+            Access::Denied => Err(Stop::limit("a path leads outside the repository")),
         }
     }
 
     /// Like [`Self::resolve`], for the directory of a module or one of its files.
     pub(crate) fn resolve_module(&self, path: &Path) -> Outcome<Option<PathBuf>> {
-        match (path.canonicalize(), &self.module_boundary) {
-            (Ok(real), Some(wider)) if real.starts_with(wider) && (real.is_dir() || is_configuration_file(&real)) => {
-                Ok(Some(real))
-            }
+        match Access::of(path, self.module_boundary.as_slice()) {
+            Access::Allowed(real) if real.is_dir() || is_configuration_file(&real) => Ok(Some(real)),
             _ => self.resolve(path),
         }
     }

@@ -2,9 +2,12 @@
 
 use super::AuditReport;
 use super::weaknesses::Weakness;
+use crate::studies::shared::environments::{summarize_in_first, verdict_rank};
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::{self as data, AuditData};
 use reports::{StudyResult, VerdictStatus};
+use sim_kernel::internal::CompactSort;
+use std::cmp::Reverse;
 
 /// A root cause that an audit has found.
 #[derive(Clone, Debug, PartialEq)]
@@ -54,5 +57,28 @@ impl AuditReport {
     /// Returns the verdict, as the command gives it.
     pub fn verdict(&self) -> VerdictStatus {
         self.result.verdict.unwrap_or(VerdictStatus::Unknown)
+    }
+
+    /// Takes the audits of one or more environments, and returns the worst, which names the verdicts of the others.
+    /// Not part of the API.
+    #[doc(hidden)]
+    pub fn worst_of(mut reports: Vec<(&str, AuditReport)>) -> (&str, AuditReport) {
+        reports.compact_sort_by_key(|(_, report)| {
+            let deciding = || report.weaknesses.iter().filter(|it| it.decides);
+            (
+                verdict_rank(&report.result),
+                Reverse((deciding().count(), deciding().map(|it| it.downtime_s as u64).max())),
+            )
+        });
+        if reports.len() > 1 {
+            summarize_in_first(&mut Vec::from_iter(reports.iter_mut().map(|(name, it)| (*name, &mut it.result))), None);
+        }
+        let (name, mut worst) = reports.remove(0);
+        for accepted in reports.into_iter().flat_map(|(_, report)| report.newly_accepted) {
+            if !worst.newly_accepted.contains(&accepted) {
+                worst.newly_accepted.push(accepted);
+            }
+        }
+        (name, worst)
     }
 }

@@ -1,13 +1,13 @@
 //! Judges a change in each environment that it touches. The worst verdict leads, and the tables have the rows of all.
 
 use super::Diff;
+use crate::studies::shared::environments::{summarize_in_first, verdict_rank};
 use crate::studies::{StudyDefinition, StudyResult};
 use crate::{PlannedRuns, RunOptions};
-use reports::internal::answer::Label;
 use serde_json::{Value, json};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_kernel::internal::CompactSort;
-use sim_study::{StudyError, VerdictStatus};
+use sim_study::StudyError;
 
 /// The fields of `result.json` that are summed over the environments, and those whose lists are joined.
 const COUNT_FIELDS: [&str; 5] = ["regressions", "trade_offs", "improvements", "inconclusive", "runs"];
@@ -49,29 +49,21 @@ impl StudyDefinition for EnvironmentDiffs<'_> {
         if results.len() == 1 && self.untouched.is_empty() {
             return Ok(results.remove(0).1);
         }
-        let order = [Some(VerdictStatus::Missed), Some(VerdictStatus::Open), None, Some(VerdictStatus::Met)];
-        results.compact_sort_by_key(|(_, result)| order.iter().position(|it| *it == result.verdict).unwrap_or(1));
+        results.compact_sort_by_key(|(_, result)| verdict_rank(result));
         Ok(combine(results, &self.untouched))
     }
 }
 
 fn combine(mut results: Vec<(&str, StudyResult)>, untouched: &[String]) -> StudyResult {
-    let (mut summaries, mut conclusions) = (Vec::new(), Vec::new());
-    for (name, result) in &mut results {
-        let mut conclusion = String::new();
-        result.edit_answer(|answer| conclusion = answer.screen.conclusion.join(". "));
-        summaries.push(json!({ "name": name, "verdict": result.verdict, "conclusion": conclusion, "cost": result.named.get("cost") }));
-        conclusions.push(format!("in {name}: {conclusion}"));
-    }
+    let remark = (!untouched.is_empty()).then(|| format!("no change in {}", short_list(untouched, 4, ListStyle::And)));
+    summarize_in_first(&mut Vec::from_iter(results.iter_mut().map(|(name, result)| (*name, result))), remark);
     let is_only = results.len() == 1;
     for (name, result) in results.iter_mut().filter(|_| !is_only) {
         let rows = result.rows.iter_mut().chain(result.details.iter_mut().flat_map(|it| &mut it.rows));
         rows.for_each(|row| row.name = format!("{name}: {}", row.name));
     }
     let (_, mut first) = results.remove(0);
-    let mut others = Vec::new();
-    for (name, other) in &mut results {
-        others.push(format!("{name} is {}", other.verdict.map_or("new".to_owned(), |it| it.word().to_uppercase())));
+    for (_, other) in &mut results {
         first.rows.append(&mut other.rows);
         first.details.iter_mut().zip(&mut other.details).for_each(|(all, own)| all.rows.append(&mut own.rows));
         for (key, value) in &other.named {
@@ -86,13 +78,6 @@ fn combine(mut results: Vec<(&str, StudyResult)>, untouched: &[String]) -> Study
             }
         }
     }
-    others
-        .extend((!untouched.is_empty()).then(|| format!("no change in {}", short_list(untouched, 4, ListStyle::And))));
-    first.edit_answer(|answer| {
-        answer.add(Label::Input.entry(format!("Other environments: {}", others.join("; "))));
-        answer.extend(conclusions.iter().skip(1).map(|text| Label::Input.entry(text).only_in_account()));
-    });
-    first.named.insert("environments".to_owned(), summaries.into());
     first.named.insert("untouched_environments".to_owned(), json!(untouched));
     first
 }

@@ -498,7 +498,7 @@ fn environments_without_a_namespace_are_not_judged_as_one() {
         );
         dir.write(&format!("{name}.json"), &without_namespace(route).to_string());
     }
-    assert!(dir.run("audit -f cluster.yaml -f all --namespace shop").2.contains("--namespace shop --env stage"));
+    assert!(dir.run("check -f cluster.yaml -f all --namespace shop").1.contains("prod (--env also takes stage)"));
     assert_eq!(defects_in(&dir, "-f cluster.yaml -f all/prod.json -f all/stage.json"), [""; 0]);
     assert_eq!(
         defects_in(&dir, "-f cluster.yaml -f all/stage.json -f prod.json -f stage.json"),

@@ -68,3 +68,12 @@ fn setting_that_is_invalid_on_both_sides_is_an_error() {
     let (code, _, errors) = change(&files, &[]).run("diff old new");
     assert!(code == 2 && errors.contains("calls.toml:3"), "{errors}");
 }
+
+#[test]
+fn edit_that_a_later_file_of_the_directory_overrides_is_not_met() {
+    for (others, verdict) in [(String::new(), "missed"), (format!("---\n{}", workload("api", 3)), "open")] {
+        let files = [("web-eu.yaml", &*workload("web", 3)), ("web-us.yaml", &*(workload("web", 4) + &others))];
+        let repository = change(&files, &[("web-eu.yaml", &workload("web", 1))]);
+        assert_eq!(repository.verdict(&format!("{DIFF} old new")), verdict);
+    }
+}

@@ -16,12 +16,12 @@ fn two_environments() -> Repository {
 #[test]
 fn each_listed_command_judges_one_environment() {
     let repository = two_environments();
-    let (code, _, errors) = repository.run("import -R -f .");
+    let (code, _, errors) = repository.run("import -R -f . --env qa");
     assert_eq!(code, 2);
     let commands = errors.lines().filter_map(|line| line.trim().strip_prefix("ekssim ")?.split('#').next());
     let replicas = |command| repository.run(command).1.lines().find(|it| it.starts_with("replicas")).map(str::to_owned);
     assert_eq!(Vec::from_iter(commands.filter_map(replicas)), ["replicas = 1", "replicas = 3"]);
-    assert!(repository.run("check . --env qa").2.contains("no environment is named qa"));
+    assert!(errors.contains("no environment is named qa"));
 }
 
 #[test]
@@ -207,4 +207,85 @@ fn overlay_of_any_name_stays_an_environment_unless_production_builds_on_it() {
         ]);
         assert_eq!(repository.json("check .").to_string().contains("kustomization k8s/main"), is_read, "{user}");
     }
+}
+
+const STRICT_LIMITS: &str = "[service_limits]\nother = \"2m\"\n";
+
+/// Returns a repository with a Deployment in each file, which has the name of the file and these replicas.
+fn with_replicas(files: &[(&str, u32)]) -> Repository {
+    let repository = Repository::of(&[("cluster.yaml", CLUSTER), ("limits.toml", STRICT_LIMITS)]);
+    for (path, replicas) in files {
+        let name = path.rsplit('/').next().expect("a name");
+        repository.write_in("", &[(&format!("{path}.yaml"), &workload(name, *replicas))]);
+    }
+    repository
+}
+
+#[test]
+fn production_is_judged_and_the_others_are_named() {
+    let repository = with_replicas(&[("dev/web", 1), ("dev/mail", 1), ("production/web", 3), ("staging/web", 1)]);
+    for command in [AUDIT, "run zone-outage --replications 2 --sensitivity off"] {
+        let (_, screen, errors) = repository.run(&format!("{command} . --brief"));
+        assert!(screen.starts_with("MET"), "{screen}{errors}");
+        assert!(screen.contains("Environment production (--env also takes dev and staging)"), "{screen}");
+    }
+}
+
+#[test]
+fn audit_leads_with_the_worst_environment_that_may_be_production() {
+    for [healthy, weak] in [["blue", "green"], ["green", "blue"], ["prod-eu", "prod-us"], ["prod", "live"]] {
+        let repository = with_replicas(&[(&format!("{healthy}/web"), 3), (&format!("{weak}/web"), 1)]);
+        repository.write_in("dev", &[("web.yaml", &workload("web", 4))]);
+        let result = repository.json("audit . --replications 2 --patch fix");
+        assert_eq!(result["verdict"], "missed");
+        assert_eq!([&result["environments"][0]["name"], &result["environments"][1]["verdict"]], [weak, "met"]);
+        assert!(result["audit"]["weaknesses"][0]["command"].to_string().contains(&format!("--env={weak}")));
+    }
+    assert_eq!(with_replicas(&[("blue/web", 3), ("green/web", 4)]).verdict(&format!("{AUDIT} .")), "met");
+}
+
+#[test]
+fn shards_and_accepted_weaknesses_cover_every_audited_environment() {
+    let repository = with_replicas(&[("blue/web", 1), ("blue/api", 3), ("green/web", 3), ("green/api", 1)]);
+    repository.run(&format!("{AUDIT} . --shard 1/1"));
+    assert_eq!(repository.json("merge ekssim-out/shards")["environments"][1]["verdict"], "missed");
+    repository.run(&format!("{AUDIT} . --accept-all limits.toml"));
+    assert_eq!(repository.run(&format!("{AUDIT} .")).0, 0);
+}
+
+#[test]
+fn other_commands_are_not_met_while_production_is_a_guess() {
+    let repository = with_replicas(&[("dev/web", 1), ("staging/web", 3)]);
+    assert_eq!(repository.replicas("."), ["3"]);
+    assert_eq!(repository.unjudged("."), ["unread-file"]);
+    assert!(repository.unjudged(". --env=staging").is_empty());
+}
+
+#[test]
+fn service_with_the_name_of_an_environment_is_still_audited() {
+    let repository = with_replicas(&[("prod/web", 3), ("dev/web", 2), ("integration/billing", 1)]);
+    assert_eq!(repository.verdict(&format!("{AUDIT} .")), "missed");
+}
+
+#[test]
+fn conflicting_files_of_one_directory_are_one_environment() {
+    let repository = with_replicas(&[]);
+    let first = format!("{}---\n{}", workload("api", 1), workload("web", 2));
+    repository.write_in("k8s", &[("first.yaml", &first), ("second.yaml", &workload("web", 3))]);
+    assert_eq!(repository.replicas("."), ["1", "3"]);
+    assert_eq!(repository.verdict(&format!("{AUDIT} .")), "missed");
+    assert_eq!(repository.replicas(". --env=first"), ["1", "2"]);
+    assert!(repository.unjudged(". --env=first").is_empty());
+    assert_eq!(repository.unjudged(". --env=second"), ["unread-file"]);
+}
+
+#[test]
+fn file_of_a_shared_directory_goes_with_the_cluster_of_its_name() {
+    let repository = Repository::of(&[
+        ("cluster-eu.yaml", CLUSTER),
+        ("cluster-us.yaml", CLUSTER),
+        ("web-eu.yaml", &workload("web", 2)),
+        ("web-us.yaml", &workload("web", 3)),
+    ]);
+    assert_eq!(repository.replicas(". --env=eu"), ["2"]);
 }

@@ -4,11 +4,11 @@ use super::{AUDIT, CLUSTER, Repository, workload};
 use std::os::unix::fs::PermissionsExt;
 
 /// Prints the templates, with the last `replicas` of the values for `COUNT`.
-const HELM: &str = "#!/bin/sh\nPATH=/usr/bin:/bin\n\
+pub const HELM: &str = "#!/bin/sh\nPATH=/usr/bin:/bin\n\
     count=$(cat chart/values.yaml values-*.yaml 2>/dev/null | sed -n 's/^replicas: //p' | tail -n 1)\n\
     sed \"s/COUNT/$count/\" chart/templates/*.yaml\n";
 
-fn chart_with(helm: Option<&str>) -> Repository {
+pub fn chart_with(helm: Option<&str>) -> Repository {
     let template = workload("web", 9).replace("replicas: 9", "replicas: COUNT").replace(", namespace: shop", "");
     let repository = Repository::of(&[
         ("cluster.yaml", CLUSTER),

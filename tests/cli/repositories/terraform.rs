@@ -13,7 +13,7 @@ const CALL: &str = "module \"eks\" {\n  source  = \"example/eks/aws\"\n  version
 
 impl Repository {
     /// Returns a workload and a well-built cluster in `infra/` of each directory.
-    fn with_source(directories: &[&str]) -> Repository {
+    pub(super) fn with_source(directories: &[&str]) -> Repository {
         let repository = Repository::of(&[]);
         for directory in directories {
             repository.write_in(directory, &[("web.yaml", &workload("web", 3))]);
@@ -318,4 +318,11 @@ fn vpc_without_dns_support_is_not_met() {
     let repository = Repository::with_source(&["."]);
     repository.replace("infra/network.tf", "enable_dns_hostnames = true", "enable_dns_support = false");
     assert_eq!(repository.unjudged("."), ["unsimulated-harm"]);
+}
+
+#[test]
+fn file_of_secrets_keeps_the_values_of_the_environment() {
+    let repository = Repository::with_source(&["."]);
+    repository.write_in("infra", &[("prod.tfvars", "desired_size = 9\n"), ("secrets.tfvars", "name = \"shop\"\n")]);
+    assert_eq!(repository.desired_size(". --var-file infra/secrets.tfvars"), "9");
 }

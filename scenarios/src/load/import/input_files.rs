@@ -26,6 +26,16 @@ pub struct InputFiles<'a> {
     pub folders: FolderOptions<'a>,
 }
 
+/// The input of one environment.
+pub struct ImportedEnvironment {
+    /// The value of `--env` that selects it; `None` if the options already do.
+    pub name: Option<String>,
+    /// Its scenario tables.
+    pub imported: Imported,
+    /// Its Kubernetes objects, if they were asked for.
+    pub manifests: Manifests,
+}
+
 impl<'a> From<&Filenames<'a>> for InputFiles<'a> {
     fn from(names: &Filenames<'a>) -> InputFiles<'a> {
         InputFiles { names: *names, ..InputFiles::default() }
@@ -38,7 +48,7 @@ impl InputFiles<'_> {
     /// # Errors
     /// Returns every unreadable file and invalid value.
     pub fn import(&self) -> Result<Imported, InputErrors> {
-        self.import_with(Diagnostics::default()).map(|(imported, _)| imported)
+        self.import_with(self.select()?, false).map(|(imported, _)| imported)
     }
 
     /// See [`super::import_with_manifests`].
@@ -46,7 +56,30 @@ impl InputFiles<'_> {
     /// # Errors
     /// Returns every unreadable file and invalid value.
     pub fn import_with_manifests(&self) -> Result<(Imported, Manifests), InputErrors> {
-        self.import_with(Diagnostics { manifests: Some(Vec::new()), ..Diagnostics::default() })
+        self.import_with(self.select()?, true)
+    }
+
+    /// Imports each environment that may be production, or the one that the options name. There is at least one.
+    ///
+    /// # Errors
+    /// Returns every unreadable file and invalid value of the first environment that has any.
+    pub fn import_candidates(&self, keeps_manifests: bool) -> Result<Vec<ImportedEnvironment>, InputErrors> {
+        let repository = self.read_repository()?;
+        let names = repository.candidates();
+        // Standard input and pipes can be read only once.
+        if names.len() < 2 || !self.names.paths.iter().all(|path| path.is_dir() || path.is_file()) {
+            let (imported, manifests) = self.import_with(repository.select_as_asked()?, keeps_manifests)?;
+            return Ok(vec![ImportedEnvironment { name: None, imported, manifests }]);
+        }
+        let mut all = Vec::new();
+        for name in &names {
+            let mut selection = repository.select(Some(name));
+            selection.check_has_input(&repository)?;
+            selection.name_others(&repository, &names);
+            let (imported, manifests) = self.import_with(selection, keeps_manifests)?;
+            all.push(ImportedEnvironment { name: Some((*name).to_owned()), imported, manifests });
+        }
+        Ok(all)
     }
 
     /// See [`super::import_into`].
@@ -62,8 +95,13 @@ impl InputFiles<'_> {
         importer.finish(files, self.names.variables)
     }
 
-    fn import_with(&self, mut diagnostics: Diagnostics) -> Result<(Imported, Manifests), InputErrors> {
-        let (mut importer, mut selection) = (Importer::default(), self.select()?);
+    fn import_with(
+        &self,
+        mut selection: Selection,
+        keeps_manifests: bool,
+    ) -> Result<(Imported, Manifests), InputErrors> {
+        let mut importer = Importer::default();
+        let mut diagnostics = Diagnostics { manifests: keeps_manifests.then(Vec::new), ..Diagnostics::default() };
         let unread_error = selection.unread_error.take();
         let files = self.read_into(&mut importer, selection, &mut diagnostics)?;
         let manifests = Manifests::new(diagnostics.manifests.take().unwrap_or_default());
@@ -88,9 +126,13 @@ impl InputFiles<'_> {
     }
 
     fn select(&self) -> Result<Selection, InputErrors> {
+        self.read_repository()?.select_as_asked()
+    }
+
+    fn read_repository(&self) -> Result<Repository<'_>, InputErrors> {
         let repository = Repository::read(self.arguments(), &Renderer::new(self.folders.no_render))?;
         repository.check_assignments(&[])?;
-        repository.select_as_asked()
+        Ok(repository)
     }
 
     fn read_into(
@@ -111,11 +153,12 @@ impl InputFiles<'_> {
     /// Like [`files::read`], with these options. Terraform source is returned, because other input may outrank it.
     pub(crate) fn read(
         &self,
-        Selection { inputs, notes, .. }: Selection,
+        Selection { inputs, notes, is_source_replaced, .. }: Selection,
         diagnostics: &mut Diagnostics,
         on_item: &mut dyn FnMut(u32, InputItem),
     ) -> Result<(Vec<PathBuf>, SourceRoots), InputErrors> {
         let mut roots = SourceRoots::default();
+        roots.is_outranked = is_source_replaced;
         roots.roots.extend((1..).zip(&inputs).filter_map(|(file, input)| Some((file, input.source_root.clone()?))));
         let namespace_of = |file: u32| inputs[file as usize - 1].namespace.as_deref().or(self.namespace);
         let (mut definitions, mut gaps) = (Definitions::default(), Vec::new());

@@ -1,6 +1,7 @@
 //! Finds what two checkouts differ in that the input of no environment shows.
 
 use super::Repository;
+use super::conflicts::{Siblings, conflicts};
 use super::file_role::Role;
 use super::folder::{normalized, parent};
 use super::listing::File;
@@ -41,6 +42,12 @@ impl Repository<'_> {
                         .into_iter()
                         .map(|path| (self.name_of(unit.folder, path), "and it was not rendered in full")),
                 );
+            }
+        }
+        for environment in &self.environments.all {
+            for [earlier, _] in conflicts(&self.units, &environment.members, Siblings::Alternatives) {
+                let unit = &self.units[earlier];
+                unjudged.insert(self.name_of(unit.folder, &unit.file), "and another file replaces some of its objects");
             }
         }
         let files = || self.listing.files.iter().chain(self.listing.closed_files.iter().map(|it| &it.file));

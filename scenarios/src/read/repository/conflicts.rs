@@ -3,14 +3,31 @@
 use super::environments::{
     DEFAULT, ENVIRONMENTS_MAX, Environment, Members, joined, share_a_template, with_parents_only,
 };
+use super::file_role::Role;
 use super::folder::parent;
 use super::labels::{Step, StepKind, is_named, words};
-use super::units::Unit;
+use super::units::{Origin, Unit};
 use crate::read::definitions::{Definition, Identity};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
+/// What the plain manifests of one directory are if they define the same object.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Siblings {
+    /// One environment, in which the last definition counts, as with `kubectl apply`.
+    Together,
+    Alternatives,
+}
+
+fn are_applied_together(one: &Unit, other: &Unit) -> bool {
+    let is_plain = |unit: &Unit| matches!(unit.origin, Origin::File(Role::Objects));
+    is_plain(one)
+        && is_plain(other)
+        && !(one.contents.is_eksctl && other.contents.is_eksctl)
+        && one.steps.split_last().map(|it| it.1) == other.steps.split_last().map(|it| it.1)
+}
+
 /// Returns the pairs of members from one argument that cannot be in one cluster.
-fn conflicts(units: &[Unit], members: &Members) -> SortedSet<[usize; 2]> {
+pub(super) fn conflicts(units: &[Unit], members: &Members, siblings: Siblings) -> SortedSet<[usize; 2]> {
     let mut by_identity: SortedMap<(usize, &Identity), Vec<(usize, &Definition)>> = SortedMap::new();
     let mut pairs = SortedSet::new();
     for &index in members.iter() {
@@ -39,15 +56,18 @@ fn conflicts(units: &[Unit], members: &Members) -> SortedSet<[usize; 2]> {
             pairs.extend(all[..at].iter().map(|(other, _)| *other).filter(is_rival).map(|other| [other, *one]));
         }
     }
+    if siblings == Siblings::Together {
+        pairs.retain(|[one, other]| !are_applied_together(&units[*one], &units[*other]));
+    }
     pairs
 }
 
 /// Splits an environment at the outermost difference between the paths of conflicting units.
-pub(super) fn split(units: &[Unit], environment: &Environment) -> Vec<Environment> {
+pub(super) fn split(units: &[Unit], environment: &Environment, siblings: Siblings) -> Vec<Environment> {
     let difference =
         |[one, other]: [usize; 2]| units[one].steps.iter().zip(&units[other].steps).position(|(a, b)| a != b);
     let pairs = Vec::from_iter(
-        conflicts(units, &environment.members).into_iter().filter_map(|pair| Some((difference(pair)?, pair))),
+        conflicts(units, &environment.members, siblings).into_iter().filter_map(|pair| Some((difference(pair)?, pair))),
     );
     let Some(depth) = pairs.iter().map(|(depth, _)| *depth).min() else { return vec![environment.clone()] };
     let mut rivals: SortedMap<&[Step], SortedSet<&[Step]>> = SortedMap::new();

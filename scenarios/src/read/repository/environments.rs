@@ -1,9 +1,10 @@
 //! Sorts the units of a repository into environments, so that no two definitions of an object meet.
 //!
 //! First the [`labels`](super::labels) of the paths divide the units, and those without a label are shared. Where
-//! definitions still conflict, the parts of the paths that differ name the alternatives.
+//! definitions still conflict, the parts of the paths that differ name the alternatives. Plain manifests in one directory
+//! stay together, unless `--env` asks for one of them.
 
-use super::conflicts::split;
+use super::conflicts::{Siblings, split};
 use super::file_role::Role;
 use super::labels::{Label, StepKind, is_fixture, is_sample, label_all};
 use super::units::{Origin, Unit};
@@ -29,6 +30,8 @@ pub(super) struct Environment {
 pub(super) struct Environments {
     /// The environments, production first. There is at least one.
     pub all: Vec<Environment>,
+    /// The choices among conflicting files of one directory.
+    pub file_choices: Vec<Environment>,
     pub labels: Vec<Option<Label>>,
     /// The labels of plain files that are judged together, because none of their objects conflict.
     pub together: Vec<String>,
@@ -37,14 +40,19 @@ pub(super) struct Environments {
 }
 
 impl Environments {
-    pub fn of(units: &[Unit]) -> Environments {
+    pub fn of(units: &[Unit], is_compared: bool) -> Environments {
         let own = label_all(&Vec::from_iter(units.iter().map(|unit| (&unit.steps[unit.own_steps..], unit.is_whole()))));
         let mut labels: Vec<Option<Label>> = Vec::new();
         for (unit, own) in units.iter().zip(own) {
             labels.push(unit.parent.and_then(|parent| labels[parent].clone()).or(own));
         }
-        let mut found =
-            Environments { all: Vec::new(), labels, together: Vec::new(), deployed: without_samples(units) };
+        let mut found = Environments {
+            all: Vec::new(),
+            file_choices: Vec::new(),
+            labels,
+            together: Vec::new(),
+            deployed: without_samples(units),
+        };
         found.remove_unused_values(units);
         let mut distinct: Vec<Label> = Vec::new();
         let naming = found.deployed.iter().filter(|it| !units[**it].is_unused_source);
@@ -59,7 +67,24 @@ impl Environments {
         } else if distinct.len() > 1 {
             found.together = distinct.into_iter().map(|label| label.name).collect();
         }
-        found.all = found.resolve_conflicts(units, labeled);
+        found.all = found.resolve_conflicts(units, &labeled, Siblings::Together);
+        let choices = found.resolve_conflicts(units, &labeled, Siblings::Alternatives);
+        // A comparison can judge every version of the same workloads, so that an edit of an overridden one shows too.
+        let is_version = |it: &Environment| {
+            found.all.iter().any(|whole| it.members.is_subset(&whole.members) && drops_no_workload(units, whole, it))
+        };
+        if is_compared && choices.iter().all(is_version) {
+            found.all.clone_from(&choices);
+        }
+        for choice in choices {
+            match found.all.iter_mut().find(|it| it.name == choice.name) {
+                Some(_) if labeled.iter().any(|it| it.name == choice.name) => {}
+                // `web-eu.yaml` goes with `cluster-eu.yaml`.
+                Some(environment) if drops_no_workload(units, environment, &choice) => *environment = choice,
+                Some(_) => {}
+                None => found.file_choices.push(choice),
+            }
+        }
         found.all.compact_sort_by_key(|it| (!Label::new(&it.name).is_production(), it.name.clone()));
         found
     }
@@ -151,12 +176,12 @@ impl Environments {
         with_parents_only(units, members)
     }
 
-    fn resolve_conflicts(&self, units: &[Unit], labeled: Vec<Environment>) -> Vec<Environment> {
+    fn resolve_conflicts(&self, units: &[Unit], labeled: &[Environment], siblings: Siblings) -> Vec<Environment> {
         let mut all: Vec<Environment> = Vec::new();
         for outer in labeled {
-            let mut parts = vec![Environment { name: String::new(), members: outer.members }];
+            let mut parts = vec![Environment { name: String::new(), members: outer.members.clone() }];
             for _ in 0..SPLITS_MAX {
-                let mut finer = Vec::from_iter(parts.iter().flat_map(|part| split(units, part)));
+                let mut finer = Vec::from_iter(parts.iter().flat_map(|part| split(units, part, siblings)));
                 remove_repeats(&mut finer);
                 if finer.len() > ENVIRONMENTS_MAX || finer.len() == parts.len() {
                     break;
@@ -191,6 +216,21 @@ impl Environments {
         all
     }
 
+    /// Returns the environments that may be production, the likeliest first. There is at least one.
+    pub fn candidates(&self, units: &[Unit]) -> Vec<&Environment> {
+        let (mut found, mut others): (Vec<&Environment>, Vec<_>) =
+            self.all.iter().partition(|it| Label::new(&it.name).is_production());
+        if !found.is_empty() {
+            others.retain(|other| {
+                Label::new(&other.name).key.contains("live")
+                    || found.iter().all(|production| is_unrelated(units, other, production))
+            });
+        }
+        others.compact_sort_by_key(|it| Label::new(&it.name).distance_from_production());
+        found.append(&mut others);
+        found
+    }
+
     /// Finds an environment by its name in any spelling, or by the name of a directory that only it has.
     pub fn find(&self, units: &[Unit], name: &str) -> Option<Environment> {
         let label = Label::new(name);
@@ -201,11 +241,10 @@ impl Environments {
                 .any(|it| it.name == name && it.kind == StepKind::Directory)
         };
         let by_directory = Vec::from_iter(self.all.iter().filter(has_directory));
-        let found = self
-            .all
-            .iter()
+        let named = || self.all.iter().chain(&self.file_choices);
+        let found = named()
             .find(|it| it.name == name)
-            .or_else(|| self.all.iter().find(|it| !label.key.is_empty() && Label::new(&it.name).key == label.key));
+            .or_else(|| named().find(|it| !label.key.is_empty() && Label::new(&it.name).key == label.key));
         if let Some(found) =
             found.or(by_directory.first().copied().filter(|_| by_directory.len() == 1 && self.all.len() > 1))
         {
@@ -214,6 +253,37 @@ impl Environments {
         let is_label = self.all.len() == 1 && self.labels.iter().flatten().any(|it| it.key == label.key);
         is_label.then(|| Environment { name: name.to_owned(), members: self.members_of(units, &label) })
     }
+}
+
+/// Whether an environment has workloads of its own, none of which is a version of one in production. Its name may then
+/// be that of a service, such as `integration`.
+fn is_unrelated(units: &[Unit], other: &Environment, production: &Environment) -> bool {
+    let files = SortedSet::from_iter(production.members.iter().flat_map(|it| units[*it].files()));
+    let workloads = workloads_of(units, production);
+    let mut has_own = false;
+    for index in other.members.iter().filter(|it| !production.members.contains(it)) {
+        let unit = &units[*index];
+        // Every environment falls back to the default values of a chart.
+        if unit.contents.workloads.is_empty() || unit.is_fallback && unit.files().iter().any(|it| files.contains(it)) {
+            continue;
+        }
+        if unit.files().iter().any(|it| files.contains(it))
+            || unit.contents.workloads.iter().any(|it| workloads.contains(&it))
+        {
+            return false;
+        }
+        has_own = true;
+    }
+    has_own
+}
+
+/// Returns the kind and name of each workload.
+pub(super) fn workloads_of<'u>(units: &'u [Unit], environment: &Environment) -> SortedSet<&'u (String, String)> {
+    environment.members.iter().flat_map(|it| &units[*it].contents.workloads).collect()
+}
+
+fn drops_no_workload(units: &[Unit], whole: &Environment, part: &Environment) -> bool {
+    workloads_of(units, whole).is_subset(&workloads_of(units, part))
 }
 
 /// Returns the name of the alternative `second` within the environment `first`.

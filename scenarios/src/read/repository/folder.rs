@@ -1,5 +1,6 @@
 //! A directory argument: the names of the paths in it, and the repository that rendering may not leave.
 
+use ekssim_terraform::internal::Access;
 use std::path::{Component, Path, PathBuf};
 
 pub(super) const KUSTOMIZATION_FILES: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
@@ -22,6 +23,15 @@ impl Folder {
     pub fn new(argument: usize, given: &Path, is_recursive: bool) -> std::io::Result<Folder> {
         let root = given.canonicalize()?;
         Ok(Folder { argument, given: given.to_owned(), boundary: boundary_of(&root), root, is_recursive })
+    }
+
+    /// Returns where a path leads that a file of the repository refers to.
+    pub fn access(&self, path: &Path) -> Access {
+        Access::of(path, std::slice::from_ref(&self.boundary))
+    }
+
+    pub fn may_read(&self, path: &Path) -> bool {
+        matches!(self.access(path), Access::Allowed(_))
     }
 
     /// Returns the path from this folder, which is the same in every checkout.

@@ -98,7 +98,7 @@ impl Context<'_> {
         let above =
             self.folder.root.ancestors().map(|it| it.join(&path)).filter(|it| it.starts_with(&self.folder.root));
         let mut candidates = self.roots().map(|root| root.join(&path)).chain(above).map(|it| normalized(&it));
-        candidates.find(|it| it.starts_with(&self.folder.boundary) && it.exists() && !self.listing.is_excluded(it))
+        candidates.find(|it| self.folder.may_read(it) && !self.listing.is_excluded(it))
     }
 
     /// Returns the manifests below a directory, with their indices. `None` unless an argument covers the directory.

@@ -4,13 +4,13 @@ use super::folder::file_name;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use std::path::Path;
 
-/// The usual names of environments, each with its other spellings.
+/// The usual names of environments, each with its other spellings, from the nearest to production.
 const USUAL_NAMES: [&[&str]; 13] = [
     &["prod", "production", "prd"],
-    &["staging", "stage", "stg", "stag"],
-    &["preprod", "preproduction"],
-    &["nonprod"],
     &["live"],
+    &["preprod", "preproduction"],
+    &["staging", "stage", "stg", "stag"],
+    &["nonprod"],
     &["integration"],
     &["preview"],
     &["uat"],
@@ -85,6 +85,11 @@ impl Label {
 
     pub fn is_production(&self) -> bool {
         self.key.contains("prod")
+    }
+
+    /// Returns a rank that is lower for `staging` than for `dev`. An unusual name, such as `eu`, ranks with `live`.
+    pub fn distance_from_production(&self) -> usize {
+        USUAL_NAMES.iter().position(|spellings| self.key.contains(spellings[0])).unwrap_or(1)
     }
 
     /// Returns the label that directories or a values file give by themselves.

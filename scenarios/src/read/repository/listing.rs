@@ -5,6 +5,7 @@ use super::folder::{CHART_FILE, Folder, file_name, kustomization_file, parent};
 use super::walk::{Exclusions, Found, IGNORE_FILE, walk};
 use crate::text::problem::InputError;
 use crate::text::source::describe_io_error;
+use ekssim_terraform::internal::is_git_metadata;
 use sim_kernel::internal::SortedSet;
 use std::path::{Path, PathBuf};
 
@@ -100,6 +101,9 @@ impl Walker<'_> {
             listing.excluded.insert(path.to_owned());
             return false;
         }
+        if path.is_symlink() && path.canonicalize().is_ok_and(|it| is_git_metadata(&self.folder.relative(&it))) {
+            return false;
+        }
         let role = match found {
             Found::Directory => return self.enter(path),
             Found::File => role_of(path),
@@ -111,9 +115,8 @@ impl Walker<'_> {
                 Role::unread(format!("not read: {}. If it has no manifests, exclude it", describe_io_error(error)))
             }
         };
-        let is_outside = || !path.canonicalize().is_ok_and(|it| it.starts_with(&self.folder.boundary));
         let role = match role {
-            Role::Chart if is_outside() => {
+            Role::Chart if !self.folder.may_read(path) => {
                 Role::unread("not rendered, because it is outside the repository. Pass it too, or exclude it")
             }
             role => role,

@@ -2,16 +2,18 @@
 //!
 //! The repository may be a stranger's, so neither tool ever sees it. [`helm`] and [`kustomize`] copy what a source needs
 //! to a [`Stage`], without anything that would start a download, run a plugin or leave the repository. [`tool`] runs the
-//! program on that copy, in a temporary directory.
+//! program on that copy, in a temporary [`workspace`].
 
 mod helm;
 mod kustomize;
 mod tool;
+mod workspace;
 
 use super::folder::{Folder, normalized, shell_word};
 use crate::tables::manifests::value::Value;
 use crate::text::source;
 use crate::text::yaml::parse_fragment;
+use ekssim_terraform::internal::Access;
 pub(super) use helm::{Chart, ValuesSource};
 pub(super) use kustomize::{Kustomization, Variables};
 use sim_kernel::Digest;
@@ -19,6 +21,7 @@ use sim_kernel::internal::{SortedMap, SortedSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use tool::{Invocation, ToolError};
+pub use workspace::abort_rendering;
 
 /// The most bytes and files that one source may use.
 const STAGED_BYTES_MAX: u64 = 256 << 20;
@@ -74,8 +77,16 @@ impl Source {
     }
 
     fn stage<'f>(&self, folder: &'f Folder) -> (Stage<'f>, Invocation) {
-        let mut stage =
-            Stage { folder, files: SortedMap::new(), bytes: 0, used: SortedSet::new(), failure: None, omission: None };
+        let mut stage = Stage {
+            folder,
+            files: SortedMap::new(),
+            bytes: 0,
+            read_count: 0,
+            chart_count: 0,
+            used: SortedSet::new(),
+            failure: None,
+            omission: None,
+        };
         let invocation = match self {
             Source::Chart(chart) => chart.stage(&mut stage),
             Source::Kustomization(kustomization) => kustomization.stage(&mut stage),
@@ -144,6 +155,9 @@ struct Stage<'f> {
     folder: &'f Folder,
     files: SortedMap<PathBuf, Vec<u8>>,
     bytes: u64,
+    /// The files and charts that were copied. A dependency counts each time that a chart lists it.
+    read_count: usize,
+    chart_count: usize,
     /// The files of the repository that decide the output.
     used: SortedSet<PathBuf>,
     /// The first reason why the source cannot be rendered.
@@ -180,13 +194,12 @@ impl Stage<'_> {
     /// Returns the canonical path of something in the repository. `user` is the file that refers to it.
     fn resolve(&mut self, path: &Path, user: &Path) -> Option<PathBuf> {
         let user = self.folder.name(user);
-        let is_inside = |path: &Path| path.starts_with(&self.folder.boundary);
-        match path.canonicalize() {
-            Ok(real) if is_inside(&real) && (real.is_file() || real.is_dir()) => Some(real),
-            Err(_) if is_inside(&normalized(path)) => {
+        match self.folder.access(path) {
+            Access::Allowed(real) => Some(real),
+            Access::Missing => {
                 self.fail(format!("{user} needs {}, which is missing", self.folder.name(&normalized(path))))
             }
-            _ => self.fail(format!("{user} refers to a path outside the repository")),
+            Access::Denied => self.fail(format!("{user} refers to a path outside the repository, or in .git")),
         }
     }
 
@@ -194,7 +207,8 @@ impl Stage<'_> {
     fn read(&mut self, path: &Path, user: &Path) -> Option<Vec<u8>> {
         let real = self.resolve(path, user)?;
         self.bytes += real.metadata().map_or(0, |it| it.len());
-        if self.bytes > STAGED_BYTES_MAX || self.files.len() > STAGED_FILES_MAX {
+        self.read_count += 1;
+        if self.bytes > STAGED_BYTES_MAX || self.read_count > STAGED_FILES_MAX {
             return self.fail(format!("it has over {} MiB or {STAGED_FILES_MAX} files", STAGED_BYTES_MAX >> 20));
         }
         let bytes = std::fs::read(&real);
@@ -203,7 +217,7 @@ impl Stage<'_> {
 
     /// Like [`Self::read`], for a file that decides the output.
     fn use_file(&mut self, path: &Path, user: &Path) -> Option<Vec<u8>> {
-        if path.canonicalize().is_ok_and(|it| it.starts_with(&self.folder.boundary)) {
+        if self.folder.may_read(path) {
             self.used.insert(normalized(path));
         }
         self.read(path, user)

@@ -3,14 +3,14 @@
 use super::Repository;
 use super::environments::Environment;
 use super::file_role::{Role, role_of};
-use super::folder::parent;
+use super::folder::{parent, shell_word};
 use super::shape::top_levels;
 use super::units::{Origin, Unit};
 use crate::read::files::InputFile;
 use crate::tables::diagnostics::FolderNotes;
 use crate::tables::manifests::RenderedSource;
 use crate::text::problem::{INVENTORY_FIELD, InputError};
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
 use sim_eks::quantity::counted;
 use sim_kernel::Digest;
 use sim_kernel::internal::{CompactSort, SortedSet};
@@ -25,6 +25,8 @@ pub(crate) struct Selection {
     pub notes: FolderNotes,
     /// The error for input without workloads, if some were left unread.
     pub unread_error: Option<InputError>,
+    /// Whether `--cluster` takes the place of the Terraform source.
+    pub is_source_replaced: bool,
 }
 
 impl Selection {
@@ -52,7 +54,30 @@ impl Selection {
         notes.chosen = describe_choice(repository, environment, &units);
         notes.resolved_releases = resolved_releases(&units);
         let unread_error = unread_error(repository, &notes);
-        Selection { inputs, notes, unread_error }
+        Selection { inputs, notes, unread_error, is_source_replaced: repository.terraform.is_replaced }
+    }
+
+    /// Names the environments that are not among the `judged`, which the user has not chosen. One that may be
+    /// production keeps the verdict from being MET.
+    pub(crate) fn name_others(&mut self, repository: &Repository<'_>, judged: &[&str]) {
+        let [mut others, mut candidates] = [repository.environment_names(), repository.candidates()];
+        others.retain(|name| !judged.contains(name));
+        candidates.retain(|name| !judged.contains(name));
+        if !others.is_empty() {
+            // This follows the name of the environment, because a screen may cut the end of the line.
+            let chosen = self.notes.chosen.get_or_insert_default();
+            let phrase = format!(" (--env also takes {})", short_list(others, 4, ListStyle::And));
+            chosen.insert_str(chosen.find(';').unwrap_or(chosen.len()), &phrase);
+        }
+        if let Some(first) = candidates.first() {
+            let noun = if candidates.len() == 1 { "environment" } else { "environments" };
+            let field = format!("{noun} {}", short_list(&candidates, 3, ListStyle::And));
+            let text = format!(
+                "not judged, and may be production. Choose an environment, as with --env={}",
+                shell_word(first)
+            );
+            self.notes.diagnostics.push(Diagnostic::new(DiagnosticKind::UnreadFile, "", field, text).about(*first));
+        }
     }
 
     /// Fails if a directory gives nothing to judge, and nothing else explains why.

@@ -27,6 +27,8 @@ pub(super) struct TerraformRoots {
     pub named: Vec<InputFile>,
     /// The variables of all those root modules.
     pub variables: Vec<Variable>,
+    /// Whether `--cluster` takes their place.
+    pub is_replaced: bool,
 }
 
 pub(super) fn find(listing: &Listing, arguments: &Arguments<'_>) -> Result<TerraformRoots, InputError> {
@@ -43,7 +45,8 @@ pub(super) fn find(listing: &Listing, arguments: &Arguments<'_>) -> Result<Terra
             Reader::run(folder, arguments, &mut found, &|reader| reader.add_roots(listing, index, &modules))?;
         }
     }
-    separate_environments(&mut found.units, listing, arguments);
+    found.is_replaced = is_replaced_by_option(&found.units, listing, arguments);
+    separate_environments(&mut found, listing, arguments);
     for (argument, path) in arguments.paths.iter().enumerate() {
         let input = InputFile::named(argument, path);
         if input.path.is_file() && is_configuration_file(&input.path) {
@@ -65,6 +68,11 @@ fn io_error(path: &Path, error: &std::io::Error) -> InputError {
 /// Rejects a `--var` that no root module declares, or that would put a secret into the commands that reports repeat.
 pub(super) fn check_assignments(assignments: &[TerraformAssignment], variables: &[Variable]) -> Result<(), InputError> {
     for assignment in assignments {
+        if let TerraformAssignment::File(path) = assignment
+            && !path.is_file()
+        {
+            return Err(InputError::new(path, 0, "--var-file", "expected the path of a file"));
+        }
         let TerraformAssignment::Value(name, _) = assignment else { continue };
         let problem = if suggests_secret(name) || variables.iter().any(|it| it.name == *name && it.is_sensitive) {
             "it may be a secret, and reports repeat the command. Omit it, or use --var-file".to_owned()
@@ -174,7 +182,14 @@ impl Reader<'_> {
         roots.retain(|it| it.outline.has_backend || !called.contains(it.directory));
         let has_named_file =
             self.arguments.options.assignments.iter().any(|it| matches!(it, TerraformAssignment::File(_)));
-        let candidates = if has_named_file { Vec::new() } else { tfvars_files::list(listing, folder, self.sources) };
+        // A file such as `secrets.tfvars` completes an environment, and names none.
+        let names_environment = self
+            .arguments
+            .options
+            .assignments
+            .iter()
+            .any(|it| matches!(it, TerraformAssignment::File(path) if !tfvars_files::is_shared(path)));
+        let candidates = if names_environment { Vec::new() } else { tfvars_files::list(listing, folder, self.sources) };
         let is_spare = |root: &RootOutline<'_>| {
             let (steps, is_configured) = (steps(root.directory), root.outline.has_provider || root.outline.has_backend);
             is_sample(&steps) || !is_configured && steps.iter().any(|it| it.name.ends_with("modules"))
@@ -218,13 +233,27 @@ impl Reader<'_> {
     }
 }
 
+/// Whether `--cluster` leaves no use for source that was only found: it has no objects of applications, and there is other input.
+fn is_replaced_by_option(units: &[Unit], listing: &Listing, arguments: &Arguments<'_>) -> bool {
+    let is_input = |role: &Role| role.is_input() || matches!(role, Role::Chart | Role::Kustomization);
+    arguments.options.has_cluster
+        && !arguments.paths.iter().any(|path| is_configuration_file(path))
+        && !units.iter().filter_map(Unit::source_root).any(SourceRoot::has_application_objects)
+        && (listing.files.iter().any(|file| is_input(&file.role)) || arguments.paths.len() > listing.folders.len())
+}
+
 /// Makes the clusters conflict, so that each is an environment. Source that will not be used forces no such choice.
-fn separate_environments(units: &mut Vec<Unit>, listing: &Listing, arguments: &Arguments<'_>) {
+fn separate_environments(
+    TerraformRoots { units, is_replaced, .. }: &mut TerraformRoots,
+    listing: &Listing,
+    arguments: &Arguments<'_>,
+) {
     if !units.iter().filter_map(Unit::source_root).any(SourceRoot::is_of_cluster) {
         units.retain(|unit| unit.source_root().is_some_and(|it| !it.charts.is_empty()));
     }
     let is_used = units.iter().filter_map(Unit::source_root).any(|it| !it.clusters.is_empty())
         && units.iter().filter_map(Unit::source_root).any(SourceRoot::has_compute)
+        && !*is_replaced
         && !has_shared_cluster(units, listing, arguments);
     for unit in units {
         let Some(root) = unit.source_root().filter(|it| is_used || !it.charts.is_empty()) else {

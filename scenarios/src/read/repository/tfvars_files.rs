@@ -38,7 +38,7 @@ fn stem(path: &Path) -> String {
 }
 
 /// Whether a file goes beneath those beside it.
-fn is_shared(path: &Path) -> bool {
+pub(super) fn is_shared(path: &Path) -> bool {
     SHARED_NAMES.contains(&&*stem(path)) || stem(path).contains("secret")
 }
 

@@ -1,7 +1,7 @@
 //! Names what an environment leaves out. Whatever may be deployed keeps the verdict from being MET.
 
 use super::Repository;
-use super::environments::Environment;
+use super::environments::{Environment, workloads_of};
 use super::file_role::Role;
 use super::folder::{CHART_FILE, Folder, file_name, parent};
 use super::labels::{Label, Step, StepKind, has_usual_name, is_sample};
@@ -108,6 +108,7 @@ impl Repository<'_> {
             }
         }
         self.add_orphans(environment, read, &mut warnings);
+        self.add_files_not_chosen(environment, &mut warnings);
         self.add_units(environment, read, &mut warnings, &mut notes);
         notes.diagnostics = warnings.into_diagnostics();
         if !others.is_empty() {
@@ -165,6 +166,23 @@ impl Repository<'_> {
                 false => (DiagnosticKind::SkippedFile, "not read, because no deployed kustomization lists it"),
             };
             warnings.add(kind, self.folder_of(orphan), &orphan.file, text);
+        }
+    }
+
+    /// A choice among the conflicting files of a directory can lose a workload that only another of them has.
+    fn add_files_not_chosen(&self, environment: &Environment, warnings: &mut Warnings) {
+        if self.environments.file_choices.iter().all(|it| it.name != environment.name) {
+            return;
+        }
+        let Some(whole) = self.environments.all.iter().find(|it| environment.members.is_subset(&it.members)) else {
+            return;
+        };
+        let kept = workloads_of(&self.units, environment);
+        for unit in whole.members.iter().map(|index| &self.units[*index]) {
+            if unit.contents.workloads.iter().any(|it| !kept.contains(&it)) {
+                let text = "not read, because --env chooses another file of its directory. Omit --env, or exclude it";
+                warnings.add(DiagnosticKind::UnreadFile, self.folder_of(unit), &unit.file, text);
+            }
         }
     }
 

@@ -42,7 +42,8 @@ pub(crate) fn walk(root: &Path, visit: &mut dyn FnMut(&Path, Found<'_>) -> bool)
             }
         };
         let path = entry.path();
-        if entry.file_type().is_file() {
+        // In a submodule or a linked worktree, `.git` is a file.
+        if entry.file_type().is_file() && entry.file_name() != ".git" {
             visit(path, Found::File);
         } else if entry.file_type().is_dir() {
             let mut is_new = !is_skipped_directory(path);

@@ -214,6 +214,17 @@ impl SourceRoot {
         resources.iter().any(|it| types.contains(&&*it.type_name) || it.flag("compute_config.enabled") == Some(true))
     }
 
+    /// Whether a resource defines a Kubernetes object that may not be a part of the cluster itself.
+    pub fn has_application_objects(&self) -> bool {
+        self.document.root_module.resources.iter().any(|it| {
+            let manifest = it.text("manifest.kind").or(it.text("yaml_body")).unwrap_or_default();
+            let is_of_cluster =
+                ["NodePool", "NodeClass", "StorageClass", "ENIConfig"].iter().any(|kind| manifest.contains(kind));
+            it.type_name.ends_with("_manifest") && !is_of_cluster
+                || super::allow_list::UNIMPORTED_WORKLOAD_TYPES.split_whitespace().any(|name| it.type_name == name)
+        })
+    }
+
     pub fn with_selected_cluster(mut self, selector: Option<String>) -> SourceRoot {
         self.document.cluster_selector = selector;
         self

@@ -83,7 +83,8 @@ impl Evaluator<'_> {
             let may_hold_more = text.contains("**") || name.iter().count() < text.split('/').count();
             if path.is_file() && pattern.matches_path_with(name, options) {
                 found.push(Value::from(&*name.to_string_lossy()));
-            } else if may_hold_more && !name.ends_with(".git") && self.sources.resolve(&path)?.is_some() {
+            } else if may_hold_more && !crate::boundary::is_git_metadata(name) && self.sources.resolve(&path)?.is_some()
+            {
                 pending.extend(entries_of(&path));
             }
         }

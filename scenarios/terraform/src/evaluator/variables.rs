@@ -25,6 +25,16 @@ pub enum Assignment {
     FoundFile(PathBuf),
 }
 
+impl Assignment {
+    /// Returns the option of `ekssim` that makes the assignment, and its value.
+    pub fn to_option(&self) -> (&'static str, String) {
+        match self {
+            Assignment::Value(name, value) => ("--var", format!("{name}={value}")),
+            Assignment::File(path) | Assignment::FoundFile(path) => ("--var-file", path.display().to_string()),
+        }
+    }
+}
+
 /// Returns whether Terraform reads a tfvars file in the directory of a root module without being told to.
 pub fn is_automatic_variables_file(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();

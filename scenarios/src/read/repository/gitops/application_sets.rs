@@ -98,7 +98,7 @@ fn matching_paths(patterns: &Value, is_of_files: bool, context: &Context<'_>) ->
         let root = directory.ancestors().nth(start.len())?;
         let list = if item.get("exclude").text() == "true" { &mut excluded } else { &mut found };
         walk(&directory, &mut |path, kind| {
-            let is_inside = path.canonicalize().is_ok_and(|it| it.starts_with(&context.folder.boundary));
+            let is_inside = context.folder.may_read(path);
             if is_inside
                 && matches!(kind, Found::File) == is_of_files
                 && path.strip_prefix(root).is_ok_and(|it| pattern.matches_path_with(it, options))

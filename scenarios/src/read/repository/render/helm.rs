@@ -14,6 +14,7 @@ const SKIP_SCHEMAS: &str = "--skip-schema-validation";
 /// Helm refuses a larger file in a chart (`MaxDecompressedFileSize`), so one can only be in `.helmignore`.
 const FILE_BYTES_MAX: u64 = 5 << 20;
 const DEPENDENCY_DEPTH_MAX: usize = 8;
+const CHARTS_MAX: usize = 500;
 /// Every EKS cluster serves these. Without them, charts that ask for a kind fall back to versions that were removed.
 const SERVED_KINDS: &str = "policy/v1/PodDisruptionBudget,autoscaling/v2/HorizontalPodAutoscaler,\
     networking.k8s.io/v1/Ingress,networking.k8s.io/v1/IngressClass,batch/v1/CronJob,apps/v1/Deployment";
@@ -101,10 +102,16 @@ impl Chart {
 /// Copies the chart in `directory` to `target`. `layers` are the values that override its own.
 fn stage_chart(stage: &mut Stage<'_>, directory: &Path, target: &Path, layers: &[Value], depth: usize) {
     let chart_file = directory.join(CHART_FILE);
-    if depth > DEPENDENCY_DEPTH_MAX {
-        stage.fail::<()>(format!("the dependencies of {} are circular or too deep", stage.folder.name(directory)));
+    // Past either limit, no further chart is copied, because dependencies multiply at each level.
+    stage.chart_count += if depth > DEPENDENCY_DEPTH_MAX { CHARTS_MAX } else { 1 };
+    if stage.chart_count > CHARTS_MAX {
+        stage.fail::<()>(format!(
+            "the dependencies of {} are circular or too deep, or over {CHARTS_MAX}",
+            stage.folder.name(directory)
+        ));
+        return;
     }
-    if depth > DEPENDENCY_DEPTH_MAX || stage.use_file(&chart_file, directory).is_none() {
+    if stage.use_file(&chart_file, directory).is_none() {
         return;
     }
     let mut subcharts = Vec::new();

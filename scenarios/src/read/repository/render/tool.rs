@@ -1,13 +1,14 @@
 //! Runs `helm` or `kubectl` on staged files: without a shell, plugins, a kubeconfig or the user's environment, and with
 //! limits on time and output.
 
+use super::workspace::Workspace;
 use sim_kernel::internal::SortedMap;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::sync::mpsc;
 use std::time::Duration;
-use std::{env, fs, thread};
+use std::{env, thread};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 const OUTPUT_MIB_MAX: u64 = 64;
@@ -61,20 +62,15 @@ pub(super) fn run(invocation: &Invocation, files: &SortedMap<PathBuf, Vec<u8>>) 
     let path = Vec::from_iter(env::split_paths(&env::var_os("PATH").unwrap_or_default()).filter(|it| it.is_absolute()));
     let name = format!("{}{}", invocation.program, env::consts::EXE_SUFFIX);
     let program = path.iter().map(|it| it.join(&name)).find(|it| it.is_file()).ok_or(ToolError::NotInstalled)?;
-    let directory = write_files(files).map_err(|_| ToolError::NoTemporaryDirectory)?;
+    let workspace = Workspace::with_files(files).map_err(|_| ToolError::NoTemporaryDirectory)?;
     let run_without = |omitted: Option<&str>| {
         let mut command = Command::new(&program);
         command.args(invocation.arguments.iter().filter(|it| Some(it.as_str()) != omitted));
-        command.current_dir(directory.path()).env_clear().env("PATH", env::join_paths(&path).unwrap_or_default());
+        command.env_clear().env("PATH", env::join_paths(&path).unwrap_or_default());
         command.envs(KEPT_VARIABLES.split_whitespace().filter_map(|name| Some((name, env::var_os(name)?))));
-        command.envs(EMPTIED_VARIABLES.map(|name| (name, directory.path().join("empty"))));
+        command.envs(EMPTIED_VARIABLES.map(|name| (name, workspace.path().join("empty"))));
         command.envs([("HELM_NO_PLUGINS", "1"), ("KUBERC", "off"), ("GIT_ALLOW_PROTOCOL", "none")]);
-        let spawned = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
-        let mut child = spawned.map_err(|_| ToolError::NotInstalled)?;
-        let output = output_of(&mut child, files);
-        // Both fail only if the child has exited.
-        _ = (child.kill(), child.wait());
-        output
+        output_of(&mut command, &workspace, files)
     };
     match run_without(None) {
         Err(ToolError::TooOld) if invocation.optional_argument.is_some() => run_without(invocation.optional_argument),
@@ -82,21 +78,13 @@ pub(super) fn run(invocation: &Invocation, files: &SortedMap<PathBuf, Vec<u8>>) 
     }
 }
 
-fn write_files(files: &SortedMap<PathBuf, Vec<u8>>) -> io::Result<tempfile::TempDir> {
-    let mut builder = tempfile::Builder::new();
-    #[cfg(unix)]
-    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
-    let directory = builder.prefix(".ekssim-").tempdir()?;
-    for (path, bytes) in files.iter() {
-        let path = directory.path().join(path);
-        path.parent().map(fs::create_dir_all).transpose()?;
-        fs::write(path, bytes)?;
-    }
-    Ok(directory)
-}
-
-fn output_of(child: &mut Child, files: &SortedMap<PathBuf, Vec<u8>>) -> Result<String, ToolError> {
-    let (stdout, stderr) = child.stdout.take().zip(child.stderr.take()).ok_or(ToolError::Failed(None))?;
+fn output_of(
+    command: &mut Command,
+    workspace: &Workspace,
+    files: &SortedMap<PathBuf, Vec<u8>>,
+) -> Result<String, ToolError> {
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let (stdout, stderr) = workspace.start(command).ok_or(ToolError::NotInstalled)?;
     let (sender, receiver) = mpsc::channel();
     // The threads are not joined, because a child of the program could keep the pipes open.
     thread::spawn(move || {
@@ -112,7 +100,7 @@ fn output_of(child: &mut Child, files: &SortedMap<PathBuf, Vec<u8>>) -> Result<S
     });
     let (output, errors) =
         receiver.recv_timeout(TIMEOUT).map_err(|_| ToolError::TimedOut)?.ok_or(ToolError::TooMuchOutput)?;
-    if child.wait().is_ok_and(|status| status.success()) {
+    if workspace.wait() {
         return String::from_utf8(output).map_err(|_| ToolError::Failed(None));
     }
     let errors = String::from_utf8_lossy(&errors);
