@@ -54,7 +54,7 @@ fn run_script(dir: &TestDir, script: &str) -> String {
     let mut output = None;
     for line in script.lines() {
         let command = line.split_once(" # ").map_or(line, |(command, _)| command).trim();
-        let command = command.replace("cargo run --release --", "ekssim");
+        let command = command.replace("cargo run --profile light --", "ekssim");
         match command.split_once(' ') {
             Some(("ekssim", arguments)) => output = Some(output_of(dir, arguments)),
             // The README's other command runs these tests.

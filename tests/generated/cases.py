@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 
-from failing_seeds import FailingSeeds
+from failing_seeds import FailingSeeds, add_replay_options
 
 
 def main(
@@ -19,7 +19,7 @@ def main(
     parser.add_argument("program", type=Path, help="the ekssim to test")
     parser.add_argument("--first", type=int, default=0, help="the first seed (default: 0)")
     parser.add_argument("--count", type=int, default=len(kinds), help="the number of cases (default: one per kind)")
-    parser.add_argument("--replay", action="store_true", help="also check the seeds that have failed before")
+    add_replay_options(parser)
     if check_directory:
         parser.add_argument("directories", type=Path, nargs="*", help="further clusters to check")
     arguments = parser.parse_intermixed_args()
@@ -32,7 +32,7 @@ def main(
         print(f"{outcome.upper() if problems else outcome} {name}", *problems, sep="\n  ", flush=True)
 
     kept, seeds = FailingSeeds(), range(arguments.first, arguments.first + arguments.count)
-    for seed in [*(kept.outside(seeds) if arguments.replay else []), *seeds]:
+    for seed in [*kept.to_replay(arguments, seeds), *seeds]:
         try:
             problems = check(arguments.program.resolve(), seed)
         except (Exception, SystemExit):

@@ -24,7 +24,7 @@ from pathlib import Path
 from typing import Any
 
 import objects as k8s
-from failing_seeds import KNOWN, FailingSeeds
+from failing_seeds import KNOWN, FailingSeeds, add_replay_options
 from objects import Object
 from terraform_states import State, states, to_json
 
@@ -250,13 +250,12 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=1, help="the seed of the draw (default: 1)")
     parser.add_argument("--replications", help="the replications of every command (default: its own)")
     parser.add_argument("--only", default="", help="test only the drawn mutants whose description has this text")
-    parser.add_argument("--replay", action="store_true", help="also test the mutants that have failed before")
+    add_replay_options(parser)
     arguments = parser.parse_args()
     every = [mutant for subject in subjects() for mutant in mutants_of(subject)]
     drawn = labelled_mutants() + random.Random(arguments.seed).sample(every, arguments.count)
     kept = FailingSeeds()
-    if arguments.replay:
-        further = kept.outside([number_of(mutant) for mutant in drawn])
+    if further := kept.to_replay(arguments, [number_of(mutant) for mutant in drawn]):
         drawn += [mutant for mutant in every if number_of(mutant) in further]
     counts: Counter[tuple[str, str]] = Counter()
     with tempfile.TemporaryDirectory() as directory:

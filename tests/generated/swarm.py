@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from degenerate_clusters import reshape
-from failing_seeds import FailingSeeds
+from failing_seeds import FailingSeeds, add_replay_options
 from objects import Object, to_yaml
 from random_clusters import Case, draw_case, inline_table
 
@@ -226,14 +226,14 @@ def main() -> int:
     parser.add_argument("--seeds", type=int, default=sys.maxsize, help="the number of seeds (default: no limit)")
     parser.add_argument("--cpu-minutes", type=float, default=120, help="the CPU time to use (default: 120)")
     parser.add_argument("--no-reduce", action="store_true", help="print a failing input as it was drawn")
-    parser.add_argument("--replay", action="store_true", help="first check the seeds that have failed before")
+    add_replay_options(parser)
     arguments = parser.parse_args()
     path = arguments.program.resolve()
     schema = read_schema(path)
     counts: Counter[str] = Counter()
     answers: Counter[str] = Counter()
     kept, seeds = FailingSeeds(), range(arguments.first, arguments.first + arguments.seeds)
-    for seed in itertools.chain(kept.outside(seeds) if arguments.replay else [], seeds):
+    for seed in itertools.chain(kept.to_replay(arguments, seeds), seeds):
         if cpu_seconds() >= 60 * arguments.cpu_minutes:
             break
         with tempfile.TemporaryDirectory() as directory:

@@ -1,4 +1,4 @@
-//! Checks that the source code follows the rules of ARCHITECTURE.md.
+//! Checks that the source code follows the rules of ARCHITECTURE.md. `.ci/run layering` compiles this file alone.
 
 #[path = "../../../../tests/support/module_graph.rs"]
 mod module_graph;
@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// Returns the path and text of every source file below a folder. The unit tests at the end of each file are cut off.
-fn read_source_files(folder: &str) -> Vec<(PathBuf, String)> {
+pub fn read_source_files(folder: &str) -> Vec<(PathBuf, String)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder);
     let mut folders = vec![root];
     let mut files = Vec::new();
@@ -82,25 +82,6 @@ fn kernel_and_study_crates_reference_no_eks_types() {
         let matches =
             find_lines_containing(&read_source_files(folder), &["sim_eks", "kubelet", "Kubelet", "Etcd", "ApiServer"]);
         assert!(matches.is_empty(), "{matches:#?}");
-    }
-}
-
-/// A parameter that no code reads would suggest behavior that the model does not have.
-#[test]
-fn every_declared_parameter_is_read_by_the_model() {
-    let mut files = read_source_files("src");
-    files.retain(|(path, _)| !path.to_string_lossy().contains("/parameters"));
-    for declared in sim_eks::DECLARATIONS {
-        let field = format!(".{}", declared.path.split('.').next_back().expect("a path has a name"));
-        let is_read = |line: &str| {
-            let mut after = line.split(&field).skip(1);
-            after.any(|rest| !rest.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_' || c == '('))
-        };
-        assert!(
-            files.iter().any(|(_, code)| code.contains(&field) && code.lines().any(is_read)),
-            "nothing reads {}",
-            declared.path
-        );
     }
 }
 

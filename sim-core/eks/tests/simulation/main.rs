@@ -37,6 +37,7 @@ mod node_group_update;
 mod node_recovery;
 mod node_repair;
 mod parameter_effects;
+mod parameter_use;
 mod preemption;
 mod regional_nat;
 mod scale_down;
