@@ -63,6 +63,7 @@ fn names_come_from_what_differs_in_the_paths() {
     let (one, three) = (workload("web", 1), workload("web", 3));
     for (paths, expected) in [
         (["k8s/web-prod.yaml", "k8s/web-dev.yaml"], ["prod", "dev"]),
+        (["k8s/web-prod.yaml", "k8s/web.yaml"], ["prod", "default"]),
         (["blue/web.yaml", "green/web.yaml"], ["blue", "green"]),
         (["prod/eu/web.yaml", "prod/us/web.yaml"], ["eu", "us"]),
         (["k8s/web.yaml", "k8s/canary/web.yaml"], ["canary", "default"]),

@@ -326,3 +326,21 @@ fn file_of_secrets_keeps_the_values_of_the_environment() {
     repository.write_in("infra", &[("prod.tfvars", "desired_size = 9\n"), ("secrets.tfvars", "name = \"shop\"\n")]);
     assert_eq!(repository.desired_size(". --var-file infra/secrets.tfvars"), "9");
 }
+
+#[test]
+fn cluster_option_hides_no_application_of_the_source() {
+    let repository = Repository::with_source(&["."]);
+    let other = Repository::of(&[("cluster.yaml", super::CLUSTER)]);
+    let arguments = format!(". --cluster '{}'", other.0.path().join("cluster.yaml").display());
+    assert!(repository.unjudged(&arguments).is_empty());
+    let release = "resource \"helm_release\" \"pay\" {\n  name = \"pay\"\n  chart = \"oci://example.com/pay\"\n}\n";
+    repository.write_in("infra", &[("apps.tf", release)]);
+    assert_eq!(repository.unjudged(&arguments), ["unread-file"]);
+    let both = workload("pay", 1);
+    let deployment = both.split("---").next().expect("a document");
+    let manifest = format!(
+        "resource \"kubectl_manifest\" \"pay\" {{\n  yaml_body = <<YAML\n# on a NodePool\n{deployment}YAML\n}}\n"
+    );
+    repository.write_in("infra", &[("apps.tf", &manifest)]);
+    repository.assert_prints(&format!("check {arguments}"), &["2 Deployments"]);
+}

@@ -73,7 +73,9 @@ impl Environments {
         let is_version = |it: &Environment| {
             found.all.iter().any(|whole| it.members.is_subset(&whole.members) && drops_no_workload(units, whole, it))
         };
-        if is_compared && choices.iter().all(is_version) {
+        // Beside `web.yaml`, only the conflict shows that `web-prod.yaml` names an environment.
+        let has_production = |all: &[Environment]| all.iter().any(|it| Label::new(&it.name).is_production());
+        if (is_compared || has_production(&choices) && !has_production(&found.all)) && choices.iter().all(is_version) {
             found.all.clone_from(&choices);
         }
         for choice in choices {

@@ -53,6 +53,13 @@ impl Selection {
         let mut notes = repository.unread_notes(environment, &named);
         notes.chosen = describe_choice(repository, environment, &units);
         notes.resolved_releases = resolved_releases(&units);
+        let mut roots = units.iter().filter_map(|unit| unit.source_root());
+        if repository.terraform.is_replaced && roots.any(|root| !root.application_kinds().is_empty()) {
+            let text = "its manifests and Helm releases are not read, because --cluster replaces it. Pass them with -f, and add --exclude '*.tf'";
+            notes.diagnostics.push(
+                Diagnostic::new(DiagnosticKind::UnreadFile, "", "Terraform source", text).about("terraform/replaced"),
+            );
+        }
         let unread_error = unread_error(repository, &notes);
         Selection { inputs, notes, unread_error, is_source_replaced: repository.terraform.is_replaced }
     }

@@ -11,7 +11,8 @@ use super::units::{Origin, Unit};
 use crate::read::definitions::Definition;
 use crate::read::files::InputFile;
 use crate::read::terraform::{
-    RootRequest, SOURCE_CODE_ERROR, SourceGap, SourceRoot, TerraformAssignment, suggests_secret, with_sources,
+    RootRequest, SOURCE_CODE_ERROR, SourceGap, SourceRoot, TerraformAssignment, is_workload_kind, suggests_secret,
+    with_sources,
 };
 use crate::text::problem::{InputError, did_you_mean};
 use crate::text::source::describe_io_error;
@@ -233,12 +234,12 @@ impl Reader<'_> {
     }
 }
 
-/// Whether `--cluster` leaves no use for source that was only found: it has no objects of applications, and there is other input.
+/// Whether `--cluster` leaves no use for source that was only found: it has no workloads, and there is other input.
 fn is_replaced_by_option(units: &[Unit], listing: &Listing, arguments: &Arguments<'_>) -> bool {
     let is_input = |role: &Role| role.is_input() || matches!(role, Role::Chart | Role::Kustomization);
     arguments.options.has_cluster
         && !arguments.paths.iter().any(|path| is_configuration_file(path))
-        && !units.iter().filter_map(Unit::source_root).any(SourceRoot::has_application_objects)
+        && !units.iter().filter_map(Unit::source_root).flat_map(SourceRoot::application_kinds).any(is_workload_kind)
         && (listing.files.iter().any(|file| is_input(&file.role)) || arguments.paths.len() > listing.folders.len())
 }
 

@@ -214,15 +214,22 @@ impl SourceRoot {
         resources.iter().any(|it| types.contains(&&*it.type_name) || it.flag("compute_config.enabled") == Some(true))
     }
 
-    /// Whether a resource defines a Kubernetes object that may not be a part of the cluster itself.
-    pub fn has_application_objects(&self) -> bool {
-        self.document.root_module.resources.iter().any(|it| {
-            let manifest = it.text("manifest.kind").or(it.text("yaml_body")).unwrap_or_default();
-            let is_of_cluster =
-                ["NodePool", "NodeClass", "StorageClass", "ENIConfig"].iter().any(|kind| manifest.contains(kind));
-            it.type_name.ends_with("_manifest") && !is_of_cluster
-                || super::allow_list::UNIMPORTED_WORKLOAD_TYPES.split_whitespace().any(|name| it.type_name == name)
-        })
+    /// Returns the kinds of the Kubernetes objects that are no part of the cluster itself. An unknown kind is empty.
+    pub fn application_kinds(&self) -> Vec<&str> {
+        let mut kinds = Vec::new();
+        for resource in &self.document.root_module.resources {
+            let name = resource.type_name.as_str();
+            let mut lines = resource.text("yaml_body").unwrap_or_default().lines();
+            let kind = lines.find_map(|line| line.strip_prefix("kind:").or(line.strip_prefix("\"kind\":")));
+            if name.ends_with("_manifest")
+                || name == "helm_release"
+                || super::allow_list::UNIMPORTED_WORKLOAD_TYPES.split_whitespace().any(|it| it == name)
+            {
+                kinds.push(kind.or(resource.text("manifest.kind")).unwrap_or_default().trim_matches([' ', '"', '\'']));
+            }
+        }
+        kinds.retain(|kind| !["NodePool", "NodeClass", "EC2NodeClass", "StorageClass", "ENIConfig"].contains(kind));
+        kinds
     }
 
     pub fn with_selected_cluster(mut self, selector: Option<String>) -> SourceRoot {
