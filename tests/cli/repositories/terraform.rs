@@ -330,7 +330,7 @@ fn file_of_secrets_keeps_the_values_of_the_environment() {
 #[test]
 fn cluster_option_hides_no_application_of_the_source() {
     let repository = Repository::with_source(&["."]);
-    let other = Repository::of(&[("cluster.yaml", super::CLUSTER)]);
+    let other = Repository::of(&[("cluster.yaml", &super::CLUSTER.replace("eu-west-1", "us-east-1"))]);
     let arguments = format!(". --cluster '{}'", other.0.path().join("cluster.yaml").display());
     assert!(repository.unjudged(&arguments).is_empty());
     let release = "resource \"helm_release\" \"pay\" {\n  name = \"pay\"\n  chart = \"oci://example.com/pay\"\n}\n";
