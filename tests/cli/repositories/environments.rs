@@ -73,6 +73,16 @@ fn names_come_from_what_differs_in_the_paths() {
 }
 
 #[test]
+fn production_file_that_overrides_one_object_keeps_the_others() {
+    let budget = "\n---\n{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: blocking}, \
+        spec: {maxUnavailable: 0, selector: {matchLabels: {app: web}}}}\n";
+    let repository =
+        Repository::of(&[("web.yaml", &(workload("web", 1) + budget)), ("web-prod.yaml", &workload("web", 3))]);
+    let (_, out, err) = repository.run("import .");
+    assert!(out.contains("blocking"), "{out}{err}");
+}
+
+#[test]
 fn directories_without_a_conflict_are_one_cluster() {
     let web = workload("web", 3);
     let repository = Repository::of(&[

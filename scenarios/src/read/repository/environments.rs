@@ -74,8 +74,12 @@ impl Environments {
             found.all.iter().any(|whole| it.members.is_subset(&whole.members) && drops_no_workload(units, whole, it))
         };
         // Beside `web.yaml`, only the conflict shows that `web-prod.yaml` names an environment.
-        let has_production = |all: &[Environment]| all.iter().any(|it| Label::new(&it.name).is_production());
-        if (is_compared || has_production(&choices) && !has_production(&found.all)) && choices.iter().all(is_version) {
+        let has_production = found.all.iter().any(|it| Label::new(&it.name).is_production());
+        let is_whole_production = |it: &Environment| {
+            Label::new(&it.name).is_production() && found.all.iter().any(|whole| drops_no_object(units, whole, it))
+        };
+        if (is_compared || choices.iter().any(is_whole_production) && !has_production) && choices.iter().all(is_version)
+        {
             found.all.clone_from(&choices);
         }
         for choice in choices {
@@ -282,6 +286,14 @@ fn is_unrelated(units: &[Unit], other: &Environment, production: &Environment) -
 /// Returns the kind and name of each workload.
 pub(super) fn workloads_of<'u>(units: &'u [Unit], environment: &Environment) -> SortedSet<&'u (String, String)> {
     environment.members.iter().flat_map(|it| &units[*it].contents.workloads).collect()
+}
+
+fn drops_no_object(units: &[Unit], whole: &Environment, part: &Environment) -> bool {
+    let [all, kept] = [whole, part].map(|environment| {
+        let definitions = environment.members.iter().flat_map(|it| &units[*it].contents.definitions);
+        SortedSet::from_iter(definitions.map(|it| &it.identity))
+    });
+    all.is_subset(&kept)
 }
 
 fn drops_no_workload(units: &[Unit], whole: &Environment, part: &Environment) -> bool {
