@@ -34,3 +34,18 @@ fn sign_of_sessions_makes_a_second_replica_a_question() {
         assert_eq!(safety_with(old, &sign.replace(value, harmless)), ReplicaSafety::Unproven, "{sign}");
     }
 }
+
+/// Released scripts read `fix/changes`. Without egress all nodes fail, which hides the single replica.
+#[test]
+fn advice_fixes_a_single_replica_that_another_weakness_has_hidden() {
+    let dir = TestDir::new();
+    dir.write("web.yaml", MANIFESTS);
+    dir.write(
+        "cluster.yaml",
+        "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {name: shop, region: eu-west-1}\n\
+         vpc: {nat: {gateway: Single}}\nmanagedNodeGroups: [{name: main, desiredCapacity: 3, privateNetworking: true}]\n",
+    );
+    dir.run("advise zone-outage cluster.yaml web.yaml --set faults.0.zone=a --replications 6 --patch fix");
+    assert!(dir.read("fix/eksctl.diff").contains("HighlyAvailable"));
+    assert!(dir.read("fix/changes/deployment-web.yaml").contains("replicas: 2"));
+}

@@ -28,16 +28,20 @@ pub(crate) fn is_new<'i>(impact: &Impact, is_drain: bool, mut before: impl Itera
     })
 }
 
+/// No remedy takes a replica, a budget, a hook or a route away.
+pub(crate) fn predates_every_fix(kind: Cause) -> bool {
+    matches!(kind.info().area, Area::Replicas | Area::Stores)
+        || kind.is(Role::SharedRoot)
+        || kind.has(Trait::FixedByDraining)
+}
+
 /// Objects to the fixes that can have brought a new `impact`, which `harm` describes. `objects` are those in which it
 /// starts. Their own edits come first, and then those that all workloads share. Otherwise it was there before, unseen.
 pub(crate) fn blame(fixes: &mut [&mut DerivedFix], impact: &Impact, objects: &[Subject], harm: &str) {
     let kind = impact.cause.id.kind;
     let is_scarcity = |kind: Cause| matches!(kind.info().area, Area::Scheduling | Area::Resources);
     let lacks_capacity = is_scarcity(kind) || impact.other_causes.iter().any(|it| it.kind.has(Trait::DependsOnMaximum));
-    // No remedy takes a replica, a budget, a hook or a route away.
-    let is_old = matches!(kind.info().area, Area::Replicas | Area::Stores)
-        || kind.is(Role::SharedRoot)
-        || kind.has(Trait::FixedByDraining);
+    let is_old = predates_every_fix(kind);
     let is_own = |change: &Proposal| {
         (lacks_capacity || !is_old) && change.edited_objects().iter().any(|it| it.concerns_any(objects))
     };

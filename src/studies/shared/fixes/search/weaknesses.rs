@@ -4,7 +4,9 @@ use super::{FullRunResults, MarginalEffect, Search};
 use crate::run_source::with_metric_collection;
 use crate::studies::shared::fixes::derivation::{DerivedFix, Symptom, derive, merged, with_workloads};
 use crate::studies::shared::fixes::goals::Goal;
-use crate::studies::shared::fixes::objections::{CONFLICT, NOT_ENOUGH, SMALLER_HARM_FRACTION, blame, is_new};
+use crate::studies::shared::fixes::objections::{
+    CONFLICT, NOT_ENOUGH, SMALLER_HARM_FRACTION, blame, is_new, predates_every_fix,
+};
 use crate::studies::shared::fixes::patch::WeaknessPatch;
 use crate::studies::shared::fixes::prices::Prices;
 use crate::studies::shared::impact::Impact;
@@ -35,6 +37,20 @@ struct Seen {
     is_miss: bool,
 }
 
+impl Seen {
+    /// Returns whether a weakness did not show in `before` because another one harmed the same service for longer.
+    fn was_hidden_in(&self, before: &[Seen]) -> bool {
+        let hides = |other: &Seen| {
+            (other.replication, &other.impact.service) == (self.replication, &self.impact.service)
+                && other.is_miss
+                && other.impact.harm == self.impact.harm
+                && other.impact.harm_s() > self.impact.harm_s()
+        };
+        let id = &self.impact.cause.id;
+        predates_every_fix(id.kind) && with_cause(before, id).next().is_none() && before.iter().any(hides)
+    }
+}
+
 /// Returns whether a goal is about harm to services.
 pub(super) fn is_derived(goal: &Goal) -> bool {
     HarmKind::ALL.iter().any(|harm| harm.metric() == goal.objective.measure)
@@ -47,16 +63,17 @@ fn with_cause<'s>(seen: &'s [Seen], id: &'s WeaknessId) -> impl Iterator<Item = 
 impl Search<'_> {
     /// Gives each weakness in `evidence` its fix, and makes the recommended ones the current changes.
     pub(super) fn fix_weaknesses(&mut self, evidence: &FullRunResults<'_>) -> Result<(), StudyError> {
-        let before = self.survey(evidence)?;
-        let mut by_harm: SortedMap<_, Vec<&Impact>> = SortedMap::new();
-        for Seen { impact, is_miss, .. } in &before {
-            by_harm.entry((!is_miss, impact.cause.id.clone(), impact.harm)).or_default().push(impact);
+        let mut before = self.survey(evidence)?;
+        let mut fixes = self.fixes_for(&before);
+        let mut left = self.test(&mut fixes, false, &before)?;
+        let hidden = Vec::from_iter(left.extract_if(.., |it| it.was_hidden_in(&before)));
+        if !hidden.is_empty() {
+            before.extend(hidden);
+            fixes = self.fixes_for(&before);
+            left = self.test(&mut fixes, false, &before)?;
         }
-        let symptom = |((_, weakness, harm), impacts)| Symptom { weakness, harm, impacts, incident: &[] };
-        let (symptoms, load) = (Vec::from_iter(by_harm.into_iter().map(symptom)), |sets: &[String]| self.load(sets));
-        let mut fixes = derive(&symptoms, &self.original_model, &load, &|_, _| false);
-        let after = [self.test(&mut fixes, false, &before)?, self.test(&mut fixes, true, &before)?];
-        self.prices = Prices::of(&fixes, &load, self.runner)?;
+        let after = [left, self.test(&mut fixes, true, &before)?];
+        self.prices = Prices::of(&fixes, &|sets| self.load(sets), self.runner)?;
         for fix in &fixes {
             let worst = with_cause(&before, &fix.weakness).map(|it| &it.impact);
             let Some(worst) = worst.max_by(|a, b| a.harm_s().total_cmp(&b.harm_s())) else { continue };
@@ -89,6 +106,16 @@ impl Search<'_> {
             own.filter(|id| fixes.iter().all(|fix| fix.weakness != **id)).map(|id| id.object.clone()).collect();
         self.derived = fixes;
         Ok(())
+    }
+
+    fn fixes_for(&self, seen: &[Seen]) -> Vec<DerivedFix> {
+        let mut by_harm: SortedMap<_, Vec<&Impact>> = SortedMap::new();
+        for Seen { impact, is_miss, .. } in seen {
+            by_harm.entry((!is_miss, impact.cause.id.clone(), impact.harm)).or_default().push(impact);
+        }
+        let symptom = |((_, weakness, harm), impacts)| Symptom { weakness, harm, impacts, incident: &[] };
+        let symptoms = Vec::from_iter(by_harm.into_iter().map(symptom));
+        derive(&symptoms, &self.original_model, &|sets| self.load(sets), &|_, _| false)
     }
 
     /// Reads the harm in the caller's runs, which the store has.
