@@ -76,14 +76,15 @@ objectives = {{ 'api.availability.admin' = '>= 99%' }}"
 }
 
 #[test]
-fn weakness_behind_another_is_named_and_waits_for_its_own_patch() {
+fn weakness_behind_another_gets_its_fix_if_that_is_safe() {
     // No replacement pod starts within this limit, so only a second replica in another zone can meet it.
     let outage = ZONE_OUTAGE.replace("'2m'", "'45s'");
     let (result, sets) = advise(&format!(
         "{outage}cluster.node_groups = [{{ name = 'general', desired = 3, zones = ['b'] }}]
 deployments = [{{ name = 'web', more_replicas = 'safe' }}, {{ name = 'db', more_replicas = 'unsafe' }}]"
     ));
-    assert!(sets.contains("general.zones=") && !sets.contains("web.replicas=2"), "{sets}");
+    assert!(sets.contains("general.zones=") && sets.contains("web.replicas=2"), "{sets}");
+    assert!(!sets.contains("db.replicas"), "{sets}");
     assert!(result["answer"].to_string().contains("(single replica"), "{}", result["answer"]);
 }
 

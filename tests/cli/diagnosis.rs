@@ -296,7 +296,11 @@ deployments = [{ name = 'web', replicas = 2, spread_zones = true }]
 faults = [{ kind = 'zone.cut_off', zone = 'b', at = '1m' }]
 objectives = { 'workload.downtime' = '<= 0' }",
     );
-    let (_, text) = run_for_headline(&dir, "run case.toml --replications 18 --sensitivity off");
+    // This grace period, that of Kubernetes 1.31, ends before a kubelet closes a dead connection.
+    let (_, text) = run_for_headline(
+        &dir,
+        "run case.toml --replications 18 --sensitivity off --set node_lifecycle.grace_period=40s",
+    );
     assert_contains_all(&text, &["MISSED", "why: a node in a healthy zone is briefly NotReady"]);
 }
 

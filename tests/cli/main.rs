@@ -16,6 +16,7 @@ mod blast_radius;
 mod calibrate;
 mod causes;
 mod check;
+mod client_assumptions;
 mod command_line;
 mod create;
 mod data_safety;

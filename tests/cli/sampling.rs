@@ -27,7 +27,7 @@ fn late_client_fills_etcd() {
 #[test]
 fn slow_webhook_overloads_a_light_client() {
     let healthy =
-        client("update", "rate = '100/s'") + "duration = '6m'\nwebhooks = [{ name = 'policy', reviews = 'all' }]\n";
+        client("update", "rate = '150/s'") + "duration = '6m'\nwebhooks = [{ name = 'policy', reviews = 'all' }]\n";
     assert_eq!(served(&healthy), (1.0, true));
     assert!(
         served(&(healthy + "faults = [{ kind = 'webhook.slow', webhook = 'policy', by = '8s', at = '2m' }]")).0 < 0.9

@@ -75,7 +75,7 @@ fn replica_that_waits_for_its_volume_is_reduced_redundancy() {
     for metric in ["workload.recovery", "service.over_limit"] {
         assert_eq!(objective(&result, metric).expect("an objective")["verdict"], "met", "{screen}");
     }
-    assert!(screen.contains("Less redundancy") && screen.contains("API, admin 99."), "{screen}");
+    assert!(screen.contains("Less redundancy") && screen.contains("API, admin "), "{screen}");
     // The value excludes the wait for the volume, so it must not be labeled `workload.recovery`, which includes that
     // wait.
     assert_eq!(

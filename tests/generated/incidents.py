@@ -31,7 +31,6 @@ traffic = [{{ name = "web", rate = "20/s" }}]
 webhooks = [{{ name = "policy", reviews = "all" }}]
 faults = [{{ at = "3m", {fault} }}]
 objectives = {{ "client.op.latency.p99" = "<= 1s", "traffic.availability" = ">= 99%" }}
-parameters = {{ dns.stuck_share = 0 }}
 network = {{ access = "{access}", vpc_endpoints = ["sts"] }}
 cluster = {{ node_groups = [{{ name = "general", desired = 6, private = true, rebalance = false }}] }}
 """

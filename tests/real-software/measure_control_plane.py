@@ -44,9 +44,6 @@ REPETITIONS, CLUSTERS_AT_A_TIME = 5, 2
 RATE, SECONDS, FAULT_AT, FAULT_SECONDS = 20, 85, 5, 60
 CHECK_INTERVAL, CHECK_TIMEOUT, CHECK_THRESHOLD = 10, 5, 2
 ETCD: Settings = {"heartbeat-interval": 100, "election-timeout": 1000, "pre-vote": "true"}
-# More than the client ever sends, so that it keeps to one connection, like the simulated one.
-# freeze-api-server-default-streams.json.gz was recorded with 0, which selects the default.
-STREAMS_PER_CONNECTION = 2000
 # Clusters start in turn, because a start takes much CPU.
 STARTING = threading.Lock()
 
@@ -116,7 +113,6 @@ class Cluster(ControlPlane):
                     f"--secure-port={server.port}",
                     # AlwaysAllow would turn off the anonymous access that the health checks use.
                     "--authorization-mode=RBAC",
-                    f"--http2-max-streams-per-connection={STREAMS_PER_CONNECTION}",
                 )
 
     def start(self) -> None:
@@ -236,7 +232,6 @@ def setup() -> Record:
         "fault": {"at": FAULT_AT, "seconds": FAULT_SECONDS},
         "health_check": {"interval": CHECK_INTERVAL, "timeout": CHECK_TIMEOUT, "threshold": CHECK_THRESHOLD},
         "etcd": ETCD,
-        "streams_per_connection": STREAMS_PER_CONNECTION,
     }
 
 

@@ -11,22 +11,22 @@ from measure_control_plane import CASES, RECORDINGS
 REPLICATIONS = 20
 
 
-def simulate(program: str, scenario: str, *flags: str) -> dict[str, float]:
+def simulate(program: str, scenario: str) -> dict[str, float]:
     with tempfile.TemporaryDirectory() as directory:
         path = Path(directory) / "scenario.toml"
         path.write_text(scenario)
         options = [f"--replications={REPLICATIONS}", "--sensitivity=off", "--format=json", f"--out={directory}/out"]
-        record = json.loads(subprocess.check_output([program, "run", path, *options, *flags]))
+        record = json.loads(subprocess.check_output([program, "run", path, *options]))
     means = {metric["name"]: metric.get("mean") for metric in record["findings"]["total"]}
     return {"not_served": 1 - means["client.probe.availability"], "time_down": means["client.probe.time_down"]}
 
 
-def predict(program: str, case: str, *flags: str) -> dict[str, float]:
+def predict(program: str, case: str) -> dict[str, float]:
     scenarios = ["".join((RECORDINGS / f"{name}.toml").read_text() for name in ("common", case))]
     if case.endswith("api-server"):
         # The real fault hits the client's API server. In each replication, so does exactly one of these two.
         scenarios.append(scenarios[0].replace('\nzone = "a"', '\nzone = "b"'))
-    results = [simulate(program, scenario, *flags) for scenario in scenarios]
+    results = [simulate(program, scenario) for scenario in scenarios]
     return {name: round(sum(result[name] for result in results), 4) for name in results[0]}
 
 
@@ -38,9 +38,6 @@ def main() -> None:
         "program": subprocess.check_output([program, "--version"], text=True).strip(),
         "replications": REPLICATIONS,
         "cases": {case: predict(program, case) for case in CASES},
-        "with_default_member_give_up": {
-            case: predict(program, case, "--set=etcd.member_give_up=10s") for case in CASES if "etcd" in case
-        },
     }
     (RECORDINGS / "predicted.json").write_text(json.dumps(predictions, indent=2) + "\n")
 

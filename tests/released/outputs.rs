@@ -13,7 +13,7 @@ use std::fs;
 use std::path::Path;
 
 /// Each command writes to the directory `out`. A release that lacks a command has no entries for it.
-const COMMANDS: [&str; 15] = [
+const COMMANDS: [&str; 20] = [
     "run study.toml",
     "advise study.toml",
     "size study.toml",
@@ -28,6 +28,12 @@ const COMMANDS: [&str; 15] = [
     // Some fields exist only for a question, and some only for a fix without a condition.
     "audit -f smaller.toml --set service_limits.other=1m --set deployments.web.keeps_sessions=true",
     "audit -f smaller.toml --set service_limits.other=1m --set deployments.web.more_replicas=safe",
+    // Some exist only if healthy nodes become NotReady, or if a metric differs.
+    "run study.toml --set node_lifecycle.grace_period=40s",
+    "diff study.toml smaller.toml --scenario study.toml --set node_lifecycle.grace_period=40s",
+    "diff study.toml smaller.toml --set node_lifecycle.grace_period=40s",
+    "audit -f smaller.toml --set service_limits.other=1m --set node_lifecycle.grace_period=40s",
+    "compare study.toml --try object_bytes.lease=20000",
     "headroom -f smaller.toml",
     "headroom -f snapshot",
 ];

@@ -166,7 +166,7 @@ fn requests_to_dead_pods_are_traced_to_the_stale_routing() {
     let expected = (Cause::HealthCheck, load_balancer_subject(), "health check runs every 1m and must fail 2 times");
     let checks = "load_balancers.web.check_interval";
     assert_main_cause_and_fix(FAILED_REQUESTS, &format!("{node}; {checks}=60s"), expected, &format!("{checks}=6s"));
-    let cached = format!("{ZONE_OUTAGE}; duration=8m; elb.zone_detection=10s");
+    let cached = format!("{ZONE_OUTAGE}; duration=8m; elb.zone_detection=10s; client_dial=one-address");
     let expected = (Cause::ZoneInDns, load_balancer_subject(), "cache it for 1h");
     assert_main_cause_and_fix(
         "traffic.error_burst",

@@ -117,6 +117,10 @@ pub enum Mechanism {
     AutoScalingHealthCheck,
     /// What an update of the endpoint access does to open connections.
     EndpointSwitch,
+    /// How many connections application clients hold, and how they open new ones.
+    ClientConnections,
+    /// The round-trip time of API clients outside the VPC.
+    ApiClientDistance,
 }
 
 /// An assumption that applies to a particular model, with the value that the model uses.

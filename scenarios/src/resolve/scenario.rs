@@ -493,6 +493,8 @@ fn resolve(
     model.objects.every_zone = marked_steps.every_zone;
     model.objects.node_shutdowns = marked_steps.node_shutdowns;
     model.objects.workload_node_stops = marked_steps.workload_node_stops;
+    model.objects.etcd_process_faults = marked_steps.etcd_process_faults;
+    model.objects.client_dial = traffic::read_client_dial(file);
     model.objects.instances = instances::resolve(file);
     model.objects.scoring_strategy = scoring_strategy::resolve(file);
     model.objects.has_overlay_network = file.table("network").and_then(|it| it.flag("overlay")) == Some(&true);

@@ -140,7 +140,7 @@ const fn concat<const N: usize>(parts: &[&[Key]]) -> [Key; N] {
 }
 
 use IfAbsent::{Default, Derived, Required};
-use ValueType::{Count, Duration, Flag, Objectives, Parameters, Tables, TaggedTables, Text, TextMap, Texts};
+use ValueType::{Count, Duration, Flag, Objectives, OneOf, Parameters, Tables, TaggedTables, Text, TextMap, Texts};
 
 /// Upper bound on counts, such as the nodes in a node group, the replicas of a Deployment or the instances of an API
 /// client.
@@ -201,6 +201,12 @@ const SCENARIO_KEYS: &[Key] = &[
         Flag,
         Default("true"),
         "Send light requests to each public service that has no traffic. Without them, its load balancers and proxies add no downtime.",
+    ),
+    key(
+        "client_dial",
+        OneOf(&["sequential", "happy-eyeballs", "one-address"]),
+        Default("sequential"),
+        "How application clients try the addresses of a load balancer: each for a part of the connect timeout (Go), each for 250 ms (Node), or only one.",
     ),
     key(
         "settled",

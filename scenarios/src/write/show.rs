@@ -246,6 +246,7 @@ fn show_objects(page: &mut TextOutput, model: &Model) {
         [
             "dependencies",
             "dependency_calls",
+            "etcd_process_faults",
             "faults",
             "instances",
             "node_shutdowns",

@@ -1,9 +1,11 @@
 //! The integration tests of `scenarios`. They share one binary, so that they are compiled and linked once.
 
 mod aggregated_traffic;
+mod api_clients;
 mod autoscaler_prerequisites;
 mod autoscalers;
 mod billing_date;
+mod clients_vs_real_software;
 mod control_plane_vs_real_software;
 mod controllers;
 mod cpu_model_vs_linux;

@@ -17,7 +17,7 @@ use crate::plan::ExternalClient;
 use serde::{Deserialize, Serialize};
 
 /// The client that sends a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Caller {
     /// The kubelet of a node. Each kubelet has its own connection.
     Kubelet(NodeId),
@@ -39,7 +39,7 @@ pub enum Caller {
 }
 
 /// The operation of an API request. The description of each variant gives the sender, then the effect.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ApiOp {
     /// Kubelet: renews the node's lease.
     RenewLease(NodeId),
@@ -164,7 +164,7 @@ pub enum ApiOp {
 }
 
 /// An API call of an in-cluster client, such as an operator or a node agent.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum InClusterCall {
     /// Lists all pods with a consistent read.
     List,

@@ -15,6 +15,7 @@ pub(crate) mod diagnostic;
 mod disruption_budget;
 pub(crate) mod fast_path_limits;
 mod fault;
+pub(crate) mod go_clients;
 pub(crate) mod image_gc;
 mod instances;
 pub(crate) mod measurement_times;
@@ -106,6 +107,9 @@ pub struct Objects {
     /// The requests to public services that have no other traffic; `None` if there are none.
     #[serde(skip_serializing_if = "is_default")]
     pub synthetic_traffic: Option<SyntheticTraffic>,
+    /// How application clients work through the addresses of a load balancer.
+    #[serde(skip_serializing_if = "is_default")]
+    pub client_dial: ClientDial,
     /// Databases and other services outside the cluster.
     #[serde(skip_serializing_if = "is_default")]
     pub dependencies: Vec<Dependency>,
@@ -152,6 +156,9 @@ pub struct Objects {
     /// workload's index.
     #[serde(skip_serializing_if = "is_default")]
     pub workload_node_stops: Vec<(usize, usize)>,
+    /// The `etcd.member_loss` faults that leave the machine running, each with its index in [`crate::Plan::steps`].
+    #[serde(skip_serializing_if = "is_default")]
+    pub etcd_process_faults: Vec<(usize, EtcdFailure)>,
     /// The settings for the replacement and the boot of EC2 instances.
     #[serde(skip_serializing_if = "is_default")]
     pub instances: InstanceSettings,

@@ -110,8 +110,8 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         relevant_if: RelevanceCondition::InClusterApiClients,
-        what: "The pods of agents and operators, and their rescheduling after a node failure.",
-        effect: "A workload client is down for as long as its node is, and its restart causes no pod writes.",
+        what: "The pods of agents and operators, with their resource requests and images.",
+        effect: "An evicted operator starts within seconds on any schedulable node, and its restart causes no pod writes.",
     },
     Omission {
         relevant_if: RelevanceCondition::EtcdFaults,
@@ -160,8 +160,8 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         relevant_if: RelevanceCondition::ApplicationTraffic,
-        what: "Clients that try a second address of a load balancer, cancel work after a timeout, or retry only some failures. Also passive health checks and bandwidth.",
-        effect: "Each new connection picks one address at random, so the errors at a dead address depend on the rate of new connections (app_client.clients, app_client.connection_age).",
+        what: "Clients that cancel work after a timeout, or retry only some failures. Also passive health checks and bandwidth.",
+        effect: "A request on an open connection to a dead address fails, so those errors depend on the number of connections (app_client.clients, app_client.connection_age).",
     },
     Omission {
         relevant_if: RelevanceCondition::ApplicationTraffic,

@@ -6,7 +6,7 @@
 //! | Files | Contents |
 //! | --- | --- |
 //! | `sources`, `intermittent`, `request` | arrivals; sources that pause; timeouts and retries of clients |
-//! | `routing`, `network_acls`, `connections`, `retransmission` | the path to a pod, connection reuse, and lost packets |
+//! | `routing`, `dialing`, `network_acls`, `connections`, `retransmission` | the path to a pod, connection reuse, and lost packets |
 //! | `serving`, `calls`, `suspension` | the work in a pod, its calls, and frozen or partitioned pods |
 //! | `host_selection`, `proxying`, `discovery`, `sidecars` | a proxy's balancing, retries, ejections and host lists |
 //! | `registration`, `health_checks`, `zonal_dns` | a load balancer's targets and addresses |
@@ -16,6 +16,7 @@
 mod calls;
 mod changes;
 mod connections;
+mod dialing;
 mod discovery;
 mod fast_path;
 mod health_checks;

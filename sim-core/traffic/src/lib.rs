@@ -24,8 +24,7 @@
 //!
 //! - A request reaches its pod at the instant it is sent, and network latency is added to the response. TLS handshakes
 //!   and data transfer take no time.
-//! - Clients other than proxies retry every kind of failure, do not cancel work that has timed out, and use one address
-//!   per attempt.
+//! - Clients other than proxies retry every kind of failure, and do not cancel work that has timed out.
 //! - TCP has no fast retransmit and no congestion control, and the requests on one HTTP/2 connection retransmit
 //!   separately. A pod's own packet loss does not affect its DNS queries.
 //! - Suspending a process does not extend work in flight, which ends at its scheduled time or when the process resumes.
@@ -41,6 +40,7 @@ mod balancing;
 mod call_options;
 mod change;
 mod components;
+mod dial;
 mod drain;
 mod exponential;
 mod handlers;
@@ -62,6 +62,7 @@ pub use balancing::*;
 pub use call_options::{Alternative, ClassCost};
 pub use change::{Change, Endpoint, Impairment, Node, Process};
 pub use components::quota::Quota as CpuQuota;
+pub use dial::Dial;
 pub use ids::{BalancerId, GroupId, NodeId, PodId, ServiceId, SourceId, ZoneId};
 pub use latencies::Latencies;
 pub use layout::{

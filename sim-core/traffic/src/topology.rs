@@ -7,6 +7,7 @@ use sim_kernel::SimDuration;
 
 use crate::balancing::{Balancing, Proxy};
 use crate::call_options::{Alternative, ClassCost};
+use crate::dial::Dial;
 use crate::ids::{ServiceId, SourceId};
 use crate::layout::{Layout, LayoutError};
 use crate::operations::Operation;
@@ -26,6 +27,8 @@ pub struct Topology {
     pub sources: Vec<SourceOptions>,
     /// The TCP retransmission settings.
     pub tcp: Tcp,
+    /// How clients work through the addresses of a load balancer.
+    pub dial: Dial,
 }
 
 /// The options of a [`Service`](crate::Service).
@@ -102,6 +105,7 @@ impl From<Layout> for Topology {
             groups: vec![GroupOptions::default(); layout.groups.len()],
             sources: vec![SourceOptions::default(); layout.sources.len()],
             tcp: Tcp::default(),
+            dial: Dial::default(),
             layout,
         }
     }

@@ -29,6 +29,7 @@ use crate::components::sender::RequestSender;
 use crate::components::server::Server;
 use crate::components::service::{HandlerSettings, ServiceState};
 use crate::components::target_group::{TargetGroupState, TargetState};
+use crate::dial::Dial;
 use crate::handlers::{
     AttemptTimers, ControlEvent, IntermittentSources, MIN_STEP_DELAY, PostponedSteps, RESET_LEAD_TIME, RequestStep,
     Sidecar, TargetGroupReconciler,
@@ -74,6 +75,7 @@ pub struct Traffic {
     /// The shortest delay that is recorded as a possible cause of a timeout: an eighth of the shortest client timeout.
     pub(crate) min_significant_delay: SimDuration,
     pub(crate) tcp: Tcp,
+    pub(crate) dial: Dial,
     pub(crate) timers: AttemptTimers,
     pub(crate) postponed_steps: PostponedSteps,
     /// Whether the run is over. If so, closed-loop users send no further requests.
@@ -152,6 +154,7 @@ impl Traffic {
             forwarding_attempts: Vec::new(),
             min_significant_delay: SimDuration::MAX,
             tcp: topology.tcp,
+            dial: topology.dial,
             timers: AttemptTimers::new(),
             postponed_steps: PostponedSteps::default(),
             is_draining: false,

@@ -151,6 +151,7 @@ fn convert_to_normal_operation(model: &mut Model) {
     objects.faults.clear();
     objects.pod_kills.clear();
     objects.node_shutdowns.clear();
+    objects.etcd_process_faults.clear();
     objects.workload_node_stops.clear();
     objects.every_zone.clear();
     if plan.creation.is_none() {

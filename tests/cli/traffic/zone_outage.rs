@@ -22,12 +22,12 @@ fn run_zone_outage(sets: &str) -> RunResult {
 
 #[test]
 fn errors_end_within_the_detection_time_with_zone_spread_and_headroom() {
-    let result = run_zone_outage("deployments.web.replicas=12; deployments.web.spread_zones=true");
+    let result =
+        run_zone_outage("deployments.web.replicas=12; deployments.web.spread_zones=true");
     // The ALB stops using the failed pods after two health checks 15 s apart, plus a timeout of 5 s.
     assert!((80.0..=95.0).contains(&result.last_failure_time(ZoneDark)), "{}", result.last_failure_time(ZoneDark));
-    // The load balancer's IP address in the failed zone is removed from DNS after 60 s. Clients may cache that address
-    // for another 60 s (the TTL).
-    result.assert_metric_in("traffic.error_burst", 60.0..121.0);
+    // At the load balancer's address in the failed zone, only open connections fail. New ones move on to another.
+    result.assert_metric_in("traffic.error_burst", 20.0..36.0);
     assert!(result.0.failed_requests.iter().all(|failed| [ZoneDark, BalancerUnreachable].contains(&failed.cause)));
 }
 

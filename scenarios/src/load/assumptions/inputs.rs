@@ -59,6 +59,16 @@ pub(super) static ASSUMED_INPUTS: &[Assumption] = &[
         kind: AssumptionKind::ScenarioInput { assumed: "2m", sets: health_check_interval_overrides },
     },
     Assumption {
+        key: "client_dial",
+        title: "the clients' dial mode",
+        mechanism: Mechanism::ClientConnections,
+        ends: &[optimistic_bound("happy-eyeballs"), pessimistic_bound("one-address")],
+        source: "golang/go src/net/dial.go: Go splits its timeout over the addresses, while Node moves on sooner, and \
+            curl 7.88 later than a user waits",
+        look_up: "give a test name a silent first address, and time a request from each of your clients",
+        kind: AssumptionKind::ScenarioInput { assumed: "sequential", sets: client_dial_overrides },
+    },
+    Assumption {
         key: "deployments.NAME.pre_stop",
         title: "the duration of preStop hooks",
         mechanism: Mechanism::Deregistration,
@@ -196,6 +206,11 @@ fn endpoint_access_overrides(model: &Model, _: &ExplicitInput, bound: RangeBound
 fn health_check_interval_overrides(model: &Model, specified: &ExplicitInput, bound: RangeBound) -> Vec<String> {
     let applies = has_auto_scaling_groups(model) && !specified.has_key("instances", "health_check_interval");
     Vec::from_iter(applies.then(|| format!("instances.health_check_interval={}", bound.value)))
+}
+
+fn client_dial_overrides(model: &Model, specified: &ExplicitInput, bound: RangeBound) -> Vec<String> {
+    let applies = !model.traffic.load_balancers.is_empty() && !specified.has_top_level_key("client_dial");
+    Vec::from_iter(applies.then(|| format!("client_dial={}", bound.value)))
 }
 
 fn instance_type_overrides(_: &Model, specified: &ExplicitInput, bound: RangeBound) -> Vec<String> {

@@ -3,6 +3,7 @@
 
 use super::{Assumption, AssumptionKind, Mechanism, bound_with_unknown_effect, optimistic_bound, pessimistic_bound};
 use sim_eks::Model;
+use sim_eks::plan::Connection;
 use sim_eks::plan::traffic::{Demand, LoadBalancer, LoadBalancerKind, TargetType};
 use sim_eks::spec::Spec;
 
@@ -108,7 +109,7 @@ pub(super) static UNCERTAIN_PARAMETERS: &[Assumption] = &[
     Assumption {
         key: "app_client.clients",
         title: "the number of clients",
-        mechanism: Mechanism::ZoneInDns,
+        mechanism: Mechanism::ClientConnections,
         ends: &[bound_with_unknown_effect("10"), bound_with_unknown_effect("2000")],
         source: "assumed: from a few calling services to a public site",
         look_up: "read the load balancer's CloudWatch metric ActiveConnectionCount or ActiveFlowCount",
@@ -275,14 +276,31 @@ pub(super) static UNCERTAIN_PARAMETERS: &[Assumption] = &[
         kind: AssumptionKind::Parameter(|model| model.cluster.network.access.public),
     },
     Assumption {
-        key: "dns.stuck_share",
-        title: "the fraction of API clients with stale DNS",
-        mechanism: Mechanism::ApiFailover,
-        ends: &[optimistic_bound("0"), pessimistic_bound("0.2")],
-        source: "https://docs.aws.amazon.com/sdk-for-java/latest/developer-guide/jvm-ttl-dns.html: some JVMs cache an \
-             address until they restart; the fractions are assumed",
-        look_up: "check the DNS settings of your CI systems and other API clients",
+        key: "network.rtt_internet",
+        title: "the distance of API clients on the internet",
+        mechanism: Mechanism::ApiClientDistance,
+        ends: &[optimistic_bound("4ms"), pessimistic_bound("60ms")],
+        source: "assumed: from the same city to the other side of a continent",
+        look_up: "time a connection to the API endpoint with curl -w %{time_connect}",
         kind: AssumptionKind::Parameter(|model| !model.clients.is_empty()),
+    },
+    Assumption {
+        key: "network.rtt_direct_connect",
+        title: "the distance of API clients behind Direct Connect",
+        mechanism: Mechanism::ApiClientDistance,
+        ends: &[optimistic_bound("2ms"), pessimistic_bound("15ms")],
+        source: "assumed: from the same city to the other side of a country",
+        look_up: "time a connection to the API endpoint with curl -w %{time_connect}",
+        kind: AssumptionKind::Parameter(|model| has_connected_network(model, Connection::DirectConnect)),
+    },
+    Assumption {
+        key: "network.rtt_peering",
+        title: "the distance of API clients in a peered VPC",
+        mechanism: Mechanism::ApiClientDistance,
+        ends: &[optimistic_bound("0.2ms"), pessimistic_bound("1.6ms")],
+        source: "assumed: from the same zone to a distant zone of the Region",
+        look_up: "time a connection to the API endpoint with curl -w %{time_connect}",
+        kind: AssumptionKind::Parameter(|model| has_connected_network(model, Connection::Peering)),
     },
     Assumption {
         key: "endpoint.update_replaces_servers",
@@ -395,6 +413,10 @@ fn has_load_balancer_kind(model: &Model, kinds: &[LoadBalancerKind]) -> bool {
 fn has_ip_targets(model: &Model, kind: LoadBalancerKind) -> bool {
     let settings = model.objects.service_map.entry_points.iter().filter_map(|entry| entry.load_balancer);
     settings.map(LoadBalancer::from).any(|balancer| balancer.kind == kind && balancer.targets() == TargetType::Ip)
+}
+
+fn has_connected_network(model: &Model, kind: Connection) -> bool {
+    model.cluster.network.connected.iter().any(|network| network.kind == kind)
 }
 
 fn has_alb(model: &Model) -> bool {

@@ -66,6 +66,7 @@ fn clear_scenario_events(model: &mut Model) {
     objects.faults.clear();
     objects.pod_kills.clear();
     objects.node_shutdowns.clear();
+    objects.etcd_process_faults.clear();
     objects.workload_node_stops.clear();
     objects.every_zone.clear();
 }

@@ -58,6 +58,10 @@ impl ExplicitInput {
         self.tree.get(table).is_some_and(|table| table.get(key).is_some())
     }
 
+    pub fn has_top_level_key(&self, key: &str) -> bool {
+        self.tree.get(key).is_some()
+    }
+
     /// Whether a parameter is set explicitly.
     pub fn has_parameter(&self, path: &str) -> bool {
         let nested = path.split_once('.').and_then(|(group, name)| self.tree.get("parameters")?.get(group)?.get(name));

@@ -28,6 +28,7 @@ use network::{
 };
 use sim_eks::Parameters;
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::EtcdFailure;
 use sim_eks::plan::{
     Change, Client, Cluster, NodeGroup, PlannedWorkload, Step, StsFailureMode, Webhook, WebhookFailureMode,
     WorkloadClient,
@@ -70,6 +71,7 @@ struct LocatedStep {
     is_node_shutdown: bool,
     /// The workload whose node a `node.stop` fault targets.
     workload_on_node: Option<usize>,
+    etcd_process_fault: Option<EtcdFailure>,
 }
 
 /// The indices of the steps with settings that a [`Step`] cannot hold.
@@ -80,6 +82,8 @@ pub(crate) struct MarkedSteps {
     pub node_shutdowns: Vec<usize>,
     /// The `node.stop` faults that name a workload, each with that workload.
     pub workload_node_stops: Vec<(usize, usize)>,
+    /// The `etcd.member_loss` faults that kill or freeze the process.
+    pub etcd_process_faults: Vec<(usize, EtcdFailure)>,
 }
 
 /// Reads the faults and changes, sorted by start time.
@@ -110,6 +114,7 @@ pub(crate) fn resolve(
                 targets_every_zone: is_in_every_zone,
                 is_node_shutdown: fields.kind == "node.shutdown",
                 workload_on_node,
+                etcd_process_fault: read_etcd_process_fault(fields),
             });
         }
     }
@@ -121,8 +126,25 @@ pub(crate) fn resolve(
     let every_zone = (0..steps.len()).filter(|index| steps[*index].targets_every_zone).collect();
     let node_shutdowns = (0..steps.len()).filter(|index| steps[*index].is_node_shutdown).collect();
     let workload_node_stops = (0..steps.len()).filter_map(|index| Some((index, steps[index].workload_on_node?)));
-    let marked = MarkedSteps { every_zone, node_shutdowns, workload_node_stops: workload_node_stops.collect() };
+    let etcd_process_faults = (0..steps.len()).filter_map(|index| Some((index, steps[index].etcd_process_fault?)));
+    let marked = MarkedSteps {
+        etcd_process_faults: etcd_process_faults.collect(),
+        every_zone,
+        node_shutdowns,
+        workload_node_stops: workload_node_stops.collect(),
+    };
     (steps.into_iter().map(|located| located.step).collect(), marked)
+}
+
+fn read_etcd_process_fault(fields: &Fields) -> Option<EtcdFailure> {
+    if fields.kind != "etcd.member_loss" {
+        return None;
+    }
+    match fields.text("failure")?.as_str() {
+        "killed" => Some(EtcdFailure::Killed),
+        "frozen" => Some(EtcdFailure::Frozen),
+        _ => None,
+    }
 }
 
 /// Reads the `deployment` key of a `node.stop` fault. With this key, the fault stops one node that runs the workload.

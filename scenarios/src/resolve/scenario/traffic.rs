@@ -53,6 +53,7 @@ use operations::Operations;
 use proxies::{PathResolver, Proxies};
 use sim_eks::Model;
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::ClientDial;
 use sim_eks::plan::traffic::{Demand, Source};
 use sim_eks::plan::{Change, ChaosFault};
 use sim_eks::record::{is_about_requests, request_measures, traffic_measures};
@@ -290,4 +291,12 @@ fn add_default_objective(model: &mut Model, errors: &mut Errors) {
         "objectives",
         format!("{path} {text}, because no objective covers requests"),
     );
+}
+
+pub(super) fn read_client_dial(file: &Fields) -> ClientDial {
+    match file.text("client_dial").map(String::as_str) {
+        Some("happy-eyeballs") => ClientDial::HappyEyeballs,
+        Some("one-address") => ClientDial::OneAddress,
+        _ => ClientDial::Sequential,
+    }
 }

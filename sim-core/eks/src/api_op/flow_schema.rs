@@ -65,7 +65,7 @@ impl Level {
 }
 
 /// The authenticated user of a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum User {
     /// A member of the group `system:masters`.
     Masters,

@@ -1,8 +1,8 @@
 //! The clients of the Kubernetes API, and their connections to the API servers.
 //!
-//! Clients behave like client-go. A client resolves the API endpoint, dials the addresses in turn, and sends all its
-//! requests over one HTTP/2 connection. It detects a dead network path only through timeouts and the HTTP/2 health
-//! check. Informers list, watch, resume and back off like client-go's reflector.
+//! Clients behave like client-go. A client resolves the API endpoint, dials the addresses in turn, and sends its
+//! requests over one HTTP/2 connection until that is full. It detects a dead network path only through timeouts and the
+//! HTTP/2 health check. Informers list, watch, resume and back off like client-go's reflector.
 //!
 //! Not modelled: HTTP/2 flow control, and filtered watches of agents and operators. All informers of a client share one
 //! simulated request.
@@ -13,7 +13,7 @@
 //! | `connections`, `dial` | the connection table, and the DNS lookup and handshakes of a dial |
 //! | `informer`, `backoff` | list-and-watch state |
 //! | `external`, `exec_streams` | administrators, CI systems and `kubectl exec` |
-//! | `in_cluster` | agents and operators that run on the nodes |
+//! | `in_cluster`, `operator_pod` | agents and operators that run on the nodes |
 //! | `sampling` | when only a sample of the open-loop requests is simulated |
 //! | `load_generator`, `runaway_client` | the load generator, and clients that fill etcd |
 //! | `outage` | the periods in which all requests of a client failed |
@@ -35,7 +35,10 @@ mod handlers;
 pub(crate) mod in_cluster;
 pub(crate) mod informer;
 pub(crate) mod load_generator;
+mod operator_pod;
 pub(crate) mod outage;
 pub(crate) mod runaway_client;
 pub(crate) mod sampling;
 pub(crate) mod state;
+
+pub(crate) use handlers::{record_attempt, replace_evicted_operators};

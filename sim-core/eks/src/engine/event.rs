@@ -57,7 +57,7 @@ pub enum Event {
     InClusterClient(u32, u32, ApiClientStep),
     /// An administrator or a CI system starts a command. Payload: client index, command number.
     ExternalCommand(u32, u32),
-    /// A CI job retries. Payload: client index, job number.
+    /// A CI job or an administrator's command retries. Payload: client index, command number.
     CiRetry(u32, u32),
     /// A Raft message arrives or a Raft timer fires.
     Etcd(EtcdStep),

@@ -130,7 +130,7 @@ impl Metrics {
     pub(crate) fn of_model(model: &Model) -> Self {
         let mut metrics = Metrics::with_collection(model, model.collection);
         let candidates = crate::ids::Component::ALL.len() as u64 * model.parameters.api_server.count;
-        metrics.requests.controller_period = Some(model.parameters.leader_election.retry_period / candidates);
+        metrics.requests.controller_period = Some(requests::schedule::candidate_period(&model.parameters) / candidates);
         if let Some(requests::Incident { start, .. }) = requests::Incident::of(model, &[]) {
             metrics.schedules.incident_start = Some(start);
             metrics

@@ -34,7 +34,7 @@
 //!   target. A readiness gate makes the rollout wait for this (`alb.registration_time`, `lb_controller.gate_period`).
 //! - A node fails. Clients see 504s and timeouts. That ends when health checks fail, or the node is NotReady
 //!   (`alb.check_interval`, `alb.unhealthy_threshold`, `node_lifecycle.grace_period`).
-//! - A zone goes down. Clients see timeouts on the load balancer's address in that zone. That ends when the address is
+//! - A zone goes down. Open connections to its address time out, and new ones are slow. That ends when the address is
 //!   removed from DNS and caches expire (`elb.zone_detection`, `elb.dns_ttl`, `app_client.dns_cache`).
 //! - No node can reach the API server. Clients see no errors with IP targets, which stay registered. A ClusterIP loses
 //!   its endpoints if kube-proxy still receives updates. That ends when the nodes are Ready again

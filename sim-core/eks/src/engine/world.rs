@@ -303,7 +303,7 @@ impl World {
                 self.handle_client_worker_event(now, worker, generation, step, calendar)
             }
             Event::ExternalCommand(client, command) => self.on_external_command_due(now, client, command, calendar),
-            Event::CiRetry(client, job) => self.retry_ci_job(now, client, job, calendar),
+            Event::CiRetry(client, command) => self.retry_command(now, client, command, calendar),
             Event::Etcd(step) => self.handle_etcd_event(now, step, calendar),
             Event::EtcdStorage(step) => self.handle_etcd_storage_event(now, step, calendar),
             Event::EtcdLink(server, member, generation, step) => {

@@ -22,7 +22,7 @@ pub(crate) fn compile(model: &Model) -> Vec<FaultOrChange> {
     let compile_step = |step: StepSpec<'_>| match step.stored_step() {
         StoredStep::Change(change) => {
             let compiled = FaultOrChange::from_change(model, step.start_time(), change);
-            match step.node_fault_summary() {
+            match step.detailed_summary() {
                 Some(summary) => FaultOrChange { summary, description: step.description(), ..compiled },
                 None => compiled,
             }
@@ -39,7 +39,7 @@ fn compile_node_shutdown(step: StepSpec<'_>) -> Option<FaultOrChange> {
         action: Action::Fault(new_fault(Target::Nodes(step.node_shutdown_targets()?), ShutDown, step.duration())),
         is_fault: true,
         is_api_write: false,
-        summary: step.node_fault_summary()?,
+        summary: step.detailed_summary()?,
         description: step.description(),
     })
 }

@@ -1,13 +1,14 @@
 //! Converts a model's traffic to a `sim-traffic` topology.
 
 use super::Model;
+use crate::objects::ClientDial;
 use crate::objects::LoadBalancerSettings;
 use crate::objects::target_group_defaults::first_health_check_delay;
 use crate::parameters::{AlbParameters, ClassicLbParameters};
 use crate::plan::ZoneId;
 use crate::plan::traffic::LoadBalancer;
 use sim_kernel::{Distribution, SimDuration};
-use sim_traffic::{Balancer, BalancerKind, LayoutError, ServiceId, Topology};
+use sim_traffic::{Balancer, BalancerKind, Dial, LayoutError, ServiceId, Topology};
 
 impl Model {
     /// Validates the traffic against the simulator's limits.
@@ -35,6 +36,11 @@ impl Model {
         topology.tcp.syn_timeout = parameters.connection.syn_retry;
         topology.tcp.timeout_max = parameters.network.rto_max;
         topology.tcp.give_up = parameters.network.tcp_give_up;
+        topology.dial = match self.objects.client_dial {
+            ClientDial::Sequential => Dial::Sequential,
+            ClientDial::HappyEyeballs => Dial::HappyEyeballs,
+            ClientDial::OneAddress => Dial::OneAddress,
+        };
         topology
     }
 

@@ -17,7 +17,7 @@ pub struct ApiLoad {
     /// are spread evenly over the API servers, and stand for no real ones: see [`ApiRequests::processes`].
     #[serde(skip_serializing_if = "is_default")]
     pub replaying_clients: Vec<usize>,
-    /// Whether all senders with a single process use the same API server, instead of a random one each.
+    /// Whether all senders with a single process stay on the same API server, instead of drawing one for each connection.
     #[serde(skip_serializing_if = "is_default")]
     pub shares_one_server: bool,
     /// If set, only one in this many requests is simulated while the control plane is steady, and counts for all of them.

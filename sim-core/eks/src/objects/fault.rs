@@ -34,6 +34,20 @@ pub enum FaultKind {
     SubnetDisruption(SubnetDisruption),
 }
 
+/// How an etcd member fails, which decides when the API servers notice.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum EtcdFailure {
+    /// Its machine acknowledges no packet, so TCP closes a connection after `etcd.member_give_up`.
+    #[default]
+    Silent,
+    /// Its process exits. The kernel resets its connections, and refuses new ones.
+    Killed,
+    /// Its process hangs. The kernel acknowledges packets, so only the gRPC keepalive closes a connection.
+    Frozen,
+}
+
 /// A scheduled fault or planned change, with its timing and description for use in reports.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]

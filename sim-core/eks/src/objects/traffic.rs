@@ -79,6 +79,20 @@ impl SyntheticTraffic {
     }
 }
 
+/// The stored form of [`sim_traffic::Dial`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum ClientDial {
+    /// Like Go.
+    #[default]
+    Sequential,
+    /// Like Node.
+    HappyEyeballs,
+    /// Without a second address.
+    OneAddress,
+}
+
 /// Additional settings of a traffic source.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]

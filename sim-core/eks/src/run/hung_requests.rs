@@ -3,6 +3,8 @@
 
 use crate::api_op::{Outcome, Verb, WorkKind};
 use crate::engine::api_server::requests::ServerPhase;
+use crate::engine::clients::record_attempt;
+use crate::engine::metrics::requests::schedule::Attempt;
 use crate::engine::world::World;
 use crate::plan::Plan;
 use sim_kernel::SimTime;
@@ -33,13 +35,8 @@ impl World {
             if has_reached_server && self.api.servers[request.server.index()].is_up() {
                 self.metrics.slo.record_responses(end, request.arrived, request.aim, weight);
             }
-            self.metrics.requests.record_outcomes(
-                (request.begun, end - request.begun),
-                request.aim,
-                Outcome::TimedOut,
-                weight,
-            );
-            self.record_client_outcome(end, request.begun, request.caller, request.aim, Outcome::TimedOut);
+            let attempt = Attempt { sent_at: request.begun, ended_at: end, outcome: Outcome::TimedOut };
+            record_attempt(self, request.caller, request.aim, attempt);
         }
     }
 }

@@ -1,7 +1,9 @@
 //! The schedule: the faults and planned changes of a model, merged from its `Plan` and its `Objects`.
 
 use super::Spec;
-use crate::objects::{Fault, FaultKind, NodeGroupDeletion, Objects, PodKill, ScheduledStep, SubnetDisruption};
+use crate::objects::{
+    EtcdFailure, Fault, FaultKind, NodeGroupDeletion, Objects, PodKill, ScheduledStep, SubnetDisruption,
+};
 use crate::plan::traffic::TrafficFault;
 use crate::plan::{Change, ChaosFault, FaultTargets, Plan, ZoneId};
 use sim_kernel::{SimDuration, SimTime};
@@ -104,9 +106,24 @@ impl<'m> StepSpec<'m> {
         self.spec.objects.node_shutdowns.contains(&self.index).then_some(nodes)
     }
 
-    /// Describes a `node.shutdown` fault, or a `node.stop` that names a workload, without its duration. Returns `None`
-    /// for any other step.
-    pub(crate) fn node_fault_summary(self) -> Option<String> {
+    /// Returns how the member of an `etcd.member_loss` fault fails.
+    pub(crate) fn etcd_failure(self) -> EtcdFailure {
+        let found = self.spec.objects.etcd_process_faults.iter().find(|(step, _)| *step == self.index);
+        found.map_or(EtcdFailure::Silent, |(_, failure)| *failure)
+    }
+
+    /// Describes a fault with settings that its [`Change`] cannot hold, without its duration. Returns `None` for any
+    /// other step.
+    pub(crate) fn detailed_summary(self) -> Option<String> {
+        if let Some(Change::EtcdMemberLoss { zone, .. }) = self.as_change() {
+            let member =
+                zone.map_or("leader".to_owned(), |zone| format!("member in {}", self.spec.plan.zone_name(zone)));
+            return match self.etcd_failure() {
+                EtcdFailure::Silent => None,
+                EtcdFailure::Killed => Some(format!("the etcd {member} is killed and stays down")),
+                EtcdFailure::Frozen => Some(format!("the etcd {member} freezes")),
+            };
+        }
         if let Some(workload) = self.spec.workload_of_node_stop(self.index) {
             return Some(format!("a node of {} stops", self.spec.plan.workload_full_name(workload)));
         }
@@ -115,7 +132,7 @@ impl<'m> StepSpec<'m> {
 
     /// Returns a description of the step and its duration, for reports.
     pub fn description(self) -> String {
-        if let Some(summary) = self.node_fault_summary() {
+        if let Some(summary) = self.detailed_summary() {
             return match self.duration() {
                 Some(duration) => format!("{summary} for {}", crate::quantity::show_duration(duration)),
                 None => format!("{summary} permanently"),

@@ -379,10 +379,10 @@ fn reconnect_storm_queues_on_the_cores_of_the_remaining_server() {
         let record = crash.clone().set("connection.tls_cpu", cpu).run_to_end();
         request_stats(&record, "kubelet", "renew node lease").latency_s.expect("renewals")[3]
     };
-    let (light, heavy) = (longest("1ms"), longest("30ms"));
-    // About 150 kubelets reconnect, and each handshake takes 29 ms longer in the second run. That adds 4.35 s of CPU
-    // time. The kubelets' LIST requests take equally long in both runs, so they do not affect the difference.
-    assert!((2.5..6.5).contains(&(heavy - light)), "150 handshakes of 30 ms on one core: {light} and {heavy}");
+    let (light, heavy) = (longest("1ms"), longest("7ms"));
+    // About 150 kubelets dial for five informers each, and a handshake takes 6 ms longer in the second run. That adds
+    // 4.5 s of CPU time. The kubelets' LIST requests take equally long in both runs, so they do not affect the difference.
+    assert!((2.5..6.5).contains(&(heavy - light)), "750 handshakes of 7 ms on one core: {light} and {heavy}");
     let storm = crash.set("connection.tls_cpu", "200ms").run_to_end();
     assert!(find_timeline_event(&storm, "dial/handshake eu-west-1b").is_some());
 }

@@ -99,18 +99,21 @@ fn calls_to_a_dead_follower_stall_until_the_connection_times_out() {
 }
 
 /// A client detects a dead API server 45 s after it last received data: a read-idle timeout of 30 s plus a ping timeout
-/// of 15 s (kubernetes/kubernetes issue 121793). If the client then dials the dead address again, it waits another 15 s
-/// (half of the dial timeout) before it tries the next address.
+/// of 15 s (kubernetes/kubernetes issue 121793). If the client then dials the dead address again, the dial of one of its
+/// informers usually frees it within two seconds.
 #[test]
-fn kubelet_outage_includes_the_read_idle_timeout_and_the_dial_timeout() {
+fn kubelet_outage_includes_the_read_idle_timeout_but_not_the_dial_timeout() {
     let lost = base_scenario(300).pin_control_plane("a,b", "c", "b").with_zone_a_outage().with_duration_minutes(20);
     let outage = |scenario: &harness::TestScenario| metric_value(&scenario.run_to_end(), "api.outage.kubelet");
     let default = outage(&lost);
-    assert!((45.0..62.0).contains(&default), "last read up to 10 s before, 45 s, 15 s of dial: {default}");
+    assert!(
+        (35.0..47.0).contains(&default),
+        "last read up to 10 s before, 45 s, at worst the next heartbeat: {default}"
+    );
     let quick = outage(&lost.clone().set("connection.read_idle", "10s"));
     assert!((default - quick - 20.0).abs() < 3.0, "20 s earlier: {default} and {quick}");
     let dial = outage(&lost.clone().set("connection.dial_timeout", "10s"));
-    assert!((default - dial - 10.0).abs() < 4.0, "5 s instead of 15 s: {default} and {dial}");
+    assert!((default - dial).abs() < 4.0, "5 s instead of 15 s: {default} and {dial}");
     let with_faster_health_checks = outage(&lost.set("nlb.health_check_interval", "10s"));
     assert_eq!(with_faster_health_checks, default, "without cross-zone the dead NLB node checks nothing");
 }
@@ -215,7 +218,7 @@ fn zone_outage_causes_timeouts_lost_connections_and_5xx_but_no_429() {
 /// checks the fraction of such nodes:
 ///
 /// - With a grace period of 40 s, all nodes on that server become NotReady, since their leases get at least 45 s old.
-/// - With 50 s, a node becomes NotReady only if its first reconnection attempt goes to the dead address (45 + 15 s).
+/// - With 50 s, a node becomes NotReady only if the dials of its heartbeat and five informers all go to the dead address.
 /// - With 65 s, or with a read-idle timeout of 10 s, no node becomes NotReady.
 ///
 /// Runs with a controller manager failover are excluded, because a new leader restarts every node's grace period. About
@@ -240,7 +243,7 @@ fn false_not_ready_fraction_depends_on_grace_period_and_read_idle_timeout() {
     let fraction_with = |path: &str, setting: &str| fraction(&lost.clone().set(path, setting));
     let grace = |setting: &str| fraction_with("node_lifecycle.grace_period", setting);
     assert!((grace("40s") - 0.50).abs() < 0.06, "{}", grace("40s"));
-    assert!((grace("50s") - 0.25).abs() < 0.06, "{}", grace("50s"));
+    assert!((grace("50s") - 0.5 / 64.0).abs() < 0.006, "{}", grace("50s"));
     assert_eq!(grace("65s"), 0.0);
     assert_eq!(fraction_with("connection.read_idle", "10s"), 0.0);
 }

@@ -65,11 +65,8 @@ fn normally_sustainable_load_keeps_the_control_plane_down_after_a_ten_second_tri
     assert!(lists.latency_s.expect("they succeed")[3] < 6.0, "nothing waits: {lists:?}");
     let down = with_agent_restart(node_agents_scenario()).run_to_end();
     assert_eq!(availability_in_last_15_minutes(&down, "workload"), 0.0, "not one list, half an hour after the trigger");
-    assert!(
-        availability_in_last_15_minutes(&down, "kubelet") < 0.99,
-        "and the kubelets suffer: {}",
-        availability_in_last_15_minutes(&down, "kubelet")
-    );
+    let attempts = metric_value(&down, "api.attempt_success.kubelet");
+    assert!(attempts < 0.99, "and the kubelets suffer: {attempts}");
     assert!(metric_value(&down, "api.outage.workload") > 34.0 * 60.0, "it never recovered");
 }
 

@@ -169,7 +169,7 @@ fn readiness_gate_does_not_protect_the_old_pods_behind_an_nlb() {
         "NLB with a readiness gate: duration of connection timeouts, s (three pods, replaced together, are assumed)",
         60.0,
         mean_metric("traffic.error_burst"),
-        Tolerance::KnownMismatch(145.0, 185.0),
+        Tolerance::KnownMismatch(120.0, 160.0),
     )]);
 }
 

@@ -5,7 +5,9 @@ use crate::harness::{TestScenario, base_scenario};
 use crate::table::{Evidence, Row, Tolerance};
 use sim_eks::plan::traffic::{ClientPolicy, Demand, LoadBalancer, LoadBalancerKind, Reuse, Server, Source};
 use sim_kernel::{RunKey, SimDuration, SimTime};
-use sim_traffic::{Change, Counts, Endpoint, Layout, Node, NodeId, PodId, Process, ServiceId, Traffic, ZoneId};
+use sim_traffic::{
+    Change, Counts, Endpoint, Layout, Node, NodeId, PodId, Process, ServiceId, Topology, Traffic, ZoneId,
+};
 
 pub fn secs(seconds: f64) -> SimDuration {
     SimDuration::from_secs_f64(seconds)
@@ -61,9 +63,11 @@ pub fn healthy_node(zone: u8) -> Node {
 }
 
 /// Starts a traffic simulation in which each service has one pod per entry of `zones`. Pod n runs on node n.
-pub fn start_traffic_simulation(layout: Layout, zones: &[u8], seed: u64) -> Traffic {
-    let places = (0..layout.services.len() as u16).flat_map(|service| zones.iter().map(move |&zone| (service, zone)));
-    let mut traffic = Traffic::new(layout, RunKey::new(seed, 0)).expect("a valid layout");
+pub fn start_traffic_simulation(layout: impl Into<Topology>, zones: &[u8], seed: u64) -> Traffic {
+    let topology = layout.into();
+    let places =
+        (0..topology.layout.services.len() as u16).flat_map(|service| zones.iter().map(move |&zone| (service, zone)));
+    let mut traffic = Traffic::of_topology(topology, RunKey::new(seed, 0)).expect("a valid layout");
     let changes = (0..).zip(places).flat_map(|(number, (service, zone))| {
         let pod = PodId(number);
         [

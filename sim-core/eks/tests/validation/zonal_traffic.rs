@@ -7,7 +7,9 @@ use crate::traffic_fixtures::{
     start_traffic_simulation, web_traffic_layout,
 };
 use sim_eks::plan::traffic::{LoadBalancer, LoadBalancerKind};
-use sim_traffic::{BalancerEvent, Change, Counts, Endpoint, PodId, Traffic, TrafficDistribution, ZoneId};
+use sim_traffic::{
+    BalancerEvent, Change, Counts, Dial, Endpoint, PodId, Topology, Traffic, TrafficDistribution, ZoneId,
+};
 
 const CROSS_ZONE_BALANCING_EVIDENCE: Evidence = rule_evidence("S4", sources::ELB_USER_GUIDE);
 const PREFER_CLOSE_EVIDENCE: Evidence = rule_evidence("S5", sources::SERVICE_PROXY_DOCS);
@@ -29,7 +31,10 @@ fn start_nlb_traffic_with_uneven_zones(cross_zone: bool) -> Traffic {
         Some(LoadBalancer { cross_zone: Some(cross_zone), ..default_load_balancer(LoadBalancerKind::Nlb) }),
     );
     layout.balancers[0].zones.pop();
-    start_traffic_simulation(layout, &[0, 0, 1, 1, 1, 1, 1, 1, 1, 1], 1)
+    // The rules are about the address that a client tries first.
+    let mut topology = Topology::from(layout);
+    topology.dial = Dial::OneAddress;
+    start_traffic_simulation(topology, &[0, 0, 1, 1, 1, 1, 1, 1, 1, 1], 1)
 }
 
 #[test]
@@ -63,7 +68,7 @@ fn half_of_requests_fail_until_the_failed_zone_expires_from_dns_caches() {
     check_rows(&[
         proportion_row(
             CROSS_ZONE_BALANCING_EVIDENCE,
-            "one of two zones down: initial error rate",
+            "one of two zones down: initial error rate of clients that try one address",
             0.5,
             early.failed(),
             early.sent,

@@ -8,7 +8,7 @@ use sim_kernel::{SimDuration, SimTime};
 use super::operations::RequestedOperation;
 use super::pool::Route;
 use crate::aggregation::TimeShift;
-use crate::ids::{AttemptId, FlowId, ServiceId, SourceId, ZoneId};
+use crate::ids::{AttemptId, FlowId, ServiceId, SourceId, ZoneId, ZoneSet};
 use crate::outcomes::{Cause, Failure, Symptom};
 
 /// The data that all attempts of a request share.
@@ -74,6 +74,12 @@ pub struct Attempt {
     /// The total network time, in both directions.
     pub network_time: SimDuration,
     pub route: Route,
+    /// When the client began to connect to the load balancer.
+    pub dialed_at: SimTime,
+    /// The load balancer's addresses that the client would still try.
+    pub untried_addresses: ZoneSet,
+    /// The number of addresses that it has moved on from.
+    pub failed_addresses: u8,
     /// The time at which the client's connection was opened.
     pub connection_opened_at: SimTime,
     /// The time at which a layer 7 load balancer's connection to the target was opened.
@@ -129,6 +135,9 @@ impl AttemptTable {
             deadline: SimTime::ZERO,
             network_time: SimDuration::from_nanos(1),
             route: Route::from_entry_zone(ZoneId(0)),
+            dialed_at: SimTime::ZERO,
+            untried_addresses: ZoneSet::default(),
+            failed_addresses: 0,
             connection_opened_at: SimTime::ZERO,
             backend_connection_opened_at: SimTime::ZERO,
             is_held_by_pod: false,
@@ -180,13 +189,14 @@ impl AttemptTable {
         for Attempt {
             request,
             deadline,
+            dialed_at,
             connection_opened_at: opened,
             backend_connection_opened_at: backend_opened,
             last_call_ended_at: calls_end,
             ..
         } in &mut self.slots
         {
-            shift.apply([&mut request.sent_at, deadline, opened, backend_opened, calls_end]);
+            shift.apply([&mut request.sent_at, deadline, dialed_at, opened, backend_opened, calls_end]);
         }
     }
 

@@ -9,7 +9,7 @@
 use sim_kernel::{SimDuration, SimTime, StreamId};
 
 use super::routing::RouteError;
-use super::{MIN_STEP_DELAY, RequestStep};
+use super::{MIN_STEP_DELAY, RequestStep, dialing};
 use crate::components::attempts::{Attempt, AttemptPhase, Request, derive_key};
 use crate::components::pool::Route;
 use crate::ids::{AttemptId, FlowId, ServiceId};
@@ -57,6 +57,10 @@ impl Traffic {
         match error {
             RouteError::FailsAfter(after, symptom, cause) => {
                 self.record_possible_timeout_cause(id, cause, after.max(MIN_STEP_DELAY));
+                let is_dial_refused = symptom == Symptom::Refused && dialing::is_refused_by_pod(self, id);
+                if is_dial_refused && self.try_next_address(now + after.max(MIN_STEP_DELAY), id, cause) {
+                    return;
+                }
                 self.schedule_failure(now + after + self.attempts[id].network_time, id, Failure { symptom, cause, at });
             }
             RouteError::PacketLost(segment, cause) => self.start_retransmitting(now, id, segment, cause),

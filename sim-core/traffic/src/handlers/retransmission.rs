@@ -3,7 +3,7 @@
 //! | lost packet | retransmitted after | retransmission limit |
 //! | --- | --- | --- |
 //! | DNS query | the resolver's timeout | the resolver's number of attempts |
-//! | SYN | 1, 2, 4 ... s | the connect timeout, or `tcp_syn_retries` |
+//! | SYN | 1, 2, 4 ... s | the address's part of the connect timeout, or `tcp_syn_retries` |
 //! | request, response | 0.2, 0.4, 0.8 ... s | the attempt's timeout, or `tcp_retries2` |
 //!
 //! A retransmission goes to the same target and pod as the original packet, because conntrack and an NLB's flow table
@@ -33,7 +33,7 @@
 use sim_kernel::{SimDuration, SimTime};
 
 use super::routing::RouteError;
-use super::{MIN_STEP_DELAY, RequestStep};
+use super::{MIN_STEP_DELAY, RequestStep, dialing};
 use crate::aggregation::TimeShift;
 use crate::change::Process;
 use crate::components::attempts::AttemptPhase;
@@ -91,6 +91,8 @@ struct PendingRetransmission {
 #[derive(Clone, Copy, Debug)]
 enum AttemptTimer {
     Retransmit(PendingRetransmission),
+    /// The client tries the next address of the load balancer, because of this cause.
+    NextAddress(Cause),
     /// The deadline of an attempt that does not use the regular timeout. Such an attempt cannot wait in the
     /// `RequestSender`'s deadline queue, which assumes equal timeouts. The symptom is the error that the client sees at
     /// the deadline.
@@ -152,6 +154,15 @@ impl Traffic {
             }
             match timer {
                 AttemptTimer::Retransmit(pending) => self.retransmit(now, id, pending),
+                AttemptTimer::NextAddress(cause) => {
+                    dialing::move_on(self, id);
+                    let segment = LostSegment::SynToBalancer;
+                    self.retransmit(
+                        now,
+                        id,
+                        PendingRetransmission { segment, first_lost_at: now, cause, loss_count: 0 },
+                    );
+                }
                 AttemptTimer::Deadline(symptom) => {
                     self.attempts[id].failure.symptom = symptom;
                     self.fail_attempt(now, id);
@@ -170,6 +181,15 @@ impl Traffic {
         if let Some(at) = self.timers.0.request_next_poll() {
             self.request_steps.schedule(at, RequestStep::RunTimers);
         }
+    }
+
+    /// Makes the client try another address at `at`. Returns false if it cannot.
+    pub(super) fn try_next_address(&mut self, at: SimTime, id: AttemptId, cause: Cause) -> bool {
+        let can_move_on = dialing::can_move_on(self, at, id);
+        if can_move_on {
+            self.set_timer(at, id, AttemptTimer::NextAddress(cause));
+        }
+        can_move_on
     }
 
     pub(super) fn set_deadline(&mut self, id: AttemptId, at: SimTime, symptom: Symptom) {
@@ -193,7 +213,11 @@ impl Traffic {
             segment if segment.is_syn() => self.tcp.backoff(self.tcp.syn_timeout, pending.loss_count),
             _ => self.tcp.backoff(network.retransmission, pending.loss_count),
         };
-        let (limit, symptom) = self.retransmission_limit(id, pending.segment);
+        let is_dialing = dialing::is_client_syn(self, id, pending.segment);
+        let (limit, symptom) = match is_dialing {
+            true => (dialing::address_timeout(self, pending.first_lost_at, id), Symptom::ConnectTimeout),
+            false => self.retransmission_limit(id, pending.segment),
+        };
         let waited = now + delay - pending.first_lost_at;
         // The address of a deleted pod never responds again, so further SYN retransmissions to it need not be
         // simulated.
@@ -206,6 +230,10 @@ impl Traffic {
             return;
         }
         self.record_possible_timeout_cause(id, pending.cause, limit.max(MIN_STEP_DELAY));
+        let ends_at = (pending.first_lost_at + limit).max(now + MIN_STEP_DELAY);
+        if is_dialing && self.try_next_address(ends_at, id, pending.cause) {
+            return;
+        }
         // When the pod's kernel stops retransmitting a response, the client is not notified.
         if !matches!(pending.segment, LostSegment::Response) {
             let at = self.senders[self.attempts[id].request.flow.index()].service;
@@ -261,7 +289,7 @@ impl Traffic {
             Ok(()) if matches!(pending.segment, LostSegment::Response) => self.deliver_response(now, id),
             Ok(()) => self.on_arrival_at_pod(now, id),
             Err(RouteError::PacketLost(segment, cause)) => {
-                let next = match self.is_same_packet(id, pending.segment, segment) {
+                let next = match pending.loss_count > 0 && self.is_same_packet(id, pending.segment, segment) {
                     true => PendingRetransmission { segment, loss_count: pending.loss_count + 1, ..pending },
                     false => PendingRetransmission { segment, first_lost_at: now, cause, loss_count: 1 },
                 };

@@ -141,13 +141,12 @@ impl Traffic {
         frontend: BalancerFrontend,
         conn: Option<Connection>,
     ) -> Result<(), RouteError> {
-        let Attempt { random_key: key, request, .. } = &self.attempts[id];
-        self.attempts[id].route.entry_zone = conn.map_or_else(
-            || self.resolve_balancer_address(now, *key, request.flow, request.client, frontend.balancer),
-            |conn| conn.route().entry_zone,
-        );
-        if conn.is_none() {
-            self.connect_to_balancer(now, id)?;
+        match conn {
+            Some(conn) => self.attempts[id].route.entry_zone = conn.route().entry_zone,
+            None => {
+                super::dialing::start(self, now, id, frontend);
+                self.connect_to_balancer(now, id)?;
+            }
         }
         self.send_to_balancer(now, id, frontend, conn)
     }
@@ -207,12 +206,12 @@ impl Traffic {
 
     /// Opens a connection to the target in the attempt's route and sends the attempt on it.
     pub(super) fn connect_to_target(&mut self, now: SimTime, id: AttemptId) -> Result<(), RouteError> {
-        let Attempt { random_key: key, route, .. } = self.attempts[id];
+        let Attempt { random_key: key, route, failed_addresses, .. } = self.attempts[id];
         let server = self.pick_pod_behind_target(
             now,
             route.entry_zone,
             route.target,
-            &mut self.run_key.draw(ENDPOINT_CHOICE_STREAM, key, 0),
+            &mut self.run_key.draw(ENDPOINT_CHOICE_STREAM, key, failed_addresses.into()),
         );
         self.connect_to_pod(now, id, server)
     }
@@ -220,7 +219,7 @@ impl Traffic {
     #[inline(always)]
     fn choose_target(&mut self, now: SimTime, id: AttemptId, frontend: BalancerFrontend) -> Result<(), RouteError> {
         let (attempt, group) = (&self.attempts[id], frontend.group.index());
-        let draw = || self.run_key.draw(TARGET_CHOICE_STREAM, attempt.random_key, 0);
+        let draw = || self.run_key.draw(TARGET_CHOICE_STREAM, attempt.random_key, attempt.failed_addresses.into());
         let chosen = self.target_groups[group].choose_target(
             now,
             attempt.route.entry_zone,

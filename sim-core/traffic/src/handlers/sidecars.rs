@@ -19,6 +19,12 @@ pub struct Sidecar {
     application_state: Process,
 }
 
+impl Sidecar {
+    pub(super) fn responds(&self) -> bool {
+        self.is_running && self.application_state != Process::Gone
+    }
+}
+
 impl Traffic {
     /// Declares that a pod has a sidecar proxy and sets whether it is running. Unknown pods are ignored.
     ///
@@ -54,8 +60,7 @@ impl Traffic {
             matches!(attempt.failure.symptom, Symptom::Refused | Symptom::Reset | Symptom::Http502)
                 && matches!(attempt.failure.cause, Cause::PortClosed | Cause::PodKilled)
                 && attempt.response_error != Some(attempt.failure);
-        let has_sidecar = |sidecar: &Sidecar| sidecar.is_running && sidecar.application_state != Process::Gone;
-        if is_connection_error && self.sidecars.get(&attempt.route.server).is_some_and(has_sidecar) {
+        if is_connection_error && self.sidecars.get(&attempt.route.server).is_some_and(Sidecar::responds) {
             attempt.failure.symptom = Symptom::Http503;
         }
     }

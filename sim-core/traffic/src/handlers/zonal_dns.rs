@@ -9,7 +9,7 @@
 use sim_kernel::{SimTime, StreamId};
 
 use super::{ControlEvent, MIN_STEP_DELAY};
-use crate::ids::{BalancerId, FlowId, ServiceId, ZoneId};
+use crate::ids::{BalancerId, FlowId, ServiceId, ZoneId, ZoneSet};
 use crate::outcomes::BalancerEvent;
 use crate::traffic::Traffic;
 
@@ -68,8 +68,8 @@ impl Traffic {
         }
     }
 
-    /// Picks a random load balancer address from the client's DNS cache, and returns the zone of that address. Each
-    /// client refreshes its cache at a different time.
+    /// Picks a random load balancer address from the client's DNS cache, and returns its zone and those of the others.
+    /// Each client refreshes its cache at a different time.
     #[inline(never)]
     pub(super) fn resolve_balancer_address(
         &self,
@@ -78,15 +78,17 @@ impl Traffic {
         flow: FlowId,
         client: u32,
         balancer: BalancerId,
-    ) -> ZoneId {
+    ) -> (ZoneId, ZoneSet) {
         let ttl = self.layout.balancers[balancer.index()].dns_ttl;
         let lifetime = (ttl + self.layout.sources[flow.index()].dns_cache).max(MIN_STEP_DELAY);
         let phase = self.run_key.draw(DNS_CACHE_OFFSET_STREAM, flow.0.into(), client.into()).part_of(lifetime);
         let age_ns = (now + phase).as_nanos() % lifetime.as_nanos();
-        let cached = self.balancers[balancer.index()]
+        let mut cached = self.balancers[balancer.index()]
             .zones_in_dns_at(SimTime::from_nanos(now.as_nanos().saturating_sub(age_ns)));
-        cached
+        let first = cached
             .nth_wrapping(self.run_key.draw(ADDRESS_CHOICE_STREAM, key, 0).next_u64() as u32)
-            .expect("DNS always has an address")
+            .expect("DNS always has an address");
+        cached.set(first, false);
+        (first, cached)
     }
 }

@@ -144,8 +144,24 @@ fn cpu_usage_varies_during_aggregation_and_does_not_jump_when_it_stops() {
 }
 
 #[test]
+fn waits_for_a_dead_address_match_full_simulation() {
+    let mut layout = two_tier_layout(200.0);
+    layout.sources[0].client.connections = Connections::PerRequest;
+    layout.sources[0].client.timeout = layout.sources[0].client.connect_timeout;
+    let wait = layout.sources[0].client.connect_timeout / 4;
+    let mut pair = AggregatedAndFullRun::new(layout, PODS_PER_SERVICE);
+    pair.apply_changes(605, [Change::Zone { zone: ZoneId(0), dark: true }]);
+    let [aggregated, full] = [&mut pair.aggregated, &mut pair.fully_simulated].map(|traffic| {
+        let latencies = source_counts(traffic, 800).latencies;
+        latencies.buckets().filter(|(low, ..)| *low > wait).map(|(.., count)| count as u64).sum::<u64>() as f64
+    });
+    assert!(full > 1000.0, "{full}");
+    assert_within(aggregated / full, 0.93..=1.07);
+}
+
+#[test]
 fn zone_outage_failures_match_full_simulation() {
-    let mut pair = AggregatedAndFullRun::new(two_tier_layout(200.0), PODS_PER_SERVICE);
+    let mut pair = AggregatedAndFullRun::new(with_one_address(two_tier_layout(200.0)), PODS_PER_SERVICE);
     let zone = |dark| [Change::Zone { zone: ZoneId(0), dark }];
     pair.apply_changes(605, zone(true));
     pair.apply_changes(

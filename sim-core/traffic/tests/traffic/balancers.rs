@@ -94,7 +94,7 @@ fn deregistration_delay_resets_only_the_requests_that_outlast_it() {
 
 #[test]
 fn clients_use_failed_zone_address_until_detection_and_ttl_have_passed() {
-    let mut traffic = start_traffic(alb_layout(), 6);
+    let mut traffic = start_traffic_from_topology(with_one_address(alb_layout()), 6);
     traffic.change(at(10), Change::Zone { zone: ZoneId(0), dark: true });
     assert_within(last_failure_time_s(&source_counts(&mut traffic, 200)), 100.0..=110.0);
     traffic.change(at(200), Change::Zone { zone: ZoneId(0), dark: false });
@@ -134,7 +134,8 @@ fn balancer_node_drops_targets_it_is_partitioned_from() {
 #[test]
 fn instance_targets_route_to_failed_node_unless_policy_is_local() {
     for (target_type, end) in [(TargetType::Instance, 101.0..=102.0), (TargetType::InstanceLocal, 30.0..=45.0)] {
-        let mut traffic = start_traffic(balancer_layout(BalancerKind::Network, target_type), 6);
+        let mut traffic =
+            start_traffic_from_topology(with_one_address(balancer_layout(BalancerKind::Network, target_type)), 6);
         traffic.change(at(10), unreachable_node(0));
         traffic.change(at(100), Change::Endpoint(POD, Endpoint::Absent));
         let counts = source_counts(&mut traffic, 150);

@@ -152,6 +152,12 @@ pub fn start_traffic(layout: Layout, pods: u32) -> Traffic {
     start_traffic_from_topology(layout.into(), pods)
 }
 
+pub fn with_one_address(layout: Layout) -> Topology {
+    let mut topology = Topology::from(layout);
+    topology.dial = Dial::OneAddress;
+    topology
+}
+
 pub fn start_traffic_from_topology(topology: Topology, pods: u32) -> Traffic {
     let all = topology.layout.services.len() as u32 * pods;
     let mut traffic = Traffic::of_topology(topology, RunKey::new(1, 0)).unwrap();

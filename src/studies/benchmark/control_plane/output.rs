@@ -154,7 +154,7 @@ fn assumptions() -> Detail {
         &["Standard keeps the size for its node count", "EKS also enlarges it under load, after some minutes"],
         &[
             "One process sends the lists or writes",
-            "It reaches one API server, so the further servers of 4XL and 8XL help only with watchers",
+            "Its connections reliably reach only half of the API servers. Many processes would reach all",
         ],
     ];
     text_table("assumptions that could reverse a ranking", &["why"], &rows)

@@ -3,10 +3,10 @@
 use crate::RunOptions;
 use crate::trial::{Task, Trial};
 use reports::Cell;
-use sim_eks::Model;
 use sim_eks::internal::{ClusterSize, ControlPlaneDemand, RequestStream, control_plane_parameters};
 use sim_eks::plan::WorkloadCall;
 use sim_eks::quantity::Tier;
+use sim_eks::{Model, Parameters};
 use sim_kernel::SimDuration;
 use std::sync::Arc;
 
@@ -17,6 +17,10 @@ const MEASURED_SECONDS: [f64; 2] = [4.0, 60.0];
 pub(crate) const SLO_SECONDS: f64 = 1.0;
 /// The fraction of the requests below which a control plane does not keep up. The value is an assumption.
 const SERVED_SHARE_MIN: f64 = 0.97;
+/// The requests of one sender that the default priority levels queue: a hand of 6 queues of 50.
+const QUEUED_REQUESTS_MAX: f64 = 300.0;
+/// The share of the CPU time from which one process is taken to send the whole load. The value is an assumption.
+const SOLE_SENDER_SHARE: f64 = 0.9;
 
 /// The latency of lists that the Kubernetes SLOs allow, in seconds.
 pub(crate) const LIST_SLO_SECONDS: f64 = 30.0;
@@ -77,6 +81,29 @@ pub(crate) struct Replay {
     pub overload: Option<Overload>,
 }
 
+/// Returns the number of API servers that a load can use in 9 of 10 draws if one process sends it, and otherwise 1.
+///
+/// The process opens another connection, to a random server, for each 100 requests in flight. A server rejects the
+/// requests of a fourth. Before one gets a fourth, they reach half of the servers, rounded up, with a chance of over 90 %.
+pub(crate) fn servers_within_reach(
+    streams: &[RequestStream],
+    demand: &ControlPlaneDemand,
+    parameters: &Parameters,
+) -> f64 {
+    let (api, total) = (&parameters.api_server, demand.cores_by_stream.iter().sum::<f64>());
+    for (stream, cores) in streams.iter().zip(&demand.cores_by_stream) {
+        let wait_s = QUEUED_REQUESTS_MAX * cores / stream.requests.per_second / api.cores as f64;
+        let wait_max_s = match stream.call {
+            WorkloadCall::List => api.request_timeout.as_secs_f64() * parameters.flow_control.queue_wait_share,
+            _ => SLO_SECONDS,
+        };
+        if stream.requests.processes == Some(1) && *cores >= SOLE_SENDER_SHARE * total && wait_s < wait_max_s {
+            return api.count.div_ceil(2) as f64;
+        }
+    }
+    1.0
+}
+
 pub(crate) fn task(load: &GrowingLoad<'_>, tier: Tier, growth: f64, options: &RunOptions<'_>) -> Task {
     let (size, mut model) = ((load.size_at)(growth), load.small_cluster.clone());
     let streams = RequestStream::of_model(load.model, size);
@@ -103,6 +130,10 @@ pub(crate) fn task(load: &GrowingLoad<'_>, tier: Tier, growth: f64, options: &Ru
     model.objects.api_load.cpu_factor = load.model.objects.api_load.cpu_factor;
     model.objects.api_load.other_memory_bytes = demand.cache_bytes as u64;
     demand.add_replay_to(&streams, &mut model);
+    // Beyond the servers that a process reliably reaches, a lucky replay must not pass.
+    let servers = servers_within_reach(&streams, &demand, &model.parameters);
+    let needed = demand.seats.into_iter().fold(demand.cpu, f64::max);
+    model.objects.api_load.shares_one_server = servers == 1.0 || needed > servers;
     Task::new(&Arc::new(model), options)
         .with_all_metrics()
         .without_case_details()

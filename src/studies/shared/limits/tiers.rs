@@ -18,6 +18,8 @@ const CHARTED_POWERS: [f64; 5] = [0.0, 0.3, 0.55, 0.8, 1.0];
 const AROUND_ESTIMATE: [f64; 3] = [0.8, 0.95, 1.25];
 /// The same for a benchmark, which publishes the lower one. Closer to the estimate, a long run can still fill a queue.
 const AROUND_ESTIMATE_IN_BENCHMARK: [f64; 2] = [0.9, 1.25];
+/// The further multiples for a load that can reach several API servers.
+const BEYOND_ONE_SERVER: [f64; 5] = [1.5, 1.8, 2.25, 2.7, 3.4];
 /// The highest request rate that is replayed, per second.
 const REPLAYED_RATE_MAX: f64 = 60_000.0;
 /// The highest estimated utilization that is replayed on a tier that the cluster does not have.
@@ -53,8 +55,15 @@ impl TierReach {
         let estimate = limits.iter().filter(|it| it.today.kind.holds_back_requests()).find_map(|it| it.breaks_at);
         let multiples: &[f64] =
             if load.equal_runs.is_some() { &AROUND_ESTIMATE_IN_BENCHMARK } else { &AROUND_ESTIMATE };
-        let around = multiples.iter().filter_map(|multiple| Some(multiple * estimate?));
-        let mut end = estimate.map_or(load.horizon, |estimate| load.horizon.min(estimate * 1.25));
+        // The estimate fills one server. Further connections may carry the load on to others.
+        let servers = estimate.map_or(1.0, |estimate| {
+            let (streams, demand) = control_plane::demand(load.model, tier, size_at(estimate));
+            let parameters = control_plane_parameters(load.model, tier, size_at(estimate).nodes);
+            replay::servers_within_reach(&streams, &demand, &parameters)
+        });
+        let further = BEYOND_ONE_SERVER.iter().filter(|multiple| **multiple <= 1.25 * servers);
+        let around = multiples.iter().chain(further).filter_map(|multiple| Some(multiple * estimate?));
+        let mut end = estimate.map_or(load.horizon, |estimate| load.horizon.min(1.25 * servers * estimate));
         let mut charted = Vec::from(CHARTED_POWERS.map(|power| libm::pow(load.horizon, power)));
         if let Some(runs) = load.equal_runs {
             // A replay knows no other limits, such as the scheduler's rate, and would go on beyond them.
@@ -70,7 +79,7 @@ impl TierReach {
         let is_affordable = |growth: f64| {
             let (streams, demand) = control_plane::demand(load.model, tier, size_at(growth));
             let is_needed = tier == load.model.parameters.control_plane.tier
-                || demand.cpu.max(demand.etcd_throughput) <= REPLAYED_USE_MAX;
+                || (demand.cpu / servers).max(demand.etcd_throughput) <= REPLAYED_USE_MAX;
             is_needed && streams.iter().map(|stream| stream.requests.per_second).sum::<f64>() <= REPLAYED_RATE_MAX
         };
         let mut growths: Vec<f64> =

@@ -12,6 +12,7 @@ use reports::{Judgement, VerdictStatus};
 use scenarios::assumptions::{AppliedAssumption, Mechanism};
 use sim_eks::internal::DownReasonKind;
 use sim_eks::plan::Change;
+use sim_eks::plan::traffic::LoadBalancerKind;
 use sim_eks::record::EventKind::{self, *};
 use sim_eks::record::{is_about_dependencies, is_about_requests};
 use sim_eks::spec::{Spec, StepSpec};
@@ -68,6 +69,11 @@ fn relevance_criteria_of(mechanism: Mechanism) -> RelevanceCriteria {
         }
         Mechanism::Ejection => (&[C::HealthCheck], &[], &[TrafficUnhealthy], [0.6, 0.0, 0.0]),
         Mechanism::ZoneInDns => (&[C::ZoneInDns, C::ClientDnsCache], &[], ZONE_FAILURE_EVENTS, [0.8, 0.0, 0.0]),
+        // The default hides the failures of other clients, so no diagnosis would point here.
+        Mechanism::ClientConnections => {
+            (&[C::ZoneInDns], &[], ZONE_FAILURE_EVENTS, [MISSED_OBJECTIVE_CAUSE_SCORE, 0.3, 0.0])
+        }
+        Mechanism::ApiClientDistance => (&[], &[], &[], [0.0, 0.0, 0.9]),
         Mechanism::RequestCost => (
             &[C::ServiceTime, C::TooFewReplicas, C::CpuLimit, C::NodeCpu, C::RetryStorm, C::HpaMaximum, C::HpaDelay],
             &[Stage::Queueing],
@@ -145,6 +151,14 @@ pub(super) fn rank_assumptions(
         let score = match scored.iter().rfind(|(other, _)| other.assumption.mechanism == mechanism) {
             Some((_, previous)) => previous * SAME_MECHANISM_DISCOUNT,
             None if mechanism == Mechanism::ControlPlaneMaintenance && updates_without_upgrade(baseline) => 0.0,
+            None if mechanism == Mechanism::ApiClientDistance && !deciding.iter().any(|it| is_external_latency(it)) => {
+                0.0
+            }
+            // Behind an NLB, any lost pod sends clients to another address.
+            None if mechanism == Mechanism::ClientConnections && has_nlb(baseline) => {
+                let criteria = RelevanceCriteria { events: &[], ..relevance_criteria_of(mechanism) };
+                relevance_score(&criteria, deciding, baseline)
+            }
             // A lack of capacity points to this mechanism only if a node has failed.
             None if mechanism == Mechanism::NodeReplacement && !has_any_event(baseline, NODE_FAILURE_EVENTS) => 0.0,
             // With only synthetic requests, a registration leaves no event in the timeline.
@@ -166,6 +180,16 @@ fn updates_without_upgrade(baseline: &Baseline<'_>) -> bool {
     let mut steps = Spec::of(baseline.model).steps();
     steps.clone().any(StepSpec::updates_control_plane)
         && !steps.any(|step| matches!(step.as_change(), Some(Change::UpgradeControlPlane)))
+}
+
+fn is_external_latency(judgement: &Judgement) -> bool {
+    let has_any = |words: &[&str]| judgement.objective.measure.split('.').any(|word| words.contains(&word));
+    has_any(&["latency"]) && has_any(&["admin", "ci", "exec", "client"])
+}
+
+fn has_nlb(baseline: &Baseline<'_>) -> bool {
+    let mut balancers = baseline.model.traffic.load_balancers.iter();
+    balancers.any(|it| matches!(it.kind, LoadBalancerKind::Nlb | LoadBalancerKind::NlbInTree))
 }
 
 fn has_waited_for_a_target(baseline: &Baseline<'_>) -> bool {

@@ -118,6 +118,7 @@ traffic = [{ name = "web", via = "cluster-ip", rate = "10/s", shape = "spike", p
 #[test]
 fn failing_the_health_check_removes_a_pod_from_an_nlb_before_deregistration() {
     let scenario = r#"duration = "6m"
+client_dial = "one-address"
 deployments = [{ name = "web", replicas = 2, pre_stop = "75s", termination_grace = "90s" }]
 load_balancers = [{ name = "web", type = "nlb", cross_zone = true, check_protocol = "HTTP", check_interval = "5s", unhealthy_threshold = 2 }]
 traffic = [{ name = "web", rate = "10/s", connections = "per-request" }]

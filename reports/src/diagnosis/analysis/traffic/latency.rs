@@ -9,8 +9,8 @@ use crate::diagnosis::analysis::metrics::{metric_value, scale_to_total};
 use crate::diagnosis::analysis::{cpu, faults};
 use crate::diagnosis::{Cause, Part, Stage, Subject};
 use crate::results::numbers::show;
-use sim_eks::record::{FlowRecord, RunPhase, ServerLoad};
-use sim_eks::spec::StepSpec;
+use sim_eks::record::{EventKind, FlowRecord, RunPhase, ServerLoad};
+use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::SimTime;
 use sim_study::Unit;
 
@@ -240,8 +240,23 @@ fn non_queueing_delay_causes(
             record,
             &format!("dependency.{}.downtime", dependency.name),
         ),
-        None => Vec::from_iter(faults::active_faults_cause(model, record, span, Stage::Connection, is_on_path)),
+        None => Vec::from_iter(
+            blame_dead_address(context, latency)
+                .or_else(|| faults::active_faults_cause(model, record, span, Stage::Connection, is_on_path)),
+        ),
     }
+}
+
+/// Blames a load balancer's address in a failed zone, for which new connections wait before they try the next one.
+fn blame_dead_address(context: &TrafficContext<'_>, latency: &LatencyQuantile) -> Option<Part> {
+    let balancer = latency.flows.iter().find_map(|flow| context.balancer_of_flow(*flow))?;
+    let has_failed_zone = Spec::of(context.model).steps().any(|step| step.failed_zone().is_some());
+    if !has_failed_zone || !context.record.timeline.iter().any(|event| event.is_any(&[EventKind::TrafficLeftDns])) {
+        return None;
+    }
+    let text =
+        format!("clients wait for the address of {} in the failed zone before they try another", balancer.spec.title());
+    Some(balancer.blame(Stage::Connection, Cause::ZoneInDns, text))
 }
 
 fn is_slower_during_faults(context: &TrafficContext<'_>) -> bool {

@@ -44,9 +44,15 @@ pub(crate) static FAULT_KINDS: &[(&str, &TableSchema)] = &[
     (
         "etcd.member_loss",
         &TableSchema {
-            description: "One etcd member stops without resetting its connections.",
+            description: "One etcd member stops.",
             keys: &[
                 key("zone", Text, Default("leader"), "The member's zone, or \"leader\" for the etcd leader."),
+                key(
+                    "failure",
+                    OneOf(&["silent", "killed", "frozen"]),
+                    Default("silent"),
+                    "silent: its machine drops all packets. killed: its process exits, and connections are reset and refused. frozen: its process hangs, which only the keepalive detects.",
+                ),
                 START_TIME,
                 EFFECT_DURATION,
             ],

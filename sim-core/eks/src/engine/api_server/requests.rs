@@ -299,6 +299,7 @@ impl Requests {
     /// Appends a request to its connection's linked list of requests.
     #[inline]
     pub(super) fn attach_to_connection(&mut self, connections: &mut Connections, slot: u32, connection: u32) {
+        *connections.streams_mut(connection) += 1;
         let entry = connections.at_mut(connection);
         let previous_last = std::mem::replace(&mut entry.last, slot);
         if previous_last == NONE {
@@ -314,6 +315,7 @@ impl Requests {
     pub(super) fn detach_from_connection(&mut self, connections: &mut Connections, slot: u32) {
         let request = self.at(slot);
         let (connection, previous, next) = (request.connection, request.previous, request.next);
+        *connections.streams_mut(connection) -= 1;
         match previous {
             NONE => connections.at_mut(connection).first = next,
             before => self.at_mut(before).next = next,
@@ -322,6 +324,14 @@ impl Requests {
             NONE => connections.at_mut(connection).last = previous,
             after => self.at_mut(after).previous = previous,
         }
+    }
+
+    /// Moves a request that has not been sent to another connection.
+    pub(crate) fn move_to_connection(&mut self, connections: &mut Connections, slot: u32, connection: u32) {
+        self.detach_from_connection(connections, slot);
+        let request = self.at_mut(slot);
+        (request.connection, request.next) = (connection, NONE);
+        self.attach_to_connection(connections, slot, connection);
     }
 
     /// Returns the table indices of the requests on a connection, oldest first.

@@ -1,18 +1,22 @@
-//! The HTTP/2 connections of clients to API servers. A kubelet keeps one connection, and an external client opens one
-//! per command. A control plane component uses a loopback connection to the API server on its own instance.
+//! The HTTP/2 connections of clients to API servers. A long-lived client has a `pool`, and an external client opens
+//! one per command. A control plane component uses a loopback connection to the API server on its own instance.
 //!
 //! A connection keeps a list of its requests, which all fail if the connection fails. A client detects a dead network
 //! path only through the HTTP/2 health check. After `read_idle` without received data, the client sends a ping and
 //! waits `ping_timeout` for the response.
 //!
-//! Not modelled: the round trip of a successful ping, HTTP/2 streams and flow control windows.
+//! Not modelled: the round trip of a successful ping, and HTTP/2 flow control windows.
+
+mod pool;
 
 use crate::api_op::AutoscalerLeaseClient;
 use crate::cause::Cause;
 use crate::engine::network::api_endpoint_dns::{Address, AddressOwner, Addresses};
 use crate::engine::network::zones::Origin;
 use crate::ids::{ApiServerId, Component, ConnectionRef, NodeId};
+use pool::{Membership, Pool};
 use sim_kernel::{SimDuration, SimTime};
+use std::collections::BTreeMap;
 
 /// The end marker of a linked list of requests.
 pub const NONE: u32 = u32::MAX;
@@ -122,8 +126,8 @@ pub struct Connection {
     /// zone of the remote address. The second is the generation of the API server process. If either counter has
     /// changed since, the remote end has lost the connection's state.
     pub met: (u32, u32),
-    /// The sequence number of this connection among the connections of its client. Only external clients use this
-    /// number, because they open a new connection for each command.
+    /// The sequence number of this connection among the connections of its client. It is 0 for the main connection of
+    /// a long-lived client.
     pub number: u32,
     /// The number of dials so far. It is part of the seed of each dial's random numbers.
     pub dials: u32,
@@ -155,6 +159,9 @@ impl Connection {
 #[derive(Clone, Debug, Default)]
 pub struct Connections {
     table: Vec<Connection>,
+    memberships: Vec<Membership>,
+    /// The pools of the clients with several connections, by main connection.
+    pools: BTreeMap<u32, Pool>,
     free_slots: Vec<u32>,
 }
 
@@ -183,9 +190,11 @@ impl Connections {
         if let Some(slot) = self.free_slots.pop() {
             let entry = &mut self.table[slot as usize];
             *entry = new_connection(entry.generation);
+            self.memberships[slot as usize] = Membership::default();
             return slot;
         }
         self.table.push(new_connection(0));
+        self.memberships.push(Membership::default());
         self.table.len() as u32 - 1
     }
 

@@ -1,10 +1,11 @@
 //! The state of an external client: an administrator or a CI system.
 
+use crate::api_op::{ApiOp, Outcome};
 use crate::engine::clients::outage::OutageTracker;
 use crate::engine::network::zones::Origin;
 use crate::parameters::CiParameters;
 use crate::plan::ExternalClient;
-use sim_kernel::SimDuration;
+use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeMap;
 
 /// One administrator or CI system.
@@ -26,6 +27,15 @@ pub struct ExternalClientState {
     command_count: u32,
     /// The number of failed attempts of each CI job that is being retried.
     failed_attempts: BTreeMap<u32, u64>,
+    retried: BTreeMap<ApiOp, RetriedCommand>,
+}
+
+/// A command with a failed attempt.
+#[derive(Clone, Copy, Debug)]
+struct RetriedCommand {
+    due_at: SimTime,
+    /// The 429 responses that the current kubectl process has got.
+    throttled: u64,
 }
 
 impl ExternalClientState {
@@ -40,6 +50,7 @@ impl ExternalClientState {
             jobs_failed: 0,
             command_count: 0,
             failed_attempts: BTreeMap::new(),
+            retried: BTreeMap::new(),
         }
     }
 
@@ -47,6 +58,39 @@ impl ExternalClientState {
     pub fn next_command(&mut self) -> u32 {
         self.command_count += 1;
         self.command_count
+    }
+
+    /// Notes that an attempt of a command has failed.
+    pub(super) fn note_failure(&mut self, op: ApiOp, sent_at: SimTime) {
+        self.retried.entry(op).or_insert(RetriedCommand { due_at: sent_at, throttled: 0 });
+    }
+
+    pub(super) fn first_attempt_time(&self, op: ApiOp) -> Option<SimTime> {
+        self.retried.get(&op).map(|command| command.due_at)
+    }
+
+    /// Whether kubectl itself sends a failed request again. It does so `retries` times after a 429.
+    pub(super) fn retries_request(&mut self, op: ApiOp, outcome: Outcome, retries: u64) -> bool {
+        let Some(command) = self.retried.get_mut(&op) else { return false };
+        let is_retried = outcome == Outcome::TooManyRequests && command.throttled < retries;
+        command.throttled = if is_retried { command.throttled + 1 } else { 0 };
+        is_retried
+    }
+
+    /// Returns the command with this sequence number, if it is being retried.
+    pub(super) fn retried_command(&self, number: u32) -> Option<ApiOp> {
+        [ApiOp::Apply(number), ApiOp::Get(number), ApiOp::List(number)]
+            .into_iter()
+            .find(|op| self.retried.contains_key(op))
+    }
+
+    pub(super) fn retried_commands(&self) -> Vec<ApiOp> {
+        self.retried.keys().copied().collect()
+    }
+
+    /// Forgets a command. Returns when it was due, if an attempt of it has failed.
+    pub(super) fn end_command(&mut self, op: ApiOp) -> Option<SimTime> {
+        self.retried.remove(&op).map(|command| command.due_at)
     }
 
     /// Records the success of a CI job.
@@ -75,6 +119,19 @@ mod tests {
     use crate::engine::network::vpc::SiteId;
     use crate::engine::network::zones::NetworkLocation;
     use crate::parameters::Parameters;
+
+    #[test]
+    fn kubectl_retries_a_429_ten_times_and_stays_due_at_its_first_attempt() {
+        let mut client =
+            ExternalClientState::new(ExternalClient::Admin, Origin::new(NetworkLocation::Internet(0), SiteId(1)));
+        let op = ApiOp::Get(7);
+        for second in 0..=10 {
+            client.note_failure(op, SimTime::ZERO + SimDuration::from_secs(second));
+            assert_eq!(client.retries_request(op, Outcome::TooManyRequests, 10), second < 10);
+        }
+        assert!(!client.retries_request(op, Outcome::ServerError, 10));
+        assert_eq!([client.end_command(op), client.end_command(op)], [Some(SimTime::ZERO), None]);
+    }
 
     #[test]
     fn job_is_attempted_three_times_with_exponential_backoff() {

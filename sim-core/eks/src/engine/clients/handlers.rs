@@ -9,3 +9,6 @@ mod outage_metrics;
 mod pod_trace;
 mod request_rng_keys;
 mod watches;
+
+pub(crate) use in_cluster::replace_evicted_operators;
+pub(crate) use outage_metrics::record_attempt;

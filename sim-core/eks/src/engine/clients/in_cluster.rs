@@ -2,9 +2,10 @@
 //! client has a connection, a rate limiter and workers. A worker sends one request at a time, unless its client has
 //! open-loop requests ([`crate::objects::ApiLoad`]). Each worker then sends one kind of them at a fixed rate.
 //!
-//! Not modelled: the pods of these programs, and their rescheduling when a node fails.
+//! These programs have no pod objects. `operator_pod` moves those with a fixed number of replicas.
 
 use super::informer::Informer;
+use super::operator_pod::OperatorPod;
 use crate::api_op::{Caller, InClusterCall};
 use crate::engine::clients::outage::OutageTracker;
 use crate::engine::clients::state::Clients;
@@ -28,6 +29,11 @@ const IDLE_LATENCY_S: f64 = 0.005;
 pub(crate) fn unhindered_rate(client: &WorkloadClient, parameters: &Parameters) -> f64 {
     let cycle_s = client.interval.as_secs_f64() + parameters.workload.pace.mean() + IDLE_LATENCY_S;
     (f64::from(client.workers) / cycle_s).min(client.qps as f64)
+}
+
+/// Whether a client has a fixed number of real processes.
+pub(super) fn is_operator(model: &Model, client: usize) -> bool {
+    model.workloads[client].replicas.is_some() && !model.objects.api_load.replaying_clients.contains(&client)
 }
 
 /// Returns the call with which a client that does `does` sends `requests`.
@@ -157,6 +163,9 @@ impl Clients {
         let (process, worker) = (self.in_cluster_processes.len() as u32, self.workers.len() as u32);
         let limit = (workload.qps as f64, workload.burst);
         self.in_cluster_processes.push(Process::new(client, node, 0, worker, limit));
+        if is_operator(model, client as usize) {
+            self.operators.push(OperatorPod::new(process));
+        }
         let kinds = model.objects.api_load.indices_of_client(client as usize);
         self.open_loop_kinds.extend(kinds.map(Some));
         if self.open_loop_kinds.len() == worker as usize {

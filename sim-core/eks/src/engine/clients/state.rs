@@ -5,6 +5,7 @@ use crate::engine::clients::exec_streams::Streams;
 use crate::engine::clients::external::ExternalClientState;
 use crate::engine::clients::in_cluster::{Process, Worker};
 use crate::engine::clients::load_generator::Submitter;
+use crate::engine::clients::operator_pod::OperatorPod;
 use crate::engine::clients::runaway_client::Runaway;
 use crate::engine::clients::sampling::LoadSampling;
 use crate::engine::kubelet::client::Kubelet;
@@ -13,7 +14,7 @@ use crate::engine::network::zones::{NetworkLocation, Origin, Zones};
 use crate::engine::node_autoscaling::lease_owner::LeaseOwner;
 use crate::engine::settings::etcd_filling_clients;
 use crate::model::Model;
-use crate::plan::{ExternalClient, Plan, ZoneId};
+use crate::plan::{ExternalClient, Plan, WorkloadCall, ZoneId};
 use sim_kernel::{Lane, SimDuration};
 
 /// The kubelets, administrators, CI systems and in-cluster programs that use the API.
@@ -31,6 +32,8 @@ pub(crate) struct Clients {
     pub in_cluster_processes: Vec<Process>,
     /// The indices in `in_cluster_processes` of the processes on each node.
     pub(super) processes_by_node: Vec<Vec<u32>>,
+    /// The processes that move to another node when they are evicted.
+    pub(super) operators: Vec<OperatorPod>,
     /// The workers of all in-cluster client processes.
     pub(super) workers: Vec<Worker>,
     /// For each open-loop worker, the index in [`crate::objects::ApiLoad::requests`] of the requests that it sends.
@@ -55,12 +58,30 @@ impl Clients {
             load_generator: Submitter::default(),
             in_cluster_processes: Vec::new(),
             processes_by_node: Vec::new(),
+            operators: Vec::new(),
             workers: Vec::new(),
             open_loop_kinds: Vec::new(),
             rate_factors: Vec::new(),
             sampling: LoadSampling::new(model),
             timeout_queues: TimeoutQueuesByClient::new(model, add_lane),
             current_retry_after: SimDuration::ZERO,
+        }
+    }
+
+    /// Whether a caller's requests take another connection once one is full. Watches stay on the main connection, and
+    /// so do requests that stand for those of several processes. Other callers never fill one.
+    #[inline]
+    pub(crate) fn has_stream_limit(&self, model: &Model, caller: Caller) -> bool {
+        match caller {
+            Caller::Workload(worker) if caller.as_autoscaler_lease_client().is_none() => {
+                let (client, load) = (self.client_of_worker(worker), &model.objects.api_load);
+                if load.replaying_clients.contains(&client) {
+                    let processes = self.open_loop_requests(model, caller).and_then(|requests| requests.processes);
+                    return processes == Some(1) && !load.shares_one_server;
+                }
+                model.workloads[client].does != WorkloadCall::Watch
+            }
+            _ => matches!(caller, Caller::Submitter(_) | Caller::Churn(_)),
         }
     }
 

@@ -23,6 +23,7 @@ use crate::engine::settings::initial_etcd_members;
 use crate::fault::Effect;
 use crate::ids::{ApiServerId, MemberId};
 use crate::model::Model;
+use crate::objects::EtcdFailure;
 use crate::parameters::{EtcdParameters, Parameters};
 use crate::plan::{Plan, ZoneId};
 use crate::quantity::{Access, Backend};
@@ -46,6 +47,8 @@ pub(crate) struct EtcdCluster {
     pub raft: RaftCluster,
     /// The journal: a log service that replaces Raft consensus if the parameter `etcd.backend` selects it.
     pub(super) journal: Journal,
+    /// How each member has failed; `None` while it runs.
+    pub failures: Vec<Option<EtcdFailure>>,
     /// The members' CPUs.
     pub cpus: EtcdMachines,
     /// The members' WAL volumes.
@@ -93,6 +96,7 @@ impl EtcdCluster {
             cpus: EtcdMachines::new(members, parameters),
             wal_volumes: LogVolumes::new(members, parameters),
             member_zones: (0..members).map(ZoneId).collect(),
+            failures: vec![None; members.into()],
             replacements: vec![None; members.into()],
             member_by_api_server: initial_etcd_members(placement.api_servers.len(), members, key),
             connectivity_change_cause: None,

@@ -264,7 +264,11 @@ impl World {
         calendar: &mut Calendar,
     ) {
         match (process, &fault.effect) {
-            (ControlPlaneProcess::EtcdMember(member), _) => self.crash_etcd_member(now, member, fault.cause, calendar),
+            (ControlPlaneProcess::EtcdMember(member), _) => {
+                let step = crate::spec::Spec::of(&self.model).steps().nth(fault.step_index as usize);
+                let failure = step.map(|step| step.etcd_failure()).unwrap_or_default();
+                self.crash_etcd_member(now, member, failure, fault.cause, calendar)
+            }
             (ControlPlaneProcess::ApiServer(server), Restart) => {
                 self.crash_api_server(now, server, fault.cause, calendar)
             }

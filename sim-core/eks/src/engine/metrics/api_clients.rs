@@ -88,12 +88,14 @@ impl ClientMetrics {
     /// Records the outcome and latency of a request by the client with index `client_index`.
     pub fn ends(&mut self, now: SimTime, started_at: SimTime, client_index: usize, outcome: Outcome) {
         self.record_attempts(now, started_at, client_index, outcome, 1);
-        if outcome.is_error() && !self.is_disabled {
+        if outcome == Outcome::Succeeded {
+            self.logs[client_index].record_served(started_at, now.saturating_since(started_at), 1);
+        } else if outcome.is_error() && !self.is_disabled {
             self.logs[client_index].record_not_served(started_at, 1);
         }
     }
 
-    /// Like [`ClientMetrics::ends`], but leaves it to the caller to log which due requests a failure has cost.
+    /// Like [`ClientMetrics::ends`], but leaves it to the caller to log the due requests.
     pub(crate) fn record_attempts(
         &mut self,
         now: SimTime,
@@ -102,9 +104,6 @@ impl ClientMetrics {
         outcome: Outcome,
         weight: u64,
     ) {
-        if outcome == Outcome::Succeeded {
-            self.logs[client_index].record_served(started_at, now.saturating_since(started_at), weight);
-        }
         if self.is_disabled || started_at < self.counted_from {
             return;
         }

@@ -103,7 +103,9 @@ impl ApiRequestMetrics {
     /// Records the outcome and latency of a request.
     pub fn ends(&mut self, now: SimTime, started_at: SimTime, op: ApiOp, outcome: Outcome) {
         self.record_outcomes((started_at, now.saturating_since(started_at)), op, outcome, 1);
-        if outcome.is_error() && !self.is_disabled {
+        if outcome == Outcome::Succeeded {
+            self.record_served((started_at, now.saturating_since(started_at)), op, 1);
+        } else if outcome.is_error() && !self.is_disabled {
             self.logs[op.class() as usize].record_not_served(started_at, 1);
         }
     }
@@ -113,9 +115,18 @@ impl ApiRequestMetrics {
     pub(crate) fn record_successes(&mut self, timing: (SimTime, SimDuration), op: ApiOp, count: u64) {
         self.record_starts(timing.0, op, count);
         self.record_outcomes(timing, op, Outcome::Succeeded, count);
+        self.record_served(timing, op, count);
     }
 
-    /// Like [`ApiRequestMetrics::ends`], but leaves it to the caller to log which due requests a failure has cost.
+    /// Logs due requests that were served.
+    #[inline(always)]
+    pub(crate) fn record_served(&mut self, (due_at, latency): (SimTime, SimDuration), op: ApiOp, count: u64) {
+        if !self.is_disabled && count > 0 {
+            self.logs[op.class() as usize].record_served(due_at, latency, count);
+        }
+    }
+
+    /// Like [`ApiRequestMetrics::ends`], but leaves it to the caller to log the due requests.
     #[inline(always)]
     pub(crate) fn record_outcomes(
         &mut self,
@@ -126,9 +137,6 @@ impl ApiRequestMetrics {
     ) {
         if self.is_disabled {
             return;
-        }
-        if outcome == Outcome::Succeeded && count > 0 {
-            self.logs[op.class() as usize].record_served(started_at, latency, count);
         }
         if started_at < self.counted_from {
             return;
@@ -182,7 +190,7 @@ impl ApiRequestMetrics {
     /// Returns the overall API availability, followed by the availability, latency and longest outage of each client
     /// class.
     pub fn measures(&self) -> Vec<Metric> {
-        let due = |class| [self.success_and_failure_counts(class)[0], self.logs[class as usize].not_served];
+        let due = |class: ClientClass| [self.logs[class as usize].served, self.logs[class as usize].not_served];
         let mut metrics = vec![build_metric("api.availability", success_rate(real_classes().map(due)))];
         for class in ClientClass::ALL {
             metrics

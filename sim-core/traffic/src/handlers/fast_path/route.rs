@@ -132,7 +132,9 @@ impl Traffic {
     ) -> Option<(FastPathRoute, PendingBalancerUpdate)> {
         let (from, opened, round_trip_count) = match conn {
             Some(conn) => (conn.route().entry_zone, conn.opened_at, 1),
-            None => (self.resolve_balancer_address(now, key, request.flow, request.client, frontend.balancer), now, 2),
+            None => {
+                (self.resolve_balancer_address(now, key, request.flow, request.client, frontend.balancer).0, now, 2)
+            }
         };
         let internet_time =
             self.fabric.round_trip_if_healthy(ZoneId::OUTSIDE_VPC, from).filter(|_| !frontend.has_capacity_limit)?

@@ -1,4 +1,4 @@
-//! The load of the busiest API server. A client process sends everything over one connection to one random server, so
+//! The load of the busiest API server. A client process uses one random server until 100 requests are in flight, so
 //! a few heavy processes are not balanced. Like any limit, capacity must hold in 9 of 10 such draws.
 
 use super::{ControlPlaneDemand, RequestStream};

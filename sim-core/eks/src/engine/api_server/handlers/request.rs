@@ -14,8 +14,10 @@ use crate::cause::Cause;
 use crate::engine::api_server::requests::{ClientPhase, Request, ServerPhase};
 use crate::engine::clients::connections::{ConnectionOwner, ConnectionState};
 use crate::engine::clients::dial::draw_message_delay;
+use crate::engine::clients::record_attempt;
 use crate::engine::event::steps::{ConnectionStep, RequestStep};
 use crate::engine::event::{Calendar, Event};
+use crate::engine::metrics::requests::schedule::Attempt;
 use crate::engine::metrics::timeline::{InvolvedObjects, Message};
 use crate::engine::network::api_endpoint_dns::{Address, AddressOwner};
 use crate::engine::network::zones::{NetworkLocation, Origin};
@@ -40,7 +42,11 @@ impl World {
         calendar: &mut Calendar,
     ) {
         self.apply_batched_lease_requests_of_caller(now, caller);
-        let connection = self.connection_for_next_request(caller);
+        let mut connection = self.connection_for_next_request(caller);
+        // Further loopback connections would all lead to the same server.
+        if !matches!(caller, Caller::Component(..)) {
+            connection = self.connections.choose(now, connection, self.clients.has_stream_limit(&self.model, caller));
+        }
         let request_key = self.next_request_rng_key(caller);
         let slot = self.requests.add(caller, op, request_key, connection, now);
         let stated_bytes = self.clients.open_loop_requests(&self.model, caller).and_then(|it| it.object_bytes);
@@ -361,12 +367,10 @@ impl World {
         if !self.is_counted_in_client_metrics(caller) {
             return (caller, op, cause.or(failure_cause.filter(|_| outcome.is_error())));
         }
-        let weight = self.clients.request_weight(caller, started_at);
-        self.metrics.requests.record_outcomes((started_at, now.saturating_since(started_at)), op, outcome, weight);
         if let (Caller::Kubelet(_), NetworkLocation::Zone(zone), Outcome::Succeeded) = (caller, location, outcome) {
             self.metrics.struck_zone.succeeds(now, started_at, zone);
         }
-        self.record_client_outcome(now, started_at, caller, op, outcome);
+        record_attempt(self, caller, op, Attempt { sent_at: started_at, ended_at: now, outcome });
         if outcome.is_error() {
             let client = InvolvedObjects::from(op.class()).with_dedup_key(outcome as u64);
             self.metrics.timeline.record(now, Weight::Step, failure_cause, EventKind::RequestFailed, client, || {

@@ -32,12 +32,13 @@ use crate::ids::{ApiServerId, Component, ConnectionRef};
 use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Draw, SimTime, StreamId};
+use sim_traffic::Dial;
 
 const SERVER_CHOICE_STREAM: StreamId = StreamId::new("connection/target");
 const INITIAL_CONNECTION_STREAM: StreamId = StreamId::new("connection/first");
 
 impl World {
-    /// Returns the connection for a caller's next request. An external client gets a new connection for each request.
+    /// Returns a caller's main connection. An external client gets a new connection for each request.
     #[inline]
     pub(crate) fn connection_for_next_request(&mut self, caller: Caller) -> u32 {
         match caller {
@@ -207,7 +208,7 @@ impl World {
             &mut self.key.draw(SERVER_CHOICE_STREAM, draw.next_u64(), 0),
         );
         let deadline = since + self.model.parameters.connection.dial_timeout;
-        let times_out_at = now + deadline.saturating_since(now) / untried.len();
+        let times_out_at = now + Dial::Sequential.address_timeout(deadline.saturating_since(now), untried.len() - 1);
         let state = ConnectionState::Dialing {
             since,
             address,
@@ -447,15 +448,22 @@ impl World {
         else {
             return;
         };
-        let reference =
-            self.connections.open(slot, address, server, self.network_view().remote_restart_counts(address, server));
-        let connection = self.connections.at_mut(slot);
-        connection.last_read = now;
-        connection.cause = None;
-        self.start_read_idle_timer(now, reference, calendar);
-        for request in self.requests.indices_on_connection(&self.connections, slot) {
-            self.send_request_on_connection(now, request, calendar);
+        if let Some(slot) = self.connections.admit(slot) {
+            let reference = self.connections.open(
+                slot,
+                address,
+                server,
+                self.network_view().remote_restart_counts(address, server),
+            );
+            let connection = self.connections.at_mut(slot);
+            connection.last_read = now;
+            connection.cause = None;
+            self.start_read_idle_timer(now, reference, calendar);
+            for request in self.requests.indices_on_connection(&self.connections, slot) {
+                self.send_request_on_connection(now, request, calendar);
+            }
         }
+        send_waiting_requests(self, now, slot, calendar);
     }
 
     /// Fails a dial whose TLS handshake has timed out. The remaining addresses are not tried.
@@ -474,7 +482,7 @@ impl World {
     }
 
     fn fail_dial(&mut self, now: SimTime, slot: u32, outcome: Outcome, calendar: &mut Calendar) {
-        self.connections.turn(slot, ConnectionState::Closed);
+        self.connections.close(slot);
         for request in self.requests.indices_on_connection(&self.connections, slot) {
             self.finish_request_on_client(now, request, outcome, calendar);
         }
@@ -498,13 +506,16 @@ impl World {
         self.metrics.timeline.record(now, Weight::Step, cause, kind, dedup_key, || {
             format!("API connection from {client_label} {description}")
         });
-        self.connections.turn(slot, ConnectionState::Closed);
+        let has_watches = self.connections.main_of(slot) == slot;
         self.connections.at_mut(slot).cause = cause;
+        self.connections.close(slot);
         for request in self.requests.indices_on_connection(&self.connections, slot) {
             self.finish_request_on_client(now, request, Outcome::ConnectionLost, calendar);
         }
         let was_reset = kind == EventKind::ConnectionReset;
-        self.end_watches_on_lost_connection(now, owner, silent.map(|(since, _)| since), was_reset, calendar);
+        if has_watches {
+            self.end_watches_on_lost_connection(now, owner, silent.map(|(since, _)| since), was_reset, calendar);
+        }
     }
 
     /// Marks every open connection whose network path has failed as unresponsive. The client notices the failure only
@@ -715,17 +726,40 @@ impl World {
         calendar.schedule(now + timers.read_idle, Event::Connection(reference, ConnectionStep::ReadIdle));
     }
 
-    /// Closes the connection of a client that has died, and abandons the client's requests. This includes requests that
+    /// Closes the connections of a client that has died, and abandons the client's requests. This includes requests that
     /// are still finishing on an earlier connection after a GOAWAY.
     pub(crate) fn abandon_connection(&mut self, now: SimTime, slot: u32) {
         let previous = self.connections.at_mut(slot).before.take();
-        self.connections.turn(slot, ConnectionState::Closed);
+        for other in self.connections.others_of(slot) {
+            self.abandon_connection(now, other);
+        }
+        self.connections.close(slot);
         for request in self.requests.indices_on_connection(&self.connections, slot) {
             self.detach_request_and_record_outcome(now, request, Outcome::Abandoned);
         }
         if let Some(previous) = previous.filter(|previous| self.connections.at(previous.slot).retired) {
             self.abandon_connection(now, previous.slot);
         }
+    }
+}
+
+/// Gives the requests that wait for dials the free streams of their client, after the dial `dialed` has completed.
+fn send_waiting_requests(world: &mut World, now: SimTime, dialed: u32, calendar: &mut Calendar) {
+    let main = world.connections.main_of(dialed);
+    let mut unused = Some(dialed).filter(|dialed| !world.connections.is_open(*dialed));
+    while let Some(dial) = unused.take().or_else(|| world.connections.oldest_dial(main)) {
+        let request = world.connections.at(dial).first;
+        if request != NONE {
+            let is_limited = world.clients.has_stream_limit(&world.model, world.requests.at(request).caller);
+            let Some(open) = world.connections.with_free_stream(main, is_limited) else {
+                // Each of the remaining requests would dial again. One dial stands for them all.
+                let next = world.connections.to_dial(main);
+                return world.dial(now, next, calendar);
+            };
+            world.requests.move_to_connection(&mut world.connections, request, open);
+            world.send_request_on_connection(now, request, calendar);
+        }
+        world.connections.close(dial);
     }
 }
 

@@ -2,10 +2,14 @@
 //! command starts on schedule even if earlier commands have not finished.
 //!
 //! ```text
-//! administrator: timer -> get or list -> succeeds or fails, without retries
+//! administrator: timer -> get or list -> succeeds or fails
 //! CI system:     timer -> apply -> fails -> backoff -> apply ... -> succeeds, or runs out of attempts
+//! both:          429 -> Retry-After -> the same request, up to ten times
 //! ```
+//!
+//! A command is one request. Its latency excludes the start of kubectl, `aws eks get-token` and API discovery.
 
+use super::outage_metrics::log_failed_command;
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
 use crate::engine::clients::connections::ConnectionOwner;
@@ -80,12 +84,13 @@ impl World {
         }
     }
 
-    /// Retries a CI job.
-    pub(crate) fn retry_ci_job(&mut self, now: SimTime, client: u32, job: u32, calendar: &mut Calendar) {
+    /// Sends the request of a command again. It gets a new connection, although kubectl would keep its own after a 429.
+    pub(crate) fn retry_command(&mut self, now: SimTime, client: u32, command: u32, calendar: &mut Calendar) {
+        let Some(op) = self.clients.external_clients[client as usize].retried_command(command) else { return };
         if self.clients.is_external_client_host_down(&self.zones, client) {
-            return;
+            return log_failed_command(self, client, op);
         }
-        self.send_api_request(now, Caller::External(client), ApiOp::Apply(job), None, calendar);
+        self.send_api_request(now, Caller::External(client), op, None, calendar);
     }
 
     /// Handles the outcome of an external client's command. A failed CI job is retried until it runs out of attempts.
@@ -98,20 +103,29 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        let ApiOp::Apply(job) = op else { return self.on_cluster_deletion_response(now, client, op, outcome, cause) };
         if self.etcd.is_runaway_client(Caller::External(client)) {
             return; // A runaway client ignores failures.
         }
-        let external = &mut self.clients.external_clients[client as usize];
-        if outcome == Outcome::Succeeded {
-            return external.job_succeeded(job);
+        let (external, parameters) = (&mut self.clients.external_clients[client as usize], &self.model.parameters);
+        if let ApiOp::Apply(command) | ApiOp::Get(command) | ApiOp::List(command) = op
+            && external.retries_request(op, outcome, parameters.informer.retries)
+        {
+            return calendar.schedule(now + self.clients.current_retry_after, Event::CiRetry(client, command));
         }
-        match external.job_failed(job, &self.model.parameters.ci) {
-            Some(delay) => calendar.schedule(now + delay, Event::CiRetry(client, job)),
-            None => {
+        match op {
+            ApiOp::Apply(job) if outcome == Outcome::Succeeded => external.job_succeeded(job),
+            ApiOp::Apply(job) => {
+                if let Some(delay) = external.job_failed(job, &parameters.ci) {
+                    return calendar.schedule(now + delay, Event::CiRetry(client, job));
+                }
                 let message = || "CI job failed on its last attempt".to_owned();
                 self.metrics.timeline.record(now, Weight::Step, cause, EventKind::CiFailed, (), message);
             }
+            _ => self.on_cluster_deletion_response(now, client, op, outcome, cause),
+        }
+        match outcome {
+            Outcome::Succeeded => _ = self.clients.external_clients[client as usize].end_command(op),
+            _ => log_failed_command(self, client, op),
         }
     }
 }

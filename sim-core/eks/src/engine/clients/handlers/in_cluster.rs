@@ -9,12 +9,13 @@
 
 use crate::api_op::{ApiOp, Caller, InClusterCall, Outcome, Resource, User};
 use crate::engine::clients::connections::{ConnectionOwner, ConnectionState};
-use crate::engine::clients::in_cluster::{call_of, rng_key_of_worker};
+use crate::engine::clients::in_cluster::{Process, call_of, is_operator, rng_key_of_worker};
 use crate::engine::clients::informer::{NextInformerRequest, draw_watch_timeout, last_bookmark_time};
+use crate::engine::clients::operator_pod::was_drained;
 use crate::engine::event::steps::ApiClientStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
-use crate::ids::{ApiServerId, NodeId};
+use crate::ids::{ApiServerId, Component, NodeId};
 use crate::objects::ApiRequests;
 use crate::plan::{Change, WorkloadCall};
 use crate::record::{EventKind, Weight};
@@ -95,7 +96,7 @@ impl World {
         if !has_processes {
             for client in 0..self.model.workloads.len() as u32 {
                 if self.model.workloads[client as usize].replicas.is_some() {
-                    continue; // a client with a fixed number of replicas never moves to new nodes
+                    continue; // a client with a fixed number of replicas moves only when it is evicted
                 }
                 let process = self.clients.add_process(&self.model, client, node);
                 let origin = self.network_origin_of(node);
@@ -116,17 +117,13 @@ impl World {
     pub(crate) fn stop_in_cluster_clients_on_node(&mut self, now: SimTime, node: NodeId) {
         for index in 0..self.clients.processes_by_node.get(node.index()).map_or(0, Vec::len) {
             let process = self.clients.processes_by_node[node.index()][index];
-            // A drain would have moved the pod first.
-            if self.clients.in_cluster_processes[process as usize].is_running()
-                && !self.cluster.nodes[node.index()].is_being_emptied()
+            let state = &self.clients.in_cluster_processes[process as usize];
+            if state.is_running()
+                && is_operator(&self.model, state.client as usize)
+                && !was_drained(&self.cluster.nodes[node.index()])
             {
                 self.metrics.schedules.lost_processes.insert(process, now);
-                // Each of its due requests is counted, so those of its replicas must be too.
-                if self.clients.may_sample(self.clients.in_cluster_processes[process as usize].worker)
-                    && let Some(time) = super::outage_metrics::time_due_after_loss(self, process)
-                {
-                    self.clients.sampling.pause_through(now + time);
-                }
+                pause_sampling_if_lost(self, now, process);
             }
             self.stop_client_process(now, process);
         }
@@ -359,6 +356,41 @@ impl World {
                 self.retry_worker_request(now, worker, calendar);
             }
         }
+    }
+}
+
+/// Moves the operators whose pods have been deleted. `leader` is the generation of the leading controller manager.
+pub(crate) fn replace_evicted_operators(world: &mut World, now: SimTime, leader: u32, calendar: &mut Calendar) {
+    for index in 0..world.clients.operators.len() {
+        let process = world.clients.operators[index].process;
+        let Process { client, node, connection, .. } = world.clients.in_cluster_processes[process as usize];
+        let node = &world.cluster.nodes[node.index()];
+        let is_deleted = world.clients.operators[index].check_deletion(now, node, leader, &world.model.parameters);
+        pause_sampling_if_lost(world, now, process);
+        if !is_deleted {
+            continue;
+        }
+        let is_deployed = world.is_client_deployed(now, client);
+        world.stop_client_process(now, process);
+        match world.leader(Component::Scheduler).and_then(|_| world.clients.node_for_operator(&world.cluster)) {
+            Some(node) => {
+                world.clients.move_operator(index, node);
+                world.connections.at_mut(connection).origin = world.network_origin_of(node);
+                if is_deployed {
+                    world.start_client_process(now, process, calendar);
+                }
+            }
+            None if is_deployed => _ = world.metrics.schedules.lost_processes.entry(process).or_insert(now),
+            None => {}
+        }
+    }
+}
+
+/// Each due request of a lost process is counted, so those of its replicas must be too.
+fn pause_sampling_if_lost(world: &mut World, now: SimTime, process: u32) {
+    let worker = world.clients.in_cluster_processes[process as usize].worker;
+    if world.clients.may_sample(worker) && world.metrics.schedules.lost_processes.contains_key(&process) {
+        world.clients.sampling.pause_through(now + world.model.parameters.node_lifecycle.grace_period);
     }
 }
 

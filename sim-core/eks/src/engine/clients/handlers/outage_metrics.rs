@@ -3,7 +3,7 @@
 //! An outage is a period in which all requests of one client fail.
 
 use crate::api_op::{ApiOp, Caller, ClientClass, Outcome, Resource, WorkKind};
-use crate::engine::metrics::requests::schedule::{Attempt, Missed};
+use crate::engine::metrics::requests::schedule::{Attempt, Missed, candidate_period};
 use crate::engine::world::World;
 use crate::plan::WorkloadCall;
 use sim_kernel::{SimDuration, SimTime};
@@ -24,6 +24,10 @@ impl World {
         if let Some(metrics_index) = metrics_index {
             let weight = self.clients.request_weight(caller, started_at);
             self.metrics.clients.record_attempts(now, started_at, metrics_index, outcome, weight);
+            if outcome == Outcome::Succeeded {
+                let due_at = first_attempt_time(self, caller, op).unwrap_or(started_at);
+                self.metrics.clients.logs[metrics_index].record_served(due_at, now.saturating_since(due_at), weight);
+            }
         }
         if let Caller::Workload(worker) = caller
             && self.clients.may_sample(worker)
@@ -84,6 +88,11 @@ impl World {
         (0..self.clients.workers.len() as u32).for_each(|worker| log_stopped_worker(self, end, worker));
         (0..self.clients.in_cluster_processes.len() as u32).for_each(|process| log_lost_process(self, end, process));
         self.metrics.requests.log_silent_controllers(end);
+        for client in 0..self.clients.external_clients.len() as u32 {
+            for op in self.clients.external_clients[client as usize].retried_commands() {
+                log_failed_command(self, client, op);
+            }
+        }
         let kubelets = self.clients.kubelets.iter().map(|kubelet| (ClientClass::Kubelet, kubelet.outage));
         let components =
             self.api.component_clients.iter().flatten().map(|client| (ClientClass::Controllers, client.outage));
@@ -108,24 +117,65 @@ impl World {
     }
 }
 
+/// Records an attempt that has ended in the metrics of its class and of its client.
+#[inline]
+pub(crate) fn record_attempt(world: &mut World, caller: Caller, op: ApiOp, attempt: Attempt) {
+    let Attempt { sent_at, ended_at, outcome } = attempt;
+    let weight = world.clients.request_weight(caller, sent_at);
+    world.metrics.requests.record_outcomes((sent_at, ended_at.saturating_since(sent_at)), op, outcome, weight);
+    if outcome == Outcome::Succeeded && !world.metrics.schedules.take_retried_failure(caller, op, sent_at) {
+        let due_at = first_attempt_time(world, caller, op).unwrap_or(sent_at);
+        world.metrics.requests.record_served((due_at, ended_at.saturating_since(due_at)), op, weight);
+    }
+    world.record_client_outcome(ended_at, sent_at, caller, op, outcome);
+}
+
+/// Returns when an external client's command was due, if an attempt of it has failed.
+#[inline]
+fn first_attempt_time(world: &World, caller: Caller, op: ApiOp) -> Option<SimTime> {
+    let Caller::External(client) = caller else { return None };
+    world.clients.external_clients[client as usize].first_attempt_time(op)
+}
+
+/// Logs a command that gets no further attempt.
+pub(super) fn log_failed_command(world: &mut World, client: u32, op: ApiOp) {
+    if let Some(due_at) = world.clients.external_clients[client as usize].end_command(op) {
+        log_missed(world, Caller::External(client), op.class(), Missed::one(due_at), 1);
+    }
+}
+
 /// Logs the due requests that an attempt has left unserved.
 fn log_attempt(world: &mut World, caller: Caller, op: ApiOp, attempt: Attempt) {
     let (schedules, parameters) = (&mut world.metrics.schedules, &world.model.parameters);
     let mut missed = [Missed::of_attempt(attempt), Missed::default()];
     match caller {
-        Caller::Kubelet(node) if op.resource() == Resource::Leases => {
+        // A kubelet that cannot register misses its heartbeats too.
+        Caller::Kubelet(node) if op.resource() == Resource::Leases || matches!(op, ApiOp::RegisterNode(_)) => {
             missed[0] =
                 schedules.on_lease_attempt(node.index() as u64, parameters.kubelet.lease_renew_interval, attempt);
         }
         Caller::Component(component, server) if op.resource() == Resource::Leases => {
             let sender = (component.index() as u64 + 1) << 32 | server.index() as u64;
-            missed[0] = schedules.on_lease_attempt(sender, parameters.leader_election.retry_period, attempt);
+            missed[0] = schedules.on_lease_attempt(sender, candidate_period(parameters), attempt);
         }
         Caller::Workload(worker) if world.clients.open_loop_kinds.get(worker as usize) == Some(&None) => {
             let client = world.clients.client_of_worker(worker);
-            if world.model.workloads[client].does != WorkloadCall::Watch {
-                missed = schedules.on_worker_attempt(client, worker as usize, attempt);
+            match world.model.workloads[client].does {
+                WorkloadCall::Watch => missed[0] = schedules.on_watch_attempt(client, worker as usize, attempt),
+                _ => missed = schedules.on_worker_attempt(client, worker as usize, attempt),
             }
+        }
+        // A command is logged after its last attempt.
+        Caller::External(client) if attempt.outcome.is_error() => {
+            return world.clients.external_clients[client as usize].note_failure(op, attempt.sent_at);
+        }
+        // A request that fails in the warm-up counts with its first retry after it.
+        _ if attempt.sent_at < SimTime::ZERO + world.model.warm_up => {}
+        // An HPA does not retry: it reads anew in each period.
+        Caller::Kubelet(_) | Caller::Component(..) | Caller::Submitter(_)
+            if attempt.outcome.is_error() && !matches!(op, ApiOp::ReadMetrics(_)) =>
+        {
+            missed[0] = schedules.on_failure_with_retries(caller, op, attempt);
         }
         _ => {}
     }
@@ -140,23 +190,10 @@ pub(super) fn log_stopped_worker(world: &mut World, now: SimTime, worker: u32) {
     log_missed(world, Caller::Workload(worker), ClientClass::Workload, missed, 1);
 }
 
-/// Returns for how long requests are due from a process that is lost with its node, if any are. The model does not move
-/// the process, so they are due only until Kubernetes would have evicted its pod.
-pub(super) fn time_due_after_loss(world: &World, process: u32) -> Option<SimDuration> {
-    let (model, client) = (&world.model, world.clients.in_cluster_processes[process as usize].client as usize);
-    let is_operator =
-        model.workloads[client].replicas.is_some() && !model.objects.api_load.replaying_clients.contains(&client);
-    if !is_operator || model.workloads[client].does == WorkloadCall::Watch {
-        return None;
-    }
-    Some(model.parameters.node_lifecycle.grace_period + model.parameters.node_lifecycle.toleration)
-}
-
 /// Logs the requests that were due from a process since it was lost with its node, if it was.
 pub(super) fn log_lost_process(world: &mut World, now: SimTime, process: u32) {
     let Some(since) = world.metrics.schedules.lost_processes.remove(&process) else { return };
-    let Some(time_due) = time_due_after_loss(world, process) else { return };
-    let (model, until) = (world.model.clone(), now.min(since + time_due));
+    let model = world.model.clone();
     let client = world.clients.in_cluster_processes[process as usize].client as usize;
     for caller in world.clients.workers_of_process(process).map(Caller::Workload) {
         let period = match world.clients.open_loop_requests(&model, caller).map(|it| 1.0 / it.per_second) {
@@ -164,7 +201,7 @@ pub(super) fn log_lost_process(world: &mut World, now: SimTime, process: u32) {
             Some(seconds) => SimDuration::from_secs_f64(seconds),
             None => world.metrics.schedules.usual_period(client),
         };
-        log_missed(world, caller, ClientClass::Workload, Missed::between(since, until, period), 1);
+        log_missed(world, caller, ClientClass::Workload, Missed::between(since, now, period), 1);
     }
 }
 

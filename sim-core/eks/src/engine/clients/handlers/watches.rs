@@ -18,6 +18,7 @@ use crate::engine::event::steps::WatchStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{Component, NodeId};
+use crate::objects::go_clients::KUBELET_INFORMERS;
 use sim_kernel::{SimDuration, SimTime, StreamId};
 
 const HEARTBEAT_WATCH_DELAY_STREAM: StreamId = StreamId::new("watch/heartbeat");
@@ -50,6 +51,15 @@ impl World {
             NextInformerRequest::Watch => ApiOp::BeginWatches(node),
         };
         self.send_api_request(now, Caller::Kubelet(node), op, None, calendar);
+        // Each informer dials for itself, which matters only after a failure.
+        let kubelet = &self.clients.kubelets[node.index()];
+        let (main, has_watched) = (kubelet.connection, kubelet.informer.generation() > 0);
+        if has_watched && !self.connections.is_open(main) {
+            for _ in 1..KUBELET_INFORMERS {
+                let slot = self.connections.to_dial(main);
+                self.dial(now, slot, calendar);
+            }
+        }
     }
 
     /// Handles an event of a kubelet's watches. Ignores events that were scheduled for earlier watches.

@@ -65,6 +65,7 @@ impl World {
         match timer {
             NodeLifecycleTimer::Monitor => {
                 self.monitor_node_health(now, calendar);
+                crate::engine::clients::replace_evicted_operators(self, now, generation, calendar);
             }
             NodeLifecycleTimer::Evict if self.cluster.next_taint_poll == Some(now) => {
                 self.cluster.next_taint_poll = None;

@@ -14,6 +14,7 @@ use crate::engine::network::zones::Zones;
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, MemberId};
 use crate::model::Model;
+use crate::objects::EtcdFailure;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{RunKey, SimTime, StreamId};
 
@@ -108,8 +109,8 @@ impl EtcdLinks<'_> {
         }
     }
 
-    /// Closes the connections to a member that shuts down gracefully. The API servers notice after one network delay.
-    pub(super) fn close_gracefully(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
+    /// Closes the connections to a member whose process exits. The API servers notice after one network delay.
+    pub(super) fn close_from_member(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         for server in 0..self.servers.len() as u16 {
             let delay = self.zones.mean(self.etcd.zone_of(member), self.servers[usize::from(server)].zone);
             self.schedule_close(now + delay, ApiServerId(server), member, calendar);
@@ -138,6 +139,9 @@ impl EtcdLinks<'_> {
             LinkStep::GivenUp => {
                 link.state = LinkState::Broken;
                 self.timeline.record(now, Weight::Step, cause, EventKind::EtcdLink, u64::from(member.0), || {
+                    if self.etcd.failures[member.index()] == Some(EtcdFailure::Killed) {
+                        return format!("API server's connection to the etcd member in {zone} is reset");
+                    }
                     format!(
                         "API server closes its unresponsive connection to the etcd member in {zone}, \
                         and requests in flight fail"

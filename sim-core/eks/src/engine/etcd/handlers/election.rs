@@ -18,6 +18,7 @@ use crate::engine::network::zones::Zones;
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, MemberId};
 use crate::model::Model;
+use crate::objects::EtcdFailure;
 use crate::quantity::format_elapsed;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{RunKey, SimTime};
@@ -114,9 +115,16 @@ impl World {
         }
     }
 
-    /// Crashes an etcd member. The member does not close its connections, so its peers notice the crash only through
-    /// timeouts.
-    pub(crate) fn crash_etcd_member(&mut self, now: SimTime, member: MemberId, cause: Cause, calendar: &mut Calendar) {
+    /// Stops an etcd member. The other members notice only through their election timeout.
+    pub(crate) fn crash_etcd_member(
+        &mut self,
+        now: SimTime,
+        member: MemberId,
+        failure: EtcdFailure,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) {
+        self.etcd.failures[member.index()] = Some(failure);
         if !self.etcd.raft.is_up(member) {
             return;
         }
@@ -137,6 +145,9 @@ impl World {
         let cause = recorded.or(cause);
         self.step_raft(now, cause, calendar, |etcd, context| etcd.die(context, member, cause));
         self.etcd_membership().schedule_failure_detection(now, member, calendar);
+        if failure == EtcdFailure::Killed {
+            return self.etcd_links().close_from_member(now, member, calendar);
+        }
         for server in 0..self.api.servers.len() as u16 {
             self.etcd_links().start_keepalive_timeout(now, ApiServerId(server), member, calendar);
         }
@@ -151,8 +162,12 @@ impl World {
         });
         self.step_raft(now, cause, calendar, |etcd, context| etcd.start(context, member));
         self.etcd.cpus.restart(member, &self.model.parameters.etcd);
+        let failure = self.etcd.failures[member.index()].take();
         if !self.etcd.raft.is_voter(member) {
             return self.etcd_membership().on_learner_started(now, member, calendar);
+        }
+        if failure == Some(EtcdFailure::Frozen) {
+            return self.restore_etcd_links(now, calendar);
         }
         self.etcd_links().reconnect_all_api_servers(now, member, calendar);
     }

@@ -28,6 +28,7 @@ use crate::engine::network::zones::Zones;
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, MemberId};
 use crate::model::Model;
+use crate::objects::EtcdFailure;
 use crate::record::{EventKind, Weight};
 use sim_kernel::RunKey;
 use sim_kernel::{SimTime, StreamId};
@@ -370,7 +371,10 @@ impl EtcdFailureHandler<'_> {
         member: MemberId,
         calendar: &mut Calendar,
     ) -> SimTime {
-        let deadline = now + self.model.parameters.etcd.member_give_up;
+        let mut deadline = now + self.model.parameters.etcd.member_give_up;
+        if self.etcd.failures[member.index()] == Some(EtcdFailure::Frozen) {
+            deadline += self.model.parameters.etcd.keepalive;
+        }
         let link = &mut self.servers[server.index()].links[member.index()];
         match link.state {
             LinkState::Silent { given_up: closes_at } if closes_at <= deadline => closes_at,

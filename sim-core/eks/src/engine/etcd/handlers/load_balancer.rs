@@ -12,6 +12,8 @@ use crate::engine::event::steps::LinkStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::settings::ETCD_MEMBER_CHOICE_STREAM;
 use crate::ids::{ApiServerId, MemberId};
+use crate::objects::EtcdFailure;
+use crate::objects::go_clients::GRPC_BACKOFF;
 use sim_kernel::SimTime;
 
 impl EtcdLinks<'_> {
@@ -37,6 +39,8 @@ impl EtcdLinks<'_> {
         let zone = self.servers[server.index()].zone;
         let (dial_ends_at, step) = if self.etcd.raft.serves(chosen) {
             (now + self.zones.delay(zone, self.etcd.zone_of(chosen), &mut draw) * 2, LinkStep::Reconnected)
+        } else if self.etcd.failures[chosen.index()] == Some(EtcdFailure::Killed) {
+            (now + GRPC_BACKOFF, LinkStep::GivenUp)
         } else {
             (now + etcd.dial_timeout, LinkStep::GivenUp)
         };

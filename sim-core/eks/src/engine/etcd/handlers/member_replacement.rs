@@ -154,7 +154,7 @@ impl World {
         if let MemberChange::Replace(member) = change
             && self.etcd.raft.is_up(member)
         {
-            self.etcd_links().close_gracefully(now, member, calendar);
+            self.etcd_links().close_from_member(now, member, calendar);
         }
         self.step_raft(now, None, calendar, |etcd, context| etcd.settle_change(context));
         match change {

@@ -15,6 +15,7 @@ use crate::engine::metrics::timeline::InvolvedObjects;
 use crate::engine::network::api_endpoint_dns::Address;
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, Component, MemberId};
+use crate::objects::EtcdFailure;
 use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{SimTime, StreamId};
@@ -38,7 +39,7 @@ impl World {
             self.stop_api_server(now, server, cause, calendar);
         }
         for member in self.etcd.members_in_zone(zone) {
-            self.crash_etcd_member(now, member, cause, calendar);
+            self.crash_etcd_member(now, member, EtcdFailure::Silent, cause, calendar);
         }
         self.mark_connections_on_failed_paths(now, cause, calendar);
         self.sync_api_server_enis(now, cause, calendar);
@@ -156,6 +157,11 @@ impl World {
             ControlPlaneProcess::ApiServer(server) => {
                 let generation = self.api.servers[server.index()].life();
                 (&parameters.api_server.start_time, u64::from(server.0) << 1, generation)
+            }
+            ControlPlaneProcess::EtcdMember(member)
+                if self.etcd.failures[member.index()] == Some(EtcdFailure::Frozen) =>
+            {
+                return calendar.schedule(now, Event::Start(process_id, self.etcd.raft.life(member)));
             }
             ControlPlaneProcess::EtcdMember(member) => {
                 (&parameters.etcd.member_start_time, u64::from(member.0) << 1 | 1, self.etcd.raft.life(member))

@@ -91,10 +91,12 @@ pub(crate) fn series_of(
 /// Collects the due requests of an API client, or of a class of them.
 #[derive(Clone, Debug)]
 pub(crate) struct RequestLog {
-    /// Whether the windows are kept. The count of unserved requests always is.
+    /// Whether the windows are kept. The counts always are.
     pub keeps_windows: bool,
     /// The requests that were due after the warm-up and were not served.
     pub not_served: u64,
+    /// Those that were served.
+    pub served: u64,
     counted_from: SimTime,
     series_step: SimDuration,
     fine_period: Range<SimTime>,
@@ -111,6 +113,7 @@ impl RequestLog {
         RequestLog {
             keeps_windows: true,
             not_served: 0,
+            served: 0,
             counted_from,
             series_step,
             fine_period: empty.clone(),
@@ -128,6 +131,7 @@ impl RequestLog {
 
     #[inline]
     pub fn record_served(&mut self, due_at: SimTime, latency: SimDuration, count: u64) {
+        self.served += if due_at >= self.counted_from { count } else { 0 };
         if self.latest.contains(&due_at) {
             self.recorder.record(latency, count);
         } else if self.keeps_windows {

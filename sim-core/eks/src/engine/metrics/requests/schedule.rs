@@ -6,25 +6,27 @@
 //!
 //! # What is due from each sender
 //!
-//! - Traffic, an administrator, a client with a `rate`: each request, since none waits for another.
-//! - A CI system, a watch, other requests of kubelets and controllers: each attempt.
-//! - A worker of an agent or operator; the Lease requests of a kubelet or controller: one request in each usual period,
-//!   also while the sender waits or backs off. Retries add none.
+//! - Traffic, a client with a `rate`: each request, since none waits for another.
+//! - An administrator, a CI system: each command. It is served if an attempt succeeds, and its latency includes all.
+//! - A worker of an agent or operator, also one that watches; the Lease requests of a kubelet or controller: one request
+//!   in each usual period, also while the sender waits or backs off. Retries add none.
+//! - Other requests of kubelets, controllers and a pod trace: each once. They are retried without end, so their first
+//!   attempt decides.
 //!
 //! A worker's usual period follows from its rate limit, its interval and its latency before the incident, so its own
 //! limits are no outage. Slow responses also cost it requests, once they take three times as long as before and have
 //! put it a second behind. `attempt_success` counts attempts instead.
 //!
-//! Requests stay due while no controller runs. Those of an operator that is lost with its node are due until its pod
-//! would be evicted, because the model does not move it. If it is the only replica, it is never seen to recover, and
-//! meets no limit on its time down. Nothing is due from the kubelet or an agent of a failed node.
+//! Requests stay due while no controller runs. Those of an operator that is lost with its node are due until it runs
+//! again. Nothing is due from the kubelet or an agent of a failed node.
 
 use super::harm::SLOW_MULTIPLE;
-use crate::api_op::Outcome;
+use crate::api_op::{ApiOp, Caller, Outcome};
+use crate::objects::go_clients::RETRY_DELAY_MAX;
 use crate::parameters::Parameters;
-use crate::plan::WorkloadClient;
+use crate::plan::{WorkloadCall, WorkloadClient};
 use sim_kernel::{SimDuration, SimTime};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 /// How far slow responses may delay a worker before it misses requests, in seconds. The value is assumed.
 const DELAY_MAX_S: f64 = 1.0;
@@ -34,6 +36,14 @@ const FIRST_RESPONSES: u64 = 20;
 const SILENT_PERIODS_MAX: u64 = 4;
 /// The shortest period, for a worker without a rate limit, an interval or a response so far.
 const PERIOD_MIN_S: f64 = 0.001;
+/// The fractional parts of its multiples are evenly spread, however many there are.
+const GOLDEN_RATIO: f64 = 1.618;
+
+/// Returns the mean time between two Lease requests of a controller. A standby adds jitter, and the leader does not.
+pub(crate) fn candidate_period(parameters: &Parameters) -> SimDuration {
+    let (election, candidates) = (&parameters.leader_election, parameters.api_server.count as f64);
+    election.retry_period.scaled(candidates / (1.0 + (candidates - 1.0) / (1.0 + election.jitter / 2.0)))
+}
 
 /// The times at which some requests were due that were not served.
 #[derive(Clone, Copy, Debug, Default)]
@@ -47,6 +57,10 @@ impl Missed {
     /// Returns what an attempt misses if its sender does not wait for responses.
     pub fn of_attempt(attempt: Attempt) -> Missed {
         Missed { first: attempt.sent_at, period: SimDuration::ZERO, count: attempt.outcome.is_error().into() }
+    }
+
+    pub fn one(due_at: SimTime) -> Missed {
+        Missed { first: due_at, period: SimDuration::ZERO, count: 1 }
     }
 
     pub fn between(first: SimTime, until: SimTime, period: SimDuration) -> Missed {
@@ -119,6 +133,8 @@ pub(crate) struct Schedules {
     workers: Vec<WorkerSchedule>,
     /// When the next Lease request is due, for each kubelet and component whose latest one failed.
     blocked_leases: BTreeMap<u64, SimTime>,
+    /// The times of the failures that have not been retried yet.
+    retried: BTreeMap<(Caller, ApiOp), VecDeque<SimTime>>,
     /// When each process of an operator was lost with its node.
     pub lost_processes: BTreeMap<u32, SimTime>,
 }
@@ -126,7 +142,10 @@ pub(crate) struct Schedules {
 impl Schedules {
     pub fn new(clients: &[WorkloadClient], parameters: &Parameters) -> Schedules {
         let paces = clients.iter().map(|client| Pace {
-            idle_s: client.interval.as_secs_f64() + parameters.workload.pace.mean(),
+            idle_s: match client.does {
+                WorkloadCall::Watch => parameters.informer.watch_time.mean(),
+                _ => client.interval.as_secs_f64() + parameters.workload.pace.mean(),
+            },
             limit_s: (f64::from(client.workers) / client.qps.max(1) as f64).max(PERIOD_MIN_S),
             mean_latency_s: 0.0,
             responses: 0,
@@ -137,6 +156,7 @@ impl Schedules {
             paces: paces.collect(),
             workers: Vec::new(),
             blocked_leases: BTreeMap::new(),
+            retried: BTreeMap::new(),
             lost_processes: BTreeMap::new(),
         }
     }
@@ -157,6 +177,46 @@ impl Schedules {
         let missed = attempt.settle(&mut next_due, period);
         self.blocked_leases.extend(next_due.map(|due| (sender, due)));
         missed
+    }
+
+    /// Handles a failure of a request that is retried until it succeeds. Only its first attempt misses anything.
+    pub fn on_failure_with_retries(&mut self, caller: Caller, op: ApiOp, attempt: Attempt) -> Missed {
+        let is_retry = self.take_retried_failure(caller, op, attempt.sent_at);
+        self.retried.entry((caller, op)).or_default().push_back(attempt.ended_at);
+        if is_retry { Missed::default() } else { Missed::one(attempt.sent_at) }
+    }
+
+    /// Returns whether an attempt is the retry of a failure, whose request has been counted already, and forgets that failure.
+    #[inline]
+    pub fn take_retried_failure(&mut self, caller: Caller, op: ApiOp, sent_at: SimTime) -> bool {
+        let Some(failures) = self.retried.get_mut(&(caller, op)) else { return false };
+        let mut is_retry = false;
+        while !is_retry && let Some(&failed_at) = failures.front().filter(|failed_at| **failed_at <= sent_at) {
+            failures.pop_front();
+            is_retry = sent_at <= failed_at + RETRY_DELAY_MAX;
+        }
+        if failures.is_empty() {
+            self.retried.remove(&(caller, op));
+        }
+        is_retry
+    }
+
+    /// Handles a LIST or watch request of an informer.
+    pub fn on_watch_attempt(&mut self, client: usize, worker: usize, attempt: Attempt) -> Missed {
+        self.workers.resize(self.workers.len().max(worker + 1), WorkerSchedule::default());
+        let (period, next_due) = (self.paces[client].usual_period(), &mut self.workers[worker].next_due);
+        match (*next_due, attempt.outcome.is_error()) {
+            (None, true) => {
+                // A fault ends all watches at once, but their renewals would have been spread over the period.
+                *next_due = Some(attempt.sent_at + period.scaled(((worker + 1) as f64 * GOLDEN_RATIO).fract()));
+                Missed::one(attempt.sent_at)
+            }
+            (Some(first), false) => {
+                *next_due = None;
+                Missed::between(first, attempt.sent_at, period)
+            }
+            _ => attempt.settle(next_due, period),
+        }
     }
 
     /// Returns the requests that a worker missed because its attempts failed, and because this one was slow.
