@@ -2,8 +2,8 @@
 
 use crate::support::TestDir;
 
-/// Runs the loss of a zone that has an address of the load balancer, but no pod. Returns the output as one line.
-fn lose_address(arguments: &str) -> (i32, String) {
+/// `in.toml` loses a zone that has an address of the load balancer, but no pod. Returns the output as one line.
+fn lose_address(command: &str) -> (i32, String) {
     let dir = TestDir::new();
     dir.write(
         "in.toml",
@@ -12,21 +12,38 @@ fn lose_address(arguments: &str) -> (i32, String) {
          traffic = [{ name = 'web', rate = '10/s', connections = 'per-request' }]\n\
          faults = [{ kind = 'zone.power_loss', zone = 'c', at = '1m' }]\n",
     );
-    let (code, out, _) = dir.run(&format!("run in.toml {arguments}"));
+    dir.write("go.toml", "client_dial = 'sequential'\n");
+    dir.write("one.toml", "client_dial = 'one-address'\n");
+    dir.write("variant.toml", &(dir.read("in.toml") + "variants = [{ name = 'simple', client_dial = 'one-address' }]"));
+    let (code, out, _) = dir.run(command);
     (code, Vec::from_iter(out.split_whitespace()).join(" "))
 }
 
 #[test]
 fn verdict_names_the_clients_that_would_fail() {
-    let (code, out) = lose_address("");
+    let (code, out) = lose_address("run in.toml");
     assert_eq!(code, 0, "{out}");
     assert!(out.contains("dial mode is one-address (assumed: sequential), the verdict is MISSED"), "{out}");
-    assert_eq!(lose_address("--set client_dial=one-address --replications 2").0, 99);
+}
+
+#[test]
+fn dial_mode_is_read_wherever_it_is_stated() {
+    for command in [
+        "run in.toml --set client_dial=one-address",
+        "run in.toml -f one.toml",
+        "diff go.toml one.toml --scenario in.toml",
+    ] {
+        let (code, out) = lose_address(&format!("{command} --replications 4"));
+        assert_eq!(code, 99, "{command}: {out}");
+    }
+    assert!(lose_address("import -f one.toml").1.contains("one-address"));
+    let (_, out) = lose_address("run variant.toml --replications 4 --brief");
+    assert!(out.contains("missed simple"), "{out}");
 }
 
 #[test]
 fn dead_address_is_the_cause_of_slow_requests() {
-    let (code, out) = lose_address("--objective traffic.latency.p99<=1s --replications 4");
+    let (code, out) = lose_address("run in.toml --objective traffic.latency.p99<=1s --replications 4");
     assert_eq!(code, 99, "{out}");
     assert!(out.contains("the address of ALB web in the failed zone"), "{out}");
 }

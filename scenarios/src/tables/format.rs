@@ -204,7 +204,7 @@ const SCENARIO_KEYS: &[Key] = &[
     ),
     key(
         "client_dial",
-        OneOf(&["sequential", "happy-eyeballs", "one-address"]),
+        DIAL_MODE,
         Default("sequential"),
         "How application clients try the addresses of a load balancer: each for a part of the connect timeout (Go), each for 250 ms (Node), or only one.",
     ),
@@ -370,6 +370,8 @@ static VARIANT: TableSchema = TableSchema {
     keys: keys![VARIANT_KEYS, proxies::TOP_LEVEL_KEYS, dependencies::TOP_LEVEL_KEYS, KUBERNETES_OBJECT_KEYS],
 };
 
+const DIAL_MODE: ValueType = OneOf(&["sequential", "happy-eyeballs", "one-address"]);
+
 const VARIANT_KEYS: &[Key] = &[
     key("name", Text, Required, "The variant's name in reports."),
     key("parameters", Parameters, INHERITED_FROM_SCENARIO, "Parameter overrides, by path."),
@@ -406,6 +408,12 @@ const VARIANT_KEYS: &[Key] = &[
     key("capacity_buffers", Tables(&CAPACITY_BUFFER), INHERITED_FROM_SCENARIO, "Karpenter CapacityBuffers."),
     key("webhooks", Tables(&WEBHOOK), INHERITED_FROM_SCENARIO, "Admission webhooks."),
     key("traffic", Tables(&TRAFFIC), INHERITED_FROM_SCENARIO, "The requests that applications receive."),
+    key(
+        "client_dial",
+        DIAL_MODE,
+        INHERITED_FROM_SCENARIO,
+        "How application clients try the addresses of a load balancer.",
+    ),
     key("services", Tables(&SERVICE), INHERITED_FROM_SCENARIO, "The Services that traffic passes through."),
     key(
         "load_balancers",

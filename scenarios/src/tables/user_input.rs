@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 /// The top-level keys that the user's files may provide, in addition to [`KUBERNETES_OBJECT_KEYS`]. Only the scenario
 /// can set other keys.
-pub(crate) const USER_PROVIDED_KEYS: [&str; 34] = [
+pub(crate) const USER_PROVIDED_KEYS: [&str; 35] = [
     "cluster",
     "observed_cluster",
     "network",
@@ -43,6 +43,7 @@ pub(crate) const USER_PROVIDED_KEYS: [&str; 34] = [
     "measured_dns",
     "add_on_history",
     "add_on_load",
+    "client_dial",
     "rendered",
 ];
 
