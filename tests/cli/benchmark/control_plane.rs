@@ -27,8 +27,11 @@ fn suite_4_breaks_every_tier_and_marks_what_it_assumes() {
     assert_eq!(simulated.len(), 10);
     assert_eq!(simulated[9]["set"][1], "clients.0.requests.0.watchers=33", "six servers share the watchers of two");
     let lists = [2, 3, 4].map(|tier| simulated[tier]["load"].as_f64().expect("a load"));
-    assert!(lists[1] > 3.0 * lists[0] && lists[2] > lists[1], "further connections reach more servers: {lists:?}");
-    assert!(!are_requests_rejected(&dir, simulated[4], 0.8));
+    assert!(
+        (3.0..4.5).contains(&(lists[1] / lists[0])) && lists[2] > lists[1],
+        "further connections reach more servers: {lists:?}"
+    );
+    assert_eq!([3, 4].map(|tier| are_requests_rejected(&dir, simulated[tier], 0.8)), [false; 2]);
     // `benches/report/check.py` runs all ten, with enough seeds for the unlucky connections of a large tier.
     for point in [simulated[0], simulated[5]] {
         assert_eq!(point["failure"], "rejected");

@@ -22,8 +22,7 @@ fn run_zone_outage(sets: &str) -> RunResult {
 
 #[test]
 fn errors_end_within_the_detection_time_with_zone_spread_and_headroom() {
-    let result =
-        run_zone_outage("deployments.web.replicas=12; deployments.web.spread_zones=true");
+    let result = run_zone_outage("deployments.web.replicas=12; deployments.web.spread_zones=true");
     // The ALB stops using the failed pods after two health checks 15 s apart, plus a timeout of 5 s.
     assert!((80.0..=95.0).contains(&result.last_failure_time(ZoneDark)), "{}", result.last_failure_time(ZoneDark));
     // At the load balancer's address in the failed zone, only open connections fail. New ones move on to another.

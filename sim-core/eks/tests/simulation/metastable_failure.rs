@@ -67,6 +67,7 @@ fn normally_sustainable_load_keeps_the_control_plane_down_after_a_ten_second_tri
     assert_eq!(availability_in_last_15_minutes(&down, "workload"), 0.0, "not one list, half an hour after the trigger");
     let attempts = metric_value(&down, "api.attempt_success.kubelet");
     assert!(attempts < 0.99, "and the kubelets suffer: {attempts}");
+    assert!(availability_in_last_15_minutes(&down, "kubelet") < 0.999, "also at the end, and without their retries");
     assert!(metric_value(&down, "api.outage.workload") > 34.0 * 60.0, "it never recovered");
 }
 

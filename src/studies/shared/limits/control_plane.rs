@@ -76,8 +76,12 @@ pub(crate) fn usage(model: &Model, tier: Tier, size: ClusterSize) -> Vec<Usage> 
     let by_seats = Level::ALL.into_iter().max_by(|a, b| demand.seats[a.index()].total_cmp(&demand.seats[b.index()]));
     let level = by_seats.unwrap_or(Level::WorkloadLow);
     let victim = busiest(&streams, &demand, |stream| stream.requests.level == Some(level)).unwrap_or_default().0;
+    let cpu_effect = match super::replay::servers_within_reach(&streams, &demand, &parameters) > 1.0 {
+        true => "requests queue and spill to other API servers, and get 429 once those are full",
+        false => "requests queue, then get 429",
+    };
     let api = [
-        Usage::new(Kind::ApiCpu, "API server CPU", demand.cpu, 1.0, "requests queue, then get 429"),
+        Usage::new(Kind::ApiCpu, "API server CPU", demand.cpu, 1.0, cpu_effect),
         Usage::new(
             Kind::ApiSeats,
             format!("API seats, {}", level.name()),

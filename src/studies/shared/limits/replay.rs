@@ -92,7 +92,8 @@ pub(crate) fn servers_within_reach(
 ) -> f64 {
     let (api, total) = (&parameters.api_server, demand.cores_by_stream.iter().sum::<f64>());
     for (stream, cores) in streams.iter().zip(&demand.cores_by_stream) {
-        let wait_s = QUEUED_REQUESTS_MAX * cores / stream.requests.per_second / api.cores as f64;
+        // The queues are served unevenly, so some requests wait about twice the mean.
+        let wait_s = 2.0 * QUEUED_REQUESTS_MAX * cores / stream.requests.per_second / api.cores as f64;
         let wait_max_s = match stream.call {
             WorkloadCall::List => api.request_timeout.as_secs_f64() * parameters.flow_control.queue_wait_share,
             _ => SLO_SECONDS,

@@ -249,9 +249,12 @@ fn non_queueing_delay_causes(
 
 /// Blames a load balancer's address in a failed zone, for which new connections wait before they try the next one.
 fn blame_dead_address(context: &TrafficContext<'_>, latency: &LatencyQuantile) -> Option<Part> {
-    let balancer = latency.flows.iter().find_map(|flow| context.balancer_of_flow(*flow))?;
-    let has_failed_zone = Spec::of(context.model).steps().any(|step| step.failed_zone().is_some());
-    if !has_failed_zone || !context.record.timeline.iter().any(|event| event.is_any(&[EventKind::TrafficLeftDns])) {
+    let failed = Vec::from_iter(Spec::of(context.model).steps().filter_map(|step| step.failed_zone()));
+    let balancer = latency.flows.iter().filter_map(|flow| context.balancer_of_flow(*flow)).find(|balancer| {
+        let limited = context.model.limited_zones_of(balancer.spec);
+        failed.iter().any(|zone| limited.is_none_or(|settings| settings.zones.contains(zone)))
+    })?;
+    if !context.record.timeline.iter().any(|event| event.is_any(&[EventKind::TrafficLeftDns])) {
         return None;
     }
     let text =

@@ -66,11 +66,11 @@ impl Connections {
             }
             self.close(slot);
         }
-        self.to_dial(main)
+        self.add_dial(main)
     }
 
     /// Returns a closed connection of a client, which the caller must dial.
-    pub(crate) fn to_dial(&mut self, main: u32) -> u32 {
+    pub(crate) fn add_dial(&mut self, main: u32) -> u32 {
         let super::Connection { state, owner, origin, cause, .. } = *self.at(main);
         if state == ConnectionState::Closed {
             return main;

@@ -753,7 +753,7 @@ fn send_waiting_requests(world: &mut World, now: SimTime, dialed: u32, calendar:
             let is_limited = world.clients.has_stream_limit(&world.model, world.requests.at(request).caller);
             let Some(open) = world.connections.with_free_stream(main, is_limited) else {
                 // Each of the remaining requests would dial again. One dial stands for them all.
-                let next = world.connections.to_dial(main);
+                let next = world.connections.add_dial(main);
                 return world.dial(now, next, calendar);
             };
             world.requests.move_to_connection(&mut world.connections, request, open);

@@ -56,7 +56,7 @@ impl World {
         let (main, has_watched) = (kubelet.connection, kubelet.informer.generation() > 0);
         if has_watched && !self.connections.is_open(main) {
             for _ in 1..KUBELET_INFORMERS {
-                let slot = self.connections.to_dial(main);
+                let slot = self.connections.add_dial(main);
                 self.dial(now, slot, calendar);
             }
         }
