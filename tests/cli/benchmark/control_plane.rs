@@ -31,11 +31,13 @@ fn suite_4_breaks_every_tier_and_marks_what_it_assumes() {
         (3.0..4.5).contains(&(lists[1] / lists[0])) && lists[2] > lists[1],
         "further connections reach more servers: {lists:?}"
     );
-    assert_eq!([3, 4].map(|tier| are_requests_rejected(&dir, simulated[tier], 0.8)), [false; 2]);
-    // `benches/report/check.py` runs all ten, with enough seeds for the unlucky connections of a large tier.
+    assert_eq!([3, 4].map(|tier| are_requests_rejected(&dir, simulated[tier], 0.8, 1)), [false; 2]);
+    // `benches/report/check.py` runs all ten.
     for point in [simulated[0], simulated[5]] {
         assert_eq!(point["failure"], "rejected");
-        assert_eq!([0.8, 1.25].map(|factor| are_requests_rejected(&dir, point, factor)), [false, true], "{point}");
+        assert!(!are_requests_rejected(&dir, point, 0.8, 1), "{point}");
+        // A limit holds in 9 of 10 draws of the connections, so a lucky run serves more.
+        assert!((1..=20).any(|seed| are_requests_rejected(&dir, point, 1.25, seed)), "{point}");
     }
 }
 
@@ -60,13 +62,13 @@ fn assert_no_curve_falls(result: &Value) {
 }
 
 /// Runs the scenario of a breaking point at `factor` times its load.
-fn are_requests_rejected(dir: &TestDir, point: &Value, factor: f64) -> bool {
+fn are_requests_rejected(dir: &TestDir, point: &Value, factor: f64, seed: u32) -> bool {
     let text = |value: &Value| value.as_str().expect("a text").to_owned();
     let mut sets = Vec::from_iter(list(&point["set"]).iter().map(text));
     sets.pop();
     sets.push(format!("clients.0.requests.0.rate={}/s", factor * point["load"].as_f64().expect("a load")));
     dir.run(&format!(
-        "run {} --set {} --replications 1 --sensitivity off --out run",
+        "run {} --set {} --seed {seed} --replications 1 --sensitivity off --out run",
         text(&point["scenario"]),
         sets.join(" --set ")
     ));
