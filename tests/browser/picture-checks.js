@@ -41,7 +41,7 @@ const headings = (page) => page.locator("#picture thead th").allTextContents();
 export async function replay(page, result) {
   const answer = JSON.stringify(result.short_answer);
   const [, zone] = /only NAT gateway, in (\S+), is unreachable/.exec(answer) ?? assert.fail(answer);
-  const [, service, minutes] = /services go down completely: (\S+) \((\d+)m/.exec(answer) ?? assert.fail(answer);
+  const [, service, minutes] = /down for 30 s or more","(\S+), (\d+)m/.exec(answer) ?? assert.fail(answer);
   assert.match(await page.locator(".rp-caption").innerText(), new RegExp(`^Zone ${zone} is down. ${service} is down`));
   const [, replayed] = new RegExp(`${service} is down for (\\d+)m`).exec(await page.locator("#rp-heading").innerText()) ?? [];
   assert.ok(Math.abs(Number(replayed) - Number(minutes)) <= 1, `${replayed} minutes`);
