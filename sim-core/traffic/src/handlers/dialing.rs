@@ -43,7 +43,7 @@ pub(super) fn is_refused_by_pod(traffic: &Traffic, id: AttemptId) -> bool {
 ///
 /// Intermittent sources measure no latency. So that seconds of waiting for a dead target do not pass for a success, they
 /// stay with it and fail.
-pub(super) fn is_client_syn(traffic: &Traffic, id: AttemptId, segment: LostSegment) -> bool {
+pub(super) fn moves_on_if_lost(traffic: &Traffic, id: AttemptId, segment: LostSegment) -> bool {
     let leaves_dead_target = traffic.intermittent.is_none() || traffic.dial == Dial::HappyEyeballs;
     matches!(segment, LostSegment::SynToBalancer)
         || segment.is_syn() && leaves_dead_target && is_passed_through(traffic, id)

@@ -213,7 +213,7 @@ impl Traffic {
             segment if segment.is_syn() => self.tcp.backoff(self.tcp.syn_timeout, pending.loss_count),
             _ => self.tcp.backoff(network.retransmission, pending.loss_count),
         };
-        let is_dialing = dialing::is_client_syn(self, id, pending.segment);
+        let is_dialing = dialing::moves_on_if_lost(self, id, pending.segment);
         let (limit, symptom) = match is_dialing {
             true => (dialing::address_timeout(self, pending.first_lost_at, id), Symptom::ConnectTimeout),
             false => self.retransmission_limit(id, pending.segment),

@@ -42,7 +42,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         self.apply_batched_lease_requests_of_caller(now, caller);
-        let mut connection = self.connection_for_next_request(caller);
+        let mut connection = self.main_connection(caller);
         // Further loopback connections would all lead to the same server.
         if !matches!(caller, Caller::Component(..)) {
             connection = self.connections.choose(now, connection, self.clients.has_stream_limit(&self.model, caller));

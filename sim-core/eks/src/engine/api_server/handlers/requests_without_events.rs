@@ -87,7 +87,7 @@ impl World {
         if may_get_goaway || !self.check_fast_path_enabled(now) || !self.is_eligible_for_fast_path(caller, op) {
             return None;
         }
-        let (connection, request_key) = (self.connection_for_next_request(caller), self.peek_request_rng_key(caller));
+        let (connection, request_key) = (self.main_connection(caller), self.peek_request_rng_key(caller));
         let server =
             self.fast_path_server_for_connection(now, connection, priority_level(&self.model.parameters, caller, op))?;
         let sample = self.api_fast_path.pick_sample(self.key, now, server, op, request_key)?;

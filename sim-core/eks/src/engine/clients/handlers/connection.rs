@@ -6,7 +6,7 @@
 //! ```
 //!
 //! To open a connection, a client queries DNS and tries the addresses in random order. Each address gets a part of the
-//! dial timeout.
+//! dial timeout. `connections/pool.rs` decides when a client dials again or opens a further connection.
 //!
 //! The periodic pings of the HTTP/2 health check are not simulated as individual events. Instead, when a fault breaks a
 //! network path, the time at which the health check would fail is computed and scheduled.
@@ -40,7 +40,7 @@ const INITIAL_CONNECTION_STREAM: StreamId = StreamId::new("connection/first");
 impl World {
     /// Returns a caller's main connection. An external client gets a new connection for each request.
     #[inline]
-    pub(crate) fn connection_for_next_request(&mut self, caller: Caller) -> u32 {
+    pub(crate) fn main_connection(&mut self, caller: Caller) -> u32 {
         match caller {
             Caller::Kubelet(node) => self.clients.kubelets[node.index()].connection,
             Caller::Component(component, server) => self.api.loopback_connections[component.index()][server.index()],

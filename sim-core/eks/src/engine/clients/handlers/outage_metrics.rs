@@ -171,7 +171,7 @@ fn log_attempt(world: &mut World, caller: Caller, op: ApiOp, attempt: Attempt) {
         }
         // A request that fails in the warm-up counts with its first retry after it.
         _ if attempt.sent_at < SimTime::ZERO + world.model.warm_up => {}
-        // An HPA does not retry: it reads anew in each period.
+        // An HPA does not retry: each sync sends a new request.
         Caller::Kubelet(_) | Caller::Component(..) | Caller::Submitter(_)
             if attempt.outcome.is_error() && !matches!(op, ApiOp::ReadMetrics(_)) =>
         {
