@@ -133,9 +133,24 @@ pub fn print_and_write_stored(
             terminal::print_stderr(reports::where_the_files_are(out, &files).trim_end());
         }
     }
-    // A study without a verdict of its own, such as a sweep, can still begin with OPEN.
-    let stated = study_result.sentences.first().and_then(|first| first.outcome).filter(|it| *it == VerdictStatus::Open);
-    Ok(completion_for(study_result.verdict.or(stated), output_options))
+    Ok(completion_for(verdict_for_exit_code(study_result), output_options))
+}
+
+/// The miss of a what-if study is a finding, and no failure. Input that is broken or unjudged fails it as OPEN does.
+fn verdict_for_exit_code(result: &StudyResult) -> Option<VerdictStatus> {
+    if !["compare", "sweep", "advise", "benchmark", "availability"].contains(&result.study.as_str()) {
+        return result.verdict;
+    }
+    let defects = result.named.get("scope").and_then(|scope| scope["defects"].as_array());
+    let has =
+        |severity: &str| defects.into_iter().flatten().any(|it| it["severity"] == severity && it["accepted"].is_null());
+    // Earlier releases stored this verdict only with the first sentence.
+    let is_open = match result.sentences.first()?.outcome {
+        Some(VerdictStatus::Missed) => has("missed"),
+        None => result.study == "sweep" && (has("missed") || has("open")),
+        verdict => verdict == Some(VerdictStatus::Open),
+    };
+    is_open.then_some(VerdictStatus::Open)
 }
 
 /// Returns the terminal's view of a result in `out`. A suggested `--patch` gets `--out` if it needs that to find the

@@ -4,7 +4,7 @@
 //! What remains to know is where the model guesses. A guess about the user's cluster never gives MISSED.
 //!
 //! A `Trial` keeps the verdict of the model as it is, so that searches can tell what helps, and names the assumed
-//! replica counts behind its misses. The scope of the result turns that MISSED into OPEN.
+//! replica counts behind its misses. The judge turns that MISSED into OPEN.
 
 use reports::blast_radius::ServiceResult;
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};

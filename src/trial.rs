@@ -27,7 +27,9 @@ use crate::{RunOptions, StoppingRule};
 use reports::RunWarning;
 use reports::blast_radius::BlastRadius;
 use reports::diagnosis::Diagnosis;
+use reports::internal::{Blame, Evidence, Judged, judge};
 use sim_eks::record::{DetailedRecord, SERVICES_OVER_LIMIT};
+use sim_eks::spec::Spec;
 use sim_eks::{Collection, Model, Plan};
 use sim_kernel::internal::SortedSet;
 use sim_study::internal::worst_verdict;
@@ -74,11 +76,11 @@ pub(crate) fn is_external_client_metric(metric: &str) -> bool {
 /// The results of all runs of one plan. If the plan was run with its faults in each zone in turn, the results are for
 /// the zone whose failure has the worst effect.
 pub(crate) struct Trial {
-    /// The overall verdict on the objectives; `None` if the plan has no objectives. It takes assumed replica counts for
-    /// true, so that searches can tell what helps. [`Trial::warnings`] makes a result OPEN if its miss rests on them.
+    /// The verdict of the runs alone, by which searches tell what helps; `None` if the plan has no objectives.
+    /// [`Trial::judged`] has the verdict to report.
     pub verdict: Option<VerdictStatus>,
     /// The metric estimates over all runs, with the verdict on each objective. They normally come from the worst zone.
-    /// If an objective has a worse verdict in another zone, the values for that objective come from the other zone.
+    /// An objective with a worse verdict in another zone, and a request figure that is worse there, come from that zone.
     pub findings: Findings,
     /// The detailed records of some runs. The control plane components can start in different zones, and there is one
     /// record for each such placement. Empty unless the task has `keeps_case_details`.
@@ -127,6 +129,7 @@ impl Trial {
     ) -> Trial {
         let mut worst = zones.remove(0);
         let adopted = zones::copy_worse_verdicts(&mut worst, &zones);
+        zones.iter().for_each(|other| zones::copy_worse_request_figures(&mut worst.findings, &other.findings));
         if let Some(by_placement) = by_placement {
             placements::adopt_diagnoses(&mut worst, &zones);
             placements::merge_into(&mut worst.findings, by_placement, &worst.model.objectives);
@@ -171,6 +174,23 @@ impl Trial {
         Some(names.into_iter().collect())
     }
 
+    /// Returns what the input and the runs show.
+    pub fn evidence(&self) -> Evidence {
+        let objectives = reports::judge_all(&self.model.objectives, &self.findings);
+        Evidence::of(
+            Spec::of(&self.model),
+            &objectives,
+            &Blame::of(&self.diagnoses),
+            &self.blast_radius,
+            &self.warnings(),
+        )
+    }
+
+    /// Returns the verdict that `ekssim run` gives for these runs.
+    pub fn judged(&self) -> Judged {
+        judge(self.evidence())
+    }
+
     /// Returns the warnings about the runs.
     pub fn warnings(&self) -> Vec<RunWarning> {
         let mut warnings = RunWarning::of_model(&self.model, &self.findings, &self.records);
@@ -196,12 +216,7 @@ impl Trial {
     /// in `metrics`.
     pub fn table_row(&self, plan: &Plan, metrics: &[String]) -> reports::Row {
         let plan = if self.other_zones.is_empty() { plan } else { &self.model.plan };
-        let mut row =
-            self.blast_radius.with_doubt(reports::diagnosed_row(plan, &self.findings, &self.diagnoses, metrics));
-        if row.outcome == Some(VerdictStatus::Met) {
-            self.warnings().iter().for_each(|warning| warning.qualify(&mut row));
-        }
-        row
+        self.judged().row(reports::diagnosed_row(plan, &self.findings, &self.diagnoses, metrics))
     }
 }
 

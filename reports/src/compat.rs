@@ -2,6 +2,8 @@
 //! calls the matching method of [`Report`]. Unlike a `RunResults`, a `Report` also holds the Kubernetes objects and the
 //! details of timeline events.
 
+mod finished_results;
+
 use crate::answer::alternatives::diagnosed_row;
 use crate::diagnosis::{Diagnosis, Report};
 use crate::formats::terminal::Style;
@@ -90,3 +92,5 @@ impl RunResults {
         self.add_variant_results(name, findings, records.into_iter().map(DetailedRecord::from).collect(), &diagnoses);
     }
 }
+
+pub(crate) mod unjudged;

@@ -1,7 +1,7 @@
 //! Root cause analysis of a metric: splits the lost time or failed requests into stages and causes, averaged over
 //! replications. Start at [`Diagnosis`].
 
-// This is also the second floor of the crate: causes and their table, verdicts and scope, and the `Report` that holds them.
+// This is also the second floor of the crate: causes and their table, the judge, and the `Report` that holds them.
 
 pub(crate) mod analysis;
 pub(crate) mod autoscaler_tags;
@@ -12,6 +12,7 @@ pub(crate) mod effect_metrics;
 pub(crate) mod egress;
 pub(crate) mod explaining_run;
 pub(crate) mod fit;
+pub(crate) mod judge;
 pub(crate) mod report;
 pub(crate) mod run_warnings;
 pub(crate) mod scope;

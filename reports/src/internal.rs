@@ -1,17 +1,18 @@
 //! Items that this crate exposes only for the `ekssim` crate. This module is not part of the public API, and may change
 //! in any release.
 
-pub use crate::answer::alternatives::{UNCHANGED, name_and_target};
+pub use crate::answer::alternatives::{
+    SAME_PRICE_FACTOR, UNCHANGED, gain_for_users, is_clearly_worse, name_and_target,
+};
 pub use crate::answer::leading_outage::leading_outage;
+pub use crate::answer::requests::requesters;
 pub use crate::diagnosis::autoscaler_tags::{MissingTag, missing_tags};
 pub use crate::diagnosis::egress::zone_of_shared_nat_gateway;
+pub use crate::diagnosis::judge::{Blame, Evidence, Judged, Miss, added_defect, judge, judge_study};
 pub use crate::diagnosis::run_warnings::{
     assumed_replicas_warning, is_met_on_average, is_same_warning, is_unfinished_change,
 };
-pub use crate::diagnosis::scope::{
-    assumed_maximum, assumed_rate, base_scenario, may_explain, only_name_if_gap, rate_gap, shows_overload,
-    unevaluated_policies, unjudged_variant_notes,
-};
+pub use crate::diagnosis::scope::{Gap, base_scenario, unevaluated_policies, unjudged_variant_notes};
 pub use crate::diagnosis::verdict::limits::{
     decide, is_judged_by_placement, is_limit, judged_metric, reported_metric, test_count,
 };
@@ -40,7 +41,7 @@ pub mod causes {
 
 /// The answer that each command builds.
 pub mod answer {
-    pub use crate::answer::scope::{DEPENDS_ON_REPLICAS, STATE_REPLICAS};
+    pub use crate::answer::judged::{DEPENDS_ON_REPLICAS, Headline, STATE_REPLICAS};
     pub use crate::answer::study::format_cell;
     pub use crate::answer::{Answer, Entry};
     pub use crate::results::numbers::format_chance;
@@ -84,3 +85,4 @@ pub fn is_comparable_outage(downtime_s: f64, longest_s: f64) -> bool {
 }
 pub use crate::answer::headline::limits::until_repair;
 pub use crate::answer::requests::comparison::{RequestRows, add_request_tables};
+pub use crate::compat::unjudged::*;

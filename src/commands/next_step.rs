@@ -69,6 +69,8 @@ pub(super) fn after_run(report: &Report, arguments: &Run, has_own_workloads: boo
     let needs_runs = verdict.outcome() == Some(VerdictStatus::Open) && !is_cut_short;
     let command = match report.outcome() {
         _ if inputs.input_files.reads_stdin() => return None,
+        // The advice starts from a missed objective.
+        Some(VerdictStatus::Missed) if !verdict.missed => return None,
         Some(VerdictStatus::Missed) => advise(scenario, inputs),
         Some(VerdictStatus::Open) if needs_runs && common.max_replications.is_none() => {
             let runs = report.findings.replications.max(StoppingRule::FIRST).saturating_mul(MORE_RUNS_FACTOR);

@@ -16,8 +16,10 @@ use super::shared::Source;
 use super::shared::runner::Runner;
 use crate::trial::Task;
 use crate::{PlannedRuns, RunOptions, StoppingRule};
+use reports::internal::{Evidence, Gap, judge};
 use reports::{Cell, StudyResult};
 use sim_eks::parameters::DECLARATIONS;
+use sim_eks::spec::Spec;
 use sim_eks::{Confidence, Declaration, Model, Plan};
 use sim_kernel::internal::CompactSort;
 use sim_study::{Findings, StudyError};
@@ -127,7 +129,9 @@ impl StudyDefinition for Calibration<'_> {
             }
         }
         let result = output::build_result(self, &findings, gap, explanations, study.empty_result("calibrate"));
-        Ok(result.with_run_warnings(&warnings).with_warnings(&[&self.plan]))
+        let mut evidence = Evidence { of_runs: None, ..Evidence::of_input(Spec::of(&base)) };
+        evidence.gaps.extend(warnings.iter().filter_map(Gap::of_warning));
+        Ok(result.with_reasons(&judge(evidence), &warnings).with_input_warnings(&[Spec::of(&base)]))
     }
 }
 

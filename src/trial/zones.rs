@@ -33,7 +33,8 @@ use super::{MultipleTestCorrection, Outcomes, Trial, ZoneResults};
 use crate::StoppingRule;
 use crate::run_source::RunSource;
 use reports::blast_radius::{BlastRadius, ZoneRuns};
-use reports::internal::service_results;
+use reports::internal::{is_clearly_worse, service_results};
+use sim_eks::measures::requests::Requester;
 use sim_study::{Decision, Findings, InterimAnalysis, Objective, StudyError, VerdictStatus};
 use std::collections::BTreeMap;
 
@@ -397,6 +398,28 @@ pub(super) fn copy_worse_verdicts(worst: &mut ZoneResults, others: &[ZoneResults
         }
     }
     copied
+}
+
+/// Gives each figure of the requests the estimate of its own worst zone: the one that is worst for a service may have no
+/// API server. The values of single runs stay, because studies compare them between zones.
+pub(super) fn copy_worse_request_figures(worst: &mut Findings, other: &Findings) {
+    for own in &mut worst.total {
+        // The capacity charts have the figures that end so.
+        if Requester::parse(&own.name).is_none() && !own.name.ends_with(".during") {
+            continue;
+        }
+        let Some(worse) = other.total.iter().find(|it| it.name == own.name && is_clearly_worse(it, own)) else {
+            continue;
+        };
+        let decisions = worst.decisions.iter_mut().zip(&other.decisions);
+        let decisions =
+            Vec::from_iter(decisions.filter(|it| other.pooled_or_same(&it.0.objective.measure) == own.name));
+        // The figure of an objective stays with the runs that gave its verdict.
+        if decisions.iter().all(|(own, other)| own.outcome == other.outcome) {
+            own.clone_from(worse);
+            decisions.into_iter().for_each(|(own, other)| own.clone_from(other));
+        }
+    }
 }
 
 fn copy_metric(metric: &str, from: &Findings, to: &mut Findings) {

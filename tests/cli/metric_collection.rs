@@ -33,7 +33,7 @@ fn collecting_only_objective_metrics_gives_the_same_values_and_diagnoses() {
             (full.digest, &full.timeline, &full.details),
             "{name}"
         );
-        // The measurements of requests are left out unless an objective needs them.
+        // The measurements of API requests are left out unless an objective needs them.
         let is_kept = |name: &str| {
             sim_eks::measures::requests::Requester::parse(name).is_none()
                 || reduced.measures.iter().any(|it| it.name == name)

@@ -160,6 +160,8 @@ fn study_without_variants_is_open_if_one_has_its_own_objectives() {
     let (_, stored, errors) = dir.run("compare out out --brief");
     assert!(stored.starts_with("OPEN"), "{stored}{errors}");
     dir.write("plain.toml", "duration = '3m'\nobjectives = { 'api.availability' = '>= 99%' }\n");
+    let mixed = result_of(&dir, "compare plain.toml own.toml --replications 2").1;
+    assert_eq!([&mixed["rows"][0]["verdict"], &mixed["rows"][1]["verdict"]], ["met", "open"]);
     let studies = [
         "advise own.toml",
         "size own.toml",
@@ -167,7 +169,6 @@ fn study_without_variants_is_open_if_one_has_its_own_objectives() {
         // These runs end before the variant's fault.
         "sweep own.toml duration=80s,90s",
         "compare own.toml --try nodes=4",
-        "compare plain.toml own.toml",
     ];
     for study in studies {
         let result = result_of(&dir, &format!("{study} --replications 2")).1;

@@ -1,17 +1,21 @@
 //! Tables that compare alternative configurations. Each row has one alternative's verdict, its value for each
 //! objective, its monthly cost, and the cause of its verdict.
 
+mod choice;
 mod comparison;
 mod cost_charts;
 
+pub(crate) use choice::SAME_HARM_FACTOR;
+pub use choice::{SAME_PRICE_FACTOR, gain_for_users, is_clearly_worse};
 pub use comparison::{UNCHANGED, pairs};
 pub use cost_charts::{by_interest, frontiers};
 
+use crate::diagnosis::judge::Judged;
 use crate::diagnosis::variants::survivor_bias;
 use crate::diagnosis::verdict::limits::is_limit;
 use crate::diagnosis::{Diagnosis, Report, Verdict};
 use crate::results::numbers::{MISSING_VALUE, format_chance};
-use crate::results::{Cell, Column, Difference, Row, RunResults, StudyResult, VariantFindings, VerdictStatus, summary};
+use crate::results::{Cell, Column, Difference, Row, RunResults, StudyResult, VariantFindings, summary};
 use sim_eks::Plan;
 use sim_study::{Estimate, Findings, Objective};
 
@@ -21,28 +25,19 @@ impl Report {
     /// Returns a table of alternatives. The first row is the unmodified scenario, and the other rows are its variants.
     /// `order` lists the indices of the variants to show.
     pub fn choices(&self, order: &[usize]) -> StudyResult {
+        let order = Vec::from_iter(order.iter().copied().filter(|index| *index < self.variants.len()));
+        self.table_of_choices(&order, &self.judged_rows(&order, false))
+    }
+
+    fn table_of_choices(&self, order: &[usize], judged: &[Judged]) -> StudyResult {
         let RunResults { plan, findings, .. } = &self.document;
         let why = self.diagnosis_of_verdict().and_then(|diagnosis| diagnosis.summary());
-        let first = Row { name: plan.base.clone(), why, ..verdict_row(&plan.objectives, findings) };
-        let other = |index: &usize| {
-            let variant = self.variants.get(*index)?;
+        let mut rows =
+            vec![judged[0].row(Row { name: plan.base.clone(), why, ..verdict_row(&plan.objectives, findings) })];
+        for (variant, judged) in order.iter().map(|index| &self.variants[*index]).zip(&judged[1..]) {
+            // The columns have only the objectives that all rows share.
             let row = row_with_differences(&plan.objectives, findings, &variant.findings, &variant.differences);
-            let row = Row { name: variant.name.clone(), why: variant.why.clone(), ..row };
-            Some(self.variant_blast_radii.get(*index).into_iter().fold(row, |row, radius| radius.with_doubt(row)))
-        };
-        let mut rows: Vec<Row> =
-            std::iter::once(self.blast_radius.with_doubt(first)).chain(order.iter().filter_map(other)).collect();
-        // The columns have only the objectives that all rows share.
-        for own in crate::diagnosis::verdict::verdict(self).objectives {
-            for row in rows.iter_mut().filter(|row| Some(&row.name) == own.objective.variant.as_ref()) {
-                if own.outcome == VerdictStatus::Missed || row.outcome == Some(VerdictStatus::Met) {
-                    row.outcome = Some(own.outcome);
-                }
-            }
-        }
-        for warning in self.run_warnings() {
-            let name = warning.configuration.as_ref().unwrap_or(&plan.base);
-            rows.iter_mut().filter(|row| row.name == *name).for_each(|row| warning.qualify(row));
+            rows.push(judged.row(Row { name: variant.name.clone(), why: variant.why.clone(), ..row }));
         }
         let runs = summary::count_with_noun(u64::from(findings.replications), "replication");
         let note = format!(

@@ -2,11 +2,12 @@
 
 use super::Entry;
 use crate::diagnosis::Cause;
+use crate::diagnosis::judge::{Judged, LOCKED_OUT, Reason};
+use crate::results::VerdictStatus;
 use crate::results::sentence_format::{capitalized, capitalized_unless_a_name};
 use crate::results::short_answer::{ShortAnswer, Topic, Weight};
 use crate::results::study_result::label::Label;
-use crate::results::{StudyResult, VerdictStatus};
-use sim_eks::objects::{Defect, DefectKind, Severity};
+use sim_eks::objects::{Defect, Severity};
 
 /// The most defects that an answer states. It counts the others.
 const STATED_DEFECTS_MAX: usize = 20;
@@ -29,14 +30,15 @@ fn with_source(text: &str, defect: &Defect) -> String {
 }
 
 /// Returns an entry for each defect that is not accepted. It does not repeat what `screen` already states.
-pub(super) fn entries(defects: &[Defect], screen: &ShortAnswer) -> Vec<Entry> {
+pub(super) fn entries(judged: &Judged, screen: &ShortAnswer) -> Vec<Entry> {
+    let defects = judged.reported_defects();
     // An audit has a problem for each defect that decides.
     let is_left = |it: &&Defect| it.accepted.is_none() && (screen.problems.is_empty() || !it.is(Severity::Missed));
     let left: Vec<&Defect> = defects.iter().filter(is_left).collect();
     let entry = |(position, defect): (usize, &&Defect)| {
-        let (statement, fix) =
-            (with_source(&defect.text, defect), capitalized(Cause::from(defect.kind).info().by_hand));
-        let is_stated = screen.conclusion.contains(&headline(defect));
+        let by_hand = if defect.reason == LOCKED_OUT { "" } else { Cause::from(defect.kind).info().by_hand };
+        let (statement, fix) = (with_source(&defect.text, defect), capitalized(by_hand));
+        let is_stated = matches!(judged.overruling_reason(), Some(Reason::Defect(it)) if it == *defect);
         let weight = match defect.severity {
             _ if is_stated => Weight::Essential,
             _ if position >= LEADING_DEFECTS => Weight::Useful,
@@ -62,30 +64,4 @@ pub(super) fn entries(defects: &[Defect], screen: &ShortAnswer) -> Vec<Entry> {
         entries.push(Label::Caveat.entry("ekssim check lists all problems with their reasons"));
     }
     entries
-}
-
-impl StudyResult {
-    /// Adds what the input shows to be wrong before any incident. That can make the verdict MISSED or OPEN.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_defects(mut self, defects: &[Defect]) -> StudyResult {
-        if !defects.is_empty() {
-            self.extend_scope(|scope| scope.defects = defects.to_vec());
-            self.edit_answer(|answer| answer.extend(entries(defects, &answer.screen)));
-        }
-        self
-    }
-
-    /// Like [`StudyResult::with_defects`], for a study of other versions of the cluster. A defect then only keeps the
-    /// verdict from being MET, and pods without a node do not even that, because another version may place them.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_defects_of_original(self, defects: &[Defect]) -> StudyResult {
-        let mut defects = defects.to_vec();
-        for defect in &mut defects {
-            let at_most = if defect.kind == DefectKind::PendingPods { Severity::Named } else { Severity::Open };
-            defect.severity = defect.severity.max(at_most);
-        }
-        self.with_defects(&defects)
-    }
 }

@@ -1,5 +1,6 @@
 //! The entries of an answer. Each is rendered for the first screen, and as a labeled sentence of the detailed account.
 
+use super::judged::Headline;
 use crate::results::short_answer::{Action, NextStep, Problem, Remark, ShortAnswer, Topic, Weight};
 use crate::results::study_result::label::Label;
 use crate::results::{Sentence, VerdictStatus};
@@ -154,19 +155,23 @@ impl ShortAnswer {
 }
 
 impl Answer {
-    /// Creates an answer that has only its conclusion.
-    pub fn new(verdict: Option<VerdictStatus>, conclusion: String) -> Answer {
-        Answer {
-            account: vec![Sentence::answer(verdict, &conclusion)],
-            screen: ShortAnswer::new(verdict, [conclusion]),
+    /// Creates an answer that has only its headline.
+    pub fn new(headline: impl Into<Headline>) -> Answer {
+        let headline = headline.into();
+        if headline.is_overruled {
+            return Answer::naming_verdict(headline, Vec::new(), None);
         }
+        let account = vec![Sentence::answer(headline.verdict, headline.sentences.concat())];
+        Answer { account, screen: ShortAnswer::new(headline.verdict, headline.sentences) }
     }
 
-    /// Like [`Answer::new`], but the account begins with the verdict, and continues the conclusion with `detail`.
-    pub fn naming_verdict(verdict: Option<VerdictStatus>, conclusion: Vec<String>, detail: &str) -> Answer {
+    /// Like [`Answer::new`], but the conclusion has `further` sentences, and the account begins with the verdict.
+    /// `in_full` is a longer wording of what the runs show.
+    pub fn naming_verdict(headline: Headline, further: Vec<String>, in_full: Option<String>) -> Answer {
+        let (verdict, conclusion) = (headline.verdict, [headline.sentences, further].concat());
         let word = verdict.map_or_else(String::new, |verdict| format!("{}: ", verdict.word().to_uppercase()));
-        let first = Sentence::answer(verdict, format!("{word}{}{detail}", conclusion.join(". ")));
-        Answer { account: vec![first], screen: ShortAnswer::new(verdict, conclusion) }
+        let text = in_full.filter(|_| !headline.is_overruled).unwrap_or_else(|| conclusion.join(". "));
+        Answer { account: vec![Sentence::answer(verdict, word + &text)], screen: ShortAnswer::new(verdict, conclusion) }
     }
 
     /// Adds an entry.
@@ -178,17 +183,6 @@ impl Answer {
     /// Adds a step to suggest, unless an earlier one is possible.
     pub fn suggest(&mut self, step: NextStep) {
         self.screen.next_steps.push(step);
-    }
-
-    /// Puts a condition, such as `At the measured peak`, before the conclusion.
-    pub fn begin_with(&mut self, condition: &str) {
-        for text in
-            self.account.first_mut().map(|first| &mut first.text).into_iter().chain(self.screen.conclusion.first_mut())
-        {
-            let mut letters = text.chars();
-            let initial = letters.next().map(|letter| letter.to_lowercase().to_string()).unwrap_or_default();
-            *text = format!("{condition}, {initial}{}", letters.as_str());
-        }
     }
 }
 
@@ -208,7 +202,8 @@ mod tests {
 
     #[test]
     fn entry_reaches_the_screen_briefly_and_the_account_in_full() {
-        let mut answer = Answer::naming_verdict(Some(VerdictStatus::Missed), vec!["web is down".to_owned()], "");
+        let headline = Headline { verdict: Some(VerdictStatus::Missed), .."web is down".to_owned().into() };
+        let mut answer = Answer::naming_verdict(headline, Vec::new(), None);
         answer.add(Label::Fix.entry("add a node").in_full("add a node. Try it with --set nodes=4"));
         assert_eq!(answer.screen.conclusion, ["web is down"]);
         assert_eq!(answer.screen.actions[0].text, "add a node");

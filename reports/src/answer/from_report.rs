@@ -3,6 +3,7 @@
 
 use crate::answer::Answer;
 use crate::answer::alternatives::{metric_comparison_cells, month};
+use crate::diagnosis::judge::Judged;
 use crate::diagnosis::verdict::verdict;
 use crate::diagnosis::{Judgement, Report, variants};
 use crate::results::study_result::label::Label;
@@ -15,7 +16,7 @@ impl Report {
     pub fn answer(&self) -> StudyResult {
         let results = &self.document;
         let RunResults { plan, findings, .. } = results;
-        let verdict = verdict(results);
+        let (verdict, judged) = (verdict(results), self.judged());
         let named = [
             ("scenario", json!(plan.scenario)),
             ("plan_hash", json!(results.plan_hash)),
@@ -30,12 +31,12 @@ impl Report {
             title: plan.title.clone(),
             command: results.command.clone(),
             seed: results.seed,
-            verdict: self.outcome(),
+            verdict: judged.verdict(),
             sentences: Vec::new(),
             named: named.map(|(name, value)| (name.to_owned(), value)).into(),
             heading: "objective".to_owned(),
             columns: vec![Column::new("result", "result")],
-            rows: verdict.objectives.iter().map(|judgement| objective_row(self, judgement)).collect(),
+            rows: verdict.objectives.iter().map(|judgement| objective_row(self, judgement, &judged)).collect(),
             details: std::iter::once(metrics_table(results)).chain(self.service_tables()).collect(),
             notes: vec![format!("{}. Means of {runs}, with 95 % intervals.", self.describe_cluster())],
             pictures: Vec::new(),
@@ -76,20 +77,20 @@ impl StudyResult {
     }
 }
 
-fn objective_row(report: &Report, judgement: &Judgement) -> Row {
+fn objective_row(report: &Report, judgement: &Judgement, judged: &Judged) -> Row {
     let results = &report.document;
     let objective = &judgement.objective;
     let variant = results.variants.iter().find(|variant| Some(&variant.name) == objective.variant.as_ref());
     let findings = variant.map_or(&results.findings, |variant| &variant.findings);
     let prefix = variant.map_or_else(String::new, |variant| format!("{}: ", variant.name));
-    let row = Row {
+    let outcome = Some(judged.on_objective(judgement.outcome));
+    Row {
         name: format!("{prefix}{} {}", objective.measure, objective.text),
-        outcome: Some(judgement.outcome),
-        cells: vec![Cell { text: judgement.figure(), ..Cell::judged(findings, judgement) }],
+        outcome,
+        cells: vec![Cell { text: judgement.figure(), outcome, ..Cell::judged(findings, judgement) }],
         why: report.why(objective),
         ..Row::default()
-    };
-    if variant.is_some() { row } else { report.blast_radius.with_doubt(row) }
+    }
 }
 
 fn metrics_table(results: &RunResults) -> Detail {

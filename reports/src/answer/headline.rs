@@ -9,18 +9,17 @@ mod explanation;
 mod fix;
 pub(crate) mod focus;
 pub(crate) mod limits;
+mod uncovered;
 mod zones;
 
 pub(crate) use effects::{client_of_outage_metric, effect_estimates};
 pub use fix::set_flags;
 pub(crate) use fix::untested_fix;
 
-use crate::answer::Entry;
-use crate::diagnosis::scope::Scope;
+use crate::answer::{Answer, Entry};
 use crate::diagnosis::verdict::{self, verdict};
 use crate::diagnosis::{Judgement, Report};
 use crate::results::numbers::format_estimate;
-use crate::results::short_answer::ShortAnswer;
 use crate::results::{Sentence, VerdictStatus, summary};
 use sim_eks::internal::HarmKind;
 use sim_eks::record::{EventKind, SERVICES_OVER_LIMIT};
@@ -54,19 +53,12 @@ impl Report {
         }
         let verdict = verdict(self);
         let first = conclusion::sentences(self, &focus::Focus::infer(self, &verdict)).swap_remove(0);
-        let mut answer = ShortAnswer::new(verdict.outcome(), [first]);
-        let scope = Scope::of_report(self);
-        let is_qualified = scope.qualify(&mut answer);
-        let listed = verdict.without_absent_harms();
+        let (judged, listed) = (self.judged(), verdict.without_absent_harms());
         let count = summary::format_objective_count(listed.deciding().len(), listed.objectives.len());
-        let (outcome, text) = (answer.verdict, answer.conclusion.join(". "));
-        let line = match outcome.map(|outcome| outcome.word().to_uppercase()) {
-            Some(word) if is_qualified => format!("{word}: {text}"),
-            Some(word) => format!("{word}: {count}; {text}"),
-            None => text,
-        };
-        let entries = [super::defects::entries(&scope.defects, &answer), self.explanations()].concat();
-        std::iter::once(Sentence::answer(outcome, line)).chain(entries.iter().filter_map(Entry::sentence)).collect()
+        let in_full = judged.verdict().map(|_| format!("{count}; {first}"));
+        let mut answer = Answer::naming_verdict(judged.headline(first), Vec::new(), in_full);
+        answer.extend([super::defects::entries(&judged, &answer.screen), self.explanations()].concat());
+        answer.account
     }
 
     /// Returns the entries that follow the first sentence of [`Report::headline`].
@@ -134,9 +126,18 @@ pub(crate) fn describe_unmet_limit(report: &Report, judgement: &Judgement) -> Op
             },
         );
     }
+    let failure = describe_harm(report, HarmKind::of_metric(&objective.measure)?);
+    match missed {
+        0 => None,
+        _ if missed == runs => Some(failure.to_owned()),
+        _ => Some(format!("{failure}, with a chance of {}", judgement.figure())),
+    }
+}
+
+fn describe_harm(report: &Report, harm: HarmKind) -> &'static str {
     let is_rejected = || report.detailed_records().iter().any(|record| !record.details.rejected_releases.is_empty());
     let mut events = report.records.iter().flat_map(|record| &record.timeline);
-    let failure = match HarmKind::of_metric(&objective.measure)? {
+    match harm {
         HarmKind::Outage => "a service is down for too long",
         HarmKind::StrandedPods => "pods stay Pending indefinitely",
         HarmKind::DeadlockedRollout if is_rejected() => "an admission webhook rejects the release",
@@ -152,11 +153,6 @@ pub(crate) fn describe_unmet_limit(report: &Report, judgement: &Judgement) -> Op
             "the cluster cannot be deleted"
         }
         HarmKind::RefusedOperation => "the operation cannot be completed",
-    };
-    match missed {
-        0 => None,
-        _ if missed == runs => Some(failure.to_owned()),
-        _ => Some(format!("{failure}, with a chance of {}", judgement.figure())),
     }
 }
 

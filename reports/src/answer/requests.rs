@@ -18,6 +18,9 @@ use sim_study::{Estimate, Findings, Unit};
 /// The time down from which a client matters as much as one with an objective. The value is an assumption.
 const LONG_OUTAGE_S: f64 = 600.0;
 
+/// The time down or slow from which a headline names it. It is the default limit of a public service.
+const NOTABLE_HARM_S: f64 = 60.0;
+
 /// What a row of the table stands for.
 pub(crate) const ROW_NOUN: &str = "client row";
 /// Runs that are slow for this many times as long as the median run, and for over a minute, are a group of their own.
@@ -33,24 +36,29 @@ pub(crate) struct Requests<'a> {
     findings: &'a Findings,
 }
 
+/// Returns the traffic sources and API clients that every study measures.
+pub fn requesters(plan: &Plan) -> Vec<Requester<'_>> {
+    let mut all: Vec<_> = plan.traffic.sources.iter().map(|source| Requester::Source(&source.name)).collect();
+    if all.len() > sim_eks::record::WORKLOADS_TOLD {
+        all = vec![Requester::Traffic];
+    }
+    for client in &plan.clients {
+        // The class then counts the same requests. Its estimates are more precise, and objectives use them.
+        let class = ClientClass::from(client.class);
+        let is_whole_class = matches!(client.place, ClientLocation::Internet(_))
+            && client.name == class.name()
+            && plan.clients.iter().filter(|other| class == other.class.into()).count() == 1;
+        all.push(if is_whole_class { Requester::Class(class) } else { Requester::Client(&client.name) });
+    }
+    all.extend(plan.workloads.iter().map(|client| Requester::Client(&client.name)));
+    all.extend([ClientClass::Kubelet, ClientClass::Controllers].map(Requester::Class));
+    all
+}
+
 impl<'a> Requests<'a> {
     /// Returns all who had requests due, the most relevant first.
     pub fn all(plan: &'a Plan, findings: &'a Findings) -> Vec<Requests<'a>> {
-        let of = |requester| Requests { requester, findings };
-        let mut all: Vec<_> = plan.traffic.sources.iter().map(|source| of(Requester::Source(&source.name))).collect();
-        if all.len() > sim_eks::record::WORKLOADS_TOLD {
-            all = vec![of(Requester::Traffic)];
-        }
-        for client in &plan.clients {
-            // The class then counts the same requests. Its estimates are more precise, and objectives use them.
-            let class = ClientClass::from(client.class);
-            let is_whole_class = matches!(client.place, ClientLocation::Internet(_))
-                && client.name == class.name()
-                && plan.clients.iter().filter(|other| class == other.class.into()).count() == 1;
-            all.push(of(if is_whole_class { Requester::Class(class) } else { Requester::Client(&client.name) }));
-        }
-        all.extend(plan.workloads.iter().map(|client| of(Requester::Client(&client.name))));
-        all.extend([ClientClass::Kubelet, ClientClass::Controllers].map(|class| of(Requester::Class(class))));
+        let mut all = Vec::from_iter(requesters(plan).into_iter().map(|requester| Requests { requester, findings }));
         all.retain(|it| it.value(RequestMetric::Served).is_some());
         all.compact_sort_by_cached_key(|it| std::cmp::Reverse(it.relevance(plan)));
         all
@@ -143,9 +151,28 @@ impl<'a> Requests<'a> {
             .then(|| (affected, values.len(), values.iter().sum::<f64>() / affected as f64))
     }
 
+    /// Returns no values for an estimate of another zone, whose runs are not stored.
     fn values_by_run(self, estimate: &Estimate) -> Vec<f64> {
         let column = self.findings.total.iter().position(|it| it.name == estimate.name);
-        self.findings.runs.iter().filter_map(|run| *run.values.get(column?)?).collect()
+        let values = Vec::from_iter(self.findings.runs.iter().filter_map(|run| *run.values.get(column?)?));
+        let mean = values.iter().sum::<f64>() / values.len() as f64;
+        if estimate.mean > Some(super::alternatives::SAME_HARM_FACTOR * mean) { Vec::new() } else { values }
+    }
+
+    pub fn is_down_for_long(self) -> bool {
+        self.value(RequestMetric::TimeDown) > Some(NOTABLE_HARM_S)
+    }
+
+    /// Returns a clause on a long time down or slow that has no objective.
+    pub fn describe_uncovered_harm(self, plan: &Plan) -> Option<String> {
+        let times = [(RequestMetric::TimeDown, "fail"), (RequestMetric::TimeSlow, "are slow or fail")];
+        let owners = [self.requester, if self.is_traffic() { Requester::Traffic } else { self.requester }];
+        let is_covered =
+            |metric| plan.objectives.iter().any(|it| owners.map(|of| of.metric(metric)).contains(&it.measure));
+        let (metric, verb) =
+            times.into_iter().find(|(it, _)| self.value(*it) > Some(NOTABLE_HARM_S) && !is_covered(*it))?;
+        let whose = if self.is_traffic() { "requests to" } else { "API requests of" };
+        Some(format!("{whose} {} {verb} for {}", self.short_name(), self.text(metric)))
     }
 
     /// Returns the row as a sentence of the detailed account.

@@ -9,7 +9,6 @@ use super::{Answer, Entry};
 use crate::answer::headline::focus::{Focus, Subject};
 use crate::answer::headline::{self, clause, conclusion};
 use crate::diagnosis::blast_radius::BlastRadius;
-use crate::diagnosis::scope::Scope;
 use crate::diagnosis::scope::uses_examples;
 use crate::diagnosis::verdict::verdict;
 use crate::diagnosis::{Report, RunWarning, Verdict};
@@ -44,8 +43,9 @@ impl Report {
         let report = &*self.without_secondary_variants();
         let verdict = verdict(report);
         let focus = Focus::infer(report, &verdict);
-        (answer.verdict, answer.conclusion) = (verdict.outcome(), conclusion::for_first_screen(report, &focus));
-        answer.conclusion.iter_mut().for_each(|sentence| *sentence = capitalized(sentence));
+        let (judged, sentences) = (report.judged(), conclusion::for_first_screen(report, &focus));
+        let headline = judged.headline(capitalized(&sentences[0]));
+        (answer.verdict, answer.conclusion) = (headline.verdict, headline.sentences);
         answer.add(Topic::Tested, Weight::Essential, describe_scenario(report));
         // Beside a miss of another kind, its cause and its fix need the space.
         let is_about_other = focus.subject != Subject::Api && (verdict.missed || !report.variants.is_empty());
@@ -73,18 +73,15 @@ impl Report {
         super::requests::describe_long_runs(report).into_iter().for_each(|text| answer.add(Topic::Also, weight, text));
         answer.figures = figures(report);
         answer.not_covered = not_covered(report, &focus);
-        let scope = Scope::of_report(report);
-        // The headline is one sentence.
-        for sentence in answer.conclusion.split_off(1) {
-            answer.add(Topic::Also, Weight::Important, sentence);
+        sentences[1..].iter().for_each(|it| answer.add(Topic::Also, Weight::Important, capitalized(it)));
+        // Each variant has a verdict of its own.
+        for row in answer.tables.iter_mut().filter(|it| it.noun != tables::VARIANT_NOUN).flat_map(|it| &mut it.rows) {
+            row.verdict = row.verdict.map(|it| judged.on_objective(it));
         }
-        if scope.qualify(&mut answer) && answer.verdict == Some(VerdictStatus::Open) {
-            let rows = answer.tables.iter_mut().flat_map(|table| &mut table.rows);
-            rows.filter(|row| row.verdict == Some(VerdictStatus::Missed)).for_each(|row| row.verdict = answer.verdict);
-        }
-        super::defects::entries(&scope.defects, &answer).into_iter().for_each(|entry| answer.show(entry));
+        judged.deciding_step().into_iter().for_each(|step| answer.decide_by(step));
+        super::defects::entries(&judged, &answer).into_iter().for_each(|entry| answer.show(entry));
         answer.incidents = incident_table(report, answer.verdict);
-        // What the runs show stays on the screen if the scope has taken the headline.
+        // What the runs show stays on the screen if a reason has taken the headline.
         answer.with_single_headline()
     }
 
@@ -295,7 +292,7 @@ fn not_covered(report: &Report, focus: &Focus<'_>) -> Vec<String> {
         (true, if report.schedule().is_empty() { "any incident" } else { "other incidents" }.to_owned()),
         (!report.plan.has_traffic() && focus.subject != Subject::Api, "overload (no traffic is stated)".to_owned()),
         (unjudged, format!("anything but {}", count_with_noun(report.plan.objectives.len() as u64, "objective"))),
-        (uses_examples(&report.plan), "your own cluster (add it with -f)".to_owned()),
+        (uses_examples(report.spec()), "your own cluster (add it with -f)".to_owned()),
     ];
     gaps.into_iter()
         .filter(|(applies, _)| *applies)

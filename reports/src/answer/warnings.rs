@@ -7,16 +7,19 @@ use crate::answer::{Answer, Entry};
 use crate::diagnosis::Report;
 use crate::diagnosis::RunWarning;
 use crate::diagnosis::fit::Fit;
+use crate::diagnosis::judge::{Judged, LOCKED_OUT, Reason};
 use crate::diagnosis::run_warnings::is_same_warning;
-use crate::diagnosis::scope::{Gap, Scope};
+use crate::diagnosis::scope::Gap;
 use crate::results::short_answer::{Topic, Weight, format_names};
 use crate::results::study_result::label::Label;
 use crate::results::summary::count_with_noun;
 use crate::results::{Sentence, StudyResult, VerdictStatus};
 use serde_json::{Value, json};
 use sim_eks::Plan;
-use sim_eks::internal::{NoteTopic, TrafficGuess};
+use sim_eks::internal::{DiagnosticKind, NoteTopic, TrafficGuess};
+use sim_eks::objects::Defect;
 use sim_eks::plan::{Note, NoteKind};
+use sim_eks::spec::Spec;
 use sim_kernel::internal::CompactSort;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -33,8 +36,9 @@ const LISTED_CONFIGURATIONS_LIMIT: usize = 3;
 
 /// Returns the caveat to add to a MET verdict if routes or calls of the input lead to no pod.
 pub(crate) fn broken_reference_caveat(report: &Report, outcome: Option<VerdictStatus>) -> Option<String> {
-    let broken = report.plan.notes.iter().filter(|note| NoteTopic::of(note) == NoteTopic::BrokenReference);
-    let count = broken.filter(|note| !report.objects().defects.iter().any(|it| it.restates(note))).count();
+    let broken =
+        distinct_warnings(&[report.spec()], false).into_iter().filter(|it| it.topic == NoteTopic::BrokenReference);
+    let count = broken.filter(|it| !it.is_among(&report.objects().defects)).count();
     (count > 0 && outcome == Some(VerdictStatus::Met))
         .then(|| format!("apart from {}", count_with_noun(count as u64, "broken reference")))
 }
@@ -51,52 +55,63 @@ fn limits_comparison(topic: NoteTopic<'_>) -> bool {
 }
 
 /// Returns whether a note is about an entry of an input directory that was not read. Its field is then the path.
-fn is_skipped_path(note: &Note) -> bool {
-    note.place == "-f" && matches!(NoteTopic::of(note), NoteTopic::Field | NoteTopic::SkippedScenario)
+fn is_skipped_path(warning: &InputWarning<'_>) -> bool {
+    warning.note.place == "-f" && matches!(warning.topic, NoteTopic::Field | NoteTopic::SkippedScenario)
 }
 
 /// A warning about the input, with the number of plans in a study that produce it.
 struct InputWarning<'p> {
     note: &'p Note,
+    kind: DiagnosticKind,
+    topic: NoteTopic<'p>,
     plan_count: usize,
     /// Whether the warning can change the verdict. Only such warnings are shown next to the verdict.
     affects_verdict: bool,
 }
 
+impl InputWarning<'_> {
+    fn is_among(&self, defects: &[Defect]) -> bool {
+        defects.iter().any(|defect| defect.is_of_note(self.note, self.kind))
+    }
+}
+
 /// Returns whether a warning can change the verdict. That is true for every warning except the one about a Kubernetes
 /// version's support period. The support period affects only the cost, so that warning matters only if the plan has a
 /// cost objective.
-fn can_change_verdict(note: &Note, plan: &Plan) -> bool {
-    NoteTopic::of(note) != NoteTopic::SupportPeriod
-        || plan.objectives.iter().any(|objective| objective.measure.starts_with("cost."))
+fn can_change_verdict(topic: NoteTopic<'_>, plan: &Plan) -> bool {
+    topic != NoteTopic::SupportPeriod || plan.objectives.iter().any(|objective| objective.measure.starts_with("cost."))
 }
 
-/// Returns the distinct warnings of `plans`. Warnings that concern the whole cluster or all requests come first. The
+/// Returns the distinct warnings of `specs`. Warnings that concern the whole cluster or all requests come first. The
 /// others are sorted by the number of plans that have them, except that warnings about the Kubernetes version come
 /// last.
 ///
 /// Warnings of different plans count as the same if they have the same location and field. Their texts are not
 /// compared, because they may contain different numbers. The text of the first plan is kept.
-fn distinct_warnings<'p>(plans: &[&'p Plan], is_study: bool) -> Vec<InputWarning<'p>> {
-    let is_included =
-        |note: &&Note| note.kind == NoteKind::Warning || is_study && NoteTopic::of(note) == NoteTopic::ExampleInput;
+fn distinct_warnings<'p>(specs: &[Spec<'p>], is_study: bool) -> Vec<InputWarning<'p>> {
     let mut warnings: Vec<InputWarning<'p>> = Vec::new();
     let mut positions: BTreeMap<(&str, &str, usize), usize> = BTreeMap::new();
-    for &plan in plans {
+    for spec in specs {
         let mut seen: BTreeMap<(&str, &str), usize> = BTreeMap::new();
-        for note in plan.notes.iter().filter(is_included) {
+        for note in &spec.plan().notes {
+            let kind = spec.objects().note_kinds.of(note);
+            let topic = NoteTopic::new(kind, note);
+            if note.kind != NoteKind::Warning && !(is_study && topic == NoteTopic::ExampleInput) {
+                continue;
+            }
             let (place, field) = (note.place.as_str(), note.field.as_str());
             let occurrence = seen.entry((place, field)).or_default();
             *occurrence += 1;
             let position = *positions.entry((place, field, *occurrence)).or_insert(warnings.len());
             if position == warnings.len() {
-                warnings.push(InputWarning { note, plan_count: 0, affects_verdict: can_change_verdict(note, plan) });
+                let affects_verdict = can_change_verdict(topic, spec.plan());
+                warnings.push(InputWarning { note, kind, topic, plan_count: 0, affects_verdict });
             }
             warnings[position].plan_count += 1;
         }
     }
     warnings.compact_sort_by_key(|warning| {
-        let (rank, guess) = match NoteTopic::of(warning.note) {
+        let (rank, guess) = match warning.topic {
             NoteTopic::NoWorkloads | NoteTopic::ExampleInput => (0, None),
             topic if is_pinned(topic) => (1, None),
             NoteTopic::AssumedNat => (2, None),
@@ -109,11 +124,15 @@ fn distinct_warnings<'p>(plans: &[&'p Plan], is_study: bool) -> Vec<InputWarning
     warnings
 }
 
-/// Returns each warning that can change the verdict, with its text. Warnings with the same text are merged.
-fn input_warning_texts<'p>(warnings: &[InputWarning<'p>], plans: usize) -> Vec<(&'p Note, String)> {
+/// Returns each warning that can change the verdict, unless it is one of `defects`. Those with one text are merged.
+fn input_warning_texts<'p>(
+    warnings: &[InputWarning<'p>],
+    plans: usize,
+    defects: &[Defect],
+) -> Vec<(NoteTopic<'p>, String)> {
     let mut groups: Vec<(&InputWarning<'p>, usize)> = Vec::new();
     let mut positions: BTreeMap<&str, usize> = BTreeMap::new();
-    for warning in warnings.iter().filter(|warning| warning.affects_verdict) {
+    for warning in warnings.iter().filter(|warning| warning.affects_verdict && !warning.is_among(defects)) {
         let position = *positions.entry(&warning.note.text).or_insert(groups.len());
         match groups.get_mut(position) {
             Some((_, others)) => *others += 1,
@@ -122,21 +141,21 @@ fn input_warning_texts<'p>(warnings: &[InputWarning<'p>], plans: usize) -> Vec<(
     }
     let describe = |(warning, others): (&InputWarning<'p>, usize)| {
         let note = warning.note;
-        let text = match (NoteTopic::of(note), others) {
+        let text = match (warning.topic, others) {
             // These warnings already say what they are about, so they need no field prefix.
             (NoteTopic::General | NoteTopic::ExampleInput | NoteTopic::SingleReplicas | NoteTopic::Fit, _) => {
                 note.text.clone()
             }
             (_, 0) => format!("{}: {}", note.field, note.text),
-            _ if is_skipped_path(note) => {
+            _ if is_skipped_path(warning) => {
                 let paths = warnings.iter().filter(|it| it.note.text == note.text).map(|it| &it.note.field);
                 format!("{}: {}", format_names(&Vec::from_iter(paths)), note.text)
             }
             (_, others) => format!("{} and {}: {}", note.field, count_with_noun(others as u64, "other"), note.text),
         };
         match warning.plan_count < plans {
-            true => (note, format!("in {} of {plans} configurations, {text}", warning.plan_count)),
-            false => (note, text),
+            true => (warning.topic, format!("in {} of {plans} configurations, {text}", warning.plan_count)),
+            false => (warning.topic, text),
         }
     };
     groups.into_iter().map(describe).collect()
@@ -145,18 +164,17 @@ fn input_warning_texts<'p>(warnings: &[InputWarning<'p>], plans: usize) -> Vec<(
 /// Returns the entries of warnings about the input. The account has the first few, and counts the others. On the first
 /// screen, one that plays no part in the result is only counted, and any other matters less if the verdict is MISSED.
 fn input_warning_entries(
-    warnings: Vec<(&Note, String)>,
+    warnings: Vec<(NoteTopic<'_>, String)>,
     is_missed: bool,
-    plays_a_part: impl Fn(&Note) -> bool,
+    plays_a_part: impl Fn(NoteTopic<'_>) -> bool,
 ) -> Vec<Entry> {
     let (mut on_traffic, mut others) = (0..SHOWN_TRAFFIC_WARNINGS_MAX, 0..SHOWN_WARNINGS_MAX);
     let (mut entries, mut unlisted) = (Vec::new(), 0);
-    let has_pinned = warnings.iter().any(|(note, _)| is_pinned(NoteTopic::of(note)));
-    for (note, text) in warnings {
-        let topic = NoteTopic::of(note);
+    let has_pinned = warnings.iter().any(|(topic, _)| is_pinned(*topic));
+    for (topic, text) in warnings {
         let weight = match is_missed {
             _ if is_pinned(topic) => Weight::Essential,
-            _ if !plays_a_part(note) || topic == NoteTopic::SkippedScenario => Weight::Background,
+            _ if !plays_a_part(topic) || topic == NoteTopic::SkippedScenario => Weight::Background,
             // A miss under an invented load may be none at the real one. Only a pinned warning matters more.
             true if topic == NoteTopic::AssumedTraffic(TrafficGuess::Load) && !has_pinned => Weight::Essential,
             true => Weight::Useful,
@@ -175,12 +193,13 @@ fn input_warning_entries(
     entries
 }
 
-/// Removes the scope's first gap if the objectives are met, because the first line then states it.
-fn without_stated_gap(mut warnings: Vec<RunWarning>, scope: &Scope, is_met: bool) -> Vec<RunWarning> {
-    if let Some(first) = scope.missing.first().filter(|_| is_met) {
-        warnings.retain(|warning| Gap::of_warning(warning).as_ref() != Some(first));
-    }
-    warnings
+/// Returns the warnings that neither the headline nor a defect states.
+pub(super) fn unstated(warnings: &[RunWarning], judged: &Judged) -> Vec<RunWarning> {
+    let is_stated = |warning: &RunWarning| match Gap::of_warning(warning) {
+        Some(gap) => judged.overruling_reason() == Some(&Reason::Gap(gap)),
+        None => warning.kind == LOCKED_OUT && judged.evidence().defects.iter().any(|it| it.reason == LOCKED_OUT),
+    };
+    warnings.iter().filter(|it| !is_stated(it)).cloned().collect()
 }
 
 /// Converts run warnings to entries. Warnings of the same kind from several configurations share one.
@@ -214,7 +233,7 @@ fn run_warning_entries(warnings: &[RunWarning], weight: Weight) -> Vec<Entry> {
 
 impl Answer {
     /// Adds warnings about the runs. They come before those about the input, and after the first problems.
-    fn add_run_warnings(&mut self, warnings: &[RunWarning]) {
+    pub(super) fn add_run_warnings(&mut self, warnings: &[RunWarning]) {
         let weight = if self.screen.problems.is_empty() { Weight::Essential } else { Weight::Important };
         self.extend(run_warning_entries(warnings, weight));
     }
@@ -225,13 +244,11 @@ impl Report {
     /// because its notes already include the notes of the variants.
     pub(crate) fn warning_entries(&self) -> Vec<Entry> {
         let verdict = crate::diagnosis::verdict::verdict(self).outcome();
-        let on_runs =
-            without_stated_gap(self.run_warnings(), &Scope::of_report(self), verdict == Some(VerdictStatus::Met));
-        let mut warnings = input_warning_texts(&distinct_warnings(&[&self.plan], false), 1);
-        warnings.retain(|(note, _)| !self.objects().defects.iter().any(|defect| defect.restates(note)));
-        let topics: Vec<NoteTopic<'_>> = warnings.iter().map(|(note, _)| NoteTopic::of(note)).collect();
+        let on_runs = unstated(&self.run_warnings(), &self.judged());
+        let warnings = input_warning_texts(&distinct_warnings(&[self.spec()], false), 1, &self.objects().defects);
+        let topics: Vec<NoteTopic<'_>> = warnings.iter().map(|(topic, _)| *topic).collect();
         let is_missed = verdict == Some(VerdictStatus::Missed);
-        let on_input = input_warning_entries(warnings, is_missed, |note| relevance::is_relevant(note, self));
+        let on_input = input_warning_entries(warnings, is_missed, |topic| relevance::is_relevant(topic, self));
         // The first screen already has the targets, and its table the single replicas.
         let shows_single_replicas = self.blast_radius.down.iter().any(|it| it.replicas == 1 && !it.is_brief());
         let on_input = on_input.into_iter().enumerate().map(|(at, entry)| match topics.get(at) {
@@ -239,55 +256,32 @@ impl Report {
             Some(NoteTopic::SingleReplicas) if shows_single_replicas => entry.only_in_account(),
             _ => entry,
         });
-        let on_input = on_input.chain(super::scope::input_entry(&self.plan));
+        let on_input = on_input.chain(super::judged::input_entry(self.spec()));
         run_warning_entries(&on_runs, Weight::Essential).into_iter().chain(on_input).collect()
     }
 }
 
 impl StudyResult {
-    /// Adds the warnings about the input of a study's plans. The first few warnings are appended to `sentences`. All
-    /// warnings are listed in `result.json`, and so is the scope. A MET becomes OPEN if part of the input is missing.
+    /// Like [`StudyResult::with_clusters`], and adds the warnings about their input that the reasons do not state.
+    #[doc(hidden)]
     #[must_use]
-    pub fn with_warnings(mut self, plans: &[&Plan]) -> StudyResult {
-        let warnings = distinct_warnings(plans, true);
-        let mut texts = input_warning_texts(&warnings, plans.len());
-        self.extend_scope(|scope| {
-            scope.add_plans(plans);
-            texts.retain(|(note, _)| !scope.defects.iter().any(|defect| defect.restates(note)));
-        });
-        self.name_input(plans.first().copied());
+    pub fn with_input_warnings(mut self, specs: &[Spec<'_>]) -> StudyResult {
+        let warnings = distinct_warnings(specs, true);
+        let texts = input_warning_texts(&warnings, specs.len(), &self.scope().defects);
+        self = self.with_clusters(specs);
         // A diff reports the warnings that are new on its own, so these were there before the change.
         let is_of_change = self.study == "diff";
         self.edit_answer(|answer| {
             let is_missed = answer.screen.verdict == Some(VerdictStatus::Missed);
             let names_outages = answer.screen.remarks.iter().any(|it| matches!(it.topic, Topic::Down | Topic::Left));
-            let plays_a_part = |note: &Note| !(names_outages && NoteTopic::of(note) == NoteTopic::SingleReplicas);
-            let topics: Vec<NoteTopic<'_>> = texts.iter().map(|(note, _)| NoteTopic::of(note)).collect();
+            let plays_a_part = |topic: NoteTopic<'_>| !(names_outages && topic == NoteTopic::SingleReplicas);
+            let topics: Vec<NoteTopic<'_>> = texts.iter().map(|(topic, _)| *topic).collect();
             for (at, entry) in input_warning_entries(texts, is_missed, plays_a_part).into_iter().enumerate() {
                 let is_folded = is_of_change && topics.get(at).is_some_and(|topic| !limits_comparison(*topic));
                 answer.extend([if is_folded { entry.weighing(Weight::Background) } else { entry }]);
             }
         });
         self.add_json_warnings(warnings.iter().map(input_warning_json));
-        self
-    }
-
-    /// Adds the warnings from the runs on which a study's result is based. A MET becomes OPEN if a fault had no effect,
-    /// or the stated load was not delivered. So does a MISSED that rests on assumed replica counts.
-    #[must_use]
-    pub fn with_run_warnings(mut self, warnings: &[RunWarning]) -> StudyResult {
-        let was_met = self.verdict == Some(VerdictStatus::Met);
-        self.extend_scope(|scope| scope.add_runs(warnings));
-        let unstated = without_stated_gap(warnings.to_vec(), &self.scope(), was_met);
-        self.edit_answer(|answer| answer.add_run_warnings(&unstated));
-        self.add_json_warnings(warnings.iter().map(run_warning_json));
-        self
-    }
-
-    /// Adds warnings that the verdicts of their rows already reflect. The study's verdict stays as it is.
-    pub(super) fn with_row_warnings(mut self, warnings: &[RunWarning]) -> StudyResult {
-        self.edit_answer(|answer| answer.add_run_warnings(warnings));
-        self.add_json_warnings(warnings.iter().map(run_warning_json));
         self
     }
 
@@ -310,7 +304,7 @@ impl StudyResult {
 
     /// Adds all warnings of `report` to the list in `result.json`.
     pub(crate) fn add_json_warnings_from_report(&mut self, report: &Report) {
-        self.add_json_warnings(distinct_warnings(&[&report.plan], false).iter().map(input_warning_json));
+        self.add_json_warnings(distinct_warnings(&[report.spec()], false).iter().map(input_warning_json));
         self.add_json_warnings(report.run_warnings().iter().map(run_warning_json));
     }
 
@@ -357,7 +351,7 @@ impl StudyResult {
         self.named.get(WARNINGS_JSON_KEY).and_then(Value::as_array).map_or(&[], Vec::as_slice)
     }
 
-    fn add_json_warnings(&mut self, entries: impl Iterator<Item = Value>) {
+    pub(super) fn add_json_warnings(&mut self, entries: impl Iterator<Item = Value>) {
         let all: Vec<Value> = self.json_warnings().iter().cloned().chain(entries).collect();
         if !all.is_empty() {
             self.named.insert(WARNINGS_JSON_KEY.to_owned(), all.into());
@@ -369,7 +363,7 @@ fn input_warning_json(InputWarning { note, .. }: &InputWarning<'_>) -> Value {
     json!({ "place": note.place, "field": note.field, "text": note.text })
 }
 
-fn run_warning_json(warning: &RunWarning) -> Value {
+pub(super) fn run_warning_json(warning: &RunWarning) -> Value {
     let place = warning.configuration.as_deref().unwrap_or_default();
     json!({ "place": place, "field": warning.kind, "text": warning.text })
 }

@@ -15,7 +15,6 @@ pub(crate) use table::{CAUSE_HEADING, format_outage_duration};
 use super::run_warnings::{RunWarning, assumed_replicas_warning};
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::analysis::outage_cause;
-use crate::results::{Row, VerdictStatus};
 use impacts::{AffectedRuns, OutageTotals};
 use serde::{Deserialize, Serialize};
 use sim_eks::Model;
@@ -280,15 +279,5 @@ impl BlastRadius {
     #[doc(hidden)]
     pub fn doubt(&self) -> Option<RunWarning> {
         (!self.assumed_replicas.is_empty()).then(|| assumed_replicas_warning(&self.assumed_replicas))
-    }
-
-    /// Turns the misses of a row into OPEN if they rest on [`BlastRadius::assumed_replicas`].
-    #[doc(hidden)]
-    pub fn with_doubt(&self, mut row: Row) -> Row {
-        let verdicts = row.cells.iter_mut().map(|cell| &mut cell.outcome).chain([&mut row.outcome]);
-        for verdict in verdicts.filter(|it| **it == Some(VerdictStatus::Missed) && !self.assumed_replicas.is_empty()) {
-            *verdict = Some(VerdictStatus::Open);
-        }
-        row
     }
 }

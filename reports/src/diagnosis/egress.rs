@@ -43,14 +43,15 @@ pub fn zone_of_shared_nat_gateway(cluster: &Cluster) -> Option<ZoneId> {
 /// Returns a warning if a fault takes the internet away from pods that survive it.
 pub(super) fn warning(plan: &Plan, objects: &Objects) -> Option<String> {
     // Example pods on the user's cluster already have the warning that no real workload was judged.
-    if uses_examples(plan) && !objects.has_example_cluster {
+    let spec = Spec::of_plan_and_objects(plan, objects);
+    if uses_examples(spec) && !objects.has_example_cluster {
         return None;
     }
     let routes = nat_routes(&plan.cluster);
-    for (index, step) in Spec::of_plan_and_objects(plan, objects).steps().enumerate() {
+    for (index, step) in spec.steps().enumerate() {
         let only_zone = step.affected_zone().filter(|_| !objects.every_zone.contains(&index));
         for route in &routes {
-            if only_zone.is_none_or(|zone| zone == route.gateway_zone) && cuts_off(step, route, plan) {
+            if only_zone.is_none_or(|zone| zone == route.gateway_zone) && cuts_off(step, route, spec) {
                 return Some(format!(
                     "without the NAT gateway in {}, pods lose the internet. Their own calls to it are not simulated, \
                      and would fail",
@@ -63,8 +64,8 @@ pub(super) fn warning(plan: &Plan, objects: &Objects) -> Option<String> {
 }
 
 /// Returns whether `step`, in the gateway's zone, breaks the route and leaves its pods running.
-fn cuts_off(step: StepSpec<'_>, route: &NatRoute, plan: &Plan) -> bool {
-    let (cluster, is_shared) = (&plan.cluster, route.subnet_zone != route.gateway_zone);
+fn cuts_off(step: StepSpec<'_>, route: &NatRoute, spec: Spec<'_>) -> bool {
+    let (cluster, is_shared) = (&spec.plan().cluster, route.subnet_zone != route.gateway_zone);
     if let Some(disruption) = step.subnet_disruption() {
         let hits_gateway = matches!(disruption.subnets, SubnetSelection::Public | SubnetSelection::All)
             || route.gateway_subnet.is_some_and(|subnet| disruption.subnet_indices(cluster).contains(&subnet));
@@ -74,5 +75,5 @@ fn cuts_off(step: StepSpec<'_>, route: &NatRoute, plan: &Plan) -> bool {
     }
     // An assumed layout has its own warning.
     matches!(step.as_change(), Some(Change::NatLoss { .. }))
-        || step.failed_zone().is_some() && is_shared && !is_nat_assumed(plan)
+        || step.failed_zone().is_some() && is_shared && !is_nat_assumed(spec)
 }

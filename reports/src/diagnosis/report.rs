@@ -9,6 +9,7 @@ mod merge_patch;
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::blast_radius::BlastRadius;
 use crate::diagnosis::fit::Fit;
+use crate::diagnosis::judge::Blame;
 use crate::diagnosis::sensitivity::Sensitivity;
 use crate::results::replay_outage::ReplayOutage;
 use crate::results::short_answer::ShortAnswer;
@@ -21,7 +22,7 @@ use sim_eks::plan::Zone;
 use sim_eks::record::{DetailedRecord, Details, WORKLOADS_TOLD, WorkloadWaits};
 use sim_eks::replay::Replay;
 use sim_eks::spec::Spec;
-use sim_eks::{Model, Plan, Record};
+use sim_eks::{Model, Record};
 use sim_kernel::internal::CompactSort;
 use sim_study::Findings;
 use std::borrow::Cow;
@@ -63,6 +64,8 @@ pub struct Report {
     pub prepared_answer: ShortAnswer,
     /// The warnings from the runs of the variants. They are stored here because the records of those runs are not kept.
     pub(crate) variant_warnings: Vec<crate::diagnosis::RunWarning>,
+    /// The causes in each variant that misses an objective, by its name.
+    pub(crate) variant_blames: BTreeMap<String, Vec<Blame>>,
 }
 
 /// The top-level keys that a [`Report`] adds to `record.json`. Parsing a [`RunResults`] ignores these keys. Files
@@ -75,6 +78,7 @@ struct AdditionalRecordFields {
     variant_objects: Vec<Value>,
     details: BTreeMap<u32, Details>,
     run_warnings: Vec<crate::diagnosis::RunWarning>,
+    variant_blames: BTreeMap<String, Vec<Blame>>,
     diagnoses: Vec<Diagnosis>,
     sensitivity: Option<Sensitivity>,
     fit: Option<Fit>,
@@ -127,8 +131,10 @@ impl Report {
         let objects = index.and_then(|index| self.variant_objects.get(index)).unwrap_or(&self.objects);
         let is_missed = crate::diagnosis::Verdict::evaluate(&plan.objectives, &findings).missed;
         let warnings = crate::diagnosis::RunWarning::with_objects(plan, objects, &findings, &records).into_iter();
-        // A variant may exist to take the fault's target away, but it cannot pass by serving less load.
-        let warnings = warnings.filter(|warning| !warning.is_gap() || warning.is_undelivered_load() && !is_missed);
+        let warnings = warnings.filter(|warning| !(warning.is_undelivered_load() && is_missed));
+        if is_missed {
+            self.variant_blames.insert(name.to_owned(), Blame::of(diagnoses));
+        }
         self.variant_warnings.extend(warnings.map(|warning| warning.in_configuration(name)));
         self.document.add_variant_results(name, findings, records, diagnoses);
     }
@@ -155,11 +161,6 @@ impl Report {
             Some(objects) => Spec::of_plan_and_objects(&variant.plan, objects),
             None => Spec::of_plan(&variant.plan),
         })
-    }
-
-    /// Returns the base plan, followed by the plan of each variant.
-    pub(crate) fn base_and_variant_plans(&self) -> Vec<&Plan> {
-        std::iter::once(&self.plan).chain(self.plan.variants.iter().map(|variant| &variant.plan)).collect()
     }
 
     /// Describes the cluster in one line. The line includes the number of pods per zone, taken from the run whose
@@ -241,10 +242,10 @@ impl Report {
         let value = |objects: &Objects| serde_json::to_value(objects).expect("objects are serializable");
         let objects = value(&self.objects);
         let mut entries = String::new();
-        if !self.objects.is_empty() {
+        if !self.objects.is_empty() || !self.objects.note_kinds.is_empty() {
             entries.push_str(&format!(",\n\"objects\":{objects}"));
         }
-        if self.variant_objects.iter().any(|variant| !variant.is_empty()) {
+        if self.variant_objects.iter().any(|variant| !variant.is_empty() || !variant.note_kinds.is_empty()) {
             let patches: Value =
                 self.variant_objects.iter().map(|variant| merge_patch::diff(&objects, value(variant))).collect();
             entries.push_str(&format!(",\n\"variant_objects\":{patches}"));
@@ -253,10 +254,14 @@ impl Report {
             let details = serde_json::to_string(&self.details).expect("details are serializable");
             entries.push_str(&format!(",\n\"details\":{details}"));
         }
-        let warnings = self.run_warnings();
+        let mut warnings = self.run_warnings();
+        warnings.extend(self.variant_warnings.iter().filter(|it| it.is_fault_without_effect()).cloned());
         if !warnings.is_empty() {
             let warnings = serde_json::to_string(&warnings).expect("warnings are serializable");
             entries.push_str(&format!(",\n\"run_warnings\":{warnings}"));
+        }
+        if !self.variant_blames.is_empty() {
+            entries.push_str(&format!(",\n\"variant_blames\":{}", serde_json::json!(self.variant_blames)));
         }
         let radii: Vec<_> = std::iter::once(&self.blast_radius).chain(&self.variant_blast_radii).collect();
         if !radii
@@ -307,6 +312,7 @@ impl Report {
             variant_objects,
             details,
             run_warnings,
+            variant_blames,
             diagnoses,
             sensitivity,
             fit,
@@ -330,6 +336,7 @@ impl Report {
             variant_objects,
             details,
             variant_warnings,
+            variant_blames,
             diagnoses,
             sensitivity,
             fit,
@@ -362,6 +369,7 @@ impl From<RunResults> for Report {
             questions: Vec::new(),
             prepared_answer: ShortAnswer::default(),
             variant_warnings: Vec::new(),
+            variant_blames: BTreeMap::new(),
         }
     }
 }

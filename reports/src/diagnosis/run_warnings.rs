@@ -2,6 +2,7 @@
 //! that the mean meets.
 
 mod gaps;
+mod lockout;
 
 use super::Report;
 use super::fit::Fit;
@@ -9,7 +10,6 @@ use crate::diagnosis::{Judgement, Verdict};
 use crate::results::numbers::show;
 use crate::results::short_answer::format_names;
 use crate::results::{VerdictStatus, summary};
-pub(crate) use gaps::FAULT_WITHOUT_EFFECT_KIND;
 use serde::{Deserialize, Serialize};
 use sim_eks::objects::Objects;
 use sim_eks::record::{
@@ -48,8 +48,8 @@ const CONTROL_PLANE_UPDATE_METRIC: &str = "control_plane.update";
 #[non_exhaustive]
 pub struct RunWarning {
     /// The machine-readable kind: `cpu_overload`, `bandwidth`, `cpu_credits`, `cpu_shortage`, `met_on_average`,
-    /// `pods_only`, `unfinished_change`, `lost_egress`, `etcd_growth`, `fault_without_effect`, `undelivered_load` or
-    /// `measured.fit`.
+    /// `pods_only`, `unfinished_change`, `lost_egress`, `etcd_growth`, `fault_without_effect`, `undelivered_load`,
+    /// `locked_out` or `measured.fit`.
     pub kind: String,
     /// The warning, without a final period.
     pub text: String,
@@ -105,6 +105,8 @@ impl RunWarning {
             .chain(etcd_growth_warning(findings).map(|text| ("etcd_growth", text)))
             .chain(crate::diagnosis::cpu::cpu_and_bandwidth_warnings(plan, &cpu, verdict.missed));
         let mut warnings = RunWarning::of_gaps(plan, findings, records.iter().map(|record| &record.record));
+        let spec = Spec::of_plan_and_objects(plan, objects);
+        warnings.extend(records.iter().find_map(|it| RunWarning::of_lockout(spec, it, &it.details)));
         warnings.extend(found.map(|(kind, text)| RunWarning { kind: kind.to_owned(), text, configuration: None }));
         warnings
     }
@@ -112,8 +114,15 @@ impl RunWarning {
     /// Returns whether the warning is a caveat on an objective's verdict, rather than a resource or measurement
     /// problem.
     pub fn is_about_verdict(&self) -> bool {
-        [MET_ON_AVERAGE_KIND, PODS_ONLY_KIND, UNFINISHED_CHANGE_KIND, LOST_EGRESS_KIND, ASSUMED_REPLICAS_KIND]
-            .contains(&self.kind.as_str())
+        [
+            MET_ON_AVERAGE_KIND,
+            PODS_ONLY_KIND,
+            UNFINISHED_CHANGE_KIND,
+            LOST_EGRESS_KIND,
+            ASSUMED_REPLICAS_KIND,
+            super::judge::LOCKED_OUT,
+        ]
+        .contains(&self.kind.as_str())
     }
 
     /// Sets `configuration` to `name`, which is the name of a variant or of a configuration that a study simulated.
@@ -240,7 +249,9 @@ impl Report {
         warnings.extend(of_variants.filter_map(|(variant, it)| Some(it.doubt()?.in_configuration(&variant.name))));
         let has_variant = |name: &String| self.variants.iter().any(|variant| variant.name == *name);
         let variant_warnings = self.variant_warnings.iter().filter(|warning| {
-            warning.kind != ASSUMED_REPLICAS_KIND && warning.configuration.as_ref().is_some_and(has_variant)
+            warning.kind != ASSUMED_REPLICAS_KIND
+                && !warning.is_fault_without_effect()
+                && warning.configuration.as_ref().is_some_and(has_variant)
         });
         warnings.extend(variant_warnings.cloned());
         warnings

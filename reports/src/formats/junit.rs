@@ -63,8 +63,10 @@ impl StudyResult {
             rows.flat_map(|row| self.columns.iter().zip(&row.cells).map(move |(column, cell)| (row, column, cell)));
         let cases: Vec<TestCase> =
             cells.filter_map(|(row, column, cell)| self.junit_cell_case(row, column, cell)).collect();
-        // Passing cases alone would hide that part of the question was not answered.
-        let needs_overall = cases.is_empty() || self.has_gaps() && self.verdict != Some(VerdictStatus::Missed);
+        // The cases of the objectives alone would hide a defect, or that part of the question was not answered.
+        let is_hidden = self.verdict.is_some_and(|verdict| cases.iter().all(|case| case.verdict != verdict));
+        let has_gaps = !self.scope().missing.is_empty() && self.verdict != Some(VerdictStatus::Missed);
+        let needs_overall = cases.is_empty() || is_hidden || has_gaps;
         let overall = self.sentences.first().filter(|_| needs_overall).map(|first| self.junit_overall_case(first));
         overall.into_iter().chain(cases).collect()
     }

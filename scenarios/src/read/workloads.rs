@@ -69,6 +69,7 @@ use crate::text::yaml::Node;
 pub use addresses::AddressFinder;
 use addresses::AddressResolver;
 pub(crate) use addresses::is_data_mount;
+pub(crate) use addresses::names_a_host;
 use autoscaling::PodAutoscalers;
 use bare_pods::BarePods;
 use buffered_diagnostics::{BufferedDiagnostics, display_name};

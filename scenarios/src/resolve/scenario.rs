@@ -298,9 +298,9 @@ impl Overrides<'_> {
 
     /// Returns a note that the scenario's example cluster or example pods are used. This happens if the user provides
     /// workloads without a cluster, or a cluster without workloads.
-    fn example_input_note(&self, plan: &Plan, has_stand_in: bool) -> Option<Diagnostic> {
+    fn example_input_note(&self, plan: &Model, has_stand_in: bool) -> Option<Diagnostic> {
         let has_pods = self.has_workloads() || plan.pod_trace.is_some();
-        let is_warned = NoteTopic::NoWorkloads.is_among(&plan.notes);
+        let is_warned = sim_eks::spec::Spec::of(plan).has_note(NoteTopic::NoWorkloads);
         let text = match (self.replaces_cluster, has_pods) {
             _ if has_stand_in => {
                 "no input file describes a cluster, so a stand-in with spare nodes in three zones is used; add your cluster with -f"
@@ -531,7 +531,7 @@ fn resolve(
     let first_step = model.objects.first_step(&model);
     warm_up::adjust_for_early_events(file, &mut model, first_step, errors);
     limit_objectives::resolve(file, source, &overrides.scenario_keys, &mut model);
-    defects::resolve(file, &mut model, errors);
+    defects::resolve(file, &overrides.scenario_keys, &mut model, errors);
     Some(model)
 }
 

@@ -455,6 +455,7 @@ static NOTE: TableSchema = TableSchema {
         key("text", Text, Required, "The text of the note."),
         key("code", Text, Derived("no effect on the verdict"), "The kind of diagnostic, such as no-targets."),
         key("objects", Texts, Derived("the subject"), "Each object that the note is about."),
+        key("settings", Texts, Derived("any"), "The groups of settings that it leaves unknown, such as network."),
         key(
             "until_databases",
             Count(1, COUNT_MAX),

@@ -4,7 +4,7 @@
 use super::fields::Fields;
 use super::table_builder::Table;
 use super::tree::Line;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, NoteTopic};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, NoteTopic, SettingGroup};
 use sim_eks::plan::{Note, NoteKind};
 
 /// The name of each kind of note in a scenario file.
@@ -42,7 +42,20 @@ pub(crate) fn note_to_table(note: &Diagnostic) -> Table {
     if note.object != note.field || !note.members.is_empty() {
         table.set_text_list("objects", line, note.each().iter().map(|it| it.object.clone()));
     }
+    write_settings(&mut table, &note.settings);
     table
+}
+
+pub(crate) fn write_settings(table: &mut Table, settings: &[SettingGroup]) {
+    if !settings.is_empty() {
+        table.set_text_list("settings", Line::default(), settings.iter().map(|it| it.name()));
+    }
+}
+
+/// A list with a name of a later release counts as absent, which stands for any setting.
+pub(crate) fn read_settings(fields: &Fields) -> Vec<SettingGroup> {
+    let names = fields.texts("settings").into_iter().flatten();
+    names.map(|it| SettingGroup::from_name(&it.text)).collect::<Option<_>>().unwrap_or_default()
 }
 
 /// Reads the notes of a scenario file.
@@ -58,18 +71,13 @@ pub(crate) fn read_notes(file: &Fields) -> Vec<Diagnostic> {
         let Some(kind) = kind(fields) else { continue };
         let note =
             Note { kind, place: text(fields, "place"), field: text(fields, "about"), text: text(fields, "text") };
-        if is_obsolete(fields, file) || is_declared_rendered(&note, file) {
+        // Earlier releases wrote no code.
+        let kind = DiagnosticKind::from_name(&text(fields, "code")).unwrap_or_else(|| DiagnosticKind::of_stored(&note));
+        if is_obsolete(fields, file) || is_declared_rendered(NoteTopic::new(kind, &note), file) {
             continue;
         }
-        // Earlier releases wrote no code.
-        let of_topic = match NoteTopic::of(&note) {
-            NoteTopic::NoWorkloads => Some(DiagnosticKind::NoWorkloads),
-            NoteTopic::AssumedNat => Some(DiagnosticKind::AssumedNat),
-            NoteTopic::Unrendered(..) => Some(DiagnosticKind::Unrendered),
-            _ => None,
-        };
-        let (mut read, code) = (Diagnostic::of_stored(note), text(fields, "code"));
-        read.kind = DiagnosticKind::ALL.iter().copied().find(|it| it.name() == code).or(of_topic).unwrap_or(read.kind);
+        let read =
+            Diagnostic { settings: read_settings(fields), ..Diagnostic::new(kind, note.place, note.field, note.text) };
         all.push(match fields.texts("objects").map_or(&[][..], Vec::as_slice) {
             [] => read,
             [only] => read.about(&only.text),
@@ -80,8 +88,8 @@ pub(crate) fn read_notes(file: &Fields) -> Vec<Diagnostic> {
 }
 
 /// Whether a note is about a release that the key `rendered` lists, by its name or as `namespace/name`.
-fn is_declared_rendered(note: &Note, file: &Fields) -> bool {
-    let NoteTopic::Unrendered(_, full_name) = NoteTopic::of(note) else { return false };
+fn is_declared_rendered(topic: NoteTopic<'_>, file: &Fields) -> bool {
+    let NoteTopic::Unrendered(_, full_name) = topic else { return false };
     let names = [full_name, full_name.rsplit('/').next().unwrap_or(full_name)];
     file.texts("rendered").into_iter().flatten().any(|listed| names.contains(&listed.text.as_str()))
 }

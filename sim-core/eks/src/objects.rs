@@ -34,6 +34,7 @@ mod scoring_strategy;
 mod selector;
 mod service;
 mod service_limits;
+pub(crate) mod setting_group;
 mod software;
 mod subnet_disruption;
 pub(crate) mod target_group_defaults;
@@ -139,6 +140,10 @@ pub struct Objects {
     /// Whether the cluster is that of a built-in scenario, and not the user's.
     #[serde(skip_serializing_if = "is_default")]
     pub has_example_cluster: bool,
+    /// In a scenario that the user wrote, what a client without API access does to the verdict. `None` in any other.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub lockout_severity: Option<Severity>,
     /// Whether the node autoscaler's latency metrics are zero, rather than missing, if no pod needs a new node. A
     /// scenario that is adapted to the user's cluster sets this flag, because its new pods may fit on the existing
     /// nodes. With the flag, `autoscaler.latency.max` also has a value if pods wait but the autoscaler never requests a
@@ -210,6 +215,10 @@ pub struct Objects {
     /// What is wrong before any incident, the most severe first.
     #[serde(skip_serializing_if = "is_default")]
     pub defects: Vec<Defect>,
+    /// The kinds of the diagnostics behind the plan's notes.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "diagnostic::NoteKinds::is_empty")]
+    pub note_kinds: diagnostic::NoteKinds,
     /// Whether the user's workloads get the request rate of a built-in scenario.
     #[serde(skip_serializing_if = "is_default")]
     pub has_assumed_rate: bool,
@@ -242,7 +251,9 @@ impl Objects {
         let mut objects = Objects { every_zone: Vec::new(), measured: Measurements::default(), ..self.clone() };
         objects.assumed_clients.clear();
         objects.has_example_cluster = false;
+        objects.lockout_severity = None;
         objects.defects.clear();
+        objects.note_kinds = diagnostic::NoteKinds::default();
         objects.network_policies.clear();
         objects.cron_jobs.clear();
         objects.vpc.routed_ports.clear();

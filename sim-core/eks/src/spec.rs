@@ -75,6 +75,12 @@ impl<'m> Spec<'m> {
         Spec::of_plan_and_objects(plan, &NO_OBJECTS)
     }
 
+    /// Returns the objects, for what they say about the input.
+    #[doc(hidden)]
+    pub fn objects(self) -> &'m Objects {
+        self.objects
+    }
+
     /// Returns a workload of any kind by its index.
     #[inline]
     pub fn workload(self, index: usize) -> WorkloadSpec<'m> {

@@ -58,7 +58,7 @@ pub(super) fn build_result(advice: &Advice) -> StudyResult {
 
 fn answer(advice: &Advice, result: &StudyResult) -> Answer {
     let effects = advice.after.as_ref().map_or_else(String::new, |after| describe_all_effects(advice, after));
-    let mut answer = Answer::naming_verdict(advice.result().verdict, vec![conclusion(advice)], &effects);
+    let mut answer = Answer::unjudged_with_verdict(advice.result().verdict, vec![conclusion(advice)], &effects);
     if (advice.before.verdict, advice.result().verdict) == (Some(VerdictStatus::Missed), Some(VerdictStatus::Met)) {
         answer.screen.conclusion[0] += ", but are missed today";
     }

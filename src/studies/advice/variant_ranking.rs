@@ -51,7 +51,7 @@ pub fn advice_of(report: &Report, remedies: &[Remedy]) -> StudyResult {
         None => format!("No change helps ({tried} tested)"),
     };
     let mut result = StudyResult { study: "advise".to_owned(), ..report.choices(&order) };
-    let mut answer = Answer::new(None, text);
+    let mut answer = Answer::unjudged(None, text);
     answer.extend(order.first().map(|&at| Label::Change.entry(set_flags(&remedies[at].sets))));
     report.add_as_baseline(&mut answer, &[]);
     (0..).zip(&mut result.rows).for_each(|(at, row)| row.is_chosen = at == 1);

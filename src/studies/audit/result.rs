@@ -85,7 +85,7 @@ pub(super) fn build(
     let patches = fix_table::patches(weaknesses, survey, fixes);
     result.details.extend(fix_table::build(&patches, (weaknesses, &data.weaknesses), survey));
     result.named.insert(WeaknessPatch::KEY.to_owned(), json!(patches));
-    let mut answer = Answer::naming_verdict(Some(verdict), conclusion, "");
+    let mut answer = Answer::unjudged_with_verdict(Some(verdict), conclusion, "");
     answer::add_causes_and_fixes(&mut answer, (weaknesses, &data.weaknesses), survey, fixes);
     add_remarks(&mut answer, weaknesses, survey, fixes);
     answer.extend(excused_outage(&data, verdict));

@@ -47,7 +47,7 @@ pub(super) fn build_result(
         format_with_interval(probability, format_probability),
         describe_subject(services)
     );
-    let mut answer = Answer::new(None, chance);
+    let mut answer = Answer::unjudged(None, chance);
     let [in_typical, in_bad] = [typical, bad].map(format_minutes);
     let mut years = format!("A typical year has {in_typical} of downtime, and 95 % of years have at most {in_bad}");
     if mean.value > bad {

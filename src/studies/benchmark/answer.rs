@@ -28,7 +28,7 @@ impl Wording<'_> {
     /// `result` has the causes and fixes.
     pub fn answer(&self, result: &StudyResult) -> Answer {
         let (ranking, choice) = (self.ranking, self.ranking.choice());
-        let mut answer = Answer::new(None, self.headline());
+        let mut answer = Answer::unjudged(None, self.headline());
         if self.names.len() > 1 && ranking.is_decided() {
             answer.add(Entry::conclusion(self.next_step()));
         } else if self.names.len() > 1 && !ranking.fits_nowhere() {

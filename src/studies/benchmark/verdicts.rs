@@ -11,7 +11,7 @@ use sim_kernel::internal::CompactSort;
 pub(super) fn build(result: &StudyResult, leading: Option<Answer>) -> Answer {
     let Some((prices, scenarios)) = result.rows.split_last() else { return Answer::default() };
     let (conclusion, is_leading) = (conclusion(&result.columns, scenarios), leading.is_none());
-    let mut answer = leading.unwrap_or_else(|| Answer::new(None, conclusion.clone()));
+    let mut answer = leading.unwrap_or_else(|| Answer::unjudged(None, conclusion.clone()));
     if !is_leading {
         answer.add(Entry::also(conclusion).only_in_account());
     }

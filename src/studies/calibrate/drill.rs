@@ -16,6 +16,7 @@ use crate::studies::shared::runner::Runner;
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use comparison::{Comparison, FaultTime};
 use reports::StudyResult;
+use reports::internal::{Evidence, judge};
 use scenarios::drill::Observations;
 use sim_eks::Model;
 use sim_eks::internal::record_history;
@@ -55,7 +56,10 @@ impl StudyDefinition for DrillComparison<'_> {
             None => Vec::new(),
         };
         let result = output::build_result(drill, &comparison, &proposals, study.empty_result("calibrate"));
-        Ok(result.with_warnings(&[&self.model.plan]))
+        let spec = sim_eks::spec::Spec::of(&self.model);
+        Ok(result
+            .with_reasons(&judge(Evidence { of_runs: None, ..Evidence::of_input(spec) }), &[])
+            .with_input_warnings(&[spec]))
     }
 }
 

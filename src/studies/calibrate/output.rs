@@ -140,9 +140,10 @@ fn compare(calibration: &Calibration<'_>, findings: &Findings, gap: Option<f64>)
         show(calibration.measured),
         simulated.text
     );
-    let mut answer = Answer::new(calibration.agrees_with_drill(&simulated).then_some(VerdictStatus::Met), first);
     // Agreement with a drill is no verdict on the cluster.
-    answer.screen.verdict = None;
+    let mut answer = Answer::default();
+    answer
+        .add(Entry::conclusion(first).stating(calibration.agrees_with_drill(&simulated).then_some(VerdictStatus::Met)));
     if let [low, .., high] = sorted_run_values(calibration, findings)[..]
         && gap.is_some()
         && simulated.value.is_some()

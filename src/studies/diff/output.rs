@@ -58,7 +58,7 @@ impl Diff<'_> {
 
     /// The table leaves out the causes, which have their own sentence.
     fn build_answer(&self, result: &StudyResult, rows: &[IncidentResult]) -> Answer {
-        let mut answer = Answer::new(result.verdict, self.headline(rows));
+        let mut answer = Answer::unjudged(result.verdict, self.headline(rows));
         answer.screen.add_rows("row", &result.heading, &result.columns[..4], &result.rows);
         answer.extend(self.removal_entries());
         answer.extend(regression_causes(rows));

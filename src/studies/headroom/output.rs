@@ -73,7 +73,7 @@ pub(super) fn build_result(
     let today = tiers.iter().find(|tier| tier.tier == study.tier()).and_then(|tier| tier.replays.first());
     let cheapest = api::cheapest_tier(study, tiers).filter(|_| is_load_known);
 
-    let mut answer = Answer::naming_verdict(Some(verdict), conclusion, "");
+    let mut answer = Answer::unjudged_with_verdict(Some(verdict), conclusion, "");
     if verdict == VerdictStatus::Open {
         answer.screen.decide_by(match unknowns.open.first() {
             Some(unknown) => unknown.step,

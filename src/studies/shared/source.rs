@@ -160,8 +160,15 @@ impl Source<'_> {
     }
 }
 
+/// Returns a model without the notes that a study does not need.
+pub(crate) fn without_notes(model: &Model, is_left_out: impl Fn(NoteTopic<'_>) -> bool) -> Model {
+    let mut shown = model.clone();
+    shown.notes.retain(|note| !is_left_out(sim_eks::spec::Spec::of(model).topic_of(note)));
+    shown
+}
+
 fn has_example_pods(plan: &Plan) -> bool {
-    plan.pod_trace.is_none() && NoteTopic::ExamplePods.is_among(&plan.notes)
+    plan.pod_trace.is_none() && sim_eks::spec::Spec::of_plan(plan).has_note(NoteTopic::ExamplePods)
 }
 
 /// Returns the `--set` arguments that replace a plan's generated example workload with an explicit list of the same

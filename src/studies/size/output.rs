@@ -95,7 +95,7 @@ pub(super) fn build_result(
         }
         verdict => verdict,
     };
-    let (mut answer, is_met) = (Answer::new(verdict, conclusion), searcher.are_objectives_met());
+    let (mut answer, is_met) = (Answer::unjudged(verdict, conclusion), searcher.are_objectives_met());
     let steps = [
         (!search.assumed_replicas.is_empty(), STATE_REPLICAS),
         (may_need_more, SET_REQUESTS),

@@ -17,7 +17,7 @@ const DESCRIBED_SERIES_MAX: usize = 12;
 /// sentences give the cause of the first verdict change, and the metrics that change at the same point.
 pub(super) fn answer(all_series: &[Series<'_>], columns: &[Column]) -> Answer {
     let mut described = all_series.iter().take(DESCRIBED_SERIES_MAX).map(describe_verdicts);
-    let mut answer = described.next().map(|(verdict, text)| Answer::new(verdict, text)).unwrap_or_default();
+    let mut answer = described.next().map(|(verdict, text)| Answer::unjudged(verdict, text)).unwrap_or_default();
     answer.extend(described.map(|(verdict, text)| Entry::also(text).stating(verdict)));
     let more = all_series.len().saturating_sub(DESCRIBED_SERIES_MAX);
     answer.extend((more > 0).then(|| Entry::also(format!("The table has {more} more combinations"))));

@@ -1,5 +1,6 @@
 //! Builds the result of `ekssim compare`, which lists every metric that differs, the largest differences first.
 
+use super::choice::Choice;
 use super::{columns, metric_comparison_cells, row_with_differences};
 use crate::answer::headline::limits::describe_first_over_limit;
 use crate::answer::requests::comparison::{RequestRows, add_request_tables};
@@ -31,6 +32,7 @@ impl Report {
         self.variant_objects.clear();
         self.variant_blast_radii.clear();
         self.variant_warnings.clear();
+        self.variant_blames.clear();
     }
 
     /// Appends the base scenario of another run as a variant.
@@ -39,6 +41,7 @@ impl Report {
         let model = base_scenario(other.model());
         self.document.plan.variants.push(sim_eks::plan::Variant { name: name.to_owned(), plan: model.plan });
         self.variant_objects.push(model.objects);
+        self.variant_blast_radii.push(other.blast_radius.clone());
         self.add_variant(name, other.findings.clone(), other.detailed_records(), &other.diagnoses_of_objectives());
         if let Some(fit) = &other.fit {
             self.add_fit_of_variant(name, fit);
@@ -56,10 +59,17 @@ impl Report {
             self.plan.objectives.iter().map(|objective| metric_distance(&objective.measure)).fold(0.0, f64::max)
         };
         order.compact_sort_by(|a, b| distance_of(*b).total_cmp(&distance_of(*a)));
-        let mut result = StudyResult { study: "compare".to_owned(), ..self.choices(&order) };
+        let judged = self.judged_rows(&order, true);
+        let mut result = StudyResult { study: "compare".to_owned(), ..self.table_of_choices(&order, &judged) };
         let others = other_metrics_table(self, &order);
         let unchanged = if self.objects().has_example_cluster { "the example cluster" } else { "today's cluster" };
-        let mut answer = conclude(&result.rows, &others, unchanged);
+        let findings =
+            Vec::from_iter(std::iter::once(&self.findings).chain(order.iter().map(|it| &self.variants[*it].findings)));
+        let choice = Choice::among(&self.plan, &result.rows, &judged, &findings);
+        let recommended = choice.best.filter(|best| judged[*best].passes()).map(|best| &result.rows[best].name);
+        result.named.insert("recommended".to_owned(), serde_json::json!(recommended));
+        let mut answer = conclude(&result.rows, &choice, &others, unchanged);
+        answer.add_open_rows(&result.rows, &judged, &choice.study);
         answer.extend(self.exceeded_limits(&order));
         for variant in self.variants.iter().filter(|it| it.findings.runs == self.findings.runs) {
             answer.add(Entry::also(format!("{} changes no result of any run", variant.name)));
@@ -80,15 +90,10 @@ impl Report {
             let plan = self.plan.variants.get(index).map_or(&self.plan, |variant| &variant.plan);
             requests.push(RequestRows::of(plan, &self.variants[index].findings));
         }
-        let (of_rows, of_study): (Vec<_>, Vec<_>) = self
-            .run_warnings_by_row()
-            .into_iter()
-            .partition(|it| it.is_undelivered_load() && it.configuration.as_ref() != Some(&self.plan.base));
         add_request_tables(result, answer, tables, &Vec::from_iter(&requests))
-            .with_defects_of_original(&self.objects().defects)
-            .with_run_warnings(&of_study)
-            .with_row_warnings(&of_rows)
-            .with_warnings(&self.base_and_variant_plans())
+            .with_reasons(&choice.study, &self.run_warnings_by_row())
+            .with_input_warnings(&Vec::from_iter(std::iter::once(self.spec()).chain(self.variant_specs())))
+            .with_scope_of_rows(&judged)
     }
 
     /// Names a service over its limit for each row that has one. The table has only the chance of that.
@@ -143,7 +148,7 @@ pub fn pairs(results: &RunResults) -> Detail {
 }
 
 /// `unchanged` is what a sentence calls the row without any change.
-fn conclude(rows: &[Row], others: &Detail, unchanged: &str) -> Answer {
+fn conclude(rows: &[Row], choice: &Choice, others: &Detail, unchanged: &str) -> Answer {
     let subject = |row: &Row| if row.name == UNCHANGED { unchanged.to_owned() } else { row.name.clone() };
     let Some((base, verdict)) = rows.first().and_then(|row| Some((row, row.outcome?))) else {
         let largest = others.rows.first().map(|row| {
@@ -154,34 +159,39 @@ fn conclude(rows: &[Row], others: &Detail, unchanged: &str) -> Answer {
                 crate::results::short_answer::format_names(&Vec::from_iter(values))
             )
         });
-        return Answer::new(None, largest.unwrap_or_else(|| "no difference found".to_owned()));
+        return Answer::new(largest.unwrap_or_else(|| "no difference found".to_owned()));
     };
-    let usd = |row: &Row| row.cells.last().and_then(|cell| cell.value).unwrap_or(0.0).round();
-    let passing_rows: Vec<&Row> = rows.iter().filter(|row| row.outcome == Some(VerdictStatus::Met)).collect();
-    let best = passing_rows.iter().min_by(|a, b| usd(a).total_cmp(&usd(b)));
-    let mut answer = match best {
+    let best = choice.best.map(|best| &rows[best]);
+    let text = match best {
         Some(best) => {
-            let qualifier = match passing_rows.len() {
-                1 => "the only choice that is shown to meet".to_owned(),
-                count => format!("the cheapest of {count} choices that meet"),
+            let claim = match (choice.passing_count, &choice.advantage) {
+                (1, _) => "is the only choice that is shown to meet every objective".to_owned(),
+                (count, None) => format!("is the cheapest of {count} choices that meet every objective"),
+                (_, Some((other, gain))) => {
+                    format!(
+                        "meets every objective, and is better than {} at about its price ({gain})",
+                        subject(&rows[*other])
+                    )
+                }
             };
-            let price = Cell::usd(usd(best)).text;
-            Answer::new(
-                Some(VerdictStatus::Met),
-                format!("{}, at {price} a month, is {qualifier} every objective", subject(best)),
-            )
+            format!("{}, at {} a month, {claim}", subject(best), Cell::usd(super::choice::usd(best)).text)
         }
         None => {
             let alternatives = match &rows[1..] {
                 [only] => only.name.clone(),
                 others => format!("any of {} alternatives", others.len()),
             };
-            let is_decided = rows.iter().all(|row| row.outcome == Some(VerdictStatus::Missed));
+            let is_decided = choice.study.evidence().of_runs == Some(VerdictStatus::Missed);
             let verb = if is_decided { "meets" } else { "is shown to meet" };
-            Answer::new(Some(verdict), format!("neither {} nor {alternatives} {verb} every objective", subject(base)))
+            format!("neither {} nor {alternatives} {verb} every objective", subject(base))
         }
     };
-    let why_missed = |row: &Row| row.why.clone().filter(|_| row.outcome == Some(VerdictStatus::Missed));
+    let mut answer = Answer::new(choice.study.headline(text));
+    let why_missed = |row: &Row| {
+        row.why
+            .clone()
+            .filter(|_| row.outcome == Some(VerdictStatus::Missed) && row.why != choice.study.describe_reason())
+    };
     if let Some(why) = why_missed(base) {
         let is_shared = rows.iter().all(|row| why_missed(row) == why_missed(base));
         let who = if is_shared { "every row".to_owned() } else { subject(base) };
@@ -192,7 +202,7 @@ fn conclude(rows: &[Row], others: &Detail, unchanged: &str) -> Answer {
         let text = why_missed(row).map(|why| format!("{} misses: {why}", row.name));
         answer.extend(text.map(|text| Entry::context(Topic::Cause, Weight::Important, text)));
     }
-    if verdict == VerdictStatus::Missed {
+    if verdict == VerdictStatus::Missed && choice.study.overruling_reason().is_none() {
         // An alternative of `--try` is named after its setting. The command drops this step for any other.
         answer.suggest(best.map_or(NextStep::Advise(Vec::new()), |best| NextStep::Run(vec![best.name.clone()])));
     }

@@ -47,15 +47,12 @@ pub(super) fn with_changes(
     let (better, worse) = (count(Order::Better), count(Order::Worse));
     let undecided = count(Order::MaybeBetter) + count(Order::MaybeWorse);
     let all = count_with_noun((orders.len() - count(Order::Unknown)) as u64, "figure");
-    let mut answer = Answer::new(
-        None,
-        match better + worse + undecided {
-            0 => format!("there is no difference in any of {all} beyond 10 %"),
-            _ => format!(
-                "the paired runs show {better} of {all} to be better and {worse} to be worse, and leave {undecided} undecided"
-            ),
-        },
-    );
+    let mut answer = Answer::new(match better + worse + undecided {
+        0 => format!("there is no difference in any of {all} beyond 10 %"),
+        _ => format!(
+            "the paired runs show {better} of {all} to be better and {worse} to be worse, and leave {undecided} undecided"
+        ),
+    });
     answer.screen.add_table(Table::new(
         "figure",
         &["when …", "architecture", "before", "after", "change"],

@@ -5,7 +5,6 @@ use super::focus::{Focus, Subject, is_client_outage_metric, longest_outage_per_c
 use super::{clause, describe_unmet_limit, effect_estimates, limits, metric_display_name, zones};
 use crate::answer::warnings;
 use crate::diagnosis::blast_radius::BlastRadius;
-use crate::diagnosis::scope::uses_example_workloads;
 use crate::diagnosis::verdict::limits::{RECOVERY, is_limit, judged_metric};
 use crate::diagnosis::{Judgement, Report};
 use crate::results::VerdictStatus;
@@ -51,7 +50,18 @@ pub(crate) fn sentences(report: &Report, focus: &Focus<'_>) -> Vec<String> {
         false => report.plan.objectives.iter().all(|objective| objective.measure != it.name),
     });
     let effect = effect.and_then(|estimate| describe_metric(&report.findings, estimate));
-    let services = describe_services(report, focus);
+    let mut services = describe_services(report, focus);
+    // The objectives of a user's own scenario need not be about what suffers.
+    let harms = match report.objects().lockout_severity.is_some()
+        && focus.unmet_objective().is_none()
+        && report.outcome() != Some(VerdictStatus::Missed)
+    {
+        true => super::uncovered::harms(
+            report,
+            services.take_if(|_| !has_limits && stated.is_some() && super::uncovered::has_outage(report)),
+        ),
+        false => Vec::new(),
+    };
     let ordered = match focus.unmet_objective() {
         Some(unmet) if unmet.objective.measure == SERVICES_OVER_LIMIT => [objective, services, None],
         _ if leads_with_services => [services, objective, effect],
@@ -64,10 +74,13 @@ pub(crate) fn sentences(report: &Report, focus: &Focus<'_>) -> Vec<String> {
     sentences.dedup();
     sentences.truncate(2);
     let Some(first) = sentences.first_mut() else { return vec!["the run has no metric with a value".to_owned()] };
+    if !harms.is_empty() {
+        *first += &format!(", but {}", harms.join(", and "));
+    }
     if !report.variants.is_empty() && stated.is_none_or(|it| it.objective.variant.is_none()) {
         *first = format!("{}, {first}", variant_phrase(&report.plan.base));
     }
-    if uses_example_workloads(&report.plan) {
+    if report.spec().has_note(sim_eks::internal::NoteTopic::NoWorkloads) {
         *first = format!("for example pods only (your files have no workload), {first}");
     }
     if let Some(caveat) = warnings::broken_reference_caveat(report, focus.deciding_objective.map(|it| it.outcome)) {

@@ -186,7 +186,7 @@ fn single_zone_sentences(report: &Report, verdict: &Verdict) -> Vec<Entry> {
     let mut affected = report.spec().steps().filter_map(StepSpec::zone_of_zonal_step);
     let Some(zone) = affected.next().filter(|first| affected.all(|other| other == *first)) else { return Vec::new() };
     if report.follow_up.other_zones.is_empty() {
-        return Vec::from_iter(untested_zone_caveat(plan, zone));
+        return Vec::from_iter(untested_zone_caveat(report, zone));
     }
     let first = verdict.deciding().first().map(|first| first.objective.measure.as_str()).unwrap_or_default();
     let (mut sentences, mut values, mut runs) = (Vec::new(), Vec::new(), u32::MAX);
@@ -251,7 +251,8 @@ fn worse_zone_caveat(verdict: &Verdict, other: &TrialSummary, affected: &str) ->
 
 /// Returns a warning if the plan suggests that a fault in another zone would be worse. For example, another zone may
 /// have the only NAT gateway. The function is called only when no other zone was simulated.
-fn untested_zone_caveat(plan: &Plan, affected: ZoneId) -> Option<Entry> {
+fn untested_zone_caveat(report: &Report, affected: ZoneId) -> Option<Entry> {
+    let plan = &report.plan;
     let (cluster, network) = (&plan.cluster, &plan.cluster.network);
     let mut subnets =
         cluster.node_groups.iter().flat_map(|group| &group.subnets).filter_map(|at| network.subnets.get(*at));
@@ -260,7 +261,8 @@ fn untested_zone_caveat(plan: &Plan, affected: ZoneId) -> Option<Entry> {
     let (zone, contents) = match &network.nat_gateways[..] {
         [only] if needs_nat && !network.regional_nat && only.zone != affected => (
             only.zone,
-            if is_nat_assumed(plan) { "the one assumed NAT gateway" } else { "the only NAT gateway" }.to_owned(),
+            if is_nat_assumed(report.spec()) { "the one assumed NAT gateway" } else { "the only NAT gateway" }
+                .to_owned(),
         ),
         _ if has_single_zone_group(affected) => return None,
         _ => {

@@ -13,6 +13,7 @@ use sim_eks::record::SERVICES_OVER_LIMIT;
 use sim_kernel::internal::CompactSort;
 use sim_study::Findings;
 
+pub(super) const VARIANT_NOUN: &str = "variant";
 /// The maximum number of metrics on which variants are compared.
 const COMPARED_METRICS_MAX: usize = 2;
 
@@ -34,7 +35,7 @@ fn variants_table(report: &Report, focus: &Focus<'_>) -> Table {
         TableRow::new(verdict, if is_essential { Weight::Essential } else { Weight::Important }, vec![name])
     };
     let rows = variants::names(report).into_iter().enumerate().map(row).collect();
-    let mut table = Table::new("variant", &["variant"], 0..0, rows);
+    let mut table = Table::new(VARIANT_NOUN, &[VARIANT_NOUN], 0..0, rows);
     let mut add = |heading: String, cells: Vec<Cell>| {
         table.columns.push((heading, true));
         table.rows.iter_mut().zip(&cells).for_each(|(row, cell)| row.cells.push(format_cell(cell)));

@@ -6,7 +6,7 @@
 use crate::diagnosis::Report;
 use crate::results::summary;
 use sim_eks::internal::NoteTopic;
-use sim_eks::plan::{Change, Note};
+use sim_eks::plan::Change;
 use sim_eks::record::EventKind;
 use sim_eks::spec::{Spec, StepSpec};
 
@@ -44,9 +44,9 @@ enum WarningTopic {
 }
 
 /// Returns the topic of a warning, or `None` if the warning can matter in any scenario.
-fn topic_of(note: &Note) -> Option<WarningTopic> {
+fn topic_of(note: NoteTopic<'_>) -> Option<WarningTopic> {
     use NoteTopic::{EphemeralData, Eviction, Replication, SingleReplicas};
-    match NoteTopic::of(note) {
+    match note {
         SingleReplicas | Eviction | Replication | EphemeralData => Some(WarningTopic::PodDisruption),
         NoteTopic::PodAutoscaler => Some(WarningTopic::PodAutoscaling),
         NoteTopic::Rollout => Some(WarningTopic::Rollout),
@@ -57,7 +57,7 @@ fn topic_of(note: &Note) -> Option<WarningTopic> {
 
 /// Returns whether a warning belongs in the short summary. A scenario without faults or changes evaluates the cluster
 /// as a whole, so every warning is relevant to it.
-pub(super) fn is_relevant(note: &Note, report: &Report) -> bool {
+pub(super) fn is_relevant(note: NoteTopic<'_>, report: &Report) -> bool {
     let Some(topic) = topic_of(note) else { return true };
     let specs = std::iter::once(report.spec()).chain(report.variant_specs());
     let steps: Vec<StepSpec<'_>> = specs.flat_map(Spec::steps).collect();

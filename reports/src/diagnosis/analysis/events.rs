@@ -28,14 +28,14 @@ pub(super) fn causal_chain_ids(record: &Record, event: &TimelineEvent) -> Vec<u3
 }
 
 /// Describes an event as a clause, with its root cause in parentheses.
-pub(super) fn describe_event(plan: &Plan, record: &DetailedRecord, event: &TimelineEvent) -> String {
+pub(super) fn describe_event(model: &sim_eks::Model, record: &DetailedRecord, event: &TimelineEvent) -> String {
     let details = record.details.of(event);
     // `PodNoImage` and `PodNoService` events have a text that begins with the pod status that kubectl shows. That
     // status does not give the cause, so use the `reason` from the event's details instead.
     let with_reason = details.filter(|_| event.is_any(&[EventKind::PodNoImage, EventKind::PodNoService]));
     let text = with_reason.and_then(|details| details.reason.as_deref()).unwrap_or(&event.text);
     if details.is_some_and(|details| details.nat_gateway.is_some()) {
-        return format!("{}{text}", assumed_nat_caveat(plan));
+        return format!("{}{text}", assumed_nat_caveat(model));
     }
     match causal_chain(record, event).last().filter(|root| is_root_cause_informative(root, event)) {
         Some(root) => format!("{text} ({})", root.text),
@@ -45,8 +45,8 @@ pub(super) fn describe_event(plan: &Plan, record: &DetailedRecord, event: &Timel
 
 /// Returns a caveat that the NAT gateway layout is only assumed, to be put before a clause about the gateways. Returns
 /// an empty string if an input file describes the gateways.
-pub(super) fn assumed_nat_caveat(plan: &Plan) -> &'static str {
-    if crate::diagnosis::scope::is_nat_assumed(plan) {
+pub(super) fn assumed_nat_caveat(model: &sim_eks::Model) -> &'static str {
+    if crate::diagnosis::scope::is_nat_assumed(sim_eks::spec::Spec::of(model)) {
         "if the NAT gateways are as assumed (no file describes them), "
     } else {
         ""

@@ -2,7 +2,7 @@
 
 use super::RunWarning;
 use crate::results::numbers::show;
-use crate::results::{Row, VerdictStatus, summary};
+use crate::results::summary;
 use sim_eks::record::{EventKind, TimelineEvent};
 use sim_eks::spec::{Spec, StepSpec};
 use sim_eks::{Plan, Record};
@@ -10,7 +10,7 @@ use sim_kernel::SimTime;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::{Findings, Unit};
 
-pub(crate) const FAULT_WITHOUT_EFFECT_KIND: &str = "fault_without_effect";
+const FAULT_WITHOUT_EFFECT_KIND: &str = "fault_without_effect";
 const UNDELIVERED_LOAD_KIND: &str = "undelivered_load";
 /// The fraction of the stated load below which it counts as not delivered. The value is an assumption.
 const DELIVERED_FRACTION_MIN: f64 = 0.9;
@@ -46,14 +46,8 @@ impl RunWarning {
         self.kind == UNDELIVERED_LOAD_KIND
     }
 
-    /// Makes a row OPEN if it is met without its load. The latency of the served requests says little if many were not.
-    #[doc(hidden)]
-    pub fn qualify(&self, row: &mut Row) {
-        if self.is_undelivered_load() && row.outcome == Some(VerdictStatus::Met) {
-            row.why = Some(self.text.clone());
-            let outcomes = row.cells.iter_mut().map(|cell| &mut cell.outcome).chain([&mut row.outcome]);
-            outcomes.flatten().for_each(|outcome| *outcome = VerdictStatus::Open);
-        }
+    pub(crate) fn is_fault_without_effect(&self) -> bool {
+        self.kind == FAULT_WITHOUT_EFFECT_KIND
     }
 
     /// Returns whether the warning says that the runs did not ask the scenario's question. They cannot then be MET.

@@ -166,8 +166,8 @@ impl SourceRoot {
         let mut document = PlanOrState { moves: evaluation.moves.clone(), ..PlanOrState::default() };
         document.unsimulated_digests.extend(evaluation.hashes.clone().into_iter().filter(|_| request.is_compared));
         for instance in &evaluation.instances {
-            if let Some(schema) =
-                schema_of_type(ResourceMode::Managed, &instance.type_name).filter(|_| !attributes::is_secret(instance))
+            if let Some(schema) = schema_of_type(ResourceMode::Managed, &instance.type_name)
+                .filter(|_| !attributes::is_irrelevant_manifest(instance))
             {
                 let (resource, unknown) = attributes::resource_of(instance, schema, places);
                 charts.extend(local_charts::of(instance, &resource, places));

@@ -8,6 +8,8 @@ pub use finder::AddressFinder;
 pub(crate) use pod_configuration::is_data_mount;
 pub(super) use pod_configuration::{ConfigurationText, PodConfiguration};
 
+pub(crate) use host_names::names_a_host;
+
 use super::field_cursor::FieldCursor;
 use crate::tables::tree::Line;
 use pod_configuration::ConfigMaps;

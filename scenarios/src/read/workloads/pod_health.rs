@@ -106,6 +106,12 @@ pub(super) fn is_true(condition: FieldCursor<'_>) -> Option<bool> {
 }
 
 impl Reason {
+    /// Returns whether more nodes of the same kind may let the pod run.
+    pub fn may_lack_nodes(&self) -> bool {
+        let phrases = ["insufficient cpu", "insufficient memory", "too many pods", "anti-affinity"];
+        self.detail.is_none() || phrases.map(known_detail).contains(&self.detail)
+    }
+
     /// Reads the `reason` and `message` of a condition or a container's state.
     pub fn read(state: Option<FieldCursor<'_>>, default: &str) -> Reason {
         let is_word = |name: &&str| (1..=64).contains(&name.len()) && name.bytes().all(|it| it.is_ascii_alphanumeric());

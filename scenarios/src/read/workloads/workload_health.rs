@@ -80,6 +80,9 @@ impl WorkloadHealth {
                 if key.kind == WorkloadKind::DaemonSet { name.to_owned() } else { format!("{}/{name}", key.namespace) };
             let mut defect =
                 Defect::new(kind, object, severity, format!("{shown} {predicate} ({})", reason.describe()));
+            if kind == DefectKind::PendingPods && reason.may_lack_nodes() {
+                defect.settings.push(sim_eks::internal::SettingGroup::Nodes);
+            }
             defect.reason = reason.name;
             diagnostics.add_defect(line, defect);
         };

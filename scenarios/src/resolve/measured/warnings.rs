@@ -46,8 +46,8 @@ pub fn update_warnings(model: &mut Model) {
         found.extend(text.map(|text| Diagnostic::new(kind, "", field, text)));
     }
     // The model may be that of a stored record, which has only notes.
-    model.notes.retain(|note| !(note.place.is_empty() && NoteTopic::of(note) == NoteTopic::Fit));
-    model.notes.splice(..0, found.iter().map(Diagnostic::to_note));
+    model.notes.retain(|note| !(note.place.is_empty() && note.field.starts_with(NoteTopic::FIT_FIELD_PREFIX)));
+    model.plan.notes.splice(..0, found.iter().map(|it| model.objects.note_kinds.add(it)));
     model.diagnostics.splice(..0, found);
 }
 

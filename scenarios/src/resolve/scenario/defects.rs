@@ -3,10 +3,12 @@
 use super::traffic::values::read_percent_fraction;
 use crate::known::audience::is_user_facing;
 use crate::tables::fields::{Errors, Fields};
+use crate::tables::import_notes::{read_settings, write_settings};
+use crate::tables::set_overrides::KeyOverride;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, PoolSettings};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, PoolSettings, SettingGroup};
 use sim_eks::objects::{ContainerHistory, Defect, DefectKind, Severity};
 use sim_eks::plan::Change;
 use sim_eks::quantity::show_duration;
@@ -43,6 +45,7 @@ pub(crate) fn to_table(defect: &Defect, since_version: u32) -> Table {
     for (key, text) in texts.into_iter().filter(|(_, text)| !text.is_empty()) {
         table.set_text(key, line, text);
     }
+    write_settings(&mut table, &defect.settings);
     if since_version > 0 {
         table.set_integer("since_version", line, since_version.into());
     }
@@ -54,7 +57,7 @@ fn read(fields: &Fields) -> Option<Defect> {
     let (kind, _) = DefectKind::NAMES.into_iter().find(|(_, name)| *name == text("kind"))?;
     let (severity, _) = SEVERITIES.into_iter().find(|(_, name)| *name == text("severity"))?;
     let mut defect = Defect::new(kind, text("object"), severity, text("text"));
-    (defect.reason, defect.source) = (text("reason"), text("place"));
+    (defect.reason, defect.source, defect.settings) = (text("reason"), text("place"), read_settings(fields));
     Some(defect)
 }
 
@@ -116,7 +119,7 @@ fn of_api_harm(harm: &Fields, has_window: bool, threshold: f64) -> Option<Defect
 }
 
 /// Adds the defects to the model. Call this once it is complete.
-pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
+pub(super) fn resolve(file: &Fields, overrides: &[KeyOverride], model: &mut Model, errors: &mut Errors) {
     let stated = file.tables("defects").into_iter().flatten().filter_map(|table| read_for_version(table, model));
     let api = file.table("measured_api");
     let threshold = api.and_then(|it| read_percent_fraction(it, "harm_threshold", errors)).unwrap_or(HARM_THRESHOLD);
@@ -140,15 +143,38 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     defects.extend(gap_in_addresses(model, &workloads));
     remove_repaired(&mut defects, &workloads, model);
     attribute_to_services(&mut defects, &workloads, model);
+    // The runs tell whether the new nodes are enough for the pods that were Pending in the dump.
+    if adds_nodes(overrides, model) {
+        for defect in defects.iter_mut().filter(|it| it.settings.contains(&SettingGroup::Nodes)) {
+            defect.severity = Severity::Named;
+        }
+    }
     model.objects.defects = defects;
+}
+
+/// Returns whether `--set` allows nodes that the dump does not have.
+fn adds_nodes(overrides: &[KeyOverride], model: &Model) -> bool {
+    let (groups, observed) = (&model.cluster.node_groups, &model.objects.nodes);
+    let roots = ["nodes", "cluster", "node_pools", "autoscaler"];
+    let of_nodes =
+        overrides.iter().map(|set| &set.segments).filter(|path| path.first().is_some_and(|it| roots.contains(&&**it)));
+    let is_set = |keys: &[&str]| of_nodes.clone().flatten().any(|key| keys.contains(&key.as_str()));
+    let is_offered = |name: &str| groups.iter().flat_map(|it| &it.offerings).any(|it| it.instance_type == name);
+    let most = groups.iter().map(|it| if model.autoscaler.is_some() { it.max } else { it.desired } as usize);
+    is_set(&["nodes", "desired", "desiredCapacity", "max", "maxSize", "limits", "kind"])
+        && most.sum::<usize>() > observed.len()
+        || is_set(&["instance_type", "instance_types", "instanceType"])
+            && (observed.is_empty() || observed.iter().any(|node| !is_offered(&node.instance_type)))
 }
 
 /// Writes the released notes and defects from the diagnostics, and marks the defects that the team accepts.
 pub(super) fn write_from_diagnostics(file: &Fields, model: &mut Model) {
-    if model.has_diagnostic(DiagnosticKind::UnknownSetting) {
-        model.diagnostics.iter_mut().for_each(doubt_if_of_cluster);
+    let mut unknown = Vec::new();
+    for gap in model.diagnostics.iter().filter(|it| it.kind == DiagnosticKind::UnknownSetting) {
+        unknown.extend(if gap.settings.is_empty() { &[SettingGroup::Topology][..] } else { &gap.settings });
     }
-    model.plan.notes = model.diagnostics.iter().map(Diagnostic::to_note).collect();
+    model.diagnostics.iter_mut().for_each(|it| doubt_if_unknown(it, &unknown));
+    model.plan.notes = model.diagnostics.iter().map(|it| model.objects.note_kinds.add(it)).collect();
     let policies = model.diagnostics.iter().filter(|it| it.kind == DiagnosticKind::NetworkPolicy);
     model.objects.network_policies = policies.flat_map(Diagnostic::each).map(|it| it.object.clone()).collect();
     let mut defects = std::mem::take(&mut model.objects.defects);
@@ -174,15 +200,18 @@ pub(super) fn write_from_diagnostics(file: &Fields, model: &mut Model) {
 }
 
 /// A route, rule, subnet or add-on that seems to be missing may be among the settings that are not known.
-fn doubt_if_of_cluster(diagnostic: &mut Diagnostic) {
-    diagnostic.kind = match diagnostic.kind {
-        DiagnosticKind::ClosedPort | DiagnosticKind::NoRoute | DiagnosticKind::NodesCannotJoin => {
-            DiagnosticKind::DoubtfulFlow
-        }
-        DiagnosticKind::UnboundClaim | DiagnosticKind::ControllerCannotStart => DiagnosticKind::IncompleteObject,
+fn doubt_if_unknown(diagnostic: &mut Diagnostic, unknown: &[SettingGroup]) {
+    use {DiagnosticKind::*, SettingGroup::*};
+    let (doubtful, settings): (_, &[_]) = match diagnostic.kind {
+        ClosedPort => (DoubtfulFlow, &[Topology, Network, AllowedAddresses]),
+        NoRoute | NodesCannotJoin => (DoubtfulFlow, &[Topology, Network]),
+        UnboundClaim | ControllerCannotStart => (IncompleteObject, &[Topology, Manifests]),
         _ => return,
     };
-    std::sync::Arc::make_mut(&mut diagnostic.members).iter_mut().for_each(doubt_if_of_cluster);
+    if settings.iter().any(|it| unknown.contains(it)) {
+        diagnostic.kind = doubtful;
+        std::sync::Arc::make_mut(&mut diagnostic.members).iter_mut().for_each(|it| doubt_if_unknown(it, unknown));
+    }
 }
 
 /// Returns a gap of the model if a node of the dump runs more pods than the VPC CNI could give addresses to. Its `reason`
@@ -276,7 +305,7 @@ pub(super) fn add_late(model: &mut Model, is_first: bool, added: impl IntoIterat
     let (start, at) = (model.diagnostics.len(), if is_first { 0 } else { model.notes.len() });
     model.diagnostics.extend(added);
     model.objects.has_assumed_rate = model.has_diagnostic(DiagnosticKind::AssumedRate);
-    model.plan.notes.splice(at..at, model.diagnostics[start..].iter().map(Diagnostic::to_note));
+    model.plan.notes.splice(at..at, model.diagnostics[start..].iter().map(|it| model.objects.note_kinds.add(it)));
 }
 
 /// Returns whether `object`, as `Kind/namespace/name`, is a workload that has no replicas and no autoscaler.

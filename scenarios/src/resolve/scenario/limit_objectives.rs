@@ -13,6 +13,7 @@ use crate::tables::fields::Fields;
 use crate::tables::set_overrides::KeyOverride;
 use sim_eks::Model;
 use sim_eks::internal::HarmKind;
+use sim_eks::objects::Severity;
 use sim_kernel::SimDuration;
 use sim_study::internal::FAILING_FRACTION_MAX;
 
@@ -24,6 +25,10 @@ pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOv
     };
     if is_in_library && !overrides.iter().any(replaces_defaults) {
         model.objects.service_limits.get_or_insert_default();
+    }
+    if !source.is_built_in() && !model.objectives.is_empty() {
+        let is_assumed = !file.has("clients") || rests_on_assumption(HarmKind::LockedOutClient, model);
+        model.objects.lockout_severity = Some(if is_assumed { Severity::Open } else { Severity::Missed });
     }
     if model.objects.service_limits.is_none() {
         return;

@@ -160,8 +160,9 @@ fn dropped_entries_note(dropped: DroppedEntries, variant: &str, table: &Fields, 
 }
 
 /// Attaches the variants to the base plan. The notes of each variant move to the base plan, except for duplicates.
-pub(crate) fn attach_to_base_plan(plan: &mut Plan, base: &str, mut variants: Vec<Variant>) {
-    for Variant { name, plan: variant } in &mut variants {
+pub(crate) fn attach_to_base_plan(model: &mut sim_eks::Model, base: &str, mut variants: Vec<Variant>) {
+    let plan = &mut model.plan;
+    for (Variant { name, plan: variant }, objects) in variants.iter_mut().zip(&model.variant_objects) {
         variant.objectives.retain(|objective| objective.variant.is_some());
         variant.objectives.splice(..0, plan.objectives.iter().cloned());
         // Report a warning about a source line once, instead of once per variant.
@@ -171,10 +172,11 @@ pub(crate) fn attach_to_base_plan(plan: &mut Plan, base: &str, mut variants: Vec
             note.kind == NoteKind::Warning && !note.place.is_empty() && plan.notes.iter().any(is_same)
         };
         let notes = std::mem::take(&mut variant.notes).into_iter();
-        let notes = notes.filter(|note| !plan.notes.contains(note) && !is_reported(note));
-        let notes = notes.map(|note| Note { text: format!("{} (in the variant {})", note.text, quoted(name)), ..note });
-        let notes: Vec<Note> = notes.collect();
-        plan.notes.extend(notes);
+        for note in Vec::from_iter(notes.filter(|note| !plan.notes.contains(note) && !is_reported(note))) {
+            let (kind, text) =
+                (objects.note_kinds.of(&note), format!("{} (in the variant {})", note.text, quoted(name)));
+            plan.notes.push(model.objects.note_kinds.add(&Diagnostic::new(kind, note.place, note.field, text)));
+        }
     }
     if !variants.is_empty() {
         base.clone_into(&mut plan.base);

@@ -34,6 +34,7 @@ pub(super) static DEFECT: TableSchema = TableSchema {
         ),
         key("reason", Text, Derived("none"), "The reason as Kubernetes gives it, such as ImagePullBackOff."),
         key("place", Text, Derived("none"), "The file and line that show it."),
+        key("settings", Texts, Derived("none"), "Has `nodes` if nodes that --set adds can end it."),
         key(
             "since_version",
             Count(0, 999),

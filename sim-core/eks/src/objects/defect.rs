@@ -1,6 +1,7 @@
 //! What the input shows to be wrong before any incident. No run reads it, and no run can overrule it.
 
 use super::is_default;
+use super::setting_group::SettingGroup;
 use serde::{Deserialize, Serialize};
 
 /// Harm that a dump or a measurement shows, or a contradiction in the input.
@@ -25,6 +26,10 @@ pub struct Defect {
     /// The team's reason for accepting the defect, which then does nothing to a verdict.
     #[serde(skip_serializing_if = "is_default")]
     pub accepted: Option<String>,
+    /// The settings that a gap leaves unknown, or whose change can end the defect. It is empty if that is not known.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_default")]
+    pub settings: Vec<SettingGroup>,
 }
 
 /// The kind of a [`Defect`].

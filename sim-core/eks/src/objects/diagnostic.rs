@@ -3,14 +3,18 @@
 //! The released [`Note`]s of a plan are written from the diagnostics, and so is a [`Defect`] for each one that decides.
 //!
 //! Harm in a dump, measured harm and contradictions are `Defect`s from the start, because their severity depends on the
-//! evidence. No run reads the list of defects. `Scope` applies it to the verdict of every study, the audit makes
+//! evidence. No run reads the list of defects. The judge applies it to the verdict of every study, the audit makes
 //! weaknesses of it, and `diff` keeps what is new.
 
 mod kind;
 
+use super::setting_group::SettingGroup;
 use super::{Defect, DefectKind, Severity};
-use crate::plan::{Note, NoteKind};
+use crate::plan::Note;
 pub use kind::{DiagnosticKind, Effect};
+use serde::{Deserialize, Serialize};
+use sim_kernel::Digest;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// One statement about the input.
@@ -28,6 +32,45 @@ pub struct Diagnostic {
     pub text: String,
     /// The diagnostics that this one summarizes for printing, one for each object.
     pub members: Arc<[Diagnostic]>,
+    /// The settings that it leaves unknown. If an unknown setting lists none, it can be any.
+    pub settings: Vec<SettingGroup>,
+}
+
+/// The name of the kind behind each [`Note`], which is released and cannot hold it. The key is a digest of the note.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct NoteKinds(BTreeMap<String, String>);
+
+/// They describe the notes of the plan, so they make no two sets of objects differ.
+impl PartialEq for NoteKinds {
+    fn eq(&self, _: &NoteKinds) -> bool {
+        true
+    }
+}
+
+impl NoteKinds {
+    fn key(note: &Note) -> String {
+        Digest::of_bytes([note.field.as_bytes(), note.text.as_bytes()].join(&0).as_slice()).to_string()
+    }
+
+    /// Returns the note of a diagnostic, and keeps its kind.
+    pub fn add(&mut self, diagnostic: &Diagnostic) -> Note {
+        let note = diagnostic.to_note();
+        if !matches!(diagnostic.kind, DiagnosticKind::AppliedDefault | DiagnosticKind::NotModeled) {
+            self.0.insert(NoteKinds::key(&note), diagnostic.kind.name().to_owned());
+        }
+        note
+    }
+
+    /// Returns the kind of a note.
+    pub fn of(&self, note: &Note) -> DiagnosticKind {
+        let kept = self.0.get(&NoteKinds::key(note)).and_then(|name| DiagnosticKind::from_name(name));
+        kept.unwrap_or_else(|| DiagnosticKind::of_stored(note))
+    }
+
+    /// Returns whether no kind is kept.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
 }
 
 impl Diagnostic {
@@ -46,17 +89,13 @@ impl Diagnostic {
             field,
             text: text.into(),
             members: Arc::default(),
+            settings: Vec::new(),
         }
     }
 
     /// Converts a stored note, which has no kind of its own.
     pub fn of_stored(note: Note) -> Self {
-        let kind = match note.kind {
-            NoteKind::NotModelled => DiagnosticKind::NotModeled,
-            NoteKind::Filled => DiagnosticKind::AppliedDefault,
-            NoteKind::Warning => DiagnosticKind::Stored,
-        };
-        Diagnostic::new(kind, note.place, note.field, note.text)
+        Diagnostic::new(DiagnosticKind::of_stored(&note), note.place, note.field, note.text)
     }
 
     /// Describes all `items` at once, and each of them alone. `describe` never gets an empty list.
@@ -105,7 +144,8 @@ impl Diagnostic {
         };
         let defect =
             Defect::new(kind, self.object.replace(' ', "/"), severity, format!("{}: {}", self.field, self.text));
-        Some(Defect { reason: self.kind.name().to_owned(), source: self.place.clone(), ..defect })
+        let (reason, source) = (self.kind.name().to_owned(), self.place.clone());
+        Some(Defect { reason, source, settings: self.settings.clone(), ..defect })
     }
 }
 
@@ -128,7 +168,13 @@ impl Defect {
         self.kind == DefectKind::ModelGap || self.is_of(DiagnosticKind::UnknownSetting) && self.accepted.is_none()
     }
 
-    /// Returns whether this and a note of a stored record were written from the same diagnostic.
+    /// Returns whether this and a note of `kind` were written from the same diagnostic.
+    #[doc(hidden)]
+    pub fn is_of_note(&self, note: &Note, kind: DiagnosticKind) -> bool {
+        if kind == DiagnosticKind::Stored { self.restates(note) } else { self.is_of(kind) && self.source == note.place }
+    }
+
+    /// Returns whether this and a note of an earlier release, which has no kind, were written from the same diagnostic.
     #[doc(hidden)]
     pub fn restates(&self, note: &Note) -> bool {
         self.is_of_diagnostic() && self.source == note.place && self.text.contains(&note.text)

@@ -14,10 +14,18 @@ use sim_kernel::{SimDuration, SimTime};
 /// Adds the metric of each harm that an objective refers to. `end` is the end of the run.
 pub(super) fn add_metrics(model: &Model, record: &mut DetailedRecord, end: SimTime) {
     for harm in HarmKind::ALL.into_iter().filter(|harm| harm.is_judged(model)) {
+        let Some(count) = harm.count(model, record, end) else { continue };
+        record.record.measures.push(count_metric(harm.metric(), count as u64));
+    }
+}
+
+impl HarmKind {
+    /// Counts the harm in a run that ends at `end`. Returns `None` for outages.
+    pub fn count(self, model: &Model, record: &DetailedRecord, end: SimTime) -> Option<usize> {
         let details = &record.details;
-        let count = match harm {
+        Some(match self {
             // The service graph's collector counts those.
-            HarmKind::Outage => continue,
+            HarmKind::Outage => return None,
             HarmKind::DeadlockedRollout => deadlocked_rollouts(model, record, end) + details.rejected_releases.len(),
             HarmKind::StrandedPods => details.stranded_pods.iter().map(|stranded| stranded.pods as usize).sum(),
             HarmKind::BlockedDrain => details.drain_blockers.len(),
@@ -31,13 +39,10 @@ pub(super) fn add_metrics(model: &Model, record: &mut DetailedRecord, end: SimTi
             | HarmKind::FailedJob
             | HarmKind::LostBarePod
             | HarmKind::BlockedDaemonPods
-            | HarmKind::RefusedOperation => harm.events(model, record).map(|event| event.count as usize).sum(),
-        };
-        record.record.measures.push(count_metric(harm.metric(), count as u64));
+            | HarmKind::RefusedOperation => self.events(model, record).map(|event| event.count as usize).sum(),
+        })
     }
-}
 
-impl HarmKind {
     /// Returns whether an objective of the model judges the harm.
     pub fn is_judged(self, model: &Model) -> bool {
         model.objectives.iter().any(|objective| objective.measure == self.metric())
@@ -81,7 +86,8 @@ fn deadlocked_rollouts(model: &Model, record: &DetailedRecord, end: SimTime) -> 
             .is_some_and(|it| it.is_stalled(end, deadline, &fails_to_pull) || cannot_start_in_time(model, it, deadline))
             || has_missed_progress_deadline(&rollout, waits, start, end)
     };
-    record.details.unfinished_rollouts.iter().filter(is_deadlocked).count()
+    // A stored record can have any index.
+    record.details.unfinished_rollouts.iter().filter(|it| it.0 < model.workload_count()).filter(is_deadlocked).count()
 }
 
 fn progress_deadline(rollout: &Rollout) -> SimDuration {

@@ -1,7 +1,7 @@
-//! What a note of a stored plan is about, for ordering and wording a report. Such a [`Note`] has lost the kind of its
-//! diagnostic, and mostly says so only in its `field`.
+//! What a [`Note`] is about, for ordering and wording a report. That follows from its kind and its subject.
 
 use super::Spec;
+use crate::objects::diagnostic::DiagnosticKind;
 use crate::plan::{Note, NoteKind};
 
 /// The subject of a note.
@@ -100,52 +100,84 @@ impl<'n> NoteTopic<'n> {
     /// The start of the `field` of [`NoteTopic::Fit`].
     pub const FIT_FIELD_PREFIX: &'static str = "measured.";
 
-    /// Returns the topic of a note.
-    pub fn of(note: &'n Note) -> NoteTopic<'n> {
-        let (field, is_warning) = (note.field.as_str(), note.kind == NoteKind::Warning);
-        if let Some((kind, name)) = field.strip_prefix(Spec::UNRENDERED_FIELD_PREFIX).and_then(|it| it.split_once(' '))
-        {
-            return Self::Unrendered(kind, name);
-        }
-        match field {
-            "workloads" if is_warning => Self::NoWorkloads,
-            Self::EXAMPLE_FIELD => Self::ExampleInput,
-            Self::INPUT_FIELD if note.kind == NoteKind::Filled => Self::ChosenInput,
-            "workload" if note.kind == NoteKind::Filled => Self::ExamplePods,
-            "deployments" if note.place.is_empty() => Self::SingleReplicas,
-            "deployments" | "" => Self::General,
-            Self::BROKEN_REFERENCE_FIELD if is_warning => Self::BrokenReference,
-            "service_limits" => Self::ServiceLimits,
-            "replication" => Self::Replication,
-            Spec::EPHEMERAL_DATA_FIELD => Self::EphemeralData,
-            "disruption_budgets" | "do_not_disrupt_for" => Self::Eviction,
-            "HorizontalPodAutoscaler" => Self::PodAutoscaler,
-            Spec::BLOCKED_ROLLOUT_FIELD | "max_unavailable" => Self::Rollout,
-            "answers_after" => Self::StartupTime,
-            "version" if note.place.is_empty() => Self::SupportPeriod,
-            Self::NAT_FIELD | "network" if is_warning => Self::AssumedNat,
-            Self::AUTOSHIFT_FIELD => Self::AssumedAutoshift,
-            "traffic" => Self::AssumedTraffic(TrafficGuess::Load),
-            "entry" => Self::AssumedTraffic(TrafficGuess::Entry),
-            "calls" => Self::AssumedTraffic(TrafficGuess::Calls),
-            "dependencies" => Self::AssumedTraffic(TrafficGuess::Dependencies),
-            "service_time" => Self::AssumedTraffic(TrafficGuess::ServiceTime),
-            "addresses" => Self::UnknownAddresses,
-            "ec2_quotas" => Self::Ec2Quotas,
-            "faults" | "changes" => Self::IgnoredSteps,
-            Spec::SUBJECT_FIELD => Self::ScenarioTargets,
-            _ if note.text == Self::SKIPPED_SCENARIO_TEXT => Self::SkippedScenario,
+    /// Returns the topic of a note of `kind`. A general kind leaves it to the key that the note is about.
+    pub fn new(kind: DiagnosticKind, note: &'n Note) -> NoteTopic<'n> {
+        use DiagnosticKind as Kind;
+        let field = note.field.as_str();
+        match (kind, field) {
+            (Kind::Unrendered, _) => {
+                let release = field.trim_start_matches(Spec::UNRENDERED_FIELD_PREFIX);
+                let (kind, name) = release.split_once(' ').unwrap_or(("release", release));
+                Self::Unrendered(kind, name)
+            }
+            (Kind::ChosenInput, _) => Self::ChosenInput,
+            (Kind::SkippedScenario, _) => Self::SkippedScenario,
+            (Kind::UnusedMeasurement, _) => Self::UnusedMeasurement,
+            (Kind::AssumedNat, _) => Self::AssumedNat,
+            (Kind::SingleReplica | Kind::SingleVolume, "deployments") => Self::SingleReplicas,
+            (Kind::Version, _) if note.place.is_empty() => Self::SupportPeriod,
+            (Kind::Version, _) => Self::Version,
+            (Kind::AppliedDefault, "workload") => Self::ExamplePods,
+            // Their subject is a path, which can be any word.
+            (Kind::SkippedFile | Kind::UnreadFile, _) => Self::Field,
+            (_, "workloads") if kind.is_warning() => Self::NoWorkloads,
+            (_, Self::BROKEN_REFERENCE_FIELD) if kind.is_warning() => Self::BrokenReference,
+            (_, Self::EXAMPLE_FIELD) => Self::ExampleInput,
+            (_, "deployments" | "") => Self::General,
+            (_, "service_limits") => Self::ServiceLimits,
+            (_, "replication") => Self::Replication,
+            (_, Spec::EPHEMERAL_DATA_FIELD) => Self::EphemeralData,
+            (_, "disruption_budgets" | "do_not_disrupt_for") => Self::Eviction,
+            (_, "HorizontalPodAutoscaler") => Self::PodAutoscaler,
+            (_, Spec::BLOCKED_ROLLOUT_FIELD | "max_unavailable") => Self::Rollout,
+            (_, "answers_after") => Self::StartupTime,
+            (_, Self::AUTOSHIFT_FIELD) => Self::AssumedAutoshift,
+            (_, "traffic") => Self::AssumedTraffic(TrafficGuess::Load),
+            (_, "entry") => Self::AssumedTraffic(TrafficGuess::Entry),
+            (_, "calls") => Self::AssumedTraffic(TrafficGuess::Calls),
+            (_, "dependencies") => Self::AssumedTraffic(TrafficGuess::Dependencies),
+            (_, "service_time") => Self::AssumedTraffic(TrafficGuess::ServiceTime),
+            (_, "addresses") => Self::UnknownAddresses,
+            (_, "ec2_quotas") => Self::Ec2Quotas,
+            (_, "faults" | "changes") => Self::IgnoredSteps,
+            (_, Spec::SUBJECT_FIELD) => Self::ScenarioTargets,
             _ if field.starts_with(Self::FIT_FIELD_PREFIX) => Self::Fit,
-            _ if field.starts_with("measured[") && is_warning => Self::UnusedMeasurement,
-            _ if field.rsplit('.').next() == Some("version") => Self::Version,
             _ if field.split(['.', '[']).any(|key| key == "startup_taints") => Self::StartupTaints,
             _ => field.strip_prefix(Spec::MUTATED_FIELD_PREFIX).map_or(Self::Field, Self::Mutated),
         }
     }
+}
 
-    /// Returns whether one of `notes` has this topic.
-    pub fn is_among(self, notes: &[Note]) -> bool {
-        notes.iter().any(|note| NoteTopic::of(note) == self)
+impl DiagnosticKind {
+    /// Guesses the kind of a note that has none, because an earlier release or a user's program wrote it.
+    pub fn of_stored(note: &Note) -> DiagnosticKind {
+        match (note.kind, note.field.as_str()) {
+            (_, field) if field.starts_with(Spec::UNRENDERED_FIELD_PREFIX) => Self::Unrendered,
+            (NoteKind::NotModelled, _) => Self::NotModeled,
+            (NoteKind::Filled, NoteTopic::INPUT_FIELD) => Self::ChosenInput,
+            (NoteKind::Filled, _) => Self::AppliedDefault,
+            (_, "workloads") => Self::NoWorkloads,
+            (_, NoteTopic::NAT_FIELD | "network") => Self::AssumedNat,
+            (_, "deployments") if note.place.is_empty() => Self::SingleReplica,
+            _ if note.text == NoteTopic::SKIPPED_SCENARIO_TEXT => Self::SkippedScenario,
+            (_, field) if field.starts_with("measured[") => Self::UnusedMeasurement,
+            (_, field) if field.rsplit('.').next() == Some("version") => Self::Version,
+            _ => Self::Stored,
+        }
+    }
+}
+
+impl Spec<'_> {
+    /// Returns the topic of one of the plan's notes.
+    #[doc(hidden)]
+    pub fn topic_of(self, note: &Note) -> NoteTopic<'_> {
+        NoteTopic::new(self.objects.note_kinds.of(note), note)
+    }
+
+    /// Returns whether the plan has a note with `topic`.
+    #[doc(hidden)]
+    pub fn has_note(self, topic: NoteTopic<'_>) -> bool {
+        self.plan.notes.iter().any(|note| self.topic_of(note) == topic)
     }
 }
 
@@ -165,7 +197,28 @@ mod tests {
             ("spec.paused", "a.yaml:1", NoteTopic::Field),
         ] {
             let note = Note { kind: NoteKind::Warning, place: place.into(), field: field.into(), text: String::new() };
-            assert_eq!(NoteTopic::of(&note), topic);
+            assert_eq!(NoteTopic::new(DiagnosticKind::of_stored(&note), &note), topic);
         }
+    }
+
+    #[test]
+    fn kept_kind_outranks_a_subject_that_looks_like_another() {
+        let mut kinds = crate::internal::NoteKinds::default();
+        for path in ["network", "workloads", "unrendered charts old"] {
+            let note =
+                kinds.add(&crate::internal::Diagnostic::new(DiagnosticKind::SkippedFile, "-f", path, "not read"));
+            assert_eq!(NoteTopic::new(kinds.of(&note), &note), NoteTopic::Field);
+        }
+    }
+}
+
+#[doc(hidden)]
+impl<'n> NoteTopic<'n> {
+    pub fn of(note: &'n Note) -> Self {
+        Self::new(DiagnosticKind::of_stored(note), note)
+    }
+
+    pub fn is_among(self, notes: &[Note]) -> bool {
+        notes.iter().any(|note| NoteTopic::of(note) == self)
     }
 }

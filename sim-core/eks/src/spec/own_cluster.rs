@@ -24,12 +24,12 @@ impl<'m> Spec<'m> {
     pub fn warning_about_mutation_of(self, fields: &[&str]) -> Option<&'m str> {
         let changes_any =
             |topic| matches!(topic, NoteTopic::Mutated(all) if all.split(' ').any(|it| fields.contains(&it)));
-        self.plan.notes.iter().find(|note| changes_any(NoteTopic::of(note))).map(|note| note.text.as_str())
+        self.plan.notes.iter().find(|note| changes_any(self.topic_of(note))).map(|note| note.text.as_str())
     }
 
     /// Returns the kind and the name of each release, such as a Flux HelmRelease, whose workloads are not in the input.
     pub fn unrendered_releases(self) -> impl Iterator<Item = (&'m str, &'m str)> {
-        self.plan.notes.iter().filter_map(|note| match NoteTopic::of(note) {
+        self.plan.notes.iter().filter_map(move |note| match self.topic_of(note) {
             NoteTopic::Unrendered(kind, name) => Some((kind, name)),
             _ => None,
         })

@@ -101,7 +101,7 @@ fn answer(points: &[Vec<BreakingPoint<'_>>]) -> Answer {
             .map(|it| format!("{} {}", count(it.amount), it.load.unit()))
             .reduce(|all, next| format!("{all} or {next}"))
     };
-    let mut answer = Answer::new(
+    let mut answer = Answer::unjudged(
         None,
         match simulated(0) {
             Some(loads) => {

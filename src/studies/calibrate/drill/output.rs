@@ -32,7 +32,7 @@ pub(super) fn build_result(
 ) -> StudyResult {
     let first = comparison.first_difference();
     let is_first = |stage: &ComparedStage| first.is_some_and(|first| first.milestone.id == stage.milestone.id);
-    let mut answer = Answer::new(None, first.map_or_else(|| describe_agreement(comparison), describe_difference));
+    let mut answer = Answer::new(first.map_or_else(|| describe_agreement(comparison), describe_difference));
     answer.extend(first.map(|stage| explain(comparison, stage, proposals)));
     answer.extend(warnings(study, comparison).into_iter().map(|text| Label::Warning.entry(text)));
     let named = [

@@ -171,7 +171,7 @@ pub(crate) fn unjudged_resources(model: &Model, margins: &[Margin]) -> Option<&'
     let has = |resource| margins.iter().any(|margin| margin.resource == resource);
     let has_memory = has(Resource::Memory)
         || model.objects.measured.workloads.values().any(|measured| measured.memory_mib.highest().is_some());
-    let has_unknown_startup = NoteTopic::StartupTime.is_among(&model.notes);
+    let has_unknown_startup = sim_eks::spec::Spec::of(model).has_note(NoteTopic::StartupTime);
     match (has_memory, has(Resource::Startup) || !has_unknown_startup) {
         (true, true) => None,
         (false, true) => Some("memory"),

@@ -109,7 +109,7 @@ fn shorter_toleration(target: &Target<'_>) -> Vec<Edit> {
     let model = target.model;
     // The built-in example workload has no entry in `deployments` to edit. Change the default toleration instead, which
     // applies to all its pods.
-    if NoteTopic::ExamplePods.is_among(&model.notes) {
+    if Spec::of(model).has_note(NoteTopic::ExamplePods) {
         let is_long = model.parameters.node_lifecycle.toleration.as_secs_f64() > SHORT_TOLERATION_S;
         let set = is_long.then(|| format!("node_lifecycle.toleration={SHORT_TOLERATION_S}s"));
         return vec![Edit::for_object("all pods", set)];

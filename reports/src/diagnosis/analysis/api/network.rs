@@ -44,8 +44,11 @@ pub(super) fn blocked_requests_cause(model: &Model, failures: &ApiFailures, bloc
 }
 
 fn nat_gateway_cause(model: &Model, sender: &str, zone: &str) -> (Cause, String) {
-    let assumed =
-        if is_nat_assumed(model) { "if the NAT gateways are as assumed (no file describes them), " } else { "" };
+    let assumed = if is_nat_assumed(sim_eks::spec::Spec::of(model)) {
+        "if the NAT gateways are as assumed (no file describes them), "
+    } else {
+        ""
+    };
     match model.cluster.network.nat_gateways.len() {
         1 => (
             Cause::SingleNatGateway,

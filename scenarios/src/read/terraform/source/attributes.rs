@@ -4,6 +4,7 @@ use super::super::allow_list::AttributeSchema;
 use super::super::digest;
 use super::super::resources::{Resource, parse_instance_key, split_module_path};
 use super::Places;
+use crate::read::workloads::names_a_host;
 use crate::tables::terraform_addresses::SourceLines;
 use crate::text::yaml::{self, Node, parse_fragment};
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -29,11 +30,24 @@ const DOCUMENTS: [&str; 10] = [
 const REFERENCES: [&str; 12] =
     ["id", "ids", "arn", "arns", "name", "prefix", "identifier", "groups", "subnets", "configuration", "tags", "all"];
 
+/// Stands for the unknown addresses of a security group rule. RFC 5737 reserves it for documentation.
+const UNUSED_ADDRESS: &str = "192.0.2.255/32";
+/// Stands for an unknown part of a manifest.
+const UNKNOWN_PART: &str = "unknown-part";
+/// The last words of the keys whose values name no service that a pod needs. The list is an assumption.
+const KEYS_WITHOUT_ADDRESS: &str =
+    "arn banner bucket env environment id key level message password region secret sentry_dsn text token version";
+/// Words in the namespaces and names of the ConfigMaps that configure simulated controllers.
+const CONTROLLER_WORDS: [&str; 8] =
+    ["kube-system", "nginx", "istio", "traefik", "operator", "autoscaler", "karpenter", UNKNOWN_PART];
+
 /// An attribute that is set, to a value that is not known.
 pub(super) struct UnknownAttribute {
     /// The dotted path.
     pub path: String,
     pub cause: Rc<Unknown>,
+    /// For a manifest whose kind is known, whether it says where nodes are launched.
+    pub is_of_pool: Option<bool>,
 }
 
 /// Whether source needs an attribute that the allow-list does not have.
@@ -80,6 +94,10 @@ pub(super) fn resource_of(
         source: Some(converter.lines.into()),
         ..Resource::default()
     };
+    if let Some(kind) = known_parts_of_manifest(instance)["kind"].as_str().filter(|it| !it.contains(UNKNOWN_PART)) {
+        let is_of_pool = kind.contains("Node") || ["Provisioner", "List"].contains(&kind);
+        converter.unknowns.iter_mut().for_each(|it| it.is_of_pool = Some(is_of_pool));
+    }
     (resource, converter.unknowns)
 }
 
@@ -126,8 +144,12 @@ impl Converter<'_> {
                     if name == "gateway_id" {
                         known.insert(name.clone(), "igw-unknown".into());
                     }
+                    // Likewise all rules. A rule only allows, so the others tell whether this one is needed.
+                    if ["cidr_blocks", "cidr_ipv4"].contains(&name.as_str()) {
+                        known.insert(name.clone(), UNUSED_ADDRESS.into());
+                    }
                     flags.insert(name.clone(), true.into());
-                    self.unknowns.push(UnknownAttribute { path, cause });
+                    self.unknowns.push(UnknownAttribute { path, cause, is_of_pool: None });
                 }
             }
         }
@@ -252,11 +274,38 @@ pub(super) fn may_be_kubernetes_tag(instance: &Instance) -> bool {
     instance.attributes.get("key").is_none_or(may_be_read)
 }
 
-/// Whether a resource is the manifest of a Secret, which is not read, whatever its unknown parts are.
-pub(super) fn is_secret(instance: &Instance) -> bool {
+/// Returns the object of a resource whose manifest is partly unknown, or else `null`.
+fn known_parts_of_manifest(instance: &Instance) -> Json {
+    fn known_parts(value: &Value) -> Json {
+        match &value.data {
+            Data::Mapping(_, fields) => fields.iter().map(|(key, it)| (key.clone(), known_parts(it))).collect(),
+            _ => value.to_json().unwrap_or_else(|_| UNKNOWN_PART.into()),
+        }
+    }
+    let unknown = |name: &str| instance.attributes.get(name).filter(|it| it.to_json().is_err());
+    let text = unknown("yaml_body").and_then(|_| instance.template_of("yaml_body"));
+    let of_text = text.and_then(|text| decode_yaml(&text.replace('?', UNKNOWN_PART)));
+    of_text.or_else(|| unknown("manifest").map(known_parts)).unwrap_or_default()
+}
+
+/// Whether a resource is a manifest that is not needed, whatever its unknown parts are: a Secret, or a ConfigMap that
+/// has no address and configures no controller.
+pub(super) fn is_irrelevant_manifest(instance: &Instance) -> bool {
     let text = instance.template_of("yaml_body").unwrap_or_default();
     let manifest = instance.attributes.get("manifest").map(plain_json).unwrap_or_default();
-    text.lines().filter(|line| line.starts_with("kind:")).eq(["kind: Secret"]) || manifest["kind"] == "Secret"
+    if text.lines().filter(|line| line.starts_with("kind:")).eq(["kind: Secret"]) || manifest["kind"] == "Secret" {
+        return true;
+    }
+    let object = known_parts_of_manifest(instance);
+    let Some(data) = object["data"].as_object().filter(|_| object["kind"] == "ConfigMap") else { return false };
+    let metadata = object["metadata"].to_string();
+    let may_matter = |(key, value): (&String, &Json)| {
+        let (lower, text) = (key.to_lowercase().replace('-', "_"), value.as_str().unwrap_or_default());
+        let is_harmless =
+            KEYS_WITHOUT_ADDRESS.split(' ').any(|end| lower == end || lower.ends_with(&format!("_{end}")));
+        text.contains(UNKNOWN_PART) && !is_harmless || names_a_host(key, text)
+    };
+    !CONTROLLER_WORDS.iter().any(|word| metadata.contains(word)) && !data.iter().any(may_matter)
 }
 
 pub(super) fn decode_yaml(text: &str) -> Option<Json> {

@@ -8,7 +8,7 @@ use super::Places;
 use super::attributes::{UnknownAttribute, without_markers};
 use crate::text::source;
 use ekssim_terraform::internal::{Evaluation, Gap, REGION_VARIABLE, Reason, Sources, Unknown, is_configuration_file};
-use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::internal::{ListStyle, SettingGroup, short_list};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The modules of terraform-aws-modules that create nothing that is simulated.
@@ -69,6 +69,8 @@ pub(crate) struct SourceGap {
     pub may_hide_cluster: bool,
     /// Whether source is missing or invalid, as opposed to one value.
     pub is_unread: bool,
+    /// What it leaves unknown. It is empty if that can be anything.
+    pub settings: Vec<SettingGroup>,
 }
 
 impl SourceGap {
@@ -144,6 +146,35 @@ fn noun(type_name: &str) -> &'static str {
     NOUNS.iter().find(|(word, _)| type_name.contains(word)).map_or("network", |(_, noun)| noun)
 }
 
+fn is_of_karpenter(resource: &Resource) -> bool {
+    resource.address.contains("karpenter") || resource.text("chart").is_some_and(|it| it.contains("karpenter"))
+}
+
+/// Returns the group of an attribute. An empty `path` stands for the number of such resources. `may_be_pool` says that
+/// the resource may define a NodePool, or the subnets that one selects.
+fn group_of(type_name: &str, path: &str, may_be_pool: bool) -> SettingGroup {
+    let is_subnet = type_name.ends_with("_subnet");
+    match (noun(type_name), path.rsplit('.').next().unwrap_or(path)) {
+        ("databases", _) => SettingGroup::Databases,
+        _ if type_name.contains("_efs_") => SettingGroup::Databases,
+        ("Helm releases" | "manifests", _) if may_be_pool => SettingGroup::Topology,
+        ("Helm releases" | "manifests" | "add-ons", _) => SettingGroup::Manifests,
+        ("security groups", "cidr_blocks" | "cidr_ipv4") => SettingGroup::AllowedAddresses,
+        ("network", "tags") if !may_be_pool => SettingGroup::Network,
+        ("network", _) if is_subnet || type_name == "aws_vpc" || type_name.contains("cidr") => SettingGroup::Topology,
+        ("network" | "NAT gateways" | "security groups", _) => SettingGroup::Network,
+        // The tags of an Auto Scaling group say whether it belongs to the cluster.
+        _ if SUBNET_PATHS.contains(&path) || path.starts_with("tag") => SettingGroup::Topology,
+        ("cluster", "name" | "arn") => SettingGroup::Names,
+        _ if ["vpc_", "network_interfaces", "security_groups"].iter().any(|it| path.starts_with(it)) => {
+            SettingGroup::Network
+        }
+        ("cluster", "version") => SettingGroup::Version,
+        ("node groups", name) if !["", "availability_zones"].contains(&name) => SettingGroup::Nodes,
+        _ => SettingGroup::Topology,
+    }
+}
+
 /// `groups` has the security groups of the control plane, the nodes and the VPC endpoints.
 fn matters(resource: &Resource, path: &str, groups: &SortedSet<&str>, has_zones: bool) -> bool {
     let is_used = |attribute: &str| resource.text(attribute).is_none_or(|id| groups.contains(&id));
@@ -185,6 +216,7 @@ fn security_groups_in_use(resources: &[Resource]) -> SortedSet<&str> {
 #[derive(Default)]
 struct Effects {
     nouns: SortedSet<&'static str>,
+    settings: SortedSet<SettingGroup>,
     may_hide_cluster: bool,
 }
 
@@ -196,7 +228,7 @@ pub(super) fn list(
     places: Places<'_>,
 ) -> Vec<SourceGap> {
     let mut by_reason: SortedMap<Reason, (Unknown, Effects)> = SortedMap::new();
-    let mut add = |cause: &Unknown, noun: Option<&'static str>, may_hide_cluster: bool| {
+    let mut add = |cause: &Unknown, noun: Option<&'static str>, settings: SettingGroup, may_hide_cluster: bool| {
         // One command installs all modules.
         let key = if let Reason::MissingModule(_) = cause.reason {
             Reason::MissingModule(String::new())
@@ -208,14 +240,19 @@ pub(super) fn list(
             (*first, effects.may_hide_cluster) = (cause.clone(), true);
         }
         effects.nouns.extend(noun);
+        effects.settings.insert(settings);
     };
+    let has_pools = resources.iter().any(|it| is_of_karpenter(it) || it.get("compute_config").is_some());
     let has_cluster = resources.iter().any(|it| it.type_name == "aws_eks_cluster");
     for gap in evaluation.gaps.iter().filter(|gap| !gap.module_source.as_deref().is_some_and(is_harmless_module)) {
         let hides_cluster = !has_cluster && may_hide_cluster(gap, places.sources);
         match &gap.type_names {
-            None => add(&gap.cause, None, hides_cluster),
+            None => add(&gap.cause, None, SettingGroup::Topology, hides_cluster),
             Some(types) => {
-                types.iter().filter(|it| is_read_type(it)).for_each(|it| add(&gap.cause, Some(noun(it)), hides_cluster))
+                let may_be_pool = has_pools || gap.address.contains("karpenter");
+                for name in types.iter().filter(|it| is_read_type(it)) {
+                    add(&gap.cause, Some(noun(name)), group_of(name, "", may_be_pool), hides_cluster);
+                }
             }
         }
     }
@@ -224,11 +261,18 @@ pub(super) fn list(
     for (resource, unknowns) in resources.iter().zip(unknowns) {
         for unknown in unknowns.iter().filter(|it| matters(resource, &it.path, &groups, has_zones)) {
             let is_placement = SUBNET_PATHS.contains(&unknown.path.as_str());
-            add(&unknown.cause, Some(if is_placement { "subnets" } else { noun(&resource.type_name) }), false);
+            let may_be_pool = is_of_karpenter(resource) || has_pools && resource.type_name != "helm_release";
+            let settings = group_of(&resource.type_name, &unknown.path, unknown.is_of_pool.unwrap_or(may_be_pool));
+            add(
+                &unknown.cause,
+                Some(if is_placement { "subnets" } else { noun(&resource.type_name) }),
+                settings,
+                false,
+            );
         }
     }
     if let Some(cause) = evaluation.unknown_region.as_ref().filter(|_| has_zones) {
-        add(cause, Some("zones"), false);
+        add(cause, Some("zones"), SettingGroup::Topology, false);
     }
     let mut gaps = Vec::from_iter(by_reason.values().map(|(cause, effects)| describe(cause, effects, places)));
     gaps.extend(outside_references(resources));
@@ -266,6 +310,7 @@ fn describe(cause: &Unknown, effects: &Effects, places: Places<'_>) -> SourceGap
         place: cause.position.map(|it| places.of(it)).unwrap_or_default(),
         text: without_markers(&format!("{}{effect}. {remedy}", cause.reason)),
         may_hide_cluster: effects.may_hide_cluster,
+        settings: effects.settings.iter().copied().collect(),
         is_unread: matches!(cause.reason, Reason::Invalid(_) | Reason::MissingModule(_)),
     }
 }
@@ -300,6 +345,7 @@ fn outside_references(resources: &[Resource]) -> Vec<SourceGap> {
                 object: format!("terraform/{path}"),
                 place: lines.place_of(&[path]).to_owned(),
                 text: format!("{path} of {} {problem}. Pass the states, or a snapshot", resource.type_name),
+                settings: vec![group_of(&resource.type_name, path, false)],
                 ..SourceGap::default()
             });
         }

@@ -10,9 +10,10 @@ const ADDRESS_KEY_SUFFIXES: [&str; 12] = [
     "host", "hostname", "addr", "address", "addresse", "endpoint", "url", "uri", "server", "broker", "backend",
     "upstream",
 ];
-/// Substrings that mark a key as listing hosts that the pod does not call. Examples are allowed CORS origins and proxy
+/// Words that mark a key as listing hosts that the pod does not call. Examples are allowed CORS origins and proxy
 /// exceptions.
-const IGNORED_KEY_SUBSTRINGS: [&str; 4] = ["allowed", "cors", "origin", "no_proxy"];
+const IGNORED_KEY_WORDS: [&str; 7] =
+    ["allowed", "allowedhosts", "allowedorigins", "cors", "corsorigins", "origins", "no_proxy"];
 /// The URI schemes of gRPC's name resolvers. The host follows a third slash, as in `dns:///cart` (grpc/grpc,
 /// doc/naming.md).
 const GRPC_SCHEMES: [&str; 4] = ["dns", "xds", "kubernetes", "passthrough"];
@@ -36,14 +37,35 @@ pub(super) fn find_hosts(key: &str, text: &str) -> Vec<Host> {
     let mut key = if is_one_value { key } else { "" };
     let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
     for word in lines.flat_map(|line| line.split(is_separator)).filter(|word| !["", ":", "-"].contains(word)) {
-        let lower = std::mem::replace(&mut key, word).trim_end_matches(':').to_ascii_lowercase();
-        if !IGNORED_KEY_SUBSTRINGS.iter().any(|part| lower.contains(part)) {
-            let singular = lower.strip_suffix('s').unwrap_or(&lower);
-            let is_address = ADDRESS_KEY_SUFFIXES.iter().any(|end| lower.ends_with(end) || singular.ends_with(end));
+        let name = std::mem::replace(&mut key, word).trim_end_matches(':');
+        let lower = name.to_ascii_lowercase();
+        let singular = lower.strip_suffix('s').unwrap_or(&lower);
+        let is_address = ADDRESS_KEY_SUFFIXES.iter().any(|end| lower.ends_with(end) || singular.ends_with(end));
+        if !lists_uncalled_hosts(name, is_address) {
             found.extend(word.split(',').filter_map(|item| parse_host(item, is_address)));
         }
     }
     found
+}
+
+/// Returns whether a setting has a host name.
+pub(crate) fn names_a_host(key: &str, text: &str) -> bool {
+    !find_hosts(key, text).is_empty()
+}
+
+/// Matches the whole words of a key, in snake, kebab or camel case. `APP_ORIGIN` is where browsers come from, but
+/// `ORIGIN_URL` is what a cache calls.
+fn lists_uncalled_hosts(key: &str, is_address: bool) -> bool {
+    let (mut words, mut previous) = ("_".to_owned(), '_');
+    for letter in key.chars().chain(['_']) {
+        if letter.is_ascii_uppercase() && previous.is_ascii_lowercase() {
+            words.push('_');
+        }
+        words.push(if letter.is_ascii_alphabetic() { letter.to_ascii_lowercase() } else { '_' });
+        previous = letter;
+    }
+    words.contains("_origin_") && !is_address
+        || IGNORED_KEY_WORDS.iter().any(|word| words.contains(&format!("_{word}_")))
 }
 
 fn parse_host(word: &str, is_address: bool) -> Option<Host> {
@@ -110,6 +132,17 @@ mod tests {
         ] {
             let names: Vec<String> = find_hosts(key, text).into_iter().map(|host| host.name).collect();
             assert_eq!(names.join(" "), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn only_a_whole_word_of_a_key_hides_its_host() {
+        for key in ["LOAN_ORIGINATION_URL", "originalImagesUrl", "DECORS_URL", "CASINO_PROXY", "ORIGIN_URL"] {
+            assert!(names_a_host(key, "http://loans"), "{key}");
+        }
+        for key in ["CORS_ORIGIN", "allowedHosts", "--trusted-origins", "no_proxy", "ORIGIN_WHITELIST", "app.cors.urls"]
+        {
+            assert!(!names_a_host(key, "http://loans"), "{key}");
         }
     }
 }

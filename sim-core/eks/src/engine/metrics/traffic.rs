@@ -215,7 +215,7 @@ impl<'p> RequestTotals<'p> {
     fn measure(&self, requester: Requester<'_>, results: &mut RequestMeasurements<'_>) {
         let (collection, is_sum) = (self.plan.collection, requester == Requester::Traffic);
         let is_listed = is_sum || self.plan.traffic.sources.len() <= crate::record::WORKLOADS_TOLD;
-        if is_listed && collection.collects_api_latency() || results.has_objective(requester) {
+        if is_listed || results.has_objective(requester) {
             let windows = RequestWindow::of_traffic(&self.counts_by_window, self.plan.window());
             results.add(requester, Requester::Traffic, &windows);
             if is_sum && collection == Collection::Everything {

@@ -193,6 +193,11 @@ impl DiagnosticKind {
         Self::NAMES[self as usize]
     }
 
+    /// Returns the kind that has a name.
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|kind| kind.name() == name)
+    }
+
     /// Returns the released kind of note.
     pub fn note_kind(self) -> NoteKind {
         match self {

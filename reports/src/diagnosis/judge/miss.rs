@@ -1,0 +1,105 @@
+//! Decides whether a miss depends on something that is not known.
+
+use crate::diagnosis::Cause::{self, *};
+use crate::diagnosis::cause::{Area, Role, Trait};
+use sim_eks::internal::{DiagnosticKind, SettingGroup};
+use sim_eks::objects::Defect;
+use sim_eks::spec::Spec;
+use sim_kernel::internal::SortedSet;
+
+/// The `reason` of the gap for a node group's maximum that is not in the input.
+pub(super) const ASSUMED_MAXIMUM: &str = "assumed-maximum";
+/// The `reason` of the gap for a request rate that the user did not state.
+pub(super) const ASSUMED_RATE: &str = "assumed-rate";
+
+/// A missed objective or limit.
+#[derive(Clone, Debug, Default)]
+pub struct Miss {
+    /// The services and workloads in which it originates, as `namespace/name`. It is empty if they are not known.
+    pub(super) origins: Vec<String>,
+    pub(super) causes: Vec<Cause>,
+    /// Whether the only zone that can have nodes is lost.
+    pub(super) loses_only_zone: bool,
+    /// Whether the model closes a flow that the real cluster may have. Nearly any harm can follow from that.
+    pub(super) has_doubtful_flow: bool,
+}
+
+impl Miss {
+    /// Describes a miss of a model.
+    pub fn new(spec: Spec<'_>, origins: Vec<String>, causes: Vec<Cause>) -> Miss {
+        let cluster = &spec.plan().cluster;
+        let zones = SortedSet::from_iter(cluster.node_groups.iter().flat_map(|group| &group.zones));
+        let loses_zone = causes.contains(&NodesInOneZone)
+            || spec.steps().any(|step| step.failed_zone().is_some_and(|zone| zones.contains(&&zone)));
+        Miss {
+            loses_only_zone: loses_zone && zones.len() == 1 && cluster.fargate_profiles.is_empty(),
+            has_doubtful_flow: spec.objects().defects.iter().any(|it| it.is_of(DiagnosticKind::DoubtfulFlow)),
+            causes,
+            origins,
+        }
+    }
+
+    /// Returns whether the miss may be gone once a gap is closed.
+    pub fn depends_on(&self, gap: &Defect) -> bool {
+        let causes = if self.causes.is_empty() { &[Other][..] } else { &self.causes };
+        let has = |test: &dyn Fn(Cause) -> bool| causes.iter().any(|it| !it.is_observed() && test(*it));
+        if gap.is_of(DiagnosticKind::UnknownSetting) {
+            let unknown = if gap.settings.is_empty() { &[SettingGroup::Topology][..] } else { &gap.settings };
+            return unknown.iter().any(|group| has(&|cause| self.decides(cause) && self.follows_from(cause, *group)));
+        }
+        match gap.reason.as_str() {
+            _ if self.loses_only_zone => false,
+            ASSUMED_MAXIMUM => {
+                has(&|it| it.has(Trait::DependsOnMaximum)) && !has(&|it| it.info().area == Area::Replicas)
+            }
+            ASSUMED_RATE => has(&|it| matches!(it, CpuLimit | NodeCpu | CpuCredits) || it.info().area == Area::Load),
+            // A pod without an address is not Ready, so it uses up what a budget or a rollout allows.
+            reason if reason == IpAddresses.info().name => {
+                has(&|it| matches!(it, IpAddresses | DisruptionBudget | RolloutStrategy))
+            }
+            _ if self.origins.is_empty() => has(&|it| it.info().area != Area::Api),
+            _ => self.origins.contains(&gap.object) && has(&|_| true),
+        }
+    }
+
+    /// Returns whether a cause is more than a delay that follows from a root cause of the miss.
+    fn decides(&self, cause: Cause) -> bool {
+        if self.causes.iter().any(|it| it.is(Role::SharedRoot)) {
+            return cause.is(Role::SharedRoot);
+        }
+        let is_delay = matches!(cause, NodeMonitorGracePeriod | Toleration | HealthCheck | StaleEndpoints | Fault);
+        !(is_delay || cause.is(Role::ReplacementStage))
+            || !self.causes.iter().any(|it| it.is(Role::Root) && it.has(Trait::IndependentOfNodes))
+    }
+
+    fn follows_from(&self, cause: Cause, group: SettingGroup) -> bool {
+        let is_of_network = matches!(cause, SingleNatGateway | MissingVpcEndpoint | EndpointAccess | SecurityGroup);
+        let is_of_database = matches!(cause, DependencyOutage | DependencyFailover);
+        let is_unexplained = matches!(cause, Unavailable | Other);
+        match group {
+            _ if cause.has(Trait::IndependentOfNodes) => false,
+            SettingGroup::Topology => true,
+            _ if self.loses_only_zone => false,
+            SettingGroup::Nodes => {
+                !is_of_network && !is_of_database && !matches!(cause, EtcdQuota | ApiClientLoad | ControlPlaneFailover)
+            }
+            SettingGroup::Network | SettingGroup::AllowedAddresses if self.has_doubtful_flow => true,
+            SettingGroup::Network => {
+                is_of_network || is_unexplained || matches!(cause, ImageRegistry | LoadBalancerZones)
+            }
+            SettingGroup::AllowedAddresses => cause == SecurityGroup,
+            // An unknown object may be an autoscaler, a budget or the settings of an add-on.
+            SettingGroup::Manifests => {
+                let is_of_add_on =
+                    self.origins.iter().any(|it| it.starts_with("kube-system/") || it.starts_with("karpenter/"));
+                matches!(cause.info().area, Area::Scheduling | Area::Load | Area::Rollouts)
+                    || is_unexplained
+                    || matches!(cause, ClusterDns | AdmissionWebhook)
+                    || is_of_add_on && !is_of_network && !cause.is(Role::SharedRoot)
+            }
+            SettingGroup::Databases => is_of_database || matches!(cause, ClientDnsCache | ZonalVolume),
+            SettingGroup::Version => matches!(cause, VersionSkew | AmiFamily | Price),
+            SettingGroup::Names => matches!(cause, NodeSelector | AutoscalerUnavailable),
+        }
+    }
+}
