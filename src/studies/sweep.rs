@@ -11,7 +11,7 @@ use super::shared::plan_study::impl_study_definition;
 use super::shared::runner::Runner;
 use crate::trial::{MultipleTestCorrection, Task};
 use crate::{PlannedRuns, RunOptions};
-use reports::internal::{RequestRows, add_request_tables};
+use reports::internal::{Judged, RequestRows, add_request_tables};
 use reports::{Cell, Column, Row, RunWarning, StudyResult};
 use sim_eks::{Model, Plan};
 use sim_kernel::internal::SortedSet;
@@ -34,6 +34,8 @@ pub struct Sweep {
 /// One point of a sweep: the results for one combination of setting values.
 struct SweepPoint {
     row: Row,
+    /// The verdict apart from the reasons that all points have.
+    verdict: Option<sim_study::VerdictStatus>,
     /// The values of the metrics that the summary of `ekssim run` would show for this point.
     summary_metrics: Vec<Cell>,
     warnings: Vec<RunWarning>,
@@ -64,18 +66,21 @@ impl PlanStudy for Sweep {
     }
 
     fn answer_on(&self, models: &[Arc<Model>], options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
-        let unlabeled_points =
-            Runner::new(options)?.run_tasks(&self.tasks(models, options), |task, trial| SweepPoint {
+        let results = Runner::new(options)?.run_tasks(&self.tasks(models, options), |task, trial| {
+            let point = SweepPoint {
                 row: trial.table_row(&task.plan, &self.measures),
+                verdict: None,
                 summary_metrics: reports::summary_cells(&task.plan, &trial.findings),
                 warnings: trial.warnings(),
                 requests: RequestRows::of(&task.plan, &trial.findings),
-            })?;
-        let add_label = |(combination, point): (&Combination, SweepPoint)| SweepPoint {
-            row: combination.label_row(point.row),
-            ..point
-        };
-        let mut points: Vec<SweepPoint> = self.combinations.iter().zip(unlabeled_points).map(add_label).collect();
+            };
+            (point, trial.judged())
+        })?;
+        let (mut points, judged): (Vec<SweepPoint>, Vec<Judged>) = results.into_iter().unzip();
+        for (at, point) in points.iter_mut().enumerate() {
+            point.row = self.combinations[at].label_row(std::mem::take(&mut point.row));
+            point.verdict = judged[at].apart_from_shared_reasons(&judged);
+        }
         let (mut columns, objectives) = self.columns_and_objectives();
         if columns.len() == 1 {
             columns.extend(add_most_changed_metrics(&mut points));
@@ -85,7 +90,7 @@ impl PlanStudy for Sweep {
             point.warnings.iter().map(|warning| warning.clone().in_configuration(&point.row.name)).collect()
         };
         let warnings: Vec<RunWarning> = points.iter().flat_map(labeled_warnings).collect();
-        let answer = verdict_changes::answer(&all_series, &columns);
+        let (mut answer, study) = verdict_changes::answer(&all_series, &columns, &judged);
         let mut result = StudyResult {
             title: self.title.clone(),
             heading: self.title.clone(),
@@ -104,7 +109,8 @@ impl PlanStudy for Sweep {
             result.notes.push("Each row shows the results for its worst zone.".to_owned());
         }
         let requests: Vec<&RequestRows> = points.iter().map(|point| &point.requests).collect();
-        Ok(add_request_tables(result, answer, 1, &requests).with_run_warnings(&warnings))
+        answer.add_open_rows(&result.rows, &judged, &study);
+        Ok(add_request_tables(result, answer, 1, &requests).with_reasons(&study, &warnings).with_scope_of_rows(&judged))
     }
 }
 

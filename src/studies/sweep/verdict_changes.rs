@@ -1,8 +1,9 @@
 //! Finds the values of a swept setting at which the verdict changes, and the metrics that change along with the
 //! verdict. `result.json` lists these verdict changes under `cliffs`.
 
-use super::Series;
+use super::{Series, SweepPoint};
 use reports::internal::answer::{Answer, Entry, Label, NextStep};
+use reports::internal::{Judged, judge_study};
 use reports::{Cell, Column, Row};
 use serde_json::{Value, json};
 use sim_kernel::internal::CompactSort;
@@ -15,22 +16,31 @@ const DESCRIBED_SERIES_MAX: usize = 12;
 
 /// Returns the answer of a sweep. Each [`Series`] gets one sentence that describes its verdicts. Further
 /// sentences give the cause of the first verdict change, and the metrics that change at the same point.
-pub(super) fn answer(all_series: &[Series<'_>], columns: &[Column]) -> Answer {
+pub(super) fn answer(all_series: &[Series<'_>], columns: &[Column], rows: &[Judged]) -> (Answer, Judged) {
+    let verdicts = Vec::from_iter(all_series.iter().flat_map(Series::verdicts));
+    let first = verdicts.iter().copied().find(|it| *it != VerdictStatus::Unknown);
+    // Points that differ have no verdict together, unless a reason that they share gives one.
+    let is_mixed = first.is_some_and(|first| verdicts.iter().any(|it| *it != first));
+    let study = judge_study(rows, if is_mixed { Some(VerdictStatus::Met) } else { first });
     let mut described = all_series.iter().take(DESCRIBED_SERIES_MAX).map(describe_verdicts);
-    let mut answer = described.next().map(|(verdict, text)| Answer::unjudged(verdict, text)).unwrap_or_default();
-    answer.extend(described.map(|(verdict, text)| Entry::also(text).stating(verdict)));
+    let headline = study.headline(described.next().map(|(_, text)| text).unwrap_or_default());
+    let mut answer = Answer::new(if is_mixed { headline.without_target() } else { headline });
+    answer.extend(
+        described
+            .map(|(verdict, text)| Entry::also(text).stating(verdict.filter(|_| study.describe_reason().is_none()))),
+    );
     let more = all_series.len().saturating_sub(DESCRIBED_SERIES_MAX);
     answer.extend((more > 0).then(|| Entry::also(format!("The table has {more} more combinations"))));
     match all_series.iter().find_map(|series| Some((series, *find_verdict_changes(&series.verdicts()).first()?))) {
         Some((series, verdict_change)) => answer.extend(describe_verdict_change(series, verdict_change)),
         None => {
-            let rows = all_series.iter().flat_map(|series| &series.points).map(|(_, point)| &point.row);
-            answer.extend(rows.rev().find_map(explain_miss));
+            let points = all_series.iter().flat_map(|series| &series.points).map(|(_, point)| *point);
+            answer.extend(points.rev().find_map(explain_miss));
             answer.extend(describe_largest_change(all_series, columns));
         }
     }
-    answer.screen.next_steps.extend(next_step(all_series));
-    answer
+    answer.screen.next_steps.extend(next_step(all_series).filter(|_| study.describe_reason().is_none()));
+    (answer, study)
 }
 
 /// Suggests a run of the first point that meets the objectives at a threshold. Only if none does is a fix needed.
@@ -128,14 +138,14 @@ fn verdict_label(verdict: VerdictStatus) -> &'static str {
     if verdict == VerdictStatus::Open { "inconclusive" } else { verdict.word() }
 }
 
-fn explain_miss(row: &Row) -> Option<Entry> {
-    let why = row.why.as_ref().filter(|_| row.outcome == Some(VerdictStatus::Missed))?;
+fn explain_miss(SweepPoint { row, verdict, .. }: &SweepPoint) -> Option<Entry> {
+    let why = row.why.as_ref().filter(|_| row.outcome == *verdict && *verdict == Some(VerdictStatus::Missed))?;
     Some(Label::Why.entry(format!("{} misses: {why}", row.name)))
 }
 
 fn describe_verdict_change(series: &Series<'_>, verdict_change: [usize; 2]) -> impl Iterator<Item = Entry> {
     let [before, after] = verdict_change.map(|at| series.points[at].1);
-    let why = explain_miss(&before.row).or(explain_miss(&after.row));
+    let why = explain_miss(before).or(explain_miss(after));
     let is_new = |(old, _): &(&Cell, &Cell)| before.row.cells.iter().all(|cell| cell.measure != old.measure);
     let others = changed_metrics(&before.summary_metrics, &after.summary_metrics).into_iter().filter(is_new);
     let all = changed_metrics(&before.row.cells, &after.row.cells).into_iter().chain(others);
@@ -169,13 +179,12 @@ fn format_metric_change(old: &Cell, new: &Cell) -> String {
 
 impl Series<'_> {
     fn verdicts(&self) -> Vec<VerdictStatus> {
-        self.points.iter().map(|(_, point)| point.row.outcome.unwrap_or(VerdictStatus::Unknown)).collect()
+        self.points.iter().map(|(_, point)| point.verdict.unwrap_or(VerdictStatus::Unknown)).collect()
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::SweepPoint;
     use super::*;
     use VerdictStatus::{Met, Missed, Open};
     use reports::Row;
@@ -190,7 +199,8 @@ mod tests {
         ] {
             let points = verdicts.map(|verdict| SweepPoint {
                 requests: Default::default(),
-                row: Row { outcome: Some(verdict), ..Row::default() },
+                row: Row::default(),
+                verdict: Some(verdict),
                 summary_metrics: vec![],
                 warnings: vec![],
             });
