@@ -96,7 +96,7 @@ impl PlanStudy for Size {
     }
 
     fn answer_on(&self, models: &[Arc<Model>], study: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
-        self.new_search(models).run(study, None).map(|found| found.study_result)
+        self.new_search(models).run(study, None, None).map(|found| found.study_result)
     }
 }
 

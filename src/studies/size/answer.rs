@@ -25,7 +25,10 @@ pub(super) fn add_sizes(answer: &mut Answer, result: &StudyResult, searcher: &Se
             price(row).map(|it| it.brief().to_owned()).unwrap_or_default(),
             describe(row, searcher),
         ];
-        TableRow { is_chosen: row.is_chosen, ..TableRow::new(row.outcome, weight, cells) }
+        TableRow {
+            is_chosen: row.is_chosen && row.outcome == Some(VerdictStatus::Met),
+            ..TableRow::new(row.outcome, weight, cells)
+        }
     };
     answer.screen.add_table(Table::new(
         "size",

@@ -31,6 +31,8 @@ pub(super) struct FargateResult<'s> {
     pub requires_services_up: bool,
     /// Whether the objectives were left untested, because Fargate costs at least `best_ec2_cost_usd`.
     pub has_untested_objectives: bool,
+    /// What is broken or doubtful only on Fargate.
+    pub added_defect: Option<&'s sim_eks::objects::Defect>,
 }
 
 impl FargateResult<'_> {
@@ -107,12 +109,14 @@ impl FargateResult<'_> {
         monthly_cost(&self.trial.findings)
     }
 
-    /// Describes the missed objective or the outage that rules out Fargate, as text that can follow "but". Returns
-    /// `None` if there is neither.
+    /// Describes the miss, the outage or the defect that rules out Fargate, as text that can follow "but". Returns
+    /// `None` if there is none.
     fn failure_reason(&self) -> Option<String> {
         match run_analysis::missed_objectives(&self.trial).next() {
             Some(miss) => Some(format!("it misses an objective: {}", miss.rejection_reason(self.candidate).text)),
-            None => self.rejection_beyond_objectives().map(|reason| reason.text),
+            None => {
+                self.rejection_beyond_objectives().map(|it| it.text).or(self.added_defect.map(|it| it.text.clone()))
+            }
         }
     }
 }

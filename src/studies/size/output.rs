@@ -5,6 +5,7 @@ use super::capacity_check::CapacityCheck;
 use super::config_edits::ConfigEdits;
 use super::failing_runs::FailingRuns;
 use super::fargate_result::FargateResult;
+use super::peak_load::PeakLoad;
 use super::pricing::{monthly_cost, surplus_credit_cost};
 use super::rejection_reason::{Rejection, RejectionReason, format_name_list};
 use super::request_range::SizeRange;
@@ -17,11 +18,14 @@ use crate::studies::shared::limits::exceeded_quotas_after_change;
 use crate::studies::shared::missing_requests::{MissingRequests, SET_REQUESTS};
 use crate::studies::shared::pod_limit::lacks_addresses;
 use crate::trial::{Trial, replications_that_miss};
+use reports::diagnosis::Cause;
 use reports::internal::answer::{Answer, Entry, Label, NextStep, STATE_REPLICAS, Topic, Weight};
+use reports::internal::{Evidence, Judged, Miss, added_defect, judge};
 use reports::{Cell, Column, Detail, Row, RunWarning, StudyResult};
 use serde_json::{Value, json};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
+use sim_eks::spec::Spec;
 use sim_study::{Unit, VerdictStatus};
 use std::collections::BTreeMap;
 
@@ -71,6 +75,7 @@ pub(super) fn summarize_chosen_size(searcher: &SearchState<'_>) -> Option<Chosen
 pub(super) fn build_result(
     searcher: &SearchState<'_>,
     comparisons: &ComparisonResults<'_>,
+    peak: Option<&PeakLoad>,
     empty: StudyResult,
 ) -> StudyResult {
     let (search, entries) = (searcher.search, &searcher.candidate_states);
@@ -79,6 +84,12 @@ pub(super) fn build_result(
         Some(it) => (it.state.outcome(), it.headline(comparisons.request_range.as_ref()), it.entries(comparisons)),
         None => explain_no_sufficient_size(searcher),
     };
+    if let Some((at, gain)) = &searcher.advantage {
+        conclusion += &format!(
+            ", apart from {}, which saves little and is worse for users ({gain})",
+            entries[*at].candidate.name
+        );
+    }
     let (best_fargate, other_fargate): (Vec<_>, Vec<_>) = comparisons.fargate.iter().partition(|it| it.is_best());
     best_fargate.iter().for_each(|fargate| conclusion += &format!(", while {}", fargate.headline_suffix()));
     let today = search.current_model.as_ref().zip(chosen.as_ref());
@@ -95,7 +106,12 @@ pub(super) fn build_result(
         }
         verdict => verdict,
     };
-    let (mut answer, is_met) = (Answer::unjudged(verdict, conclusion), searcher.are_objectives_met());
+    let judged = judge_answer(searcher, verdict);
+    let (verdict, is_met) = (judged.verdict(), searcher.are_objectives_met());
+    let is_safe = chosen.as_ref().is_none_or(ChosenSize::is_safe);
+    let conclusion = peak.map(|it| it.introduce(&conclusion)).unwrap_or(conclusion);
+    let mut answer =
+        Answer::new(if is_safe { judged.headline_of_figure(conclusion) } else { judged.headline(conclusion) });
     let steps = [
         (!search.assumed_replicas.is_empty(), STATE_REPLICAS),
         (may_need_more, SET_REQUESTS),
@@ -115,7 +131,12 @@ pub(super) fn build_result(
         answer.add(Label::Fargate.entry(format!("not a candidate, because {reason}")));
     }
     answer.extend(other_fargate.into_iter().map(FargateResult::entry));
-    answer.screen.next_steps = next_steps(search.question, verdict, chosen.as_ref());
+
+    if is_safe {
+        answer.screen.next_steps = next_steps(search.question, verdict, chosen.as_ref());
+    } else if verdict == Some(VerdictStatus::Open) {
+        answer.screen.next_note = Some("Try other --types or settings.".to_owned());
+    }
 
     let objectives = entries.first().map_or(&[][..], |entry| &entry.candidate.model.objectives);
     let mut columns = reports::columns(objectives, &[]);
@@ -127,9 +148,10 @@ pub(super) fn build_result(
     let nodes = chosen.as_ref().and_then(|chosen| chosen.running_nodes.as_ref()).map(RunningNodes::table);
     columns
         .extend(search.rejects_avoidable_outages.then(|| Column::new("replicated_down", "replicated services down")));
-    let rows = table_rows(searcher, comparisons);
+    let mut rows = table_rows(searcher, comparisons);
+    rows.iter_mut().for_each(|row| row.is_chosen &= is_safe);
     let mut named = BTreeMap::from([("best".to_owned(), Value::Null)]);
-    named.extend(chosen.map(|chosen| (if is_met { "best" } else { "capacity" }.to_owned(), chosen.json())));
+    named.extend(chosen.map(|chosen| (if is_met && is_safe { "best" } else { "capacity" }.to_owned(), chosen.json())));
     let current_cost = current_cost(searcher, comparisons);
     named.extend(current_cost.map(|usd| ("current_usd_a_month".to_owned(), json!((usd * 100.0).round() / 100.0))));
     named.extend(comparisons.fargate.iter().map(|fargate| ("fargate".to_owned(), fargate.json())));
@@ -143,7 +165,6 @@ pub(super) fn build_result(
         ("missing_requests".to_owned(), fields)
     }));
     let result = StudyResult {
-        verdict,
         named,
         heading: search.title.clone(),
         details: std::iter::once(zones).chain(nodes.filter(|table| !table.rows.is_empty())).collect(),
@@ -159,7 +180,32 @@ pub(super) fn build_result(
         ..empty
     };
     super::answer::add_sizes(&mut answer, &result, searcher);
-    result.with_answer(answer)
+    let warnings = Vec::from_iter(searcher.chosen.iter().flat_map(|(_, trial)| trial.warnings()));
+    result.with_answer(answer).with_reasons(&judged, &warnings)
+}
+
+/// Judges the chosen size, or else the largest that has no avoidable defect. `of_search` is the verdict by the requirements of the search.
+fn judge_answer(searcher: &SearchState<'_>, of_search: Option<VerdictStatus>) -> Judged {
+    let states = &searcher.candidate_states;
+    let of_input = |it: &CandidateState<'_>| searcher.search.judge(&it.candidate.model, None);
+    let safer = |one, other| if of_input(one).is_outranked_by(&of_input(other)) { other } else { one };
+    let Some(state) =
+        searcher.chosen.as_ref().map(|(at, _)| &states[*at]).or_else(|| states.iter().rev().reduce(safer))
+    else {
+        return judge(Evidence { of_runs: of_search, ..Evidence::default() });
+    };
+    let (search, model) = (searcher.search, &state.candidate.model);
+    let mut evidence = state.judged.clone().unwrap_or_else(|| search.judge(model, None)).evidence().clone();
+    if !search.confined_workloads.is_empty() {
+        evidence.misses.push(Miss::new(
+            Spec::of(model),
+            search.confined_workloads.clone(),
+            vec![Cause::NodesInOneZone],
+        ));
+    } else if evidence.misses.is_empty() {
+        evidence.misses.push(Miss::default());
+    }
+    judge(Evidence { of_runs: of_search, ..evidence })
 }
 
 /// Returns the steps after a search. They continue with the chosen size, and not with one that was rejected.
@@ -188,22 +234,25 @@ pub(super) fn candidate_row(
     trial: &Trial,
     rejection_reason: Option<&RejectionReason>,
 ) -> Row {
+    let judged = search.judge(&candidate.model, Some(trial));
     let mut row = Row {
         name: candidate.name.clone(),
         settings: candidate.settings.clone(),
-        ..trial.table_row(&candidate.model, &[])
+        ..judged.row(reports::diagnosed_row(&candidate.model, &trial.findings, &trial.diagnoses, &[]))
     };
     let down = run_analysis::services_down(trial, true).len() + run_analysis::services_down_with_pods(trial).len();
     row.cells
         .extend(search.rejects_avoidable_outages.then(|| Cell::figure(Unit::Count, down as f64, down.to_string())));
+    let is_missed = run_analysis::missed_objectives(trial).next().is_some();
     match rejection_reason {
-        Some(rejection_reason) => {
-            Row { outcome: Some(VerdictStatus::Missed), why: Some(rejection_reason.text.clone()), ..row }
+        // The judge has the verdict on a missed objective. The search has requirements of its own besides.
+        Some(reason) => {
+            let outcome =
+                if trial.verdict == Some(VerdictStatus::Missed) { row.outcome } else { Some(VerdictStatus::Missed) };
+            Row { outcome, why: Some(reason.text.clone()), ..row }
         }
-        None if run_analysis::missed_objectives(trial).next().is_some() => {
-            Row { outcome: Some(VerdictStatus::Missed), ..row }
-        }
-        None => Row { why: None, ..row },
+        None if is_missed => row,
+        None => Row { why: judged.describe_reason(), ..row },
     }
 }
 
@@ -250,11 +299,6 @@ fn table_rows(searcher: &SearchState<'_>, comparisons: &ComparisonResults<'_>) -
         let largest = searcher.families.get(&entry.candidate.family_id).and_then(|family| family.largest.as_ref());
         let as_largest = largest.filter(|(largest, _)| *largest == at);
         let row = entry.row.clone().or_else(|| Some(candidate_row(search, entry.candidate, &as_largest?.1, None)))?;
-        let row = searcher
-            .chosen
-            .iter()
-            .filter(|_| is_chosen)
-            .fold(row, |row, (_, trial)| trial.blast_radius.with_doubt(row));
         let is_minor = !is_chosen && !is_last_before_result_changes(entries, at);
         Some(Row { is_chosen, is_minor, ..with_price(row, entry) })
     };
@@ -355,19 +399,26 @@ impl<'c> ChosenSize<'c> {
             _ if search.shrinks(self.state.candidate) && !self.searcher.are_objectives_met() => {
                 entries.push(Label::Change.entry("none, because a cluster that misses an objective should not shrink"))
             }
+            _ if !self.is_safe() => entries.push(Label::Change.entry("none, until that problem is solved")),
             [] => entries.push(Label::Change.entry("none, the cluster already has this size")),
             lines => entries.extend(lines.iter().map(|line| Label::Change.entry(line))),
         }
-        for zone in comparisons
-            .rows_by_zone
-            .iter()
-            .filter(|zone| self.searcher.are_objectives_met() && zone.outcome == Some(VerdictStatus::Missed))
-        {
+        for zone in comparisons.rows_by_zone.iter().filter(|zone| {
+            self.searcher.are_objectives_met() && self.is_safe() && zone.outcome == Some(VerdictStatus::Missed)
+        }) {
             let why = zone.why.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
             let text = format!("this size misses an objective if the fault is in {}{why}", zone.name);
             entries.push(Label::Caveat.entry(text).stating(zone.outcome));
         }
         entries
+    }
+
+    /// Returns whether the size may be recommended: nothing is broken with it, and it adds no doubt to those of today.
+    fn is_safe(&self) -> bool {
+        let is_broken = self.state.judged.as_ref().is_some_and(|it| it.verdict() == Some(VerdictStatus::Missed));
+        let today = self.searcher.search.current_model.as_ref();
+        !(is_broken && self.searcher.are_objectives_met())
+            && today.is_none_or(|today| added_defect(today, &self.state.candidate.model).is_none())
     }
 
     fn summary(&self) -> ChosenSizeSummary {

@@ -125,15 +125,17 @@ impl PeakLoad {
         })
     }
 
-    /// Adds the load to a study's result. The first sentence gets a prefix such as "At the measured peak". The request
-    /// rate and resource usage are added as a sentence and as JSON fields.
-    pub fn add_to(&self, result: &mut StudyResult) {
+    /// Returns the claim as one about this load: "At the measured peak, ...".
+    pub fn introduce(&self, claim: &str) -> String {
         let load = if self.has_measured_peaks { "the measured peak" } else { "the measured load" };
         let times = self.growth.map(|factor| format!("{} times ", significant(factor, 3))).unwrap_or_default();
-        result.edit_answer(|answer| {
-            answer.begin_with(&format!("At {times}{load}"));
-            answer.extend(self.describe().map(|text| Label::PeakLoad.entry(text)));
-        });
+        let (initial, rest) = claim.split_at_checked(1).unwrap_or(("", claim));
+        format!("At {times}{load}, {}{rest}", initial.to_lowercase())
+    }
+
+    /// Adds the request rate and the resource usage to a study's result, as a sentence and as JSON fields.
+    pub fn add_to(&self, result: &mut StudyResult) {
+        result.edit_answer(|answer| answer.extend(self.describe().map(|text| Label::PeakLoad.entry(text))));
         let [milli_cpu, memory_mib] = self.usage;
         let fields = json!({
             "is_peak": self.has_measured_peaks,

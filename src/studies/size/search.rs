@@ -17,6 +17,7 @@ use super::confirmation::{Auditor, Confirmation};
 use super::failing_runs::FailingRuns;
 use super::fargate_result::FargateResult;
 use super::larger_sizes::FamilyResults;
+use super::peak_load::PeakLoad;
 use super::pricing::{self, monthly_cost, run_in_one_zone, run_to_measure_cost, run_until_first_fault_or_change};
 use super::rejection_reason::{Rejection, RejectionReason};
 use super::request_range::SizeRange;
@@ -26,13 +27,16 @@ use super::{output, run_analysis};
 use crate::stopping_rule::is_expensive_to_simulate;
 use crate::studies::shared::Runner;
 use crate::studies::shared::experience::Experience;
+use crate::studies::shared::growth::defects_for_capacity;
 use crate::studies::shared::limits::exceeded_own_quota;
 use crate::studies::shared::missing_requests::MissingRequests;
 use crate::trial::{MultipleTestCorrection, Task, Trial, is_external_client_metric};
 use crate::{PlannedRuns, RunOptions, StoppingRule};
+use reports::internal::{Evidence, Judged, SAME_PRICE_FACTOR, gain_for_users, judge};
 use reports::{Row, StudyResult};
 use sim_eks::Model;
 use sim_eks::record::UnschedulablePods;
+use sim_eks::spec::Spec;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 use sim_study::{Decision, StudyError, VerdictStatus};
 use std::sync::Arc;
@@ -126,6 +130,9 @@ pub(super) struct CandidateState<'s> {
     pub monthly_cost_usd: Option<f64>,
     /// The table row, once the candidate has been judged.
     pub row: Option<Row>,
+    /// The verdict by the objectives and the requirements of the search alone.
+    outcome: Option<VerdictStatus>,
+    pub judged: Option<Judged>,
     /// The reason why the candidate is rejected, if it is.
     pub rejection_reason: Option<RejectionReason>,
     pub runs: u32,
@@ -147,6 +154,8 @@ pub(super) struct SearchState<'s> {
     /// The index in `entries` and the results of the cheapest candidate that meets every objective. If there is none,
     /// this is the cheapest candidate that misses only objectives that more nodes would not fix.
     pub chosen: Option<(usize, Trial)>,
+    /// The cheapest size, if the chosen one is better for users at about its price, and the figure that shows it.
+    pub advantage: Option<(usize, String)>,
     /// The verdicts on objectives that nodes do not affect, by family. They are decided only once.
     node_independent_decisions: SortedMap<usize, Vec<Decision>>,
 }
@@ -167,7 +176,6 @@ pub(super) struct SearchResult<'s> {
     pub candidate: Option<&'s SizeCandidate>,
     /// The simulation results of `choice`, if it meets every objective.
     pub passing_trial: Option<Trial>,
-    pub is_overloaded: bool,
 }
 
 impl SizeSearch {
@@ -180,16 +188,18 @@ impl SizeSearch {
         PlannedRuns::of_independent_tasks(possible.map(|(candidate, _)| self.task(candidate, study)).collect())
     }
 
-    pub fn run(&self, study: &RunOptions<'_>, auditor: Option<Auditor<'_>>) -> Result<SearchResult<'_>, StudyError> {
+    pub fn run(
+        &self,
+        study: &RunOptions<'_>,
+        auditor: Option<Auditor<'_>>,
+        peak: Option<&PeakLoad>,
+    ) -> Result<SearchResult<'_>, StudyError> {
         let runner = Runner::new(study)?;
         let mut searcher = self.search(&runner, auditor)?;
         searcher.evaluate_alternatives()?;
         let comparisons = searcher.run_comparisons()?;
         let empty = StudyResult { title: self.title.clone(), ..study.empty_result("size") };
-        let trials = searcher.chosen.iter().map(|(_, trial)| trial);
-        let is_overloaded = trials.clone().flat_map(|it| &it.diagnoses).any(reports::internal::shows_overload);
-        let warnings: Vec<_> = trials.flat_map(Trial::warnings).collect();
-        let study_result = output::build_result(&searcher, &comparisons, empty).with_run_warnings(&warnings);
+        let study_result = output::build_result(&searcher, &comparisons, peak, empty);
         let entry = searcher
             .chosen
             .as_ref()
@@ -199,11 +209,19 @@ impl SizeSearch {
             entry.and_then(|entry| self.candidates.iter().find(|candidate| std::ptr::eq(*candidate, entry.candidate)));
         let is_met = searcher.are_objectives_met();
         Ok(SearchResult {
-            is_overloaded,
             study_result,
             candidate,
             passing_trial: searcher.chosen.filter(|_| is_met).map(|(_, trial)| trial),
         })
+    }
+
+    /// Judges a model as this question needs it, with its runs if it has any.
+    pub fn judge(&self, model: &Model, trial: Option<&Trial>) -> Judged {
+        let mut evidence = trial.map_or_else(|| Evidence::of_input(Spec::of(model)), Trial::evidence);
+        if self.question == Question::Capacity {
+            evidence.defects = defects_for_capacity(model);
+        }
+        judge(evidence)
     }
 
     /// Tests the candidates in order of cost until one is sufficient.
@@ -219,6 +237,7 @@ impl SizeSearch {
             candidate_states,
             families: SortedMap::new(),
             chosen: None,
+            advantage: None,
             node_independent_decisions: SortedMap::new(),
         };
         searcher.find_cheapest(Confirmation::new(auditor))?;
@@ -323,6 +342,8 @@ impl SizeSearch {
             entries.push(CandidateState {
                 candidate,
                 monthly_cost_usd: None,
+                outcome: row.as_ref().map(|_| VerdictStatus::Missed),
+                judged: None,
                 row,
                 rejection_reason,
                 runs: 0,
@@ -347,6 +368,8 @@ impl SizeSearch {
                 candidate,
                 monthly_cost_usd,
                 runs: u32::from(row.is_some()),
+                outcome: row.as_ref().map(|_| VerdictStatus::Missed),
+                judged: None,
                 experience: [Some(super::user_charts::in_normal_operation(&trial)), None],
                 is_stepped_past: false,
                 row,
@@ -356,7 +379,10 @@ impl SizeSearch {
         })?;
         // Round to whole cents, so that floating-point noise does not reorder candidates of equal cost. For example, a
         // candidate with a raised NodePool limit must stay after the same candidate with the original limit.
-        possible.compact_sort_by_key(|entry| (entry.monthly_cost_usd.unwrap_or(0.0) * 100.0).round() as u64);
+        possible.compact_sort_by_key(|CandidateState { candidate, monthly_cost_usd, .. }| {
+            let cents = (monthly_cost_usd.unwrap_or(0.0) * 100.0).round() as u64;
+            (cents, !candidate.changes.display_lines.is_empty(), candidate.settings.get(1..))
+        });
         rejected.append(&mut possible);
         Ok(rejected)
     }
@@ -364,7 +390,7 @@ impl SizeSearch {
 
 impl CandidateState<'_> {
     pub fn outcome(&self) -> Option<VerdictStatus> {
-        self.row.as_ref()?.outcome
+        self.outcome
     }
 }
 
@@ -374,11 +400,53 @@ impl<'s> SearchState<'s> {
         self.chosen.as_ref().is_some_and(|(at, _)| self.candidate_states[*at].outcome() == Some(VerdictStatus::Met))
     }
 
+    /// Once a size meets the objectives, a further one is worth its runs only if it may avoid a defect or a doubt, or if
+    /// it is of another family at about the same price.
+    fn may_be_better(&self, at: usize) -> bool {
+        let (states, candidate) = (&self.candidate_states, self.candidate_states[at].candidate);
+        let best = self.chosen.as_ref().filter(|_| self.are_objectives_met());
+        let Some(best) = best.and_then(|it| states[it.0].judged.as_ref()) else { return true };
+        let (own, met) = (
+            self.search.judge(&candidate.model, None),
+            states.iter().filter(|it| it.outcome == Some(VerdictStatus::Met)),
+        );
+        let mut smaller = met.filter(|it| it.candidate.family_id == candidate.family_id);
+        (best.is_outranked_by(&own) || self.has_about_lowest_price(at))
+            && smaller.all(|it| self.search.judge(&it.candidate.model, None).is_outranked_by(&own))
+    }
+
+    fn has_about_lowest_price(&self, at: usize) -> bool {
+        let cheapest = self.advantage.as_ref().map(|it| it.0).or(self.chosen.as_ref().map(|it| it.0));
+        let lowest = cheapest.and_then(|it| self.candidate_states[it].monthly_cost_usd);
+        self.candidate_states[at].monthly_cost_usd <= lowest.map(|usd| SAME_PRICE_FACTOR * usd)
+    }
+
+    /// Chooses a size unless the one so far, which is no more expensive, is as good.
+    fn choose_if_better(&mut self, at: usize, trial: Trial) {
+        if let Some((best, of_best)) = &self.chosen {
+            let [old, new] = [*best, at].map(|it| &self.candidate_states[it]);
+            let [was_met, is_met] = [old, new].map(|it| it.outcome == Some(VerdictStatus::Met));
+            let (Some(old), Some(new)) = (&old.judged, &new.judged) else { return };
+            let is_rival = is_met && !new.is_outranked_by(old) && self.has_about_lowest_price(at);
+            self.advantage = match gain_for_users(&trial.model, &trial.findings, &of_best.findings).filter(|_| is_rival)
+            {
+                _ if was_met && !is_met => return,
+                _ if is_met && !was_met || old.is_outranked_by(new) => None,
+                Some(gain) => self.advantage.take().or(Some((*best, gain))),
+                None => return,
+            };
+        }
+        self.chosen = Some((at, trial));
+    }
+
     fn find_cheapest(&mut self, mut confirmation: Confirmation<'_>) -> Result<(), StudyError> {
         let (mut inconclusive, mut settled) = (0, SortedSet::new());
         for at in 0..self.candidate_states.len() {
             let family = self.candidate_states[at].candidate.family_id;
-            if self.candidate_states[at].rejection_reason.is_some() || settled.contains(&family) {
+            if self.candidate_states[at].rejection_reason.is_some()
+                || settled.contains(&family)
+                || !self.may_be_better(at)
+            {
                 continue;
             }
             let is_single_batch =
@@ -394,15 +462,12 @@ impl<'s> SearchState<'s> {
             }
             match self.candidate_states[at].outcome() {
                 _ if self.candidate_states[at].rejection_reason.is_some() => {}
-                Some(VerdictStatus::Met) => {
-                    self.chosen = Some((at, trial));
-                    break;
-                }
+                Some(VerdictStatus::Met) => self.choose_if_better(at, trial),
                 // This candidate misses only objectives that more nodes would not fix. Keep it as a fallback and
                 // continue, because another instance type or other settings may meet those objectives.
                 Some(VerdictStatus::Missed) => {
                     settled.insert(family);
-                    self.chosen.get_or_insert((at, trial));
+                    self.choose_if_better(at, trial);
                 }
                 _ if self.candidate_states[at].is_stepped_past => {}
                 _ => inconclusive += 1,
@@ -553,7 +618,9 @@ impl<'s> SearchState<'s> {
         }
         self.record_result(at, trial, None);
         self.candidate_states[at].is_stepped_past = true;
-        if let Some(row) = &mut self.candidate_states[at].row {
+        self.candidate_states[at].outcome = Some(VerdictStatus::Open);
+        if let Some(row) = self.candidate_states[at].row.as_mut().filter(|it| it.outcome != Some(VerdictStatus::Missed))
+        {
             (row.outcome, row.why) = (Some(VerdictStatus::Open), Some(failing.describe()));
         }
         Ok(true)
@@ -582,6 +649,14 @@ impl<'s> SearchState<'s> {
         entry.experience[1] = Some(Experience::during_incident(&trial.findings));
         entry.runs = trial.findings.replications;
         entry.row = Some(output::candidate_row(self.search, entry.candidate, trial, rejection_reason.as_ref()));
+        let judged = entry.judged.insert(self.search.judge(&entry.candidate.model, Some(trial)));
+        entry.outcome = match judged.evidence().of_runs {
+            _ if rejection_reason.is_some() || run_analysis::missed_objectives(trial).next().is_some() => {
+                Some(VerdictStatus::Missed)
+            }
+            Some(VerdictStatus::Met) if judged.evidence().lacks_load() => Some(VerdictStatus::Open),
+            of_runs => of_runs,
+        };
         entry.rejection_reason = rejection_reason;
     }
 
@@ -657,7 +732,8 @@ impl<'s> SearchState<'s> {
         let Some(best) = self.chosen.as_ref().map(|(at, _)| *at).filter(|_| self.are_objectives_met()) else {
             return Ok(());
         };
-        let mut is_found = SortedMap::from([(self.candidate_states[best].candidate.family_id, true)]);
+        let met = self.candidate_states.iter().filter(|it| it.outcome == Some(VerdictStatus::Met));
+        let mut is_found = SortedMap::from_iter(met.map(|it| (it.candidate.family_id, true)));
         for at in best + 1..self.candidate_states.len() {
             let family = self.candidate_states[at].candidate.family_id;
             if is_found.len() <= MAX_ALTERNATIVES {
@@ -675,6 +751,8 @@ impl<'s> SearchState<'s> {
     /// is inconclusive and Fargate may be the cheapest sufficient option.
     fn evaluate_fargate(&self) -> Result<Option<FargateResult<'s>>, StudyError> {
         let Some(FargateOption::Candidate(choice)) = &self.search.fargate else { return Ok(None) };
+        let added_defect =
+            self.search.current_model.as_ref().and_then(|today| reports::internal::added_defect(today, &choice.model));
         let requires_services_up = self.search.rejects_avoidable_outages;
         let best = self.chosen.as_ref().filter(|_| self.are_objectives_met());
         let best_ec2_cost_usd = best.and_then(|(at, _)| self.candidate_states[*at].monthly_cost_usd);
@@ -689,6 +767,7 @@ impl<'s> SearchState<'s> {
                     best_ec2_cost_usd,
                     requires_services_up,
                     has_untested_objectives: true,
+                    added_defect,
                 }));
             }
         }
@@ -702,6 +781,7 @@ impl<'s> SearchState<'s> {
             best_ec2_cost_usd,
             requires_services_up,
             has_untested_objectives: false,
+            added_defect,
         };
         if result.may_be_best() && !result.is_best() && task.max_runs() > task.first_batch_size() {
             result.trial = self.runner.run_task(&task)?;
@@ -732,12 +812,14 @@ impl<'s> SearchState<'s> {
             });
         };
         let model = &self.candidate_states[*at].candidate.model;
-        let judged = trial.other_zones.iter().map(|zone| Row {
-            name: zone.zone.clone(),
-            ..reports::diagnosed_row(&zone.model, &zone.findings, &zone.diagnoses, &[])
-        });
-        let worst = trial.worst_zone.iter().map(|zone| Row { name: zone.clone(), ..trial.table_row(model, &[]) });
-        let mut zones: Vec<Row> = worst.chain(judged).collect();
+        let evidence = self.search.judge(model, Some(trial)).evidence().clone();
+        let mut zones = Vec::new();
+        let mut add = |name: &String, findings: &_, diagnoses: &[_]| {
+            let row = Row { name: name.clone(), ..reports::diagnosed_row(model, findings, diagnoses, &[]) };
+            zones.push(judge(Evidence { of_runs: row.outcome, ..evidence.clone() }).row(row));
+        };
+        trial.worst_zone.iter().for_each(|zone| add(zone, &trial.findings, &trial.diagnoses));
+        trial.other_zones.iter().for_each(|it| add(&it.zone, &it.findings, &it.diagnoses));
         for (zone, moved) in model.elsewhere() {
             zones.push(Row { name: zone, ..first_batch(&Arc::new(moved))?.table_row(model, &[]) });
         }

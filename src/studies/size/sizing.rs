@@ -12,9 +12,7 @@ use super::run_analysis::results_by_zone;
 use super::search::{FargateOption, Question, SearchResult, SizeCandidate, SizeSearch};
 use super::size_sequence::{NodeCounts, SizeConstraints, SizeSequence, has_zone_failure};
 use super::{fargate, usage_objectives};
-use crate::studies::shared::growth::{
-    HOW_TO_MEASURE_LOAD, defects_for_capacity, overloaded_services, unmeasured_services,
-};
+use crate::studies::shared::growth::{HOW_TO_MEASURE_LOAD, overloaded_services, unmeasured_services};
 use crate::studies::shared::missing_requests::MissingRequests;
 use crate::studies::shared::missing_requests::{ASSUMED_REQUESTS, AssumedRequests};
 use crate::studies::shared::settings::node_group_setting;
@@ -237,9 +235,8 @@ impl StudyDefinition for Sizing<'_> {
         let audit =
             audit.map(|audit| move |sets: &[String], options: &RunOptions<'_>| audit(self.source, sets, options));
         let auditor = audit.as_ref().map(|audit| audit as Auditor<'_>);
-        let SearchResult { study_result: mut result, candidate, passing_trial, is_overloaded } =
-            self.search.run(options, auditor)?;
-        let has_size = passing_trial.is_some();
+        let SearchResult { study_result: mut result, candidate, passing_trial } =
+            self.search.run(options, auditor, self.peak_load.as_ref())?;
         self.peak_load.iter().for_each(|peak| peak.add_to(&mut result));
         // The check reloads the model from `--set` arguments, which lack the growth.
         if let Some((candidate, trial)) = candidate.zip(passing_trial).filter(|_| !self.search.has_growth) {
@@ -250,19 +247,8 @@ impl StudyDefinition for Sizing<'_> {
                 result = result.with_sensitivity(&sensitivity);
             }
         }
-        let mut defects = Vec::new();
-        if let Some(model) = &self.search.current_model {
-            defects = match self.search.question {
-                Question::Capacity => defects_for_capacity(model),
-                Question::Objectives => model.objects.defects.clone(),
-            };
-            if !has_size && is_overloaded {
-                defects.extend(reports::internal::rate_gap(model, &model.objects));
-            }
-        }
-        let result = result.with_defects_of_original(&defects);
-        let result = result.with_warnings(&candidate.iter().map(|candidate| &candidate.model.plan).collect::<Vec<_>>());
-        Ok(result.with_scope(self.search.current_model.as_ref().map(|model| &model.plan)))
+        let result = result.with_input_warnings(candidate.map(|it| Spec::of(&it.model)).as_slice());
+        Ok(result.with_clusters(self.search.current_model.as_deref().map(Spec::of).as_slice()))
     }
 }
 
