@@ -22,6 +22,7 @@ use super::StudyDefinition;
 use super::shared::Source;
 use super::shared::fixes::remedies_for_misses;
 use super::shared::runner::Runner;
+use super::shared::source::without_notes;
 use crate::trial::{Task, Trial};
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use measurement::Figure;
@@ -29,7 +30,7 @@ use ranking::Ranking;
 use reports::chart::{Diagram, Grid, Tile};
 use reports::internal::answer::{Answer, Label, Weight};
 use reports::internal::benchmark::{FigureRow, Sample};
-use reports::internal::{is_met_on_average, is_unfinished_change};
+use reports::internal::{Evidence, Gap, Judged, is_met_on_average, is_unfinished_change, judge, judge_study};
 use reports::{Cell, Column, Detail, Row, RunWarning, StudyResult};
 use scenarios::{BuiltIn, InputErrors, Suite};
 use serde_json::{Value, json};
@@ -68,6 +69,8 @@ struct CaseCells {
     samples: Vec<Sample>,
     cluster: Vec<Cell>,
     lacks_capacity: bool,
+    /// Whether the runs miss a target, so that a fix can be searched for.
+    needs_fix: bool,
 }
 
 /// The default maximum number of runs for one scenario on one architecture in suite 3. It is reached only if the verdict
@@ -133,8 +136,8 @@ impl<'s> Benchmark<'s> {
                 samples: figures.iter().map(|figure| figure.measure(&trial)).collect(),
                 cluster: report::describe_cluster(&trial),
                 lacks_capacity: measurement::lacks_capacity(&trial),
+                needs_fix: trial.verdict == Some(VerdictStatus::Missed),
             };
-            // A suite asks every architecture the same questions, also one that has no target for a fault.
             let mut warnings = trial.warnings();
             // The suite chose its targets, so what their mean hides is only a remark on the verdict.
             let remark = warnings.iter().find(|warning| {
@@ -166,7 +169,7 @@ impl<'s> Benchmark<'s> {
         });
         runner.parallel_map(&cells.collect::<Vec<_>>(), |(case, (cells, remedies))| {
             let mut cells = cells.clone();
-            if cells.verdict.outcome == Some(VerdictStatus::Missed) {
+            if cells.needs_fix && cells.verdict.outcome == Some(VerdictStatus::Missed) {
                 let monthly_cost_usd = cells.monthly_cost.value.unwrap_or(0.0);
                 cells.verdict.fix = Some(case.find_cheapest_fix(remedies, monthly_cost_usd, runner)?);
             } else if let Some(target) = case.missing_fault_target() {
@@ -193,7 +196,7 @@ impl<'s> Benchmark<'s> {
     }
 
     /// Returns `None` for a suite without figures.
-    fn ranking(&self, cases: &[CaseCells]) -> Option<Ranking> {
+    fn ranking(&self, cases: &[CaseCells], judged: &[Judged]) -> Option<Ranking> {
         let (names, mut rows) = (&self.architecture_names, Vec::new());
         for (scenario, cases) in self.suite.questions.iter().zip(cases.chunks(names.len().max(1))) {
             for (at, figure) in Figure::all_of(scenario.name, self.has_traffic()).into_iter().enumerate() {
@@ -207,19 +210,35 @@ impl<'s> Benchmark<'s> {
             }
         }
         let prices = cases.iter().take(names.len()).map(|case| case.monthly_cost.value.unwrap_or(0.0).round());
-        let too_small = (0..names.len()).filter(|at| cases[*at].lacks_capacity).collect();
-        Some(Ranking::new(rows, names, prices.collect(), too_small)).filter(|ranking| ranking.replications() > 0)
+        let too_small: Vec<usize> = (0..names.len()).filter(|at| cases[*at].lacks_capacity).collect();
+        let mut ranking = Ranking::new(rows, names, prices.collect(), too_small);
+        let is_outranked = |at: &usize| {
+            let mut safer = ranking.candidates().filter(|other| judged[*at].is_outranked_by(&judged[*other]));
+            // A doubt is no reason to choose an architecture that is down for much longer. The answer is then OPEN.
+            safer.any(|other| {
+                judged[*at].verdict() == Some(VerdictStatus::Missed) || !ranking.is_down_longer(other, *at)
+            })
+        };
+        ranking.outranked = ranking.candidates().filter(is_outranked).collect();
+        Some(ranking).filter(|ranking| ranking.replications() > 0)
     }
 
     /// Adds the figures and what explains them to `result`, and returns their answer.
-    fn add_report(&self, ranking: &Ranking, cases: &[CaseCells], result: &mut StudyResult) -> Answer {
+    fn add_report(
+        &self,
+        ranking: &Ranking,
+        cases: &[CaseCells],
+        judged: &[Judged],
+        result: &mut StudyResult,
+    ) -> Answer {
         let (names, is_about_requests) = (&self.architecture_names[..], self.suite.number == Suite::second().number);
         let is_example = self.cases[0].model.as_ref().is_ok_and(|model| {
-            NoteTopic::ExampleInput.is_among(&model.notes) || NoteTopic::NoWorkloads.is_among(&model.notes)
+            Spec::of(model).has_note(NoteTopic::ExampleInput) || Spec::of(model).has_note(NoteTopic::NoWorkloads)
         });
         let workloads = if is_example { "the example workloads" } else { "these workloads" };
         let wording = answer::Wording {
             ranking,
+            judged,
             names,
             workloads,
             impaired: if is_about_requests { "slow" } else { "impaired" },
@@ -293,17 +312,21 @@ impl StudyDefinition for Benchmark<'_> {
         };
         // The first scenario runs every architecture unmodified, so the input warnings are taken from its plans.
         let first = self.cases.iter().take(self.architecture_names.len()).filter_map(|case| case.model.as_ref().ok());
-        let defects = first.clone().next().map_or(&[][..], |model| &model.objects.defects);
-        let mut plans: Vec<_> = first.map(|model| model.plan.clone()).collect();
-        let by_figures = self.ranking(&cases).map(|ranking| self.add_report(&ranking, &cases, &mut result));
-        let mut answer = verdicts::build(&result, by_figures);
-        if self.suite.number == Suite::third().number {
-            // Its pods are its load, and stand for none of the user's.
-            plans.iter_mut().for_each(|plan| plan.notes.retain(|note| NoteTopic::of(note) != NoteTopic::ExampleInput));
-            answer.add(Label::Caveat.entry(SUITE_3_CAVEAT).weighing(Weight::Essential));
-        }
-        let result = result.with_answer(answer).with_defects_of_original(defects);
-        Ok(result.with_run_warnings(&warnings).with_warnings(&Vec::from_iter(&plans)))
+        let judged = Vec::from_iter(first.clone().map(|model| judge(Evidence::of_input(Spec::of(model)))));
+        let ranking = self.ranking(&cases, &judged);
+        let study = match &ranking {
+            Some(ranking) => judged[ranking.choice()].clone(),
+            None => judge_study(&judged, Some(VerdictStatus::Met)),
+        };
+        let by_figures = ranking.map(|ranking| self.add_report(&ranking, &cases, &judged, &mut result));
+        let mut answer = verdicts::build(&result, by_figures, &study);
+        let has_own_load = self.suite.number == Suite::third().number;
+        answer.extend(has_own_load.then(|| Label::Caveat.entry(SUITE_3_CAVEAT).weighing(Weight::Essential)));
+        // The pods of that suite are its load, and stand for none of the user's.
+        let models =
+            Vec::from_iter(first.map(|it| without_notes(it, |topic| has_own_load && topic == NoteTopic::ExampleInput)));
+        let result = result.with_answer(answer).with_reasons(&study, &warnings);
+        Ok(result.with_input_warnings(&Vec::from_iter(models.iter().map(Spec::of))).with_scope_of_rows(&judged))
     }
 }
 
@@ -344,7 +367,14 @@ fn task_in_each_zone(model: &Model, study: &RunOptions<'_>) -> Task {
 /// Returns the table cell of the first objective that decides the verdict. If that objective is missed, the cell
 /// includes the reason.
 fn deciding_objective_cell(plan: &Plan, trial: &Trial) -> Cell {
-    let row = trial.table_row(plan, &[]);
-    let deciding = row.cells.iter().find(|cell| cell.outcome == row.outcome).cloned().unwrap_or_default();
-    Cell { why: row.why.filter(|_| trial.verdict == Some(VerdictStatus::Missed)), ..deciding }
+    let mut evidence = trial.evidence();
+    // A suite asks every architecture the same questions, also one that has no target for a fault.
+    evidence.gaps.retain(|gap| !matches!(gap, Gap::FaultWithoutEffect { .. }));
+    let (judged, row) = (judge(evidence), reports::diagnosed_row(plan, &trial.findings, &trial.diagnoses, &[]));
+    let mut cell = row.cells.iter().find(|cell| cell.outcome == row.outcome).cloned().unwrap_or_default();
+    let is_missed = row.outcome == Some(VerdictStatus::Missed);
+    if judged.verdict() == Some(VerdictStatus::Missed) && !is_missed {
+        (cell.text, cell.wanted) = ("a defect".to_owned(), None);
+    }
+    Cell { outcome: judged.verdict(), why: judged.describe_reason().or(row.why.filter(|_| is_missed)), ..cell }
 }

@@ -17,6 +17,8 @@ const FEW_ARCHITECTURES: usize = 4;
 /// Puts a ranking into words.
 pub(super) struct Wording<'a> {
     pub ranking: &'a Ranking,
+    /// The verdict on the input of each architecture.
+    pub judged: &'a [reports::internal::Judged],
     pub names: &'a [String],
     /// Whose workloads ran.
     pub workloads: &'static str,
@@ -28,7 +30,11 @@ impl Wording<'_> {
     /// `result` has the causes and fixes.
     pub fn answer(&self, result: &StudyResult) -> Answer {
         let (ranking, choice) = (self.ranking, self.ranking.choice());
-        let mut answer = Answer::unjudged(None, self.headline());
+        let mut answer = Answer::new(self.judged[choice].headline(self.headline()).without_target());
+        for &at in &ranking.outranked {
+            let reason = self.judged[at].describe_reason_beyond(&self.judged[choice]).unwrap_or_default();
+            answer.add(Label::Caveat.entry(format!("{} is ruled out. {reason}", self.names[at])));
+        }
         if self.names.len() > 1 && ranking.is_decided() {
             answer.add(Entry::conclusion(self.next_step()));
         } else if self.names.len() > 1 && !ranking.fits_nowhere() {
@@ -96,7 +102,7 @@ impl Wording<'_> {
                     self.impaired
                 );
             }
-            _ if ranking.replications() < Sample::PAIRS_MIN => "cannot prove it".to_owned(),
+            _ if ranking.replications() < Sample::PAIRS_MIN && !ranking.is_decided() => "cannot prove it".to_owned(),
             Some(rival) => {
                 format!("do not decide between it and {}, at {}", self.names[rival], usd(ranking.usd[rival]))
             }
@@ -183,8 +189,9 @@ impl Wording<'_> {
         for &at in &ranking.by_price {
             let [down, impaired] = [&ranking.down, &ranking.impaired].map(|total| total.samples[at].mean.text.clone());
             let cells = vec![self.names[at].clone(), usd(ranking.usd[at]), down, impaired];
-            let is_chosen = at == choice && self.names.len() > 1 && ranking.is_decided();
-            rows.push(TableRow { is_chosen, ..TableRow::new(None, Weight::Essential, cells) });
+            let is_chosen = at == choice && self.names.len() > 1 && ranking.is_decided() && self.judged[at].passes();
+            let verdict = self.judged[at].verdict().filter(|_| !self.judged[at].passes());
+            rows.push(TableRow { is_chosen, ..TableRow::new(verdict, Weight::Essential, cells) });
         }
         let impaired = format!("total time {}", self.impaired);
         Table::new("architecture", &["architecture", "monthly cost", "total time down", &impaired], 1..4, rows)
@@ -222,7 +229,7 @@ impl Wording<'_> {
             ranking.beaten().into_iter().map(|(loser, by)| json!({ "architecture": names[loser], "by": names[by] }));
         json!({
             "architecture": names[ranking.choice()],
-            "decided": ranking.is_decided(),
+            "decided": ranking.is_decided() && self.judged[ranking.choice()].verdict() != Some(reports::VerdictStatus::Missed),
             "next_step_up": ranking.next_step_up().map(|it| &names[it]),
             "beaten": Value::from_iter(beaten),
             "totals": Value::from_iter((0..names.len()).map(total)),

@@ -29,7 +29,10 @@ impl Case<'_> {
         runner: &Runner<'_>,
     ) -> Result<String, StudyError> {
         let load_remedy = |remedy: Remedy| {
-            Some((Arc::new(self.source.model_variation(self.scenario.name, &remedy.sets).ok()?), remedy))
+            let changed = self.source.model_variation(self.scenario.name, &remedy.sets).ok()?;
+            reports::internal::added_defect(self.model.as_ref().ok()?, &changed)
+                .is_none()
+                .then(|| (Arc::new(changed), remedy))
         };
         let mut finalists = Vec::new();
         for (plan, remedy) in remedies.iter().cloned().filter_map(load_remedy) {

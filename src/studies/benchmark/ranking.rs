@@ -20,6 +20,8 @@ pub(super) struct Ranking {
     failed: FigureRow,
     /// The architectures on which the workloads do not fit.
     pub too_small: Vec<usize>,
+    /// Those with a defect or a doubt that another avoids.
+    pub outranked: Vec<usize>,
     /// The monthly price of each architecture, in whole US dollars.
     pub usd: Vec<f64>,
     /// The architectures, the cheapest first.
@@ -49,7 +51,7 @@ impl Ranking {
         }
         let mut by_price = Vec::from_iter(0..names.len());
         by_price.compact_sort_by(|a, b| usd[*a].total_cmp(&usd[*b]).then(names[*a].cmp(&names[*b])));
-        Ranking { figures, down, impaired, failed, too_small, usd, by_price }
+        Ranking { figures, down, impaired, failed, too_small, outranked: Vec::new(), usd, by_price }
     }
 
     pub fn fits_nowhere(&self) -> bool {
@@ -58,13 +60,19 @@ impl Ranking {
 
     /// Returns the architectures that can be chosen, the cheapest first.
     pub fn candidates(&self) -> impl Iterator<Item = usize> {
-        self.by_price.iter().copied().filter(|it| self.fits_nowhere() || !self.too_small.contains(it))
+        let fitting = self.by_price.iter().copied().filter(|it| self.fits_nowhere() || !self.too_small.contains(it));
+        fitting.filter(|it| !self.outranked.contains(it))
     }
 
     /// Returns the total time down up to which an architecture is as good as the one with the least.
     fn tolerated_down_s(&self) -> f64 {
         let least = self.candidates().map(|it| self.down.samples[it].value()).fold(f64::MAX, f64::min);
         least + DOWN_TOLERANCE_S.max(DOWN_TOLERANCE * least)
+    }
+
+    pub fn is_down_longer(&self, one: usize, other: usize) -> bool {
+        let [one, other] = [one, other].map(|it| self.down.samples[it].value());
+        one > other + DOWN_TOLERANCE_S.max(DOWN_TOLERANCE * other)
     }
 
     /// Returns the architectures with the least time down, the cheapest first.
@@ -111,7 +119,10 @@ impl Ranking {
     }
 
     pub fn is_decided(&self) -> bool {
-        self.replications() >= Sample::PAIRS_MIN && !self.fits_nowhere() && self.undecided_rival().is_none()
+        let is_only_one_left = !self.outranked.is_empty() && self.candidates().count() == 1;
+        (is_only_one_left || self.replications() >= Sample::PAIRS_MIN)
+            && !self.fits_nowhere()
+            && self.undecided_rival().is_none()
     }
 
     /// Returns the cheapest architecture above the choice that is better in some scenario, and looks worse in no total.

@@ -8,10 +8,10 @@ use sim_eks::quantity::counted;
 use sim_kernel::internal::CompactSort;
 
 /// The last row of `result` must hold the prices. After a `leading` answer, the verdicts stay off the first screen.
-pub(super) fn build(result: &StudyResult, leading: Option<Answer>) -> Answer {
+pub(super) fn build(result: &StudyResult, leading: Option<Answer>, study: &reports::internal::Judged) -> Answer {
     let Some((prices, scenarios)) = result.rows.split_last() else { return Answer::default() };
     let (conclusion, is_leading) = (conclusion(&result.columns, scenarios), leading.is_none());
-    let mut answer = leading.unwrap_or_else(|| Answer::unjudged(None, conclusion.clone()));
+    let mut answer = leading.unwrap_or_else(|| Answer::new(study.headline(conclusion.clone()).without_target()));
     if !is_leading {
         answer.add(Entry::also(conclusion).only_in_account());
     }

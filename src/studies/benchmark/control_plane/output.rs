@@ -101,15 +101,12 @@ fn answer(points: &[Vec<BreakingPoint<'_>>]) -> Answer {
             .map(|it| format!("{} {}", count(it.amount), it.load.unit()))
             .reduce(|all, next| format!("{all} or {next}"))
     };
-    let mut answer = Answer::unjudged(
-        None,
-        match simulated(0) {
-            Some(loads) => {
-                format!("At its assumed initial size, Standard serves one client process up to about {loads}")
-            }
-            None => "The replays find no load up to which Standard keeps up and beyond which it does not".to_owned(),
-        },
-    );
+    let mut answer = Answer::new(match simulated(0) {
+        Some(loads) => {
+            format!("At its assumed initial size, Standard serves one client process up to about {loads}")
+        }
+        None => "The replays find no load up to which Standard keeps up and beyond which it does not".to_owned(),
+    });
     if let Some(loads) = simulated(1) {
         let more = Cell::usd((points[0][1].tier.usd_a_month - points[0][0].tier.usd_a_month).round()).text;
         answer.add(Entry::conclusion(format!("The next step up, XL, costs {more} a month more and serves {loads}")));
