@@ -221,9 +221,9 @@ impl Advice {
         self.after.as_ref().unwrap_or(&self.before)
     }
 
-    /// Returns the verdict with the changes applied. A miss that rests on an assumed replica count is OPEN.
+    /// Returns the verdict with the changes applied, as [`crate::Report::outcome`] defines it.
     pub fn verdict(&self) -> Option<VerdictStatus> {
-        self.result().blast_radius.doubt().map(|_| VerdictStatus::Open).or(self.result().verdict)
+        super::output::judged(self.result()).verdict()
     }
 
     /// Returns the advice as a study result, which every output format can render.

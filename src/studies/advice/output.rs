@@ -13,7 +13,9 @@ use reports::diagnosis::{Cause, Diagnosis, Subject};
 use reports::internal::answer::{
     Answer, Entry, Label, NextStep, Table, TableRow, Weight, format_cell, format_chance, format_grouped_names,
 };
-use reports::internal::{chance_of_outage, difference_of, format_verdict_value, name_and_target};
+use reports::internal::{
+    Evidence, Judged, chance_of_outage, difference_of, format_verdict_value, judge, name_and_target,
+};
 use reports::{Cell, Column, Difference, Judgement, Row, RunWarning, StudyResult, VerdictStatus, judge_all, set_flags};
 use scenarios::internal::{ReplicaSafety, keeps_data};
 use serde_json::{Value, json};
@@ -21,7 +23,7 @@ use sim_eks::Model;
 use sim_eks::internal::workloads_with_full_name;
 use sim_eks::quantity::counted;
 use sim_eks::record::LimitStatus;
-use sim_eks::spec::ServiceGraph;
+use sim_eks::spec::{ServiceGraph, Spec};
 use sim_kernel::internal::SortedMap;
 
 /// The maximum number of `--set` arguments that the summary lists.
@@ -45,23 +47,22 @@ pub(super) fn build_result(advice: &Advice) -> StudyResult {
     let Assessment { model, findings, records, blast_radius, .. } = advice.result();
     let mut warnings = RunWarning::of_model(model, findings, records);
     warnings.extend(blast_radius.doubt());
-    let mut answer = answer(advice, &result);
+    let judged = judged(advice.result());
+    let mut answer = answer(advice, &judged, &result);
     before.add_as_baseline(&mut answer, &warnings);
-    let mut defects = model.objects.defects.clone();
-    if model.objects.has_assumed_rate {
-        defects.extend(reports::internal::assumed_rate(&report_for(advice.result())));
-    }
-    let result = result.with_answer(answer).with_defects_of_original(&defects);
-    let result = result.with_run_warnings(&warnings).with_warnings(&[&model.plan]);
-    result.with_scope(Some(&advice.before.model.plan))
+    let result = result.with_answer(answer).with_reasons(&judged, &warnings).with_input_warnings(&[Spec::of(model)]);
+    result.with_clusters(&[Spec::of(&advice.before.model)])
 }
 
-fn answer(advice: &Advice, result: &StudyResult) -> Answer {
+pub(super) fn judged(assessment: &Assessment) -> Judged {
+    judge(Evidence { of_runs: assessment.verdict, ..report_for(assessment).judged().evidence().clone() })
+}
+
+fn answer(advice: &Advice, judged: &Judged, result: &StudyResult) -> Answer {
     let effects = advice.after.as_ref().map_or_else(String::new, |after| describe_all_effects(advice, after));
-    let mut answer = Answer::unjudged_with_verdict(advice.result().verdict, vec![conclusion(advice)], &effects);
-    if (advice.before.verdict, advice.result().verdict) == (Some(VerdictStatus::Missed), Some(VerdictStatus::Met)) {
-        answer.screen.conclusion[0] += ", but are missed today";
-    }
+    let is_repaired = result.rows[0].outcome == Some(VerdictStatus::Missed) && judged.passes();
+    let headline = judged.headline(conclusion(advice) + if is_repaired { ", but are missed today" } else { "" });
+    let mut answer = Answer::naming_verdict(headline, Vec::new(), Some(conclusion(advice) + &effects));
     answer.screen.add_table(objectives_table(advice, result));
     let (needed, others): (Vec<_>, Vec<_>) = advice.changes.iter().partition(|change| change.serves_objectives);
     for (index, change) in needed.into_iter().chain(others).enumerate() {

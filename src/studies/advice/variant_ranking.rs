@@ -4,10 +4,12 @@ use crate::studies::shared::fixes::goals::{Goal, MIN_IMPROVEMENT};
 use crate::studies::shared::remedies::Remedy;
 use crate::{Report, StoppingRule};
 use reports::internal::answer::{Answer, Label};
+use reports::internal::{Evidence, added_defect, judge};
 use reports::{Fix, StudyResult, set_flags};
 use serde_json::json;
 use sim_eks::Plan;
 use sim_eks::quantity::counted;
+use sim_eks::spec::Spec;
 use sim_kernel::internal::CompactSort;
 use sim_study::Findings;
 
@@ -37,6 +39,9 @@ pub fn advice_of(report: &Report, remedies: &[Remedy]) -> StudyResult {
         .collect();
     let helps = |at: &usize| before - scores[*at].0 >= MIN_IMPROVEMENT.min(before) && before > 0.0;
     let mut order: Vec<usize> = (0..scores.len()).filter(helps).collect();
+    let today = report.model();
+    let changed = Vec::from_iter(today.variant_models());
+    order.retain(|at| changed.get(*at).is_none_or(|it| added_defect(&today, it).is_none()));
     order.compact_sort_by(|a, b| scores[*a].0.total_cmp(&scores[*b].0).then(scores[*a].1.total_cmp(&scores[*b].1)));
     let tried = counted(remedies.len(), "change");
     let text = match order.first() {
@@ -51,11 +56,12 @@ pub fn advice_of(report: &Report, remedies: &[Remedy]) -> StudyResult {
         None => format!("No change helps ({tried} tested)"),
     };
     let mut result = StudyResult { study: "advise".to_owned(), ..report.choices(&order) };
-    let mut answer = Answer::unjudged(None, text);
+    let mut answer = Answer::new(text);
     answer.extend(order.first().map(|&at| Label::Change.entry(set_flags(&remedies[at].sets))));
     report.add_as_baseline(&mut answer, &[]);
     (0..).zip(&mut result.rows).for_each(|(at, row)| row.is_chosen = at == 1);
     let ranked = order.iter().map(|&at| json!({ "name": remedies[at].name, "set": remedies[at].sets }));
     result.named.insert("remedies".to_owned(), ranked.collect());
-    result.with_answer_and_tables(answer, 1).with_warnings(&[plan])
+    let judged = judge(Evidence { of_runs: None, ..Evidence::of_input(Spec::of(&today)) });
+    result.with_answer_and_tables(answer, 1).with_reasons(&judged, &[]).with_input_warnings(&[Spec::of(&today)])
 }

@@ -26,7 +26,7 @@ use crate::studies::shared::fixes::modified_cluster::set_arguments_of;
 use crate::studies::shared::fixes::objections::{
     CONFLICT, NOT_ENOUGH, SMALLER_HARM_FRACTION, WORSE_HARM_FACTOR, blame, is_new,
 };
-use crate::studies::shared::limits::needs_higher_quota;
+use crate::studies::shared::limits::adds_obstacle;
 use crate::studies::shared::reach::Reach;
 use crate::studies::shared::remedies::{Proposal, quorums_in_too_few_zones};
 use crate::studies::shared::root_cause::WeaknessId;
@@ -63,7 +63,7 @@ impl Confirmation {
         let is_tested = |fix: &DerivedFix| fix.objection.is_none() && fix.has_condition() == has_condition;
         let load = |fixes: &[DerivedFix]| {
             let sets = set_arguments_of(&merged(fixes.iter().filter(|fix| fix.is_recommended() || is_tested(fix))));
-            Cluster::load(&simulator.source, sets).ok().filter(|it| !needs_higher_quota(&base.cluster.model, &it.model))
+            Cluster::load(&simulator.source, sets).ok().filter(|it| !adds_obstacle(&base.cluster.model, &it.model))
         };
         if !fixes.iter().any(is_tested) {
             return Ok(None);

@@ -104,11 +104,12 @@ pub(crate) fn exceeded_own_quota(model: &Model) -> Option<ExceededQuota> {
     has_quotas.then(|| exceeded_quotas(model))?.into_iter().find(|quota| quota.is_known)
 }
 
-/// Returns whether new or larger node groups exceed a quota that the cluster keeps `today`. Runs enforce none.
-pub(crate) fn needs_higher_quota(today: &Model, changed: &Model) -> bool {
+/// Returns whether a change adds a defect, or exceeds a quota that the cluster keeps `today`. Runs show neither.
+pub(crate) fn adds_obstacle(today: &Model, changed: &Model) -> bool {
     let is_new = |quota: &ExceededQuota| exceeded_quotas(today).iter().all(|old| old.key != quota.key);
-    changed.cluster.node_groups != today.cluster.node_groups
-        && exceeded_quotas_after_change(today, changed).iter().any(is_new)
+    reports::internal::added_defect(today, changed).is_some()
+        || changed.cluster.node_groups != today.cluster.node_groups
+            && exceeded_quotas_after_change(today, changed).iter().any(is_new)
 }
 
 /// Returns a warning for each quota that the cluster exceeds as it is.

@@ -6,7 +6,7 @@ use super::goals::Goal;
 use super::paired::worst_per_placement;
 use super::search::ModelLoader;
 use crate::studies::shared::Runner;
-use crate::studies::shared::limits::needs_higher_quota;
+use crate::studies::shared::limits::adds_obstacle;
 use crate::studies::shared::remedies::{PeakDemand, Proposal};
 use crate::trial::{Task, Trial};
 use reports::diagnosis::Diagnosis;
@@ -66,7 +66,7 @@ pub(crate) fn with_proposal_merged(changes: &[Proposal], proposal: &Proposal) ->
 }
 
 /// Returns the part of `proposal` that the user's files accept. `load` adds settings to `current`.
-/// Returns `None` if the model stays the same, or needs a higher quota.
+/// Returns `None` if the model stays the same, gains a defect, or needs a higher quota.
 pub(crate) fn applicable_part(
     proposal: &Proposal,
     original: &Model,
@@ -86,7 +86,7 @@ pub(crate) fn applicable_part(
     let (proposal, model) =
         with_model(proposal.clone()).or_else(|| with_model(proposal.filter_accepted(|sets| load(sets).is_some())?))?;
     let differs = model.cluster != current.cluster || !current.differences(&model).is_empty();
-    (differs && !needs_higher_quota(original, &model)).then_some(proposal)
+    (differs && !adds_obstacle(original, &model)).then_some(proposal)
 }
 
 impl ClusterRunResults {

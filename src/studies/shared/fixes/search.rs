@@ -20,7 +20,7 @@ use super::modified_cluster::{applicable_part, with_proposal_merged};
 use super::patch::WeaknessPatch;
 use super::prices::Prices;
 use crate::studies::shared::Runner;
-use crate::studies::shared::limits::needs_higher_quota;
+use crate::studies::shared::limits::adds_obstacle;
 use crate::studies::shared::remedies::{Effort, PeakDemand, Proposal, Trait};
 use crate::trial::Task;
 pub(crate) use change_impact::Alternative;
@@ -407,8 +407,7 @@ impl<'a> Search<'a> {
         if changes.is_empty() {
             return Some(ModifiedCluster { changes, model: Arc::clone(&self.original_model) });
         }
-        let model =
-            self.load(&set_arguments_of(&changes)).filter(|it| !needs_higher_quota(&self.original_model, it))?;
+        let model = self.load(&set_arguments_of(&changes)).filter(|it| !adds_obstacle(&self.original_model, it))?;
         Some(ModifiedCluster { model: Arc::new(model), changes })
     }
 
