@@ -18,7 +18,9 @@ use super::shared::runner::Runner;
 use crate::trial::{Task, Trial};
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use downtime::Unavailability;
+use reports::internal::{Evidence, judge};
 use reports::{RunWarning, StudyResult};
+use sim_eks::spec::Spec;
 use sim_eks::{Collection, Model, Plan};
 use sim_kernel::{RunKey, StreamId};
 use sim_study::StudyError;
@@ -67,8 +69,9 @@ impl PlanStudy for Availability {
         let by_metric = downtime::causes(&self.incidents, variants.iter().map(Unavailability::by_metric));
         let baseline = models.first().filter(|_| self.is_by_service());
         let services = baseline.map(|model| services::worst_first(self, model, &variants)).unwrap_or_default();
-        let result = output::build_result(self, &by_metric, &services, study.empty_result("availability"));
-        Ok(result.with_run_warnings(&warnings))
+        let judged = judge(models.first().map(|model| Evidence::of_input(Spec::of(model))).unwrap_or_default());
+        let result = output::build_result(self, &by_metric, &services, &judged, study.empty_result("availability"));
+        Ok(result.with_reasons(&judged, &warnings))
     }
 }
 

@@ -5,7 +5,7 @@ use super::services::ServiceYear;
 use super::{Availability, Incident, REQUEST_AVAILABILITY};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
 use reports::internal::answer::{Answer, Entry, Label, NextStep, Weight};
-use reports::internal::incident_name;
+use reports::internal::{Judged, incident_name};
 use reports::{Cell, Column, Detail, Row, StudyResult, show_value, significant};
 use serde_json::json;
 use sim_eks::quantity::counted;
@@ -31,6 +31,7 @@ pub(super) fn build_result(
     availability: &Availability,
     by_metric: &[Cause],
     services: &[ServiceYear],
+    judged: &Judged,
     empty: StudyResult,
 ) -> StudyResult {
     let (allowed, causes) = (availability.allowed_minutes(), services.first().map_or(by_metric, |worst| &worst.causes));
@@ -47,7 +48,7 @@ pub(super) fn build_result(
         format_with_interval(probability, format_probability),
         describe_subject(services)
     );
-    let mut answer = Answer::unjudged(None, chance);
+    let mut answer = Answer::new(judged.headline_of_figure(chance).without_target());
     let [in_typical, in_bad] = [typical, bad].map(format_minutes);
     let mut years = format!("A typical year has {in_typical} of downtime, and 95 % of years have at most {in_bad}");
     if mean.value > bad {

@@ -42,12 +42,8 @@ impl StudyDefinition for StudyWithModels<'_> {
     }
 
     fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
-        let defects = self.models.first().map_or(&[][..], |model| &model.objects.defects);
-        Ok(self
-            .study
-            .answer_on(&self.models, options)?
-            .with_defects_of_original(defects)
-            .with_warnings(&self.study.plans()))
+        let specs = Vec::from_iter(self.models.iter().map(|model| sim_eks::spec::Spec::of(model)));
+        Ok(self.study.answer_on(&self.models, options)?.with_input_warnings(&specs))
     }
 }
 
