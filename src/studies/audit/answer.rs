@@ -319,6 +319,12 @@ pub(super) fn conclusion(
     let exceptions: Vec<&str> = exceptions.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text).collect();
     let apart =
         if exceptions.is_empty() { String::new() } else { format!(", apart from {}", exceptions.join(" and ")) };
+    let worst_set_aside = survey.set_aside.iter().max_by_key(|it| (it.is_confirmed, it.impact.downtime_s as u64));
+    if let Some(finding @ Finding { impact, .. }) = worst_set_aside.filter(|_| verdict != VerdictStatus::Missed) {
+        let (harm, incident) = (wording::impact(&impact.service, finding, impact), survey.case_of(finding).title());
+        let place = if survey.cluster.is_stand_in { " of a stand-in cluster" } else { "" };
+        return vec![format!("{harm} in {incident}{place} ({}), which is not counted", impact.cause.id.kind.label())];
+    }
     match verdict {
         VerdictStatus::Missed => describe_misses(&services, weaknesses, survey),
         VerdictStatus::Met if !survey.cluster.has_application => {

@@ -11,11 +11,10 @@ use crate::studies::shared::root_cause::RootCause;
 use reports::diagnosis::{Cause, Subject};
 use reports::internal::audit::Harm;
 use reports::internal::causes::{Role, Trait};
-use reports::internal::{assumed_maximum, may_explain, only_name_if_gap};
-use sim_eks::internal::{DiagnosticKind, ListStyle, short_list};
+use reports::internal::{Evidence, Miss};
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_eks::spec::Spec;
-use sim_kernel::internal::SortedSet;
 
 /// The causes that explain why pods are not Ready, and that have findings of their own.
 const CAUSES_OF_RESTARTS: [Cause; 4] = [Cause::CrashLoop, Cause::OomKill, Cause::StartupMargin, Cause::LivenessProbe];
@@ -23,12 +22,15 @@ const CAUSES_OF_RESTARTS: [Cause; 4] = [Cause::CrashLoop, Cause::OomKill, Cause:
 /// Adds the defects of the surveyed cluster and their findings. `original` is the survey of the user's own cluster, if
 /// this one is of a changed version.
 pub(super) fn add_findings(survey: &mut Survey, original: Option<&Survey>) {
-    let has_unknown_setting =
-        survey.cluster.model.objects.defects.iter().any(|it| it.is_gap() && it.is_of_diagnostic());
-    for mut defect in [survey.cluster.model.objects.defects.clone(), thin_margins(survey)].concat() {
+    let model = std::sync::Arc::clone(&survey.cluster.model);
+    let input = Evidence::of_input(Spec::of(&model));
+    let is_known = |name: &String, cause| {
+        input.excuse_for(&Miss::new(Spec::of(&model), vec![name.clone()], vec![cause])).is_none()
+    };
+    for mut defect in [survey.cluster.model.objects.defects.clone(), thin_margins(survey, &is_known)].concat() {
         let is_upgrade = defect.kind == DefectKind::BlockedUpgrade;
         // The version of a stand-in is assumed.
-        if is_upgrade && !survey.cluster.is_stand_in && !has_unknown_setting {
+        if is_upgrade && !survey.cluster.is_stand_in && is_known(&String::new(), Cause::VersionSkew) {
             defect.severity = Severity::Missed;
         }
         // If the model cannot place the pods either, its finding has a cause that a change can remove.
@@ -37,15 +39,14 @@ pub(super) fn add_findings(survey: &mut Survey, original: Option<&Survey>) {
             survey.defects.extend(original.is_none().then_some(defect));
             continue;
         }
-        if defect.kind == DefectKind::ModelGap {
-            for findings in [&mut survey.findings, &mut survey.dropped] {
-                findings.retain(|it| !may_explain(&defect, &it.impact.root, it.impact.cause.id.kind));
-            }
-            survey.defects.push(defect);
-            continue;
-        }
         if defect.is_gap() {
-            doubt_findings(&mut defect, &mut survey.findings);
+            set_aside(&defect, survey);
+            // What the model does to a workload that it has wrong is not worth listing.
+            if defect.kind == DefectKind::ModelGap {
+                for findings in [&mut survey.findings, &mut survey.dropped] {
+                    findings.retain(|it| !it.to_miss(&model).depends_on(&defect));
+                }
+            }
             survey.defects.push(defect);
             continue;
         }
@@ -71,46 +72,40 @@ pub(super) fn add_findings(survey: &mut Survey, original: Option<&Survey>) {
             survey.defects.push(defect);
         }
     }
-    if let Some(gap) = assumed_maximum(Spec::of(&survey.cluster.model)) {
-        let lacks_nodes = |it: &&mut Finding| it.counts && it.impact.cause.id.kind.has(Trait::DependsOnMaximum);
-        let doubted = survey.findings.iter_mut().filter(lacks_nodes).map(|finding| finding.counts = false).count();
-        survey.defects.extend((doubted > 0).then_some(gap));
-    }
-    if survey.findings.iter().any(Finding::decides) {
-        survey.defects.iter_mut().for_each(only_name_if_gap);
-    }
+    input.assumptions.iter().for_each(|gap| set_aside(gap, survey));
 }
 
-/// Keeps the findings that an unknown setting of the cluster may explain from deciding, and names them in its text.
-fn doubt_findings(gap: &mut Defect, findings: &mut [Finding]) {
+/// Keeps the findings that depend on a gap from deciding.
+fn set_aside(gap: &Defect, survey: &mut Survey) {
     // Only Pending pods use up what a budget or a rollout allows.
-    let has_capacity = findings.iter().all(|it| it.impact.cause.id.kind.holds_in_any_cluster());
-    let mut doubted = SortedSet::new();
-    for finding in findings {
-        let cause = finding.impact.cause.id.kind;
-        let is_own = has_capacity && matches!(cause, Cause::DisruptionBudget | Cause::RolloutStrategy);
-        if !is_own && may_explain(gap, "", cause) {
-            doubted.extend(finding.decides().then(|| cause.name()));
+    let has_capacity =
+        gap.is_of_diagnostic() && survey.findings.iter().all(|it| it.impact.cause.id.kind.holds_in_any_cluster());
+    for finding in survey.findings.iter_mut().filter(|it| it.counts) {
+        let is_own =
+            has_capacity && matches!(finding.impact.cause.id.kind, Cause::DisruptionBudget | Cause::RolloutStrategy);
+        if !is_own && finding.to_miss(&survey.cluster.model).depends_on(gap) {
+            survey.set_aside.push(finding.clone());
             finding.counts = false;
         }
     }
-    if !doubted.is_empty() {
-        gap.text +=
-            &format!(". With assumed values, the cluster misses for {}", short_list(doubted, 2, ListStyle::And));
+}
+
+impl Finding {
+    pub(super) fn to_miss(&self, model: &sim_eks::Model) -> Miss {
+        Miss::new(Spec::of(model), vec![self.impact.root.clone()], vec![self.impact.cause.id.kind])
     }
 }
 
 /// Returns the thin margins of the cluster's limits, apart from those whose harm the runs have shown, or that a gap of the
 /// model may explain.
-fn thin_margins(survey: &Survey) -> Vec<Defect> {
+fn thin_margins(survey: &Survey, is_known: &dyn Fn(&String, Cause) -> bool) -> Vec<Defect> {
     let model = &survey.cluster.model;
     let usage =
         if survey.cluster.is_stand_in || !survey.cluster.has_application { Vec::new() } else { usage_today(model) };
     let mut defects = Vec::new();
     for ThinMargin { mut defect, cause } in usage.iter().filter_map(|usage| ThinMargin::of(usage, model)) {
         let mut findings = survey.findings.iter().filter(|it| it.decides() || it.accepted.is_some());
-        let mut gaps = model.objects.defects.iter().filter(|it| it.is_gap());
-        if !findings.any(|it| it.impact.cause.id.kind == cause) && !gaps.any(|gap| may_explain(gap, "", cause)) {
+        if !findings.any(|it| it.impact.cause.id.kind == cause) && is_known(&defect.object, cause) {
             defect.accepted =
                 model.objects.service_limits.as_ref().and_then(|it| it.accepted.get(&defect.name()).cloned());
             defects.push(defect);

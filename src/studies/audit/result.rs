@@ -12,16 +12,18 @@ use crate::replays::record_for_audit;
 use crate::studies::shared::REGRESSION_PREFIX;
 use crate::studies::shared::fixes::patch::{WeaknessPatch, step_to_choose};
 use crate::studies::shared::margins::{not_judged, thinnest_passing};
+use crate::studies::shared::source::without_notes;
 use reports::internal::answer::{Answer, Entry, Label, NextStep, Topic, Weight};
-use reports::internal::assumed_replicas_warning;
 use reports::internal::audit::{
     self as data, AuditData, AuditFinding, AuditedIncident, AuditedService, FixEffect, Harm, OutageWithinLimit,
 };
 use reports::internal::causes::Role;
+use reports::internal::{Evidence, Gap, Judged, assumed_replicas_warning, judge};
 use reports::{Detail, StudyResult, VerdictStatus};
 use serde_json::json;
 use sim_eks::internal::NoteTopic;
 use sim_eks::quantity::counted;
+use sim_eks::spec::Spec;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::StudyError;
 use std::sync::Arc;
@@ -64,13 +66,12 @@ pub(super) fn build(
     data.weaknesses.iter_mut().zip(replays).for_each(|(described, replay)| described.replay = replay);
     let verdict = verdict(survey, weaknesses);
     let has_excused = data.within_limit.iter().any(|outage| data.is_excused(outage));
-    let conclusion = answer::conclusion(verdict, has_excused, weaknesses, survey);
+    let mut conclusion = answer::conclusion(verdict, has_excused, weaknesses, survey);
     let [deciding, others] = [true, false].map(|decides| {
         table::entries(weaknesses.iter().zip(&data.weaknesses).filter(|(it, _)| it.decides == decides), fixes)
     });
     let mut result = StudyResult {
         title: "What can take each service down".to_owned(),
-        verdict: Some(verdict),
         heading: "weakness".to_owned(),
         columns: table::columns(),
         rows: deciding.iter().map(|entry| table::row(entry, survey)).collect(),
@@ -85,7 +86,8 @@ pub(super) fn build(
     let patches = fix_table::patches(weaknesses, survey, fixes);
     result.details.extend(fix_table::build(&patches, (weaknesses, &data.weaknesses), survey));
     result.named.insert(WeaknessPatch::KEY.to_owned(), json!(patches));
-    let mut answer = Answer::unjudged_with_verdict(Some(verdict), conclusion, "");
+    let judged = judge_survey(survey, verdict);
+    let mut answer = Answer::naming_verdict(judged.headline(conclusion.remove(0)), conclusion, None);
     answer::add_causes_and_fixes(&mut answer, (weaknesses, &data.weaknesses), survey, fixes);
     add_remarks(&mut answer, weaknesses, survey, fixes);
     answer.extend(excused_outage(&data, verdict));
@@ -118,18 +120,27 @@ pub(super) fn build(
     result.named.insert("remaining".to_owned(), remaining.collect());
     result.named.insert(AuditData::KEY.to_owned(), json!(data));
     // Drop the warnings about single replicas and ephemeral data, because the findings already cover them.
-    let mut plan = survey.cluster.model.plan.clone();
-    plan.notes.retain(|note| !matches!(NoteTopic::of(note), NoteTopic::SingleReplicas | NoteTopic::EphemeralData));
-    plan.notes.retain(|note| survey.cluster.is_stand_in || NoteTopic::of(note) != NoteTopic::ExampleInput);
-    let mut result = result.with_answer(answer).with_defects(&survey.defects);
-    if !survey.cluster.has_application {
-        result = result.with_scope(Some(&plan)).with_missing_workloads();
-    }
-    result = result.with_warnings(&[&plan]);
-    if survey.cluster.is_stand_in { result.with_missing_cluster() } else { result }
+    let shown = without_notes(&survey.cluster.model, |topic| match topic {
+        NoteTopic::ExampleInput => !survey.cluster.is_stand_in,
+        _ => matches!(topic, NoteTopic::SingleReplicas | NoteTopic::EphemeralData),
+    });
+    result.with_answer(answer).with_reasons(&judged, &[]).with_input_warnings(&[Spec::of(&shown)])
 }
 
-/// Returns the audit's verdict. It can be inconclusive because a finding is too rare to confirm or rests on an assumed
+fn judge_survey(survey: &Survey, of_findings: VerdictStatus) -> Judged {
+    let Cluster { model, has_application, is_stand_in, .. } = &survey.cluster;
+    let mut evidence = Evidence { defects: survey.defects.clone(), ..Evidence::of_input(Spec::of(model)) };
+    evidence.gaps.extend(
+        (!has_application).then_some(Gap::NoWorkloads).into_iter().chain(is_stand_in.then_some(Gap::NoCluster)),
+    );
+    let set_aside =
+        survey.set_aside.iter().filter(|_| of_findings != VerdictStatus::Missed).map(|it| it.to_miss(model));
+    evidence.misses = set_aside.filter(|miss| evidence.excuse_for(miss).is_some()).collect();
+    evidence.of_runs = Some(if evidence.misses.is_empty() { of_findings } else { VerdictStatus::Missed });
+    judge(evidence)
+}
+
+/// Returns the verdict of the findings. It can be inconclusive because a finding is too rare to confirm or rests on an assumed
 /// replica count, a run left a limit undecided, or an incident could not be simulated.
 fn verdict(survey: &Survey, weaknesses: &[Weakness]) -> VerdictStatus {
     let is_inconclusive = rare_findings(survey).chain(survey.assumed_findings()).next().is_some()

@@ -102,6 +102,8 @@ pub(super) struct Survey {
     pub findings: Vec<Finding>,
     /// The findings of [`dropped_requests`], [`lost_data`] and [`lesser_harm`], which do not decide.
     pub dropped: Vec<Finding>,
+    /// The findings that would count, but for a gap in the input.
+    pub set_aside: Vec<Finding>,
     /// The cluster's defects that no finding of another kind explains.
     pub defects: Vec<Defect>,
     /// The cases that cannot run on this cluster, by index, each with the reason.
@@ -278,6 +280,7 @@ impl Survey {
             rules: simulator.rules,
             screened_placements: 0,
             dropped: Vec::new(),
+            set_aside: Vec::new(),
             defects: Vec::new(),
             impossible: SortedMap::new(),
             test_counts: SortedMap::new(),
@@ -313,13 +316,16 @@ impl Survey {
 
     fn without_findings_of_missing_input(mut self) -> Survey {
         if self.cluster.is_stand_in {
-            self.findings.retain(|finding| finding.holds_in_any_cluster());
+            self.set_aside.extend(self.findings.extract_if(.., |it| !it.holds_in_any_cluster()).filter(|it| it.counts));
         }
         if !self.cluster.has_application {
             // Whatever will run on the cluster, it needs the add-ons that are down without any incident.
             for finding in &mut self.findings {
                 let is_at_rest = self.cluster.cases[finding.run.case].first.kind == Kind::AtRest;
-                finding.counts &= is_at_rest || finding.impact.cause.id.kind.is_observed();
+                if finding.counts && !is_at_rest && !finding.impact.cause.id.kind.is_observed() {
+                    self.set_aside.push(finding.clone());
+                    finding.counts = false;
+                }
             }
         }
         self

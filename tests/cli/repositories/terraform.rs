@@ -267,7 +267,7 @@ fn miss_that_an_unknown_value_may_explain_is_named_but_does_not_decide() {
     let repository = Repository::with_source(&["."]);
     repository.replace("infra/variables.tf", "default = \"m6i.xlarge\"", "");
     repository.replace("web.yaml", "100m", "3");
-    repository.assert_prints(&format!("{AUDIT} ."), &["OPEN", "With assumed values, the cluster misses"]);
+    repository.assert_prints(&format!("{AUDIT} ."), &["OPEN", "which is not counted"]);
     assert_eq!(repository.verdict(&format!("{AUDIT} . --var instance_type=m6i.large")), "missed");
 }
 
