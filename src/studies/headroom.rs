@@ -27,20 +27,22 @@ use super::shared::limits::ThinMargin;
 use super::shared::limits::limit::{Kind, Limit};
 use super::shared::limits::replay::{self, GrowingLoad};
 use super::shared::limits::tiers::{self, TIERS, TierReach};
+use super::shared::source::without_notes;
 use super::shared::{Runner, Source};
 use super::{StudyDefinition, StudyResult};
 use crate::{PlannedRuns, RunOptions};
 use cluster::GrowingCluster;
-use reports::internal::only_name_if_gap;
+use reports::diagnosis::Cause;
+use reports::internal::{Evidence, Miss};
 use scenarios::InputErrors;
 use scenarios::internal::has_application;
 use sim_eks::Model;
 use sim_eks::internal::ClusterSize;
 use sim_eks::internal::NoteTopic;
 use sim_eks::internal::TrafficGuess;
-use sim_eks::plan::Note;
 use sim_eks::quantity::Tier;
-use sim_study::{StudyError, VerdictStatus};
+use sim_eks::spec::Spec;
+use sim_study::StudyError;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
@@ -199,30 +201,31 @@ impl Headroom<'_> {
         let mut result =
             output::build_result(self, &limits, &margins, &tiers, fix.clone(), options.empty_result("headroom"));
         result.pictures.extend(user_charts::charts(self, &samples, &runner)?);
-        let mut plan = self.model().plan.clone();
         // Example pods and nodes are not judged.
-        plan.notes.retain(|note| !is_about_failures(note) && NoteTopic::of(note) != NoteTopic::ExampleInput);
+        let shown = without_notes(self.model(), |topic| is_about_failures(topic) || topic == NoteTopic::ExampleInput);
+        Ok(HeadroomReport::new(result.with_input_warnings(&[Spec::of(&shown)]), &limits, fix))
+    }
+
+    /// Returns what the judge needs besides the verdict on the limits. Each limit knows its own assumptions.
+    fn evidence(&self, limits: &[Limit], has_failed_service: bool) -> Evidence {
         let mut defects = super::shared::growth::defects_for_capacity(self.model());
         let unbroken = limits.iter().filter(|limit| !limit.breaks_within(1.0));
         let thin = unbroken.filter_map(|limit| ThinMargin::of(&limit.today, self.model()));
         defects.extend(thin.map(|margin| margin.defect).filter(|defect| !self.accepts(&defect.name())));
         defects.sort_by_key(|defect| defect.severity);
         let lacks_nodes = self
-            .nearest(&limits)
+            .nearest(limits)
             .is_some_and(|it| it.today.kind.holds_back_pods() && it.breaks_within(self.required_growth));
-        if result.verdict == Some(VerdictStatus::Missed)
-            && (!lacks_nodes || services::first_failure(self, &margins).is_some())
-        {
-            defects.iter_mut().for_each(only_name_if_gap);
-        }
-        Ok(HeadroomReport::new(result.with_defects(&defects).with_warnings(&[&plan]), &limits, fix))
+        let spec = Spec::of(self.model());
+        let miss = Miss::new(spec, Vec::new(), vec![Cause::NoSpareCapacity, Cause::IpAddresses]);
+        let misses = if lacks_nodes && !has_failed_service { vec![miss] } else { Vec::new() };
+        Evidence { defects, misses, assumptions: Vec::new(), ..Evidence::of_input(spec) }
     }
 }
 
 /// Returns whether a warning matters only when something fails, or only in other studies.
-fn is_about_failures(note: &Note) -> bool {
+fn is_about_failures(topic: NoteTopic<'_>) -> bool {
     use NoteTopic::{AssumedNat, AssumedTraffic, Ec2Quotas, Replication, SingleReplicas, UnknownAddresses};
-    let topic = NoteTopic::of(note);
     matches!(topic, SingleReplicas | Replication | AssumedNat | UnknownAddresses | Ec2Quotas)
         || matches!(topic, AssumedTraffic(TrafficGuess::Calls | TrafficGuess::Dependencies))
 }

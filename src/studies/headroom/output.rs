@@ -10,7 +10,7 @@ use crate::studies::shared::limits::tiers::TierReach;
 use crate::studies::shared::margins::{Margin, unjudged_resources};
 use crate::studies::shared::remedies::remedy_for_margin;
 use reports::internal::answer::{Answer, Entry, Label, NextStep, STATE_REPLICAS, Topic, Weight};
-use reports::internal::assumed_replicas_warning;
+use reports::internal::{Evidence, assumed_replicas_warning, judge};
 use reports::{Cell, Column, Row, StudyResult, set_flags, significant};
 use scenarios::internal::{PlatformLimit, WorkloadGrowth};
 use serde_json::{Value, json};
@@ -61,19 +61,21 @@ pub(super) fn build_result(
     let doubtful: Vec<String> = doubtful.collect();
     let condition = unknowns.open.first().map(|it| it.condition.as_str());
     let condition = condition.or((!doubtful.is_empty()).then_some("if the assumed replica counts hold"));
-    let (mut verdict, growth) = headline::conclusion(study, limits, etcd, fix.as_ref(), condition);
-    let mut conclusion = vec![growth];
-    if let Some(failure) = services::first_failure(study, margins) {
-        verdict = VerdictStatus::Missed;
-        conclusion.insert(0, format!("A service has no margin left: {failure}"));
-    }
+    let (verdict, growth) = headline::conclusion(study, limits, etcd, fix.as_ref(), condition);
+    let failure = services::first_failure(study, margins);
+    let evidence = study.evidence(limits, failure.is_some());
+    let (verdict, first, further) = match failure {
+        Some(failure) => (VerdictStatus::Missed, format!("A service has no margin left: {failure}"), vec![growth]),
+        None => (verdict, growth, Vec::new()),
+    };
+    let judged = judge(Evidence { of_runs: Some(verdict), ..evidence });
     let (streams, demand) = control_plane::demand(study.model(), study.tier(), size);
     let is_load_known = control_plane::is_load_known(study.model());
     let busiest = control_plane::busiest(&streams, &demand, |_| true).filter(|_| is_load_known);
     let today = tiers.iter().find(|tier| tier.tier == study.tier()).and_then(|tier| tier.replays.first());
     let cheapest = api::cheapest_tier(study, tiers).filter(|_| is_load_known);
 
-    let mut answer = Answer::unjudged_with_verdict(Some(verdict), conclusion, "");
+    let mut answer = Answer::naming_verdict(judged.headline_of_figure(first), further, None);
     if verdict == VerdictStatus::Open {
         answer.screen.decide_by(match unknowns.open.first() {
             Some(unknown) => unknown.step,
@@ -145,7 +147,6 @@ pub(super) fn build_result(
     answer.screen.add_rows("limit", "limit", &columns, &rows);
     let result = StudyResult {
         title: format!("Headroom of {}", study.model().cluster.name),
-        verdict: Some(verdict),
         named: [("headroom".to_owned(), named)].into(),
         heading: "limit".to_owned(),
         columns,
@@ -158,7 +159,7 @@ pub(super) fn build_result(
         pictures: api::charts(study, tiers),
         ..empty
     };
-    result.with_answer(answer)
+    result.with_answer(answer).with_reasons(&judged, &[])
 }
 
 /// Returns the fix for the thinnest margin if it is missed, and that for the nearest limit, each with its settings.

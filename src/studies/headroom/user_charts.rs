@@ -1,4 +1,4 @@
-//! What users feel as the cluster grows. The search has the runs of normal operation, and two short ones lose a zone.
+//! What users feel as the cluster grows. The search has the runs of normal operation, and short ones lose each zone.
 
 use super::Headroom;
 use super::confirmation::{self, Sample};
@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// The first minutes of a zone outage, in which no lost pod is replaced yet.
 const ZONE_LOSS: [&str; 3] =
-    ["warm_up=30s", "duration=4m", "faults=[{ kind = 'zone.power_loss', zone = 'first', at = '1m' }]"];
+    ["warm_up=30s", "duration=4m", "faults=[{ kind = 'zone.power_loss', zone = 'every', at = '1m' }]"];
 
 pub(super) fn charts(
     study: &Headroom<'_>,
@@ -41,7 +41,7 @@ pub(super) fn charts(
     let lost = runner.run_tasks(&tasks, |_, trial| Experience::during_incident(&trial.findings))?;
     let curves = [
         (NORMAL_OPERATION.to_owned(), samples.iter().map(|it| (it.growth, it.experience.clone())).collect()),
-        ("first 3m of a zone outage, in one run".to_owned(), growths.into_iter().zip(lost).collect()),
+        ("first 3m without the worst zone, in one run".to_owned(), growths.into_iter().zip(lost).collect()),
     ];
     Ok(experience::charts(&Axis::new("growth, as a multiple of today's load", Unit::Count), &curves))
 }

@@ -3,6 +3,7 @@
 use reports::Cell;
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
 use sim_eks::Model;
+use sim_eks::measures::requests::{RequestMetric, Requester};
 use sim_kernel::internal::CompactSort;
 use sim_study::{Findings, Unit};
 
@@ -15,7 +16,7 @@ pub(crate) struct Experience([Cell; 2]);
 
 impl Experience {
     pub fn of_whole_run(findings: &Findings) -> Experience {
-        Experience::of(findings, ["traffic.latency.p99", "traffic.availability"])
+        Experience::of(findings, ["traffic.latency.p99", &Requester::Traffic.metric(RequestMetric::Served)])
     }
 
     pub fn before_incident(findings: &Findings) -> Experience {
@@ -23,7 +24,10 @@ impl Experience {
     }
 
     pub fn during_incident(findings: &Findings) -> Experience {
-        Experience::of(findings, ["traffic.latency.p99.during", "traffic.availability.during"])
+        Experience::of(
+            findings,
+            ["traffic.latency.p99.during", &Requester::Traffic.metric(RequestMetric::ServedDuring)],
+        )
     }
 
     fn of(findings: &Findings, metrics: [&str; 2]) -> Experience {
