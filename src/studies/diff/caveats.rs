@@ -11,7 +11,6 @@ use reports::internal::answer::{Entry, Label};
 use reports::show_value;
 use scenarios::UnsimulatedChange;
 use sim_eks::internal::{ListStyle, NoteTopic, short_list};
-use sim_eks::plan::Note;
 use sim_eks::quantity::counted;
 use sim_kernel::internal::SortedSet;
 use sim_study::Unit;
@@ -100,7 +99,7 @@ impl Diff<'_> {
         let warnings = self
             .new_warnings()
             .into_iter()
-            .filter(|note| !self.defects.iter().any(|it| it.restates(note)))
+            .filter(|note| !self.defects.iter().any(|it| it.is_of_note(&note.to_note(), note.kind)))
             .map(|note| format!("new with this change: {}", warning_text(&note)));
         let warnings = truncate_and_note_remainder(warnings.collect(), "new warning", "new warnings").into_iter();
         qualifications.chain(warnings.map(|text| Label::Warning.entry(text))).collect()
@@ -126,8 +125,8 @@ pub(super) fn describe_unsimulated(change: &UnsimulatedChange) -> String {
 
 /// Formats a warning, prefixed with the input field that it concerns. The prefix is omitted for `deployments`, whose
 /// warnings already name the workload.
-fn warning_text(note: &Note) -> String {
-    match NoteTopic::of(note) {
+fn warning_text(note: &sim_eks::internal::Diagnostic) -> String {
+    match NoteTopic::new(note.kind, &note.to_note()) {
         NoteTopic::General | NoteTopic::SingleReplicas => note.text.clone(),
         _ => format!("{}: {}", note.field, note.text),
     }

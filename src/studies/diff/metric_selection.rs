@@ -9,7 +9,9 @@ use super::renames::former_names;
 use super::runs::{RunsByZone, ZoneRuns, is_suite_scenario};
 use crate::studies::shared::cluster_incidents::Event;
 use crate::studies::shared::reach::Reach;
+use reports::internal::requesters;
 use sim_eks::internal::DiagnosticKind;
+use sim_eks::measures::requests::{RequestMetric, Requester};
 
 use sim_eks::Model;
 use sim_eks::internal::{HarmKind, is_unknown_address};
@@ -26,6 +28,8 @@ use sim_study::{Objective, Unit};
 /// The [`Metric::min_reference_loss`] for the fraction of replicas that are unavailable, and for the fraction of API
 /// requests that fail.
 const FLOOR_AVAILABILITY: f64 = 0.02;
+/// The [`Metric::min_reference_loss`] for the time in which requests fail or are slow.
+const FLOOR_REQUEST_HARM_S: f64 = 120.0;
 const FLOOR_RECOVERY_S: f64 = 120.0;
 /// The [`Metric::min_reference_loss`] for synthetic requests that fail, in seconds of traffic. The default threshold
 /// then notices the few seconds that a rollout behind an ALB loses without a preStop hook.
@@ -65,6 +69,7 @@ pub(super) fn metrics_to_compare(incident: &Incident, sides: &[RunsByZone; 2], r
             let per_service = if sides[1].0.len() > 1 { degraded_time_metrics(models) } else { Vec::new() };
             [
                 success_rate_metrics(models),
+                incident_request_metrics(models, true),
                 downtime_metrics(sides),
                 recovery,
                 per_service,
@@ -95,7 +100,7 @@ fn derived_incident_metrics(incident: &Incident, sides: &[RunsByZone; 2], reach:
     match incident.event.filter(|_| !incident.is_aimed_at_edit) {
         Some(Event::ZoneOutage | Event::NodeUpgrade | Event::SpotWave | Event::NodeFailure | Event::PeakLoad) => {
             metrics.retain(|metric| reach.has(metric.subject()));
-            metrics.extend(success_rate_metrics(models));
+            metrics.extend([success_rate_metrics(models), incident_request_metrics(models, false)].concat());
         }
         _ => metrics.retain(|metric| reach.edited_services.contains(metric.subject())),
     }
@@ -228,6 +233,23 @@ fn success_rate_metrics(models: [&Model; 2]) -> Vec<Metric> {
     total.into_iter().chain(per_source).map(|name| Metric::new(name, FLOOR_FAILED_REQUEST_FRACTION)).collect()
 }
 
+/// Returns the other figures of the table that a run opens with, for each requester that both models have.
+fn incident_request_metrics(models: [&Model; 2], has_api_clients: bool) -> Vec<Metric> {
+    let (earlier, mut metrics) = (requesters(models[0]), Vec::new());
+    let compares_api = has_api_clients && models[1].clients.iter().all(|client| is_access_known(client, models[1]));
+    for requester in requesters(models[1]).into_iter().filter(|it| earlier.contains(it)) {
+        let is_traffic = matches!(requester, Requester::Traffic | Requester::Source(_));
+        if is_traffic || compares_api {
+            let times = [RequestMetric::TimeDown, RequestMetric::TimeSlow];
+            metrics.extend(
+                (!is_traffic).then(|| Metric::new(requester.metric(RequestMetric::Served), FLOOR_AVAILABILITY)),
+            );
+            metrics.extend(times.map(|it| Metric::new(requester.metric(it), FLOOR_REQUEST_HARM_S)));
+        }
+    }
+    metrics
+}
+
 /// Returns the downtime metrics of each service and dependency. Request metrics are not enough, because a scenario
 /// sends requests to only some of the services.
 fn downtime_metrics(sides: &[RunsByZone; 2]) -> Vec<Metric> {
@@ -285,16 +307,16 @@ fn services_in_both_models([before, after]: [&Model; 2]) -> impl Iterator<Item =
     later.filter(move |(name, _)| earlier.contains_key(name) || renamed.contains_key(name))
 }
 
+/// Whether an allow list holds an unknown address is unknown too.
+fn is_access_known(client: &Client, model: &Model) -> bool {
+    let (access, are_declared) = (&model.cluster.network.access, !model.has_diagnostic(DiagnosticKind::AssumedClients));
+    !access.public && are_declared || access.admits_all() || !is_unknown_address(client.place.address())
+}
+
 /// Returns the metrics for API server access by administrators, CI and nodes.
 fn api_access_metrics(models: [&Model; 2]) -> Vec<Metric> {
-    let access = &models[1].cluster.network.access;
-    let are_declared = !models[1].has_diagnostic(DiagnosticKind::AssumedClients);
-    // Whether an allow list holds an unknown address is unknown too.
-    let is_judged = |client: &&Client| {
-        !access.public && are_declared || access.admits_all() || !is_unknown_address(client.place.address())
-    };
     let clients = names_in_both_models(models, |model| {
-        model.clients.iter().filter(is_judged).map(|client| client.name.clone()).collect()
+        model.clients.iter().filter(|it| is_access_known(it, models[1])).map(|client| client.name.clone()).collect()
     });
     let names = clients.iter().map(|name| format!("client.{name}.availability"));
     let names = names.chain(["api.availability.kubelet", "api.availability.workload"].map(str::to_owned));

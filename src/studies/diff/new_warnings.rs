@@ -4,7 +4,6 @@ use super::Diff;
 use super::incidents::IncidentKind;
 use sim_eks::Model;
 use sim_eks::internal::{Diagnostic, DiagnosticKind, NoteTopic};
-use sim_eks::plan::Note;
 use sim_kernel::internal::SortedMap;
 
 type ByKindAndObject<'m> = SortedMap<(DiagnosticKind, &'m str), Vec<&'m Diagnostic>>;
@@ -15,7 +14,7 @@ struct Known<'m>(ByKindAndObject<'m>);
 
 impl<'m> Known<'m> {
     /// Adds the warnings of a model, and returns those that were not known. A summary stays one if all of it is new.
-    fn add(&mut self, model: &'m Model) -> Vec<Note> {
+    fn add(&mut self, model: &'m Model) -> Vec<Diagnostic> {
         let warnings = model.diagnostics.iter().filter(|it| it.kind.is_warning());
         let mut grown = ByKindAndObject::new();
         for warning in warnings.clone().flat_map(Diagnostic::each) {
@@ -29,8 +28,8 @@ impl<'m> Known<'m> {
         };
         let mut new = Vec::new();
         for warning in warnings {
-            let added = Vec::from_iter(warning.each().iter().filter(is_new).map(Diagnostic::to_note));
-            new.extend(if added.len() == warning.each().len() { vec![warning.to_note()] } else { added });
+            let added = Vec::from_iter(warning.each().iter().filter(is_new).cloned());
+            new.extend(if added.len() == warning.each().len() { vec![warning.clone()] } else { added });
         }
         self.0.extend(grown);
         new
@@ -44,7 +43,7 @@ impl Diff<'_> {
     }
 
     /// Returns the input warnings that the change introduces.
-    pub(super) fn new_warnings(&self) -> Vec<Note> {
+    pub(super) fn new_warnings(&self) -> Vec<Diagnostic> {
         let mut known = Known::default();
         for [before, _] in self.compared_models() {
             known.add(before);
@@ -59,15 +58,19 @@ impl Diff<'_> {
         let (mut model, mut known) = (Model::clone(at_rest), Known::default());
         known.add(at_rest);
         let faults = self.incidents.iter().filter(|it| it.kind == IncidentKind::Fault && it.needs_simulation());
-        model.notes.extend(faults.flat_map(|incident| &incident.models[1]).flat_map(|model| known.add(model)));
-        let new = self.new_warnings();
+        for warning in faults.flat_map(|incident| &incident.models[1]).flat_map(|model| known.add(model)) {
+            model.plan.notes.push(model.objects.note_kinds.add(&warning));
+        }
+        let new = Vec::from_iter(self.new_warnings().iter().map(Diagnostic::to_note));
         let runs_own_scenario =
             self.incidents.iter().any(|it| it.kind == IncidentKind::Fault && it.pinned_scenario.is_none());
-        // If the compared files are scenarios, their faults and changes are simulated after all.
-        let is_outdated = |note: &Note| runs_own_scenario && NoteTopic::of(note) == NoteTopic::IgnoredSteps;
-        // The scope of the verdict is read from these notes.
-        let limits_scope = |note: &Note| matches!(NoteTopic::of(note), NoteTopic::Unrendered(..));
-        model.notes.retain(|note| (!new.contains(note) || limits_scope(note)) && !is_outdated(note));
+        model.plan.notes.retain(|note| match NoteTopic::new(model.objects.note_kinds.of(note), note) {
+            // If the compared files are scenarios, their faults and changes are simulated after all.
+            NoteTopic::IgnoredSteps if runs_own_scenario => false,
+            // The judge reads these notes.
+            NoteTopic::Unrendered(..) => true,
+            _ => !new.contains(note),
+        });
         Some(model)
     }
 }

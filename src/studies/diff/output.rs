@@ -11,12 +11,13 @@ use super::limits::format_percent;
 use super::table_lines::TableLine;
 use crate::RunOptions;
 use reports::internal::answer::{Answer, Entry, Label};
+use reports::internal::{Evidence, Gap, Judged, judge};
 use reports::{Cell, Column, Detail, RunWarning, StudyResult};
 use serde_json::{Value, json};
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::quantity::counted;
+use sim_eks::spec::Spec;
 use sim_kernel::internal::CompactSort;
-use sim_study::VerdictStatus;
 use std::collections::BTreeMap;
 
 /// The maximum number of causes, metrics or incidents that a sentence lists.
@@ -28,7 +29,6 @@ impl Diff<'_> {
         ordered.compact_sort_by_key(|(_, row)| row.most_severe_finding());
         let result = StudyResult {
             title: "Resilience and cost of this change".to_owned(),
-            verdict: self.verdict(rows),
             named: self.json_fields(rows),
             heading: "incident".to_owned(),
             columns: ["metric", "before", "after", "result", "cause"].map(|name| Column::new(name, name)).into(),
@@ -40,25 +40,25 @@ impl Diff<'_> {
         let warnings = self.incidents.iter().zip(rows).flat_map(|(incident, row)| {
             row.warnings.iter().map(|warning| warning.clone().in_configuration(&incident.title))
         });
-        let answer = self.build_answer(&result, rows);
-        let mut defects = self.defects.clone();
-        // The regressions that an unknown setting may explain are already inconclusive.
-        if result.verdict == Some(VerdictStatus::Missed) {
-            defects.iter_mut().filter(|it| it.is_of_diagnostic()).for_each(reports::internal::only_name_if_gap);
-        }
-        let result = result.with_answer(answer).with_defects(&defects);
-        let result = result.with_run_warnings(&warnings.collect::<Vec<RunWarning>>());
+        let (warnings, model): (Vec<RunWarning>, _) = (warnings.collect(), self.model_with_preexisting_warnings());
+        let spec = model.as_ref().map(Spec::of);
+        let mut evidence = spec.map(Evidence::of_input).unwrap_or_default();
+        evidence.gaps.extend(warnings.iter().filter_map(Gap::of_warning));
+        // The regressions that depend on a gap are already inconclusive, so there is no miss left to excuse.
+        let judged = judge(Evidence { of_runs: self.verdict(rows), defects: self.defects.clone(), ..evidence });
+        let answer = self.build_answer(&result, &judged, rows);
+        let result = result.with_answer(answer).with_reasons(&judged, &warnings);
         // The model's warnings are about assumptions that apply both before and after the change. Such assumptions
         // affect only simulated results, so omit the warnings if nothing was simulated.
-        match self.model_with_preexisting_warnings() {
-            Some(model) if rows.iter().any(|row| row.total_runs > 0) => result.with_warnings(&[&model.plan]),
-            model => result.with_scope(model.as_ref().map(|model| &model.plan)),
+        match rows.iter().any(|row| row.total_runs > 0) {
+            true => result.with_input_warnings(spec.as_slice()),
+            false => result.with_clusters(spec.as_slice()),
         }
     }
 
     /// The table leaves out the causes, which have their own sentence.
-    fn build_answer(&self, result: &StudyResult, rows: &[IncidentResult]) -> Answer {
-        let mut answer = Answer::unjudged(result.verdict, self.headline(rows));
+    fn build_answer(&self, result: &StudyResult, judged: &Judged, rows: &[IncidentResult]) -> Answer {
+        let mut answer = Answer::new(judged.headline(self.headline(rows)));
         answer.screen.add_rows("row", &result.heading, &result.columns[..4], &result.rows);
         answer.extend(self.removal_entries());
         answer.extend(regression_causes(rows));
@@ -203,8 +203,7 @@ impl Diff<'_> {
             "exceeds_limit": self.exceeds_cost_limit(rows),
             "is_noise": is_cost_difference_noise(rows),
         });
-        let warning =
-            |note: &sim_eks::plan::Note| json!({ "place": note.place, "field": note.field, "text": note.text });
+        let warning = |note: &sim_eks::internal::Diagnostic| json!({ "place": note.place, "field": note.field, "text": note.text });
         let [stopped, started] = self.stopped_and_started();
         let fields = [
             ("regressions", json!(count(MetricFinding::Worse))),

@@ -104,7 +104,7 @@ impl PinnedScenario {
         }
         let missing: Vec<Diagnostic> =
             self.automatic_choice_warnings.iter().filter(|note| !model.diagnostics.contains(note)).cloned().collect();
-        model.notes.extend(missing.iter().map(Diagnostic::to_note));
+        model.plan.notes.extend(missing.iter().map(|it| model.objects.note_kinds.add(it)));
         model.diagnostics.extend(missing);
         model.objects.placed_last.clone_from(&self.edited_workloads);
         if self.service_limits.is_some() {

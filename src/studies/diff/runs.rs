@@ -102,12 +102,16 @@ impl ZoneRuns {
         }
     }
 
-    /// Returns whether a setting of the cluster that is not known, here or in the `earlier` runs, may explain the value of a metric.
+    /// Returns whether the value of a metric depends on an unknown setting, here or in the `earlier` runs, or on a gap of
+    /// the model that is new.
     pub fn may_rest_on_unknown_setting(&self, metric: &Metric, earlier: &ZoneRuns) -> bool {
-        let mut defects = [self, earlier].into_iter().flat_map(|runs| &runs.model.objects.defects);
-        let Some(gap) = defects.find(|it| it.is_gap() && it.is_of_diagnostic()) else {
+        let [new, old] = [self, earlier].map(|runs| &runs.model.objects.defects);
+        let gaps = new.iter().chain(old).filter(|it| it.is_gap() && it.accepted.is_none());
+        let gaps =
+            Vec::from_iter(gaps.filter(|it| it.is_of_diagnostic() || old.iter().all(|old| old.name() != it.name())));
+        if gaps.is_empty() {
             return false;
-        };
+        }
         let value_source = match &metric.value_source {
             ValueSource::PerWorkload(Impairment::BlocksDrains, _) => return false,
             ValueSource::PerWorkload(Impairment::Downtime | Impairment::OverLimit, name) => {
@@ -116,11 +120,17 @@ impl ZoneRuns {
             }
             other => other.clone(),
         };
+        let mut origins =
+            if let ValueSource::PerWorkload(_, name) = &value_source { vec![name.clone()] } else { Vec::new() };
         let diagnosis = self.diagnosis(&Metric { value_source, ..metric.clone() });
-        diagnosis
-            .as_ref()
-            .and_then(Diagnosis::main_cause)
-            .is_none_or(|it| reports::internal::may_explain(gap, "", it.cause))
+        let main = diagnosis.as_ref().and_then(Diagnosis::main_cause);
+        origins.extend(main.iter().flat_map(|it| &it.parts).filter_map(|it| it.workload.clone()));
+        let miss = reports::internal::Miss::new(
+            sim_eks::spec::Spec::of(&self.model),
+            origins,
+            Vec::from_iter(main.map(|it| it.cause)),
+        );
+        gaps.into_iter().any(|gap| miss.depends_on(gap))
     }
 
     /// Describes the diagnosed cause whose impact on a metric has grown most since the `earlier` runs.
@@ -232,7 +242,11 @@ pub(super) fn zone_tasks(model: &Arc<Model>, replications: u32, study: &RunOptio
         false => model,
     };
     let models = models_per_fault_zone(model, model.collection);
-    let metric_collection = Collection::for_metrics(model.objectives.iter().map(|it| it.measure.as_str()));
+    // The latency of API requests takes time to collect, and only a scenario that the user chose compares it.
+    let metric_collection = match model.scenario == crate::studies::shared::cluster_incidents::SCENARIO {
+        true => Collection::for_metrics(model.objectives.iter().map(|it| it.measure.as_str())),
+        false => Collection::Metrics,
+    };
     let task = |model| Task { metric_collection, ..Task::new(&Arc::new(model), study) }.with_exact_runs(replications);
     models.into_iter().map(|model| task(Arc::unwrap_or_clone(model).in_this_zone())).collect()
 }
