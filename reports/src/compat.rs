@@ -92,5 +92,3 @@ impl RunResults {
         self.add_variant_results(name, findings, records.into_iter().map(DetailedRecord::from).collect(), &diagnoses);
     }
 }
-
-pub(crate) mod unjudged;

@@ -85,4 +85,3 @@ pub fn is_comparable_outage(downtime_s: f64, longest_s: f64) -> bool {
 }
 pub use crate::answer::headline::limits::until_repair;
 pub use crate::answer::requests::comparison::{RequestRows, add_request_tables};
-pub use crate::compat::unjudged::*;

@@ -11,6 +11,7 @@ mod margins_and_causes;
 mod platform;
 mod public_paths;
 mod status;
+mod studies;
 
 use crate::support::TestDir;
 use serde_json::{Value, json};
@@ -96,7 +97,8 @@ fn write_objects(dir: &TestDir, file: &str, objects: &[Value]) {
 fn result_of(dir: &TestDir, command: &str) -> Value {
     let (code, _, errors) = dir.run(&format!("{command} --out out"));
     let result: Value = serde_json::from_str(&dir.read("out/result.json")).expect("a result");
-    assert_eq!(code, if result["verdict"] == "missed" { 99 } else { 0 }, "{command}: {errors}");
+    let is_gate = ["run", "audit", "size", "headroom", "diff"].iter().any(|it| result["study"] == *it);
+    assert_eq!(code, if is_gate && result["verdict"] == "missed" { 99 } else { 0 }, "{command}: {errors}");
     result
 }
 

@@ -211,14 +211,3 @@ mod tests {
         }
     }
 }
-
-#[doc(hidden)]
-impl<'n> NoteTopic<'n> {
-    pub fn of(note: &'n Note) -> Self {
-        Self::new(DiagnosticKind::of_stored(note), note)
-    }
-
-    pub fn is_among(self, notes: &[Note]) -> bool {
-        notes.iter().any(|note| NoteTopic::of(note) == self)
-    }
-}
