@@ -243,15 +243,11 @@ pub(super) fn candidate_row(
     let down = run_analysis::services_down(trial, true).len() + run_analysis::services_down_with_pods(trial).len();
     row.cells
         .extend(search.rejects_avoidable_outages.then(|| Cell::figure(Unit::Count, down as f64, down.to_string())));
-    let is_missed = run_analysis::missed_objectives(trial).next().is_some();
+    // The judge has the verdict on a missed objective. The search has requirements of its own besides.
+    let outcome = if trial.verdict == Some(VerdictStatus::Missed) { row.outcome } else { Some(VerdictStatus::Missed) };
     match rejection_reason {
-        // The judge has the verdict on a missed objective. The search has requirements of its own besides.
-        Some(reason) => {
-            let outcome =
-                if trial.verdict == Some(VerdictStatus::Missed) { row.outcome } else { Some(VerdictStatus::Missed) };
-            Row { outcome, why: Some(reason.text.clone()), ..row }
-        }
-        None if is_missed => row,
+        Some(reason) => Row { outcome, why: Some(reason.text.clone()), ..row },
+        None if run_analysis::missed_objectives(trial).next().is_some() => Row { outcome, ..row },
         None => Row { why: judged.describe_reason(), ..row },
     }
 }
