@@ -262,7 +262,7 @@ def expect_verdict(folder: Folder, verdict: str, *options: str) -> None:
 def differences(left: Any, right: Any, path: str) -> list[str]:
     """The paths at which two models differ, apart from where their values were written."""
     if isinstance(left, dict) and isinstance(right, dict):
-        keys = sorted({*left, *right} - {"notes", "settings", "source", "origin"})
+        keys = sorted({*left, *right} - {"notes", "note_kinds", "settings", "source", "origin"})
         return [found for key in keys for found in differences(left.get(key), right.get(key), f"{path}.{key}")]
     if isinstance(left, list) and isinstance(right, list) and len(left) == len(right):
         return [found for at, item in enumerate(left) for found in differences(item, right[at], f"{path}.{at}")]
