@@ -16,7 +16,7 @@ mod zones;
 
 pub(crate) use failure_limit::{FailureLimit, replications_that_miss};
 pub(crate) use outcomes::{
-    Outage, Outcomes, ReportedOutages, RunOutcomes, ServiceOutcome, TimeLost, ZoneOutcomes, outages_by_root,
+    ImpairedTime, Outage, Outcomes, ReportedOutages, RunOutcomes, ServiceOutcome, ZoneOutcomes, outages_by_root,
 };
 pub(crate) use sampler::RunContext;
 pub(crate) use zones::{SamplingPolicy, ZoneSamplers};

@@ -72,7 +72,7 @@ impl PlanStudy for Sweep {
                 verdict: None,
                 summary_metrics: reports::summary_cells(&task.plan, &trial.findings),
                 warnings: trial.warnings(),
-                requests: RequestRows::of(&task.plan, &trial.findings),
+                requests: RequestRows::of(&task.plan, &trial.findings, &trial.blast_radius),
             };
             (point, trial.judged())
         })?;

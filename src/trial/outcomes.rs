@@ -16,7 +16,7 @@ mod run;
 mod summary;
 
 pub(crate) use roots::outages_by_root;
-pub(crate) use run::{RunOutcomes, ServiceOutcome, TimeLost};
+pub(crate) use run::{ImpairedTime, RunOutcomes, ServiceOutcome};
 pub(crate) use summary::Outage;
 
 use reports::blast_radius::{BlastRadius, ServiceResult};

@@ -41,7 +41,7 @@ impl Report {
             notes: vec![format!("{}. Means of {runs}, with 95 % intervals.", self.describe_cluster())],
             pictures: Vec::new(),
         };
-        if !self.blast_radius.is_empty() || self.blast_radius.limits.is_some() {
+        if !self.blast_radius.is_empty() || !self.blast_radius.users.is_empty() || self.blast_radius.limits.is_some() {
             result.named.insert("blast_radius".to_owned(), json!(self.blast_radius));
         }
         result.named.extend(self.worst_zone().map(|zone| ("zone".to_owned(), json!(zone))));
@@ -56,6 +56,7 @@ impl Report {
         result.add_json_warnings_from_report(self);
         crate::diagnosis::scope::Scope::of_report(self).store_in(&mut result);
         self.sensitivity.iter().for_each(|sensitivity| result.add_sensitivity_details(sensitivity));
+        result.details.extend(super::requests::service_table(self));
         result.with_answer(Answer { screen: self.short_answer(), account: self.headline() })
     }
 

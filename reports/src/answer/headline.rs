@@ -119,12 +119,10 @@ pub(crate) fn describe_unmet_limit(report: &Report, judgement: &Judgement) -> Op
     }
     if objective.measure == SERVICES_OVER_LIMIT {
         let lacks_traffic = || report.detailed_records().iter().any(|record| record.details.has_fault_without_traffic);
-        return limits::describe_unmet_limits(report.spec(), report.blast_radius.limits.as_ref()?, *outcome).or_else(
-            || {
-                lacks_traffic()
-                    .then(|| "the effect of a fault depends on the load, which is unknown; add --traffic".to_owned())
-            },
-        );
+        return limits::describe_unmet_limits(report.spec(), &report.blast_radius, *outcome).or_else(|| {
+            lacks_traffic()
+                .then(|| "the effect of a fault depends on the load, which is unknown; add --traffic".to_owned())
+        });
     }
     let failure = describe_harm(report, HarmKind::of_metric(&objective.measure)?);
     match missed {

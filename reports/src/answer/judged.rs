@@ -4,6 +4,7 @@ use super::{Answer, Entry, defects};
 use crate::diagnosis::RunWarning;
 use crate::diagnosis::judge::{Judged, Reason};
 use crate::diagnosis::scope::{Gap, Scope};
+use crate::results::numbers::show;
 use crate::results::sentence_format::capitalized;
 use crate::results::short_answer::{NextStep, Topic, format_names};
 use crate::results::study_result::label::Label;
@@ -12,8 +13,10 @@ use crate::results::{Row, StudyResult, VerdictStatus};
 use serde::Deserialize;
 use sim_eks::internal::{DiagnosticKind, NoteTopic};
 use sim_eks::objects::Defect;
+use sim_eks::record::LimitDoubt;
 use sim_eks::spec::Spec;
 use sim_kernel::internal::SortedSet;
+use sim_study::Unit;
 
 /// The key of the scope in `result.json`.
 const JSON_KEY: &str = "scope";
@@ -109,6 +112,19 @@ impl Judged {
             Reason::Gap(
                 Gap::FaultWithoutEffect { text } | Gap::UndeliveredLoad { text } | Gap::UnjudgedVariant { text },
             ) => capitalized(text),
+            Reason::Gap(Gap::UndecidedLimit { name, doubt }) => match doubt {
+                LimitDoubt::GuessedCall(callee) if callee == name => {
+                    format!("Service {name} fails for too long if its guessed calls are real")
+                }
+                LimitDoubt::GuessedCall(callee) => format!(
+                    "Service {name} fails for too long if it needs {callee}, which is guessed from an address in a manifest"
+                ),
+                LimitDoubt::TimeLost(limit) => format!(
+                    "Service {name} loses over {} of requests, and your limit covers only its time down",
+                    show(Unit::Seconds, limit.as_secs_f64())
+                ),
+                _ => format!("Service {name} still loses requests when the run ends, so it may yet exceed its limit"),
+            },
             Reason::Gap(Gap::NoWorkloads) => {
                 "Your files have no application, so none was judged: add its manifests, or use ekssim snapshot"
                     .to_owned()
@@ -144,6 +160,13 @@ impl Judged {
                 Gap::Unrendered { .. } => "add the rendered manifests of each release, or use ekssim snapshot",
                 Gap::FaultWithoutEffect { .. } => "aim the fault at something that the cluster has at that time",
                 Gap::UndeliveredLoad { .. } => "raise the client's own limits, or lower its rate",
+                Gap::UndecidedLimit { doubt: LimitDoubt::GuessedCall(_), .. } => {
+                    "declare the call under [[calls]] in a TOML file, with required = false if it has a fallback"
+                }
+                Gap::UndecidedLimit { doubt: LimitDoubt::TimeLost(_), .. } => {
+                    "set a limit on time lost too, as in --set service_limits.time_lost.public=1m"
+                }
+                Gap::UndecidedLimit { .. } => "make the run longer, as in --set duration=2h",
                 Gap::UnjudgedVariant { .. } => "use ekssim run, or leave the variants out with --set variants=null",
             },
         })

@@ -1,33 +1,37 @@
-//! The table that every run opens with: what was served, the time down, the time slow, and the latency before, during
-//! and after the incident, for each traffic source and API client.
+//! The table that every run opens with: what was served, the time lost, down and slow, and the latency before, during
+//! and after the incident.
+//!
+//! This file has the traffic sources and API clients. `row` gives them and the services their cells, `table` chooses the
+//! rows of a run, and `comparison` those of a study.
 
 pub(crate) mod comparison;
+mod row;
+mod table;
+
+pub(crate) use row::service_table;
+pub(crate) use table::{describe_loss, table};
 
 use crate::diagnosis::Report;
-use crate::results::numbers::{MISSING_VALUE, is_not_served, show};
-use crate::results::short_answer::{Table, TableRow, Weight};
+use crate::results::numbers::show;
 use crate::results::summary::{find_estimate, find_pooled_estimate};
+use row::RequestRow;
 use sim_eks::Plan;
 use sim_eks::api_op::ClientClass;
 use sim_eks::measures::requests::{RequestMetric, Requester};
 use sim_eks::plan::ClientLocation;
-use sim_eks::record::RunPhase;
 use sim_kernel::internal::CompactSort;
 use sim_study::{Estimate, Findings, Unit};
 
 /// The time down from which a client matters as much as one with an objective. The value is an assumption.
 const LONG_OUTAGE_S: f64 = 600.0;
 
-/// The time down or slow from which a headline names it. It is the default limit of a public service.
-const NOTABLE_HARM_S: f64 = 60.0;
+/// The time lost, down or slow from which a headline names it. It is the default limit of a public service.
+pub(super) const NOTABLE_HARM_S: f64 = 60.0;
 
 /// What a row of the table stands for.
-pub(crate) const ROW_NOUN: &str = "client row";
+pub(crate) const ROW_NOUN: &str = "table row";
 /// Runs that are slow for this many times as long as the median run, and for over a minute, are a group of their own.
 const LONG_RUN_MULTIPLE: f64 = 5.0;
-/// The rows that are part of the answer. Further rows are context.
-const MAIN_ROWS_MAX: usize = 4;
-const HEADINGS: [&str; 9] = ["", "served", "down", "slow", "p50", "p99", "p99 before", "during", "after"];
 
 /// The results of one traffic source or API client.
 #[derive(Clone, Copy)]
@@ -105,50 +109,11 @@ impl<'a> Requests<'a> {
         self.estimate(metric)?.mean
     }
 
-    fn has_phases(self) -> bool {
-        RunPhase::ALL.into_iter().any(|phase| self.value(RequestMetric::Latency(99, Some(phase))).is_some())
-    }
-
-    /// Returns the metric of each column after the name. A run has either the columns of the phases or the others.
-    fn columns(self) -> [Option<RequestMetric>; 8] {
-        use RequestMetric::*;
-        let [p50, p99] = [50, 99].map(|percentile| (!self.has_phases()).then_some(Latency(percentile, None)));
-        let [before, during, after] = RunPhase::ALL.map(|phase| p99.is_none().then_some(Latency(99, Some(phase))));
-        [Some(Served), Some(TimeDown), Some(TimeSlow), p50, p99, before, during, after]
-    }
-
-    /// Formats a figure. It is empty if the record is too old to have it.
-    fn text(self, metric: RequestMetric) -> String {
-        let Some(estimate) = self.estimate(metric) else { return String::new() };
-        let Some(value) = estimate.mean else { return MISSING_VALUE.to_owned() };
-        let served = match metric {
-            RequestMetric::TimeDown | RequestMetric::TimeSlow => return self.format_time(estimate, value),
-            RequestMetric::Latency(_, Some(RunPhase::During)) => self.value(RequestMetric::ServedDuring),
-            RequestMetric::Latency(_, None) => self.value(RequestMetric::Served),
-            _ => None,
-        };
-        match served.filter(|_| is_not_served(value)) {
-            Some(served) => format!("{:.0} % fail", (100.0 * (1.0 - served)).max(1.0)),
-            None => show(estimate.unit, value),
-        }
-    }
-
-    /// Formats a time as the mean of the runs that have any, and counts those unless they are all.
-    fn format_time(self, estimate: &Estimate, mean_s: f64) -> String {
-        let (seconds, runs) = match self.affected_runs(estimate) {
-            Some((affected, all, seconds)) => (seconds, format!(" ({affected}/{all})")),
-            None => (mean_s, String::new()),
-        };
-        let rounded = if seconds > 0.0 { seconds.round().max(1.0) } else { 0.0 };
-        format!("{}{}{runs}", if estimate.unfinished > 0 { "> " } else { "" }, show(Unit::Seconds, rounded))
-    }
-
-    /// If only some runs have a value above zero, returns their number, the number of all runs, and their mean.
-    fn affected_runs(self, estimate: &Estimate) -> Option<(usize, usize, f64)> {
-        let values = self.values_by_run(estimate);
-        let affected = values.iter().filter(|value| **value > 0.0).count();
-        (estimate.range?[0] == 0.0 && affected > 0)
-            .then(|| (affected, values.len(), values.iter().sum::<f64>() / affected as f64))
+    /// Returns the share of the runs that the row describes: those with harm, if a mean of all would hide a long one.
+    fn share_of_runs(self) -> f64 {
+        let times = self.estimate(RequestMetric::TimeSlow).map(|it| self.values_by_run(it)).unwrap_or_default();
+        let harmed = times.iter().filter(|time| **time > 0.0).count() as f64;
+        if times.iter().sum::<f64>() > NOTABLE_HARM_S * harmed { harmed / times.len() as f64 } else { 1.0 }
     }
 
     /// Returns no values for an estimate of another zone, whose runs are not stored.
@@ -172,48 +137,17 @@ impl<'a> Requests<'a> {
         let (metric, verb) =
             times.into_iter().find(|(it, _)| self.value(*it) > Some(NOTABLE_HARM_S) && !is_covered(*it))?;
         let whose = if self.is_traffic() { "requests to" } else { "API requests of" };
-        Some(format!("{whose} {} {verb} for {}", self.short_name(), self.text(metric)))
-    }
-
-    /// Returns the row as a sentence of the detailed account.
-    fn sentence(self, whose: &str) -> Option<String> {
-        let mut text = format!("{} {whose}succeed", show(Unit::Share, self.value(RequestMetric::Served)?));
-        if self.value(RequestMetric::TimeSlow) > Some(0.0) {
-            text +=
-                &format!("; down {}, slow {}", self.text(RequestMetric::TimeDown), self.text(RequestMetric::TimeSlow));
-        }
-        let [before, during, _] = RunPhase::ALL.map(|phase| self.text(RequestMetric::Latency(99, Some(phase))));
-        Some(match self.has_phases() {
-            true => format!("{text}; p99 latency {before} before, {during} during"),
-            false => format!("{text}; p99 latency {}", self.text(RequestMetric::Latency(99, None))),
-        })
+        Some(format!("{whose} {} {verb} for {}", self.short_name(), RequestRow::of_client(self).text(metric)))
     }
 }
 
-/// Returns the table. `weight` is that of the API clients after the first row.
-pub(crate) fn table(report: &Report, weight: Weight) -> Table {
-    let (mut rows, mut headings) = (Vec::new(), HEADINGS);
-    for requests in Requests::all(&report.plan, &report.findings) {
-        let cells = requests.columns().map(|metric| metric.map(|it| requests.text(it)).unwrap_or_default());
-        let weight = match rows.len() {
-            0 => Weight::Essential,
-            MAIN_ROWS_MAX.. => weight.max(Weight::Useful),
-            _ if requests.is_traffic() => Weight::Important,
-            _ => weight,
-        };
-        rows.push(TableRow::new(None, weight, std::iter::once(requests.name()).chain(cells).collect()));
-        for (column, metric, heading) in
-            [(2, RequestMetric::TimeDown, "down (runs)"), (3, RequestMetric::TimeSlow, "slow (runs)")]
-        {
-            if requests.estimate(metric).and_then(|estimate| requests.affected_runs(estimate)).is_some() {
-                headings[column] = heading;
-            }
-        }
-    }
-    Table::new(ROW_NOUN, &headings, 1..headings.len(), rows)
+/// Returns the most time that any source of stated traffic loses, in seconds.
+pub(super) fn most_lost_by_traffic_s(report: &Report) -> f64 {
+    let sources = Requests::all(&report.plan, &report.findings).into_iter().filter(|it| it.is_traffic());
+    sources.filter_map(|it| Some(it.estimate(RequestMetric::TimeLost)?.range?[1])).fold(0.0, f64::max)
 }
 
-/// Says so if a few runs make up much of the time slow in the table's first row.
+/// Says so if a few runs make up much of the time slow of the most relevant client.
 pub(crate) fn describe_long_runs(report: &Report) -> Option<String> {
     let requests = *Requests::all(&report.plan, &report.findings).first()?;
     let mut times = requests.values_by_run(requests.estimate(RequestMetric::TimeSlow)?);
@@ -233,10 +167,15 @@ pub(crate) fn describe_long_runs(report: &Report) -> Option<String> {
 pub(crate) fn describe_api(report: &Report) -> Option<String> {
     [ClientClass::Admin, ClientClass::Ci, ClientClass::Workload, ClientClass::Kubelet].into_iter().find_map(|class| {
         let requests = Requests { requester: Requester::Class(class), findings: &report.findings };
-        requests.sentence(&format!("of {} requests ", class.name()))
+        RequestRow::of_client(requests).sentence(&format!("of {} requests ", class.name()))
     })
 }
 
+/// Describes all stated traffic or, without any, the requests of the first service.
 pub(crate) fn describe_traffic(report: &Report) -> Option<String> {
-    Requests { requester: Requester::Traffic, findings: &report.findings }.sentence("")
+    let stated = RequestRow::of_client(Requests { requester: Requester::Traffic, findings: &report.findings });
+    stated.sentence("").or_else(|| {
+        let service = report.blast_radius.users.iter().find(|it| it.time_slow_s.is_some())?;
+        RequestRow::of_service(service, &report.findings).sentence(&format!("of those to {} ", service.name))
+    })
 }

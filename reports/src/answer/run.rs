@@ -58,9 +58,12 @@ impl Report {
             Weight::Important
         };
         let other_rows = if is_about_other && verdict.missed { Weight::Background } else { weight };
-        answer.add_table(super::requests::table(report, other_rows));
+        answer.add_table(super::requests::table(report, other_rows, focus.subject == Subject::Api));
         paths::table(report).into_iter().for_each(|table| answer.add_table(table));
-        services::add_outages(&mut answer, report, &verdict);
+        report.objects().service_limits.iter().for_each(|limits| answer.add_limits(limits));
+        if focus.subject != Subject::Requests {
+            super::requests::describe_loss(report).into_iter().for_each(|it| answer.add(Topic::Requests, weight, it));
+        }
         tables::add_tables(&mut answer, report, &verdict, &focus);
         let is_caveat =
             |entry: &Entry| matches!(entry.label, Some(Label::Warning | Label::InputToVerify | Label::Input));

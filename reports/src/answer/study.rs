@@ -36,6 +36,7 @@ impl ShortAnswer {
             TableRow { is_chosen: row.is_chosen, ..TableRow::new(row.outcome, row_weight(&rows, index), texts) }
         };
         self.add_table(Table {
+            note: String::new(),
             noun: noun.to_owned(),
             columns: std::iter::once((heading.to_owned(), false)).chain(shown.iter().map(column)).collect(),
             rows: rows.iter().enumerate().map(row).collect(),

@@ -49,6 +49,7 @@ use serde::{Deserialize, Serialize};
 use sim_eks::internal::HarmKind;
 use sim_eks::record::{
     DOWNTIME, DetailedRecord, SERVICE_DOWNTIME, SERVICE_RECOVERY, SYNTHETIC_LOSS, is_about_service_graph,
+    is_about_service_time_lost,
 };
 use sim_eks::spec::Spec;
 use sim_eks::{Model, Plan};
@@ -194,6 +195,7 @@ fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<
             return diagnose_metric(model, record, RECOVERY);
         }
         SYNTHETIC_LOSS => return traffic::services::diagnose_synthetic_loss(&pods::IndexedRun::new(model, record)),
+        _ if is_about_service_time_lost(metric) => return services::diagnose_time_lost(model, record, metric),
         _ if metric != SERVICE_RECOVERY && is_about_service_graph(metric) => {
             return services::diagnose_metric(model, record, metric);
         }

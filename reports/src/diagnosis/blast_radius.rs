@@ -7,10 +7,12 @@ mod impacts;
 mod limits;
 mod limits_table;
 mod table;
+mod users;
 
 pub use impacts::Impacts;
 pub use limits::{LimitResults, ServiceResult};
 pub(crate) use table::{CAUSE_HEADING, format_outage_duration};
+pub use users::ServiceFigures;
 
 use super::run_warnings::{RunWarning, assumed_replicas_warning};
 use crate::diagnosis::Diagnosis;
@@ -49,6 +51,10 @@ pub struct BlastRadius {
     /// scenario has no service limits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub limits: Option<LimitResults>,
+    /// What the users of each public or harmed service feel, the public services first. Empty in the records of releases
+    /// that did not store it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub users: Vec<ServiceFigures>,
     /// The workloads without `spec.replicas` whose assumed single replica explains every missed objective. The verdict
     /// is then OPEN. Empty if nothing is missed, or if a miss has another cause.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -167,6 +173,7 @@ impl BlastRadius {
         }
         let most_down = zones.iter().map(|zone| zone.impacts.max_services_down).max().unwrap_or(0);
         BlastRadius {
+            users: users::figures(model, zones),
             assumed_replicas: Vec::new(),
             services: services.len() as u32,
             most_down,

@@ -55,6 +55,11 @@ pub enum Gap {
     UnjudgedVariant {
         text: String,
     },
+    /// A service that breaks no limit for certain, and may not keep them all.
+    UndecidedLimit {
+        name: String,
+        doubt: sim_eks::record::LimitDoubt,
+    },
 }
 
 impl Gap {

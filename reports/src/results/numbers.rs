@@ -74,8 +74,18 @@ pub(crate) fn possible_value_range(estimate: &Estimate) -> [f64; 2] {
 /// Returns whether a metric is the length of an outage or delay. If such a period is still ongoing when the run ends,
 /// it must not be shown as "never", because a reader would conclude that there was no outage.
 fn is_outage_metric(estimate: &Estimate) -> bool {
-    let kinds =
-        ["error_burst", "outage", "downtime", "degraded", "election", "failover", "alarm", "time_down", "time_slow"];
+    let kinds = [
+        "error_burst",
+        "outage",
+        "downtime",
+        "degraded",
+        "election",
+        "failover",
+        "alarm",
+        "time_lost",
+        "time_down",
+        "time_slow",
+    ];
     let families = [
         "api.outage.",
         "api.time_",

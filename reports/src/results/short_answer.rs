@@ -120,6 +120,9 @@ pub struct Table {
     pub columns: Vec<(String, bool)>,
     /// The rows.
     pub rows: Vec<TableRow>,
+    /// The sentences below the rows.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub note: String,
 }
 
 /// A row of a [`Table`].
@@ -344,7 +347,7 @@ impl Table {
     /// Creates a table. `numbers` has the indices of the columns that hold numbers.
     pub fn new(noun: &str, headings: &[&str], numbers: std::ops::Range<usize>, rows: Vec<TableRow>) -> Table {
         let columns = headings.iter().enumerate().map(|(at, heading)| ((*heading).to_owned(), numbers.contains(&at)));
-        Table { noun: noun.to_owned(), columns: columns.collect(), rows }
+        Table { noun: noun.to_owned(), columns: columns.collect(), rows, note: String::new() }
     }
 
     /// Removes the columns that have no text. Returns `None` if there are no rows.

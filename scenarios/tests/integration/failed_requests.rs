@@ -54,15 +54,16 @@ fn mild_fault_takes_no_service_down() {
 }
 
 #[test]
-fn loss_of_half_the_requests_is_undecided_unless_the_error_rate_is_lowered() {
+fn loss_of_half_the_requests_is_time_lost_and_no_downtime_unless_the_error_rate_is_lowered() {
     let half = fault(r#"kind = "http.fault", abort = "50%", deployment = "web""#);
     for traffic in ["", TRAFFIC] {
         let record = run_web("", &[ALB, &half, traffic]);
         let web = downtime(&record, "default/web");
-        assert!(is_undecided(&record) && web.losing_requests > Some(SimDuration::from_mins(11)), "{web:?}");
+        assert_eq!((web.status, web.down), (LimitStatus::Over, SimDuration::ZERO));
+assert!((330.0..390.0).contains(&web.lost.as_secs_f64()), "{web:?}");
     }
     let strict = format!("{CLUSTER}service_limits.error_rate = \"20%\"\ndeployments = [{{ {WEB} }}]\n{ALB}\n{half}");
-    assert_eq!(downtime(&run_detailed(&load(&[], &strict), 0), "default/web").status, LimitStatus::Over);
+    assert!(downtime(&run_detailed(&load(&[], &strict), 0), "default/web").down > SimDuration::from_mins(11));
 }
 
 #[test]

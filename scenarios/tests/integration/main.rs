@@ -58,6 +58,7 @@ mod stress;
 mod sweeps;
 mod temp_csv_file;
 mod terraform;
+mod time_lost;
 mod trace_files;
 mod trace_model_fitting;
 mod traffic_from_metrics;

@@ -16,7 +16,7 @@ pub enum Collection {
     Metrics,
     /// Like `Metrics`, but without the latency percentiles of the API and etcd. These percentiles are expensive,
     /// because each request updates several histograms. Of [`crate::measures::requests`], runs report only the share of
-    /// attempts and what the objectives on traffic need.
+    /// attempts, the metrics of stated traffic, and the time that services are down and lose.
     MetricsWithoutApiLatency,
 }
 
@@ -38,7 +38,7 @@ impl Collection {
     }
 }
 
-/// Whether a metric is a latency percentile of API requests, watch events or etcd requests, or needs their latencies.
+/// Whether a metric is a latency percentile of API requests, watch events, etcd requests or the users of a service, or needs their latencies.
 pub(crate) fn is_api_latency_metric(metric: &str) -> bool {
     let prefixes = [
         "api.latency.",
@@ -48,9 +48,10 @@ pub(crate) fn is_api_latency_metric(metric: &str) -> bool {
         "etcd.read.",
         "slo.",
         "api.time_",
-        "api.served_during.",
+        "api.served_",
     ];
     prefixes.into_iter().any(|prefix| metric.starts_with(prefix))
-        || metric.starts_with("client.")
-            && [".latency.p", ".time_", ".served_during"].iter().any(|it| metric.contains(it))
+        || metric.starts_with("client.") && [".latency.p", ".time_", ".served_"].iter().any(|it| metric.contains(it))
+        || metric.starts_with("service.")
+            && [".user_latency.p", ".time_slow", ".served"].iter().any(|it| metric.contains(it))
 }

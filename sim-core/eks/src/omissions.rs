@@ -136,7 +136,7 @@ pub const OMISSIONS: &[Omission] = &[
     Omission {
         relevant_if: RelevanceCondition::NoApplicationTraffic,
         what: "Without --traffic: the load and latency of application requests, the effect of failed DNS queries on applications, DNS caches on nodes and in applications, and the CoreDNS add-on's autoscaler.",
-        effect: "Public services get light synthetic requests, which show whether they can be reached but not whether they are overloaded. Other workloads are evaluated by their serving replicas.",
+        effect: "Public services get light synthetic requests, which show failures and delays but not overload. Other workloads are evaluated by their serving replicas.",
     },
     Omission {
         relevant_if: RelevanceCondition::ApplicationTraffic,

@@ -19,6 +19,7 @@ mod requests;
 mod service_calls;
 mod service_downtime;
 mod service_outages;
+mod service_requests;
 mod stranded_pods;
 pub(crate) mod trace;
 mod traffic;
@@ -61,6 +62,10 @@ pub use service_downtime::{
 pub use service_outages::{
     DEGRADED, DOWNTIME, LostReplica, REPLICATED_DOWNTIME, ReplicaLoss, SERVICE_MEASURES, SERVICES_DOWN, ServiceImpact,
     ServiceOutage, service_measures_of, service_metric,
+};
+pub use service_requests::{
+    LimitDoubt, PUBLIC_TIME_LOST, RequestTiming, SERVICE_TIME_LOST, ServiceRequests, is_about_service_time_lost,
+    service_in_time_lost_metric,
 };
 use sim_kernel::{Digest, SimTime};
 pub use sim_study::Unit;

@@ -258,7 +258,13 @@ impl Run {
         let dependencies = world.dependency_results(now);
         let unschedulable = world.cluster.metrics.oldest_unschedulable_pod_times(&world.cluster.pods);
         let (collector, workloads) = world.cluster.service_graph_and_workloads();
-        let graph = collector.results(&world.model, (workloads, &unschedulable), &dependencies.records, &requests, now);
+        let graph = collector.results(
+            &world.model,
+            (workloads, &unschedulable),
+            &dependencies.records,
+            &requests,
+            &mut measured,
+        );
         metrics.extend(graph.totals);
         metrics.extend(world.cluster.pod_counts.cluster_wide_metrics());
         metrics.extend(world.metrics.clients.measures(&world.model));
@@ -283,6 +289,7 @@ impl Run {
             cpu_results(&world.model, &world.cluster, world.cpu.as_deref(), simulations.stated.as_deref());
         metrics.extend(cpu_metrics);
         series.extend(traffic.series);
+        series.append(&mut measured.series);
         series.retain(|series| world.model.collection.collects_series(&series.name));
         metrics.extend(dependencies.metrics);
         metrics.extend(self.splitter.iter().flat_map(|splitter| splitter.expected_availability_metrics(&world)));
@@ -319,6 +326,7 @@ impl Run {
             requests: world.metrics.api_failure_causes.extend_request_details(traffic.details, &world.model),
             services: outages.affected_services,
             service_downtimes: graph.downtimes,
+            service_requests: graph.requests,
             request_losses: graph.request_losses,
             has_fault_without_traffic: graph.has_fault_without_traffic,
             synthetic_failures: (simulations.synthetic.as_deref().zip(flows.last()))

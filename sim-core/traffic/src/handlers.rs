@@ -100,6 +100,8 @@ pub enum ControlEvent {
     RateChange(SourceId),
     /// Each intermittent source that is not paused sends a request.
     IntermittentRequests,
+    /// All intermittent sources end their pause.
+    ResumeSources,
     /// The load balancer controller has compared a target group's registered and desired targets.
     TargetDiffComputed(GroupId),
     /// The load balancer controller's ELB API calls have passed the rate limiter.
@@ -142,6 +144,7 @@ impl Traffic {
     pub(crate) fn handle_control_event(&mut self, now: SimTime, control: ControlEvent, unchanged_until: SimTime) {
         match control {
             ControlEvent::RateChange(source) => self.advance_rate_curve(now, source),
+            ControlEvent::ResumeSources => self.resume_all_sources(now),
             ControlEvent::IntermittentRequests => self.send_intermittent_requests(now),
             ControlEvent::TargetDiffComputed(group) => self.on_target_diff_computed(now, group),
             ControlEvent::Reconciled(group) => self.on_reconciled(now, group),

@@ -285,6 +285,7 @@ fn summarize(survey: &Survey, hits: &[(&PlannedRun, &Impact)]) -> Option<Finding
     let predicted = if is_certain_if_at_risk { exposure } else { Sample { harmful: SortedSet::new(), ..exposure } };
     let mut impact = Impact {
         downtime_s: longest.downtime_s,
+        lost_s: longest.lost_s,
         is_unfinished: longest.is_unfinished,
         until: longest.until,
         ..(*impact).clone()

@@ -7,7 +7,7 @@ use crate::studies::shared::root_cause::WeaknessId;
 use crate::trial::{RunOutcomes, ServiceOutcome};
 use reports::internal::audit::Harm;
 use sim_eks::Model;
-use sim_eks::record::{DetailedRecord, EventKind, FAILED_NODE_GROUP_UPDATES};
+use sim_eks::record::{DetailedRecord, EventKind, FAILED_NODE_GROUP_UPDATES, LimitDoubt};
 use sim_eks::spec::{ServiceGraph, Spec};
 use sim_kernel::SimDuration;
 use sim_kernel::internal::SortedSet;
@@ -42,8 +42,8 @@ pub(super) struct Outcome {
     pub steady_failure_causes: Vec<WeaknessId>,
     /// A service that was still down, but not yet over its limit, at the end of the run.
     pub undecided_service: Option<String>,
-    /// A service that lost part of its stated requests for longer than its limit.
-    pub losing_service: Option<String>,
+    /// The services whose limit a guessed call or their time lost leaves undecided.
+    pub doubts: Vec<(String, LimitDoubt)>,
     /// Whether a node upgrade was still in progress at the end of the run.
     pub has_unfinished_upgrade: bool,
     /// Whether any service lost a replica or went down.
@@ -76,7 +76,12 @@ impl Outcome {
                 .map(|(name, it)| OutageWithinLimit::of(name, it))
                 .collect(),
             unfinished_rollouts: record.details.unfinished_rollouts.iter().map(|(workload, _)| *workload).collect(),
-            losing_service: within_limit.clone().find(|(_, it)| it.loses_requests).map(|(name, _)| name.clone()),
+            doubts: record
+                .details
+                .service_requests
+                .iter()
+                .filter_map(|it| Some((it.service.clone(), it.doubt.clone()?)))
+                .collect(),
             undecided_service: within_limit.find(|(_, it)| it.down.is_unfinished).map(|(name, _)| name.clone()),
             dropped: dropped_requests::impacts(model, graph, record, &outcomes),
             steady_failure_causes,
@@ -102,9 +107,9 @@ impl Outcome {
     pub fn into_harm_from(mut self, is_kept: impl Fn(&String) -> bool) -> Outcome {
         self.impacts.retain(|impact| is_kept(&impact.root));
         self.outages_within_limit.retain(|outage| is_kept(&outage.root));
-        let [undecided_service, losing_service] =
-            [self.undecided_service.take(), self.losing_service.take()].map(|it| it.filter(&is_kept));
-        Outcome { dropped: Vec::new(), lesser: Vec::new(), undecided_service, losing_service, ..self }
+        self.doubts.retain(|(service, doubt)| is_kept(origin_of_doubt(service, doubt)));
+        let undecided_service = self.undecided_service.take().filter(&is_kept);
+        Outcome { dropped: Vec::new(), lesser: Vec::new(), undecided_service, ..self }
     }
 
     /// Returns only the releases that a webhook rejects. The node failure that causes it is an incident of its own.
@@ -113,13 +118,19 @@ impl Outcome {
         Outcome { impacts: self.impacts, ..Outcome::default() }
     }
 
-    /// Removes the impacts and the near-limit outages from a run that combines several incidents, and returns their
+    /// Removes the impacts, the doubts and the near-limit outages from a run that combines several incidents, and returns their
     /// root-cause services.
     pub fn take_suspect_roots(&mut self) -> Vec<String> {
         let near_limit =
             self.outages_within_limit.extract_if(.., |outage| outage.is_near_limit).map(|outage| outage.root);
-        self.impacts.drain(..).map(|impact| impact.root).chain(near_limit).collect()
+        let doubted = self.doubts.drain(..).map(|(service, doubt)| origin_of_doubt(&service, &doubt).clone());
+        self.impacts.drain(..).map(|impact| impact.root).chain(near_limit).chain(doubted).collect()
     }
+}
+
+/// Returns the service whose failure raises a doubt about `service`.
+pub(super) fn origin_of_doubt<'s>(service: &'s String, doubt: &'s LimitDoubt) -> &'s String {
+    if let LimitDoubt::GuessedCall(callee) = doubt { callee } else { service }
 }
 
 impl OutageWithinLimit {

@@ -31,7 +31,8 @@ fn row(event: Option<Event>, cases: &[usize], survey: &Survey) -> TableRow {
     let services: SortedSet<&str> = findings.iter().map(|finding| &finding.impact.service[..]).collect();
     let is_impossible = cases.iter().any(|case| survey.impossible.contains_key(case));
     let runs = || survey.runs.iter().filter(|(run, _)| cases.contains(&run.case));
-    let is_undecided = runs().any(|(_, it)| it.undecided_service.is_some() || it.losing_service.is_some())
+    let is_undecided = runs()
+        .any(|(_, it)| it.undecided_service.is_some() || super::result::open_doubt(survey, it).is_some())
         || survey.assumed_findings().any(|finding| cases.contains(&finding.run.case));
     let (verdict, remark) = match () {
         () if findings.iter().any(|finding| finding.decides()) => (Some(VerdictStatus::Missed), ""),

@@ -2,6 +2,7 @@
 
 use super::findings::Finding;
 use super::fixes::Fixes;
+use super::harm::{Outcome, origin_of_doubt};
 use super::location::locate;
 use super::survey::{Cluster, Survey};
 use super::weaknesses::Weakness;
@@ -133,6 +134,12 @@ fn judge_survey(survey: &Survey, of_findings: VerdictStatus) -> Judged {
     evidence.gaps.extend(
         (!has_application).then_some(Gap::NoWorkloads).into_iter().chain(is_stand_in.then_some(Gap::NoCluster)),
     );
+    if of_findings != VerdictStatus::Missed {
+        let counts = |case: usize| survey.rules.fails_on_pairs || !survey.cluster.cases[case].is_secondary();
+        evidence
+            .gaps
+            .extend(survey.runs.iter().filter(|it| counts(it.0.case)).find_map(|it| open_doubt(survey, &it.1)));
+    }
     let set_aside =
         survey.set_aside.iter().filter(|_| of_findings != VerdictStatus::Missed).map(|it| it.to_miss(model));
     evidence.misses = set_aside.filter(|miss| evidence.excuse_for(miss).is_some()).collect();
@@ -158,21 +165,25 @@ fn rare_findings(survey: &Survey) -> impl Iterator<Item = &Finding> {
     survey.findings.iter().filter(|finding| finding.counts && !finding.is_confirmed)
 }
 
+/// Returns a doubt of one run, unless the team accepts an outage of the service in which it originates.
+pub(super) fn open_doubt(survey: &Survey, outcome: &Outcome) -> Option<Gap> {
+    let accepted = &survey.cluster.model.objects.service_limits.as_ref()?.accepted;
+    let (name, doubt) = outcome.doubts.iter().find(|(service, doubt)| {
+        let impacts = survey.findings.iter().chain(&survey.dropped).map(|it| &it.impact);
+        let of_origin = impacts.filter(|it| !accepted.is_empty() && it.root == *origin_of_doubt(service, doubt));
+        let outages = of_origin.filter(|it| matches!(it.harm, Harm::Outage | Harm::ProbableOutage));
+        !outages.flat_map(|it| it.accepting_names()).any(|name| accepted.contains_key(&name))
+    })?;
+    Some(Gap::UndecidedLimit { name: name.clone(), doubt: doubt.clone() })
+}
+
 /// Describes a run that leaves the limit of a service undecided. Only cases that count toward the verdict are searched.
 fn undecided_limit(survey: &Survey) -> Option<String> {
     survey.runs.iter().find_map(|(run, outcome)| {
         let case =
             Some(&survey.cluster.cases[run.case]).filter(|case| survey.rules.fails_on_pairs || !case.is_secondary())?;
-        Some(match (&outcome.undecided_service, &outcome.losing_service) {
-            (Some(service), _) => {
-                format!("A run of {} ends while {service} is down, so it may yet exceed its limit", case.title())
-            }
-            (None, service) => format!(
-                "In {}, {} loses over a tenth of its requests for longer than its limit",
-                case.title(),
-                service.as_ref()?
-            ),
-        })
+        let service = outcome.undecided_service.as_ref()?;
+        Some(format!("A run of {} ends while {service} is down, so it may yet exceed its limit", case.title()))
     })
 }
 

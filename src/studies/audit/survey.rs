@@ -509,7 +509,6 @@ impl Survey {
             let roots = outcome.take_suspect_roots().into_iter().filter_map(|root| graph.find(&root));
             let members = roots.flat_map(|root| graph.services()[root].members.clone());
             let servers = model.traffic.servers.iter().map(|server| server.deployment).filter(|_| loses_requests);
-            outcome.losing_service = None;
             for workload in members.chain(outcome.unfinished_rollouts.drain(..)).chain(servers) {
                 suspects.entry(workload).or_default().insert(run.replication);
             }

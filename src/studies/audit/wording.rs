@@ -102,6 +102,9 @@ pub(super) fn effect(weakness: &Weakness, survey: &Survey) -> String {
 
 /// Says what happens to `services` in the finding `main`. `worst` has the longest downtime among them.
 pub(super) fn impact(services: &str, main: &Finding, worst: &Impact) -> String {
+    if let Some(seconds) = worst.lost_s {
+        return format!("{services} can lose {} of requests", show_value(Unit::Seconds, seconds.round()));
+    }
     match main.impact.harm {
         Harm::Outage if worst.is_unfinished => format!(
             "{services} can go down for over {} (the run ends first)",

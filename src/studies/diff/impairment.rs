@@ -2,7 +2,7 @@
 //! because the simulator emits no per-workload metrics for large clusters.
 
 use super::runs::{Loss, ZoneRuns};
-use crate::trial::{ServiceOutcome, TimeLost};
+use crate::trial::{ImpairedTime, ServiceOutcome};
 use sim_eks::Model;
 use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::internal::SortedSet;
@@ -32,7 +32,7 @@ pub(super) enum Impairment {
 impl Impairment {
     /// Returns the impairment in each replication of `zone`, for the workload or service that has one of `names`.
     pub fn losses(self, names: &[&String], zone: &ZoneRuns) -> Vec<Option<Loss>> {
-        let time = |lost: TimeLost| Loss { value: lost.total.as_secs_f64(), is_unfinished: lost.is_unfinished };
+        let time = |lost: ImpairedTime| Loss { value: lost.total.as_secs_f64(), is_unfinished: lost.is_unfinished };
         let loss = |outcome: &ServiceOutcome| match self {
             Impairment::Downtime => time(outcome.down),
             Impairment::TimeWithoutPods => time(outcome.without_pods),

@@ -21,6 +21,8 @@ pub(crate) struct Impact {
     pub service: String,
     pub harm: Harm,
     pub downtime_s: f64,
+    /// The time lost, if that exceeds a limit and the downtime does not.
+    pub lost_s: Option<f64>,
     pub is_unfinished: bool,
     /// How long the outage lasts, in words, if only the end of a fault with an assumed duration ends it.
     pub until: Option<&'static str>,
@@ -71,7 +73,7 @@ fn outage_impact(model: &Model, graph: &ServiceGraph, outage: &OutageDiagnosis<'
         Subject::Dependency(name) => name != root,
         _ => true,
     };
-    let reason = outage.root.longest_period(model.end()).map(|period| &period.reason);
+    let reason = outage.root.main_period(model.end()).map(|period| &period.reason);
     let own = |kind: Cause, text: String| RootCause::new(kind, service_object(graph, root), text);
     let mut cause = match (outage.causes.iter().find(is_shared), reason, outage.causes.first()) {
         (_, Some(DownReason::FailoverNotTriggered), _) => own(
@@ -108,7 +110,8 @@ fn outage_impact(model: &Model, graph: &ServiceGraph, outage: &OutageDiagnosis<'
         lacks_image: outage.causes.iter().any(|part| part.cause == Cause::ImageRegistry),
         other_causes: outage.causes.iter().map(id_of).collect(),
         service: outage.downtime.service.clone(),
-        harm: Harm::Outage,
+        harm: if outage.downtime.is_partial_loss() { Harm::LostRequests } else { Harm::Outage },
+        lost_s: outage.downtime.exceeded_lost_limit.map(|_| outage.downtime.lost.as_secs_f64()),
         downtime_s: outage.downtime.down.as_secs_f64(),
         is_unfinished: outage.downtime.is_down_at_end,
         until: outage.downtime.lasts_until_repair.then(|| reports::internal::until_repair(Spec::of(model))),
@@ -217,7 +220,7 @@ impl Impact {
 
     /// Returns the seconds of downtime that the impact is worth.
     pub fn harm_s(&self) -> f64 {
-        if self.downtime_s > 0.0 { self.downtime_s } else { OTHER_HARM_S }
+        self.lost_s.unwrap_or(if self.downtime_s > 0.0 { self.downtime_s } else { OTHER_HARM_S })
     }
 
     pub fn is_blocked_by_webhook(&self) -> bool {
@@ -231,6 +234,7 @@ impl Impact {
             service,
             harm,
             downtime_s: 0.0,
+            lost_s: None,
             is_unfinished: false,
             until: None,
             other_causes: Vec::new(),

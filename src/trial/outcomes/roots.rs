@@ -57,7 +57,7 @@ fn fails_without_healthy_target(graph: &ServiceGraph, root: usize) -> Vec<bool> 
 
 /// Returns the service whose own failure caused the longest part of an outage.
 pub(super) fn recorded_root(downtime: &ServiceDowntime, end: SimTime) -> &str {
-    match downtime.longest_period(end).map(|period| &period.reason) {
+    match downtime.main_period(end).map(|period| &period.reason) {
         Some(DownReason::Needs { root, .. }) => root,
         _ => &downtime.service,
     }

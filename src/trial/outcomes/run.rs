@@ -9,7 +9,7 @@ use sim_kernel::{SimDuration, SimTime};
 
 /// The total time for which a service was impaired in one way, in one run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct TimeLost {
+pub(crate) struct ImpairedTime {
     pub total: SimDuration,
     /// Whether the service was still impaired at the end of the run. If so, `total` is a lower bound.
     pub is_unfinished: bool,
@@ -21,15 +21,13 @@ pub(crate) struct TimeLost {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ServiceOutcome {
     /// The time in which the service did not work for its users, for any reason.
-    pub down: TimeLost,
+    pub down: ImpairedTime,
     /// The time in which the service had no serving pod.
-    pub without_pods: TimeLost,
+    pub without_pods: ImpairedTime,
     /// The time in which a replica was missing.
-    pub degraded: TimeLost,
+    pub degraded: ImpairedTime,
     /// The synthetic requests that failed at the service's real entry points, as the time in which it gets that many.
     pub dropped: SimDuration,
-    /// Whether the service lost part of its stated requests for longer than its limit, which leaves `status` undecided.
-    pub loses_requests: bool,
     /// The desired replicas; 0 if the service lost none.
     pub replicas: u32,
     /// The number of pods of the workload with this name that were unschedulable before any fault.
@@ -87,7 +85,7 @@ impl ServiceOutcome {
             reasons.extend((!reasons.contains(&reason)).then_some(reason));
         }
         ServiceOutcome {
-            down: TimeLost {
+            down: ImpairedTime {
                 total: downtime.down,
                 is_unfinished: downtime.is_down_at_end,
                 never_ran: downtime.never_ran,
@@ -96,7 +94,6 @@ impl ServiceOutcome {
             counted: downtime.counted(),
             limit: downtime.limit,
             status: downtime.status,
-            loses_requests: downtime.losing_requests.is_some(),
             reasons,
             root: Some(recorded_root(downtime, end)).filter(|root| *root != downtime.service).map(str::to_owned),
             ..ServiceOutcome::default()
@@ -105,8 +102,8 @@ impl ServiceOutcome {
 
     fn set_missing_replicas(&mut self, impact: &ServiceImpact) {
         let never_ran = impact.never_served();
-        self.without_pods = TimeLost { total: impact.down, is_unfinished: impact.is_down_at_end, never_ran };
-        self.degraded = TimeLost { total: impact.degraded, is_unfinished: impact.is_degraded_at_end, never_ran };
+        self.without_pods = ImpairedTime { total: impact.down, is_unfinished: impact.is_down_at_end, never_ran };
+        self.degraded = ImpairedTime { total: impact.degraded, is_unfinished: impact.is_degraded_at_end, never_ran };
         self.replicas = impact.replicas;
     }
 

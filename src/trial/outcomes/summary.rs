@@ -1,6 +1,6 @@
 //! Reduces the outcomes of each service over all runs.
 
-use super::{Outcomes, ServiceOutcome, TimeLost};
+use super::{ImpairedTime, Outcomes, ServiceOutcome};
 use reports::internal::is_comparable_outage;
 use sim_kernel::internal::{CompactSort, SortedMap};
 
@@ -31,7 +31,7 @@ pub(crate) struct Outage {
 /// One run in which a service was down.
 struct DownRun<'o> {
     zone: usize,
-    lost: TimeLost,
+    lost: ImpairedTime,
     outcome: &'o ServiceOutcome,
 }
 
@@ -44,7 +44,7 @@ impl Outage {
 
 impl Outcomes {
     /// Returns the outage of each service for which `downtime` is above zero in any run, the longest first.
-    pub fn outages(&self, downtime: fn(&ServiceOutcome) -> TimeLost) -> Vec<Outage> {
+    pub fn outages(&self, downtime: fn(&ServiceOutcome) -> ImpairedTime) -> Vec<Outage> {
         let mut by_service: SortedMap<&str, Vec<DownRun<'_>>> = SortedMap::new();
         for (zone, runs) in self.zones.iter().enumerate() {
             for (service, outcome) in runs.values().flat_map(|run| run.iter()) {
@@ -83,6 +83,6 @@ impl Outcomes {
     }
 }
 
-fn mean_s(runs: &[DownRun<'_>], time: fn(&DownRun<'_>) -> TimeLost) -> f64 {
+fn mean_s(runs: &[DownRun<'_>], time: fn(&DownRun<'_>) -> ImpairedTime) -> f64 {
     runs.iter().map(|run| time(run).total.as_secs_f64()).sum::<f64>() / runs.len() as f64
 }

@@ -6,7 +6,7 @@ use crate::results::summary::{find_estimate, metric_heading};
 use crate::results::{Cell, Row, VerdictStatus};
 use sim_eks::Plan;
 use sim_eks::measures::requests::{RequestMetric, Requester};
-use sim_eks::record::{PUBLIC_DOWNTIME, SERVICE_DOWNTIME};
+use sim_eks::record::{PUBLIC_DOWNTIME, PUBLIC_TIME_LOST, SERVICE_DOWNTIME};
 use sim_kernel::internal::CompactSort;
 use sim_study::{Better, Estimate, Findings};
 
@@ -51,7 +51,7 @@ pub fn gain_for_users(plan: &Plan, one: &Findings, other: &Findings) -> Option<S
     use RequestMetric::{Latency, Served, TimeDown, TimeSlow};
     let mut metrics = vec![PUBLIC_DOWNTIME.to_owned()];
     metrics.extend([TimeDown, Served, TimeSlow, Latency(99, None)].map(|it| Requester::Traffic.metric(it)));
-    metrics.push(SERVICE_DOWNTIME.to_owned());
+    metrics.extend([PUBLIC_TIME_LOST, SERVICE_DOWNTIME].map(str::to_owned));
     for metric in [TimeDown, TimeSlow] {
         metrics.extend(requesters(plan).into_iter().map(|it| it.metric(metric)));
     }

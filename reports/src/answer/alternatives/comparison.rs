@@ -85,10 +85,11 @@ impl Report {
         result.details.push(others);
         // If the runs have no objectives in common, only the second table shows how they differ.
         let tables = if answer.screen.verdict.is_none() { 2 } else { 1 };
-        let mut requests = vec![RequestRows::of(&self.plan, &self.findings)];
+        let mut requests = vec![RequestRows::of(&self.plan, &self.findings, &self.blast_radius)];
         for index in order {
             let plan = self.plan.variants.get(index).map_or(&self.plan, |variant| &variant.plan);
-            requests.push(RequestRows::of(plan, &self.variants[index].findings));
+            let radius = self.variant_blast_radii.get(index).cloned().unwrap_or_default();
+            requests.push(RequestRows::of(plan, &self.variants[index].findings, &radius));
         }
         add_request_tables(result, answer, tables, &Vec::from_iter(&requests))
             .with_reasons(&choice.study, &self.run_warnings_by_row())

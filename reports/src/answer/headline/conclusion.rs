@@ -176,15 +176,15 @@ fn describe_services(report: &Report, focus: &Focus<'_>) -> Option<String> {
     }
     let verdict = crate::diagnosis::verdict::verdict(report);
     let judgement = verdict.objectives.iter().find(|it| it.objective.measure == SERVICES_OVER_LIMIT);
-    // A partial loss of requests is no outage, and matters less than a missed objective.
-    let only_loses_requests = results.services.iter().all(|it| it.is_brief() || it.losing_requests_s.is_some());
-    if only_loses_requests && unmet.is_some() || results.services.is_empty() && focus.subject != Subject::Services {
+    if results.services.iter().all(|it| it.is_brief()) && unmet.is_some()
+        || results.services.is_empty() && focus.subject != Subject::Services
+    {
         return None;
     }
     let is_all_within = results.services.iter().all(|service| service.status == LimitStatus::Within);
     let zones = if report.blast_radius.zones > 1 && is_all_within { ", whichever zone fails" } else { "" };
     let over = judgement.and_then(|judgement| describe_unmet_limit(report, judgement));
-    Some(over.unwrap_or_else(|| limits::describe_met_limits(results) + zones))
+    Some(over.unwrap_or_else(|| limits::describe_met_limits(results, &report.blast_radius.users) + zones))
 }
 
 /// Describes the services that have an outage in a scenario without limits. Brief outages are left out.

@@ -4,7 +4,9 @@
 use crate::answer::Entry;
 use crate::answer::requests;
 use crate::diagnosis::Report;
-use crate::diagnosis::blast_radius::{BlastRadius, LimitResults, ServiceResult, format_outage_duration};
+use crate::diagnosis::blast_radius::{
+    BlastRadius, LimitResults, ServiceFigures, ServiceResult, format_outage_duration,
+};
 use crate::results::VerdictStatus;
 use crate::results::numbers::{format_chance, format_longest_time, show};
 use crate::results::short_answer::format_names;
@@ -22,10 +24,12 @@ const LISTED_NAMES_MAX: usize = 3;
 const WORKING_SUCCESS_RATE_MIN: f64 = 0.99;
 
 /// Returns a clause that names the services responsible for `outcome`, which is missed or inconclusive.
-pub(crate) fn describe_unmet_limits(spec: Spec<'_>, limits: &LimitResults, outcome: VerdictStatus) -> Option<String> {
+pub(crate) fn describe_unmet_limits(spec: Spec<'_>, radius: &BlastRadius, outcome: VerdictStatus) -> Option<String> {
+    let limits = radius.limits.as_ref()?;
     let over = limits.with_status(LimitStatus::Over);
     let Some(first) = over.first() else {
         let undecided = limits.with_status(LimitStatus::Undecided);
+        // Only an old record has this.
         if let Some(seconds) = undecided.iter().filter_map(|service| service.losing_requests_s).reduce(f64::max) {
             let losing: Vec<_> = undecided.into_iter().filter(|service| service.losing_requests_s.is_some()).collect();
             let (name, time) = (name_or_count(&losing), show(Unit::Seconds, seconds));
@@ -41,12 +45,20 @@ pub(crate) fn describe_unmet_limits(spec: Spec<'_>, limits: &LimitResults, outco
         };
         return Some(format!("{} {verb} down {when}, so the limits cannot be judged", name_or_count(&undecided)));
     };
-    let remark = if outcome == VerdictStatus::Open { " (inconclusive)" } else { "" };
+    let by_guess = radius.users.iter().find(|it| it.name == first.name && it.lost_by_guess_s >= BlastRadius::BRIEF_S);
+    let remark = match by_guess {
+        _ if outcome == VerdictStatus::Open => " (inconclusive)".to_owned(),
+        Some(it) => format!("; guessed calls add {}", show(Unit::Seconds, it.lost_by_guess_s)),
+        None => String::new(),
+    };
     let (verb, chance) = match first.chance() {
         chance if chance < 1.0 => ("can go", format!(", in {} of pod placements", format_chance(chance))),
         _ => ("goes", String::new()),
     };
     let (name, time) = (name_or_count(&[first]), longest_downtime(&[first]));
+    if let Some(lost) = first.describe_time_lost() {
+        return Some(format!("{name} {} {lost}{chance}{remark}", if chance.is_empty() { "loses" } else { "can lose" }));
+    }
     let limit = show(Unit::Seconds, first.limit_s.unwrap_or_default());
     let is_mean = first.longest_downtime_s > Some(super::conclusion::NOTABLE_SPREAD * first.downtime_s);
     let time = match first.lasts_until_repair {
@@ -67,6 +79,9 @@ pub(crate) fn describe_first_over_limit(radius: &BlastRadius) -> Option<String> 
     let (first, others) = over.split_first()?;
     let time = format_outage_duration(first.longest_downtime_s.unwrap_or(first.downtime_s), first.has_no_bound());
     let more = if others.is_empty() { String::new() } else { format!("; {} more over the limit", others.len()) };
+    if let Some(lost) = first.describe_time_lost() {
+        return Some(format!("{} can lose {lost}{more}", first.name));
+    }
     Some(format!("{} can be down for {time} (limit {}{more})", first.name, show(Unit::Seconds, first.limit_s?)))
 }
 
@@ -100,13 +115,15 @@ pub(super) fn describe_others_over_limit(limits: &LimitResults) -> Option<String
 }
 
 /// Returns a clause on the services of a run whose limits are met.
-pub(crate) fn describe_met_limits(limits: &LimitResults) -> String {
+pub(crate) fn describe_met_limits(limits: &LimitResults, users: &[ServiceFigures]) -> String {
     let paused: Vec<&ServiceResult> = limits.services.iter().filter(|service| !service.is_brief()).collect();
     match &paused[..] {
         _ if paused.iter().any(|service| service.status != LimitStatus::Within) => {
             "services stay within their limits in at least 90 % of pod placements".to_owned()
         }
-        [] if limits.services.is_empty() => "every service keeps working".to_owned(),
+        [] if limits.services.is_empty() && users.iter().all(|it| it.time_lost_s < Some(1.0)) => {
+            "every service keeps working".to_owned()
+        }
         [] => "every service stays within its limit".to_owned(),
         [only] => format!(
             "{} pauses for {}, {}",
@@ -158,6 +175,9 @@ fn longest_downtime(services: &[&ServiceResult]) -> String {
 /// rarely to count as a miss.
 pub(super) fn over_limit_sentence(limits: &LimitResults, is_met: bool) -> Option<Entry> {
     let describe = |service: &&ServiceResult| {
+        if let Some(lost) = service.describe_time_lost() {
+            return format!("{} (loses {lost}, {})", service.name, format_chance(service.chance()));
+        }
         let time = format_outage_duration(service.downtime_s, service.has_no_bound());
         let limit = show(Unit::Seconds, service.limit_s.unwrap_or_default());
         format!("{} ({time}, limit {limit}, {})", service.name, format_chance(service.chance()))
@@ -216,19 +236,16 @@ fn describe_guessed_callers(limits: &LimitResults) -> Option<String> {
     Some(format!("{}, by {calls}", format_names(&Vec::from_iter(callers))))
 }
 
-/// Describes the services that the table of the short answer leaves out. It lists the pauses only if no service exceeds
-/// its limit.
+/// Counts the services that keep working. The table of the short answer has the others.
 pub(crate) fn describe_services_not_in_table(report: &Report) -> Option<String> {
-    let limits = report.blast_radius.limits.as_ref()?;
-    let lists_pauses =
-        limits.services.iter().all(|it| it.status == LimitStatus::Within) && limits.has_outage_longer_than(0.0);
-    describe_services_within_limits(report, limits, !lists_pauses)
+    describe_services_within_limits(report, report.blast_radius.limits.as_ref()?, false)
 }
 
 fn describe_services_within_limits(report: &Report, limits: &LimitResults, has_pauses: bool) -> Option<String> {
     let paused = limits.with_status(LimitStatus::Within);
     let callers = limits.services.iter().filter(|it| !it.is_brief()).flat_map(|it| &it.probably_affected);
-    let names: BTreeSet<&String> = limits.services.iter().map(|service| &service.name).chain(callers).collect();
+    let mut names: BTreeSet<&String> = limits.services.iter().map(|service| &service.name).chain(callers).collect();
+    names.extend(report.blast_radius.users.iter().filter(|_| !has_pauses).map(|service| &service.name));
     let is_listed = |name: &String| names.contains(name);
     // DaemonSets and dependencies have no namespace in their names, and do not count as services.
     let listed = names.iter().filter(|name| name.contains('/')).count();
@@ -237,7 +254,7 @@ fn describe_services_within_limits(report: &Report, limits: &LimitResults, has_p
     // A service is down only while most of its requests fail, so one that is up may still fail many.
     let success_rate = find_estimate(&report.findings.total, "traffic.availability").and_then(|it| it.mean);
     let fails_requests = success_rate.is_some_and(|it| it < WORKING_SUCCESS_RATE_MIN);
-    let is_understated = fails_requests && paused.iter().any(|service| service.is_public);
+    let is_understated = has_pauses && fails_requests && paused.iter().any(|service| service.is_public);
     let remark = if is_understated { "apart from failed requests, " } else { "" };
     // The headline leaves out brief outages, so they are counted separately here.
     let (brief, lasting): (Vec<&ServiceResult>, Vec<_>) =
@@ -259,7 +276,7 @@ fn describe_services_within_limits(report: &Report, limits: &LimitResults, has_p
             all if all == up => " with fewer replicas".to_owned(),
             some => format!(", {some} with fewer replicas"),
         };
-        let noun = if paused.is_some() { "other" } else { "service" };
+        let noun = if listed > 0 { "other" } else { "service" };
         let state = if fails_requests { "running" } else { "working" };
         format!("{} {verb} {state}{fewer}", count_with_noun(up as u64, noun))
     });

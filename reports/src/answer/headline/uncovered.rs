@@ -1,8 +1,11 @@
 //! The harm that no objective covers, for the headline of a run that meets its objectives.
 
-use crate::answer::requests::Requests;
+use crate::answer::requests::{NOTABLE_HARM_S, Requests, most_lost_by_traffic_s};
 use crate::diagnosis::Report;
+use crate::results::numbers::show;
 use sim_eks::internal::HarmKind;
+use sim_eks::record::is_about_service_graph;
+use sim_study::Unit;
 
 /// The most harms that a headline names.
 const HARMS_MAX: usize = 2;
@@ -13,6 +16,7 @@ pub(super) fn harms(report: &Report, outages: Option<String>) -> Vec<String> {
     let declares_clients = report.objects().lockout_severity == Some(sim_eks::objects::Severity::Missed);
     requests.retain(|it| it.is_traffic() || declares_clients || it.is_down_for_long());
     let of_requests = requests.iter().find_map(|it| it.describe_uncovered_harm(&report.plan));
+    let outages = outages.or_else(|| describe_time_lost(report));
     let mut harms = Vec::from_iter(outages.into_iter().chain(of_requests));
     let (model, records) = (report.model(), report.detailed_records());
     for harm in HarmKind::ALL.into_iter().filter(|it| *it != HarmKind::LockedOutClient && !it.is_judged(&model)) {
@@ -22,6 +26,18 @@ pub(super) fn harms(report: &Report, outages: Option<String>) -> Vec<String> {
     }
     harms.truncate(HARMS_MAX);
     harms
+}
+
+/// Names a public service that loses much time, unless limits or an objective judge it, or its stated requests show it.
+fn describe_time_lost(report: &Report) -> Option<String> {
+    let is_judged = report
+        .plan
+        .objectives
+        .iter()
+        .any(|it| is_about_service_graph(&it.measure) || it.measure.ends_with(".downtime"));
+    let service = report.blast_radius.users.first().filter(|it| it.is_public && !is_judged)?;
+    let lost_s = service.time_lost_s.filter(|it| *it > NOTABLE_HARM_S + 2.0 * most_lost_by_traffic_s(report))?;
+    Some(format!("service {} can lose {} of requests", service.name, show(Unit::Seconds, lost_s)))
 }
 
 /// Returns whether a service goes down, and no objective is on its downtime.

@@ -1,4 +1,4 @@
-//! Explains time down, time slow and pooled percentiles by the causes of the failed or slow requests behind them.
+//! Explains the time lost, down and slow, and pooled percentiles by the causes of the failed or slow requests behind them.
 
 use super::metrics::{self, metric_value, scale_to_total};
 use crate::diagnosis::Part;
@@ -23,15 +23,17 @@ pub(super) fn diagnose_unserved(model: &Model, record: &DetailedRecord, metric: 
 
 /// Splits `value` by cause. Returns `None` for a metric that has a diagnosis of its own.
 pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &str, value: f64) -> Option<Vec<Part>> {
-    let (requester, kind) = Requester::parse(metric)?;
+    let (requester, kind) = Requester::parse(metric).filter(|it| !matches!(it.0, Requester::Service(_)))?;
     let value_of = |kind| metric_value(record, &requester.metric(kind));
     let (failures, latency) = (requester.metric(RequestMetric::Served), requester.latency_of_served(99));
     let (source, loss) = match kind {
         // Slow responses alone kept the client from sending.
         RequestMetric::Served if value_of(RequestMetric::AttemptSuccess) == Some(1.0) => (latency, 1.0 - value),
         RequestMetric::Served => return None,
-        RequestMetric::ServedDuring | RequestMetric::AttemptSuccess => (failures, 1.0 - value),
-        RequestMetric::TimeDown => (failures, value),
+        RequestMetric::ServedDuring | RequestMetric::ServedAfter | RequestMetric::AttemptSuccess => {
+            (failures, 1.0 - value)
+        }
+        RequestMetric::TimeDown | RequestMetric::TimeLost => (failures, value),
         RequestMetric::Latency(percentile, _) => (requester.latency_of_served(percentile), value),
         _ => {
             let p99 = value_of(RequestMetric::Latency(99, Some(RunPhase::During)));

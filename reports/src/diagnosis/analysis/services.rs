@@ -1,19 +1,18 @@
 //! Explains why a service did not work. The explanation follows the service graph to the service in which the failure
 //! originated, and then names the setting behind that failure.
 
-use super::events::format_duration;
-use super::metrics::workload_part;
+use super::metrics::{metric_value, scale_to_total, workload_part};
 use super::pods::{self, IndexedRun};
 use super::rendering::describe_cause_with_location;
-use super::{averaging, dependencies, faults, main_outage_causes};
+use super::{averaging, dependencies, faults, main_outage_causes, traffic};
 use crate::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
 use crate::results::sentence_format::format_sentence;
 use sim_eks::Model;
 use sim_eks::record::{
-    DOWNTIME, DetailedRecord, DownReason, LimitStatus, NeedKind, PUBLIC_DOWNTIME, SERVICE_DOWNTIME,
-    SERVICES_OVER_LIMIT, ServiceDowntime, service_in_downtime_metric,
+    DOWNTIME, DetailedRecord, DownReason, LimitStatus, NeedKind, PUBLIC_DOWNTIME, PUBLIC_TIME_LOST, SERVICE_DOWNTIME,
+    SERVICES_OVER_LIMIT, ServiceDowntime, service_in_downtime_metric, service_in_time_lost_metric,
 };
-use sim_eks::spec::Spec;
+use sim_eks::spec::{ServiceGraph, Spec};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of services in one run whose own failure is diagnosed.
@@ -28,6 +27,7 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
     };
     let counted: Vec<&ServiceDowntime> = record.details.service_downtimes.iter().filter(is_counted).collect();
     let root_of = |downtime: &ServiceDowntime| match downtime.longest_period(model.end()).map(|it| &it.reason) {
+        _ if metric == SERVICES_OVER_LIMIT && downtime.is_partial_loss() => downtime.service.clone(),
         Some(DownReason::Needs { root, .. }) => root.clone(),
         _ => downtime.service.clone(),
     };
@@ -38,14 +38,43 @@ pub(super) fn diagnose_metric(model: &Model, record: &DetailedRecord, metric: &s
         // For a count of services, each service has the same weight. For a duration, only the longest outage counts.
         let weight = match metric {
             SERVICES_OVER_LIMIT => {
-                counted.iter().filter(|it| root_of(it) == root.service).count() as f64 / root.down.as_secs_f64()
+                let harm = if root.is_partial_loss() { root.lost } else { root.down };
+                counted.iter().filter(|it| root_of(it) == root.service).count() as f64 / harm.as_secs_f64()
             }
             _ => f64::from(u8::from(longest_root.as_ref() == Some(&root.service))),
         };
-        let causes = own_failure_causes(&run, root);
+        let causes =
+            if metric == SERVICES_OVER_LIMIT { harm_causes(&run, root) } else { own_failure_causes(&run, root) };
         parts.extend(causes.into_iter().map(|part| Part { impact: part.amount * weight, ..part }));
     }
     parts
+}
+
+/// Splits a metric of time lost by cause: that of the outage if the service was mostly down, and else those of its failed
+/// requests. Amounts are in seconds.
+pub(super) fn diagnose_time_lost(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<Part> {
+    let Some(seconds) = metric_value(record, metric).filter(|seconds| *seconds > 0.0) else { return Vec::new() };
+    let graph = ServiceGraph::of(model);
+    let counted = record.details.service_requests.iter().filter(|it| {
+        graph.find(&it.service).map(|index| &graph.services()[index]).is_some_and(|service| {
+            (service.is_public || metric != PUBLIC_TIME_LOST)
+                && service_in_time_lost_metric(metric).is_none_or(|name| name == service.metric_name)
+        })
+    });
+    let Some(worst) = counted.max_by_key(|it| it.lost - it.lost_by_guess) else { return Vec::new() };
+    let run = IndexedRun::new(model, record);
+    let causes = match record.details.downtime_of(&worst.service).filter(|it| it.down * 2 >= it.lost) {
+        Some(downtime) => own_failure_causes(&run, root_downtime(model, record, downtime)),
+        None => traffic::services::failure_causes(&run, &worst.service, run.measured_period()),
+    };
+    scale_to_total(seconds, causes)
+}
+
+fn root_downtime<'r>(model: &Model, record: &'r DetailedRecord, downtime: &'r ServiceDowntime) -> &'r ServiceDowntime {
+    match reason_of(model, downtime) {
+        DownReason::Needs { root, .. } => record.details.downtime_of(root).unwrap_or(downtime),
+        _ => downtime,
+    }
 }
 
 /// Why one service was down in one run.
@@ -71,12 +100,9 @@ pub fn diagnose_outages<'r>(
     let run = IndexedRun::new(model, record);
     let mut by_root: BTreeMap<&str, Diagnosis> = BTreeMap::new();
     let diagnose = |downtime: &'r ServiceDowntime| {
-        let root = match reason_of(model, downtime) {
-            DownReason::Needs { root, .. } => record.details.downtime_of(root).unwrap_or(downtime),
-            _ => downtime,
-        };
+        let root = root_downtime(model, record, downtime);
         let diagnosis = by_root.entry(&root.service).or_insert_with(|| {
-            let parts = averaging::merge_parts(own_failure_causes(&run, root));
+            let parts = averaging::merge_parts(harm_causes(&run, root));
             let whole = Diagnosis { metric: SERVICE_DOWNTIME.to_owned(), runs: 1, parts, ..Diagnosis::default() };
             whole.restricted_to(|_| true)
         });
@@ -91,6 +117,15 @@ pub fn diagnose_outages<'r>(
     outages.iter().map(diagnose).collect()
 }
 
+/// Returns the causes of what counts against a service's limit.
+fn harm_causes(run: &IndexedRun<'_>, downtime: &ServiceDowntime) -> Vec<Part> {
+    if !downtime.is_partial_loss() {
+        return own_failure_causes(run, downtime);
+    }
+    let causes = traffic::services::failure_causes(run, &downtime.service, run.measured_period());
+    scale_to_total(downtime.lost.as_secs_f64(), causes)
+}
+
 fn own_failure_causes(run: &IndexedRun<'_>, downtime: &ServiceDowntime) -> Vec<Part> {
     let (model, record) = (run.model, run.record);
     match downtime.is_dependency {
@@ -103,7 +138,7 @@ fn own_failure_causes(run: &IndexedRun<'_>, downtime: &ServiceDowntime) -> Vec<P
 
 /// Blames the faults that made DNS lookups fail.
 fn dns_fault_cause(model: &Model, record: &DetailedRecord, downtime: &ServiceDowntime) -> Option<Part> {
-    let period = downtime.longest_period(model.end()).filter(|period| period.reason == DownReason::LookupsFail)?;
+    let period = downtime.main_period(model.end()).filter(|period| period.reason == DownReason::LookupsFail)?;
     let window = (period.from, period.until.unwrap_or(model.end()));
     let part = faults::active_faults_cause(model, record, window, Stage::Other, faults::impairs_dns)?;
     Some(Part { workload: Some(downtime.service.clone()), ..part.scaled(downtime.down.as_secs_f64()) })
@@ -112,7 +147,7 @@ fn dns_fault_cause(model: &Model, record: &DetailedRecord, downtime: &ServiceDow
 /// Blames the scenario's change if a service went down while it was scaled to zero. Only cluster DNS counts as down at
 /// zero replicas.
 fn scaled_to_zero_cause(model: &Model, downtime: &ServiceDowntime) -> Option<Part> {
-    let from = downtime.longest_period(model.end())?.from;
+    let from = downtime.main_period(model.end())?.from;
     let earlier = Spec::of(model).steps().filter(|step| step.start_time() <= from);
     let scalings = earlier.filter_map(|step| Some((step.start_time(), step.scaled_workload_and_replicas()?)));
     let (_, (workload, replicas)) =
@@ -130,9 +165,6 @@ pub(crate) fn label_service_downtime(
     root: &ServiceDowntime,
     diagnoses: &[Diagnosis],
 ) -> String {
-    if let Some(time) = downtime.losing_requests {
-        return format!("loses requests for {}", format_duration(time));
-    }
     let setting = || {
         let diagnosis = diagnosis_of_service(model, root, diagnoses);
         let labels: Vec<String> = main_outage_causes(&diagnosis).iter().map(|ranked| ranked.cause.label()).collect();
@@ -179,9 +211,6 @@ fn explain_downtime_from_diagnosis(
     diagnosis: &Diagnosis,
 ) -> String {
     let (name, root_name) = (&downtime.service, &root.service);
-    if let Some(time) = downtime.losing_requests {
-        return format!("{name} loses over a tenth of its requests for {}", format_duration(time));
-    }
     let subject = match reason_of(model, downtime) {
         DownReason::Needs { service, .. } if service != root_name => {
             format!("{name} needs {service} and so {root_name}, which")
@@ -191,6 +220,7 @@ fn explain_downtime_from_diagnosis(
         _ => name.clone(),
     };
     let failure = match reason_of(model, root) {
+        _ if root.is_partial_loss() => "fails part of its requests".to_owned(),
         DownReason::QuorumLost { left, needed } => format!("loses its quorum ({left} left, {needed} needed)"),
         DownReason::PrimaryFailover => "fails over to another primary".to_owned(),
         DownReason::PrimaryLost => "loses its primary, and nothing promotes a replica".to_owned(),
@@ -226,7 +256,7 @@ fn explain_downtime_from_diagnosis(
 }
 
 fn reason_of<'d>(model: &Model, downtime: &'d ServiceDowntime) -> &'d DownReason {
-    downtime.longest_period(model.end()).map_or(&DownReason::NoServingPod, |period| &period.reason)
+    downtime.main_period(model.end()).map_or(&DownReason::RequestsFail, |period| &period.reason)
 }
 
 /// Returns the part of `diagnoses` that is about the failure of one service or dependency.

@@ -3,6 +3,7 @@
 use super::BlastRadius;
 use sim_eks::record::{
     DependencyOutage, DependencyRecord, DetailedRecord, OutageCause, ReducedRedundancy, ServiceDowntime, ServiceImpact,
+    ServiceRequests,
 };
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeMap;
@@ -15,6 +16,7 @@ pub struct Impacts {
     pub(super) services: BTreeMap<String, AffectedRuns>,
     pub(super) dependencies: BTreeMap<String, AffectedRuns>,
     pub(super) downtimes_by_replication: BTreeMap<u32, Vec<ServiceDowntime>>,
+    pub(super) requests_by_replication: BTreeMap<u32, Vec<ServiceRequests>>,
     /// The longest wait for a zonal volume, by workload.
     pub(super) reduced_redundancy: BTreeMap<String, ReducedRedundancy>,
 }
@@ -59,6 +61,7 @@ impl Impacts {
             self.dependencies.entry(dependency.name.clone()).or_default().add_dependency_outages(dependency, end);
         }
         self.downtimes_by_replication.insert(record.replication, record.details.service_downtimes.clone());
+        self.requests_by_replication.insert(record.replication, record.details.service_requests.clone());
         for wait in &record.details.reduced_redundancy {
             let longest = self.reduced_redundancy.entry(wait.workload.clone()).or_insert_with(|| wait.clone());
             if (wait.duration, wait.waiting, wait.replicas) > (longest.duration, longest.waiting, longest.replicas) {

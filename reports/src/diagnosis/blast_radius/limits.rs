@@ -2,10 +2,13 @@
 
 use super::ZoneRuns;
 use crate::diagnosis::analysis::{explain_service_downtime, label_service_downtime};
+use crate::results::numbers::show;
 use serde::{Deserialize, Serialize};
 use sim_eks::Model;
 use sim_eks::record::{DownReason, LimitStatus, ReducedRedundancy, ServiceDowntime};
+use sim_kernel::SimDuration;
 use sim_kernel::internal::CompactSort;
+use sim_study::Unit;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The services that did not work in some run of a scenario with service limits.
@@ -45,8 +48,14 @@ pub struct ServiceResult {
     /// Whether the longest outage ended only after a fault did whose duration is assumed. It then has no bound.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lasts_until_repair: bool,
-    /// The longest time in any one run for which the service lost over a tenth of its requests, in seconds. It is set
-    /// only if that leaves the limit undecided.
+    /// The limit on time lost that the service exceeds, in seconds, if its downtime exceeds no limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub exceeded_lost_limit_s: Option<f64>,
+    /// The time lost in the same runs as `downtime_s`. It is set together with `exceeded_lost_limit_s`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub time_lost_s: Option<f64>,
+    /// The longest time for which the service lost over a tenth of its requests, in seconds, if that left the limit
+    /// undecided. Only the records of releases without time lost have it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub losing_requests_s: Option<f64>,
     /// Whether the service did not work even before the fault.
@@ -71,14 +80,24 @@ pub struct ServiceResult {
 
 /// The downtime of a service in one run.
 #[derive(Clone, Copy)]
-struct Outage<'a> {
-    zone: &'a ZoneRuns<'a>,
-    replication: u32,
-    downtime: &'a ServiceDowntime,
+pub(super) struct Outage<'a> {
+    pub zone: &'a ZoneRuns<'a>,
+    pub replication: u32,
+    pub downtime: &'a ServiceDowntime,
 }
 
-impl LimitResults {
-    pub(crate) fn of<'a>(model: &Model, zones: &'a [ZoneRuns<'a>]) -> LimitResults {
+/// The outages of one service that are like its worst one.
+pub(super) struct CountedOutages<'a> {
+    pub worst: Outage<'a>,
+    all: Vec<Outage<'a>>,
+    /// The worst of them in each placement that has any.
+    pub by_placement: BTreeMap<u32, Outage<'a>>,
+    /// The number of all placements.
+    pub placements: u32,
+}
+
+impl<'a> CountedOutages<'a> {
+    pub fn by_service(zones: &'a [ZoneRuns<'a>]) -> BTreeMap<&'a str, CountedOutages<'a>> {
         let mut outages: BTreeMap<&str, Vec<Outage<'a>>> = BTreeMap::new();
         for zone in zones {
             for (replication, downtimes) in &zone.impacts.downtimes_by_replication {
@@ -88,8 +107,48 @@ impl LimitResults {
                 }
             }
         }
-        let mut services: Vec<ServiceResult> =
-            outages.into_values().filter_map(|outages| summarize(model, zones, outages)).collect();
+        outages.into_iter().filter_map(|(name, all)| Some((name, CountedOutages::of(zones, all)?))).collect()
+    }
+
+    fn of(zones: &[ZoneRuns<'_>], mut all: Vec<Outage<'a>>) -> Option<Self> {
+        let harm = |it: &ServiceDowntime| if it.exceeded_lost_limit.is_some() { it.lost } else { it.down };
+        let worst = *all.iter().rev().max_by_key(|it| (severity(it.downtime.status), harm(it.downtime)))?;
+        let ServiceDowntime { status, down: longest, .. } = *worst.downtime;
+        // If the limit is not exceeded, ignore much shorter outages, which probably have a different cause.
+        let is_comparable = |outage: &Outage<'_>| {
+            super::is_comparable_outage(outage.downtime.down.as_secs_f64(), longest.as_secs_f64())
+        };
+        all.retain(|it| it.downtime.status == status && (status == LimitStatus::Over || is_comparable(it)));
+        let placements = placement_count(zones, all.iter().map(|outage| outage.replication).min()?);
+        if all.iter().any(|outage| outage.replication < placements) {
+            all.retain(|outage| outage.replication < placements);
+        }
+        let mut by_placement = BTreeMap::new();
+        for outage in &all {
+            let known = by_placement.entry(outage.replication).or_insert(*outage);
+            if harm(outage.downtime) > harm(known.downtime) {
+                *known = *outage;
+            }
+        }
+        Some(CountedOutages { worst, all, by_placement, placements })
+    }
+
+    pub fn mean_s(&self, time: fn(&ServiceDowntime) -> SimDuration) -> f64 {
+        self.by_placement.values().map(|it| time(it.downtime).as_secs_f64()).sum::<f64>()
+            / self.by_placement.len() as f64
+    }
+}
+
+/// Returns the number of placements that count for a harm. Some zones can have more runs than others. Only the
+/// replications that every zone has count, unless the first one with the harm is not among them.
+pub(super) fn placement_count(zones: &[ZoneRuns<'_>], first_harmed: u32) -> u32 {
+    let counts = zones.iter().map(|zone| zone.impacts.run_count);
+    counts.clone().min().filter(|shared| first_harmed < *shared).or(counts.max()).unwrap_or(0)
+}
+
+impl LimitResults {
+    pub(crate) fn of<'a>(model: &Model, zones: &'a [ZoneRuns<'a>]) -> LimitResults {
+        let mut services = Vec::from_iter(CountedOutages::by_service(zones).values().map(|it| summarize(model, it)));
         rank_by_harm(&mut services);
         let mut reduced_redundancy: Vec<ReducedRedundancy> =
             zones.iter().flat_map(|zone| zone.impacts.reduced_redundancy.values()).cloned().collect();
@@ -123,6 +182,12 @@ impl ServiceResult {
             || self.lasts_until_repair && self.status == LimitStatus::Over && Some(self.downtime_s) <= self.limit_s
     }
 
+    /// Returns the time lost and the limit that it exceeds, as text, if the downtime exceeds none.
+    pub(crate) fn describe_time_lost(&self) -> Option<String> {
+        let [lost, limit] = [self.time_lost_s?, self.exceeded_lost_limit_s?].map(|it| show(Unit::Seconds, it));
+        Some(format!("{lost} of requests, over its limit of {limit}"))
+    }
+
     /// Returns the fraction of pod placements in which the outage occurs.
     pub(crate) fn chance(&self) -> f64 {
         f64::from(self.affected_placements) / f64::from(self.placements.max(1))
@@ -138,60 +203,44 @@ fn severity(status: LimitStatus) -> u8 {
 }
 
 /// Summarizes all outages of one service.
-fn summarize(model: &Model, zones: &[ZoneRuns<'_>], mut outages: Vec<Outage<'_>>) -> Option<ServiceResult> {
-    let worst = *outages
-        .iter()
-        .rev()
-        .max_by_key(|it| (severity(it.downtime.status), it.downtime.losing_requests, it.downtime.down))?;
-    let ServiceDowntime { status, down: longest, .. } = *worst.downtime;
-    // If the limit is not exceeded, ignore much shorter outages, which probably have a different cause.
-    let is_comparable =
-        |outage: &Outage<'_>| super::is_comparable_outage(outage.downtime.down.as_secs_f64(), longest.as_secs_f64());
-    outages.retain(|it| it.downtime.status == status && (status == LimitStatus::Over || is_comparable(it)));
-    // Some zones can have more runs than others. Count only the replications that were run for every zone, unless the
-    // outage occurs in none of those replications.
-    let run_counts = || zones.iter().map(|zone| zone.impacts.run_count);
-    let mut placements = run_counts().min()?;
-    if outages.iter().any(|outage| outage.replication < placements) {
-        outages.retain(|outage| outage.replication < placements);
-    } else {
-        placements = run_counts().max()?;
-    }
-    let mut by_placement: BTreeMap<u32, (f64, BTreeSet<&str>)> = BTreeMap::new();
-    for outage in &outages {
-        let (seconds, zones) = by_placement.entry(outage.replication).or_default();
-        *seconds = seconds.max(outage.downtime.down.as_secs_f64());
-        zones.extend(outage.zone.zone);
-    }
+fn summarize(model: &Model, counted: &CountedOutages<'_>) -> ServiceResult {
+    let CountedOutages { worst, all: ref outages, ref by_placement, placements } = *counted;
+    let ServiceDowntime { status, down: longest, limit, .. } = *worst.downtime;
+    let downtime_s = counted.mean_s(|it| it.down);
+    let lost_limit = outages.iter().find_map(|outage| outage.downtime.exceeded_lost_limit);
+    let lost_limit =
+        lost_limit.filter(|_| limit.is_none_or(|limit| downtime_s <= (limit + worst.downtime.excused).as_secs_f64()));
     let all_zones: BTreeSet<&str> = outages.iter().filter_map(|outage| outage.zone.zone).collect();
     let callers: BTreeSet<&String> = outages.iter().flat_map(|outage| &outage.downtime.probably_affected).collect();
     let root = root_of(model, worst);
-    Some(ServiceResult {
+    ServiceResult {
         name: worst.downtime.service.clone(),
         is_dependency: worst.downtime.is_dependency,
         is_public: worst.downtime.is_public,
         status,
         limit_s: worst.downtime.limit.map(|limit| limit.as_secs_f64()),
-        downtime_s: by_placement.values().map(|(seconds, _)| seconds).sum::<f64>() / by_placement.len() as f64,
+        downtime_s,
         longest_downtime_s: Some(longest.as_secs_f64()),
         is_unfinished: outages.iter().any(|outage| outage.downtime.is_down_at_end),
         lasts_until_repair: worst.downtime.lasts_until_repair,
-        losing_requests_s: worst.downtime.losing_requests.map(|time| time.as_secs_f64()),
+        exceeded_lost_limit_s: lost_limit.map(SimDuration::as_secs_f64),
+        time_lost_s: lost_limit.map(|_| counted.mean_s(|it| it.lost)),
+        losing_requests_s: None,
         never_ran: outages.iter().all(|outage| outage.downtime.never_ran),
         affected_placements: by_placement.len() as u32,
         placements,
-        zone_varies: by_placement.values().any(|(_, zones)| *zones != all_zones),
+        zone_varies: outages.len() < by_placement.len() * all_zones.len(),
         zones: all_zones.into_iter().map(str::to_owned).collect(),
         cause: label_service_downtime(model, worst.downtime, root, worst.zone.diagnoses),
         explanation: explain_service_downtime(model, worst.downtime, root, worst.zone.diagnoses),
         root: (root.service != worst.downtime.service).then(|| root.service.clone()),
         probably_affected: callers.into_iter().cloned().collect(),
-    })
+    }
 }
 
 /// Returns the downtime of the root-cause service in the same run.
 fn root_of<'a>(model: &Model, outage: Outage<'a>) -> &'a ServiceDowntime {
-    let reason = outage.downtime.longest_period(model.end()).map(|period| &period.reason);
+    let reason = outage.downtime.main_period(model.end()).map(|period| &period.reason);
     let Some(DownReason::Needs { root, .. }) = reason else { return outage.downtime };
     let mut same_run = outage.zone.impacts.downtimes_by_replication[&outage.replication].iter();
     same_run.find(|downtime| downtime.service == *root).unwrap_or(outage.downtime)
@@ -208,6 +257,6 @@ fn rank_by_harm(services: &mut [ServiceResult]) {
         }
     }
     let rank = |it: &ServiceResult| (severity(it.status), !it.is_brief(), it.is_public, dependents[&it.name]);
-    let expected_downtime = |it: &ServiceResult| it.downtime_s * it.chance();
+    let expected_downtime = |it: &ServiceResult| it.time_lost_s.unwrap_or(it.downtime_s) * it.chance();
     services.compact_sort_by(|a, b| rank(b).cmp(&rank(a)).then(expected_downtime(b).total_cmp(&expected_downtime(a))));
 }

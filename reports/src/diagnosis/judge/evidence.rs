@@ -81,6 +81,11 @@ impl Evidence {
         evidence.of_runs = worst_verdict(objectives.iter().map(|it| it.outcome));
         evidence.assumes_replicas = !radius.assumed_replicas.is_empty();
         evidence.gaps.extend(warnings.iter().filter_map(Gap::of_warning));
+        // A miss needs no doubt, and the first service stands for the others.
+        let mut services = radius.users.iter().filter(|_| evidence.of_runs != Some(VerdictStatus::Missed));
+        evidence.gaps.extend(
+            services.find_map(|it| Some(Gap::UndecidedLimit { name: it.name.clone(), doubt: it.doubt.clone()? })),
+        );
         for missed in objectives.iter().filter(|it| it.outcome == VerdictStatus::Missed) {
             evidence.misses.extend(misses_of(&missed.objective.measure, spec, blames, radius));
         }

@@ -17,11 +17,14 @@ pub fn is_limit(objective: &Objective) -> bool {
 /// long something is down or short of replicas, which one zone's mean would dilute with the runs that it does not hit.
 pub fn is_judged_by_placement(objective: &Objective) -> bool {
     let metric = objective.measure.as_str();
-    let is_time_lost = matches!(Requester::parse(metric), Some((_, RequestMetric::TimeDown | RequestMetric::TimeSlow)));
+    let is_time = matches!(
+        Requester::parse(metric),
+        Some((_, RequestMetric::TimeLost | RequestMetric::TimeDown | RequestMetric::TimeSlow))
+    );
     let is_about_replicas = metric.starts_with("workload.");
     let bounds_harm = sim_eks::measures::find(metric)
         .is_some_and(|it| it.better == if objective.is_upper() { Better::Down } else { Better::Up });
-    is_limit(objective) || bounds_harm && (is_time_lost || is_about_replicas || is_about_service_graph(metric))
+    is_limit(objective) || bounds_harm && (is_time || is_about_replicas || is_about_service_graph(metric))
 }
 
 /// Returns whether the runs were made with service limits.

@@ -17,13 +17,21 @@ use sim_eks::objects::Severity;
 use sim_kernel::SimDuration;
 use sim_study::internal::FAILING_FRACTION_MAX;
 
-/// Gives a scenario in `library()` the default service limits. Then adds the objectives to any scenario with limits.
-pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOverride], model: &mut Model) {
-    let is_in_library = library().iter().any(|built_in| built_in.text == source.text);
+fn is_in_library(source: &ScenarioSource) -> bool {
+    library().iter().any(|built_in| built_in.text == source.text)
+}
+
+/// Returns whether the scenario gets the default service limits.
+pub(super) fn has_built_in_limits(source: &ScenarioSource, overrides: &[KeyOverride]) -> bool {
     let replaces_defaults = |set: &KeyOverride| {
         !set.is_addition() && (set.segments == ["objectives"] || set.segments == ["service_limits"])
     };
-    if is_in_library && !overrides.iter().any(replaces_defaults) {
+    is_in_library(source) && !overrides.iter().any(replaces_defaults)
+}
+
+/// Gives a scenario in `library()` the default service limits. Then adds the objectives to any scenario with limits.
+pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOverride], model: &mut Model) {
+    if has_built_in_limits(source, overrides) {
         model.objects.service_limits.get_or_insert_default();
     }
     if !source.is_built_in() && !model.objectives.is_empty() {
@@ -34,7 +42,7 @@ pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOv
         return;
     }
     if source.is_built_in() {
-        model.objects.assumed_fault_durations = assumed_fault_durations(file, overrides, is_in_library);
+        model.objects.assumed_fault_durations = assumed_fault_durations(file, overrides, is_in_library(source));
     }
     for harm in HarmKind::ALL {
         if !rests_on_assumption(harm, model) && !harm.is_judged(model) {

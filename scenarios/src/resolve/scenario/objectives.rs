@@ -73,6 +73,7 @@ pub(crate) fn resolve(
         let is_known = if is_workload_metric(&leaf.path)
             || service_metric(&leaf.path).is_some()
             || sim_eks::record::service_in_downtime_metric(&leaf.path).is_some()
+            || sim_eks::record::is_about_service_time_lost(&leaf.path)
             || is_about_requests(&leaf.path)
             || is_about_dependencies(&leaf.path)
         {

@@ -8,7 +8,7 @@
 //!
 //! - The workload has no load balancer or proxy: an ALB with IP targets, with a warning if the workload comes from the
 //!   input.
-//! - No objective covers requests: `traffic.availability >= 99.9%`.
+//! - No objective covers requests: `traffic.availability >= 99.9%`, unless the service limits judge a built-in incident.
 //! - No workload has the name in `--traffic`, and the input has none: a Deployment with three replicas.
 //! - The built-in scenario already has traffic: your workload replaces the scenario's `target`, including in changes
 //!   and variants.
@@ -53,6 +53,7 @@ use operations::Operations;
 use proxies::{PathResolver, Proxies};
 use sim_eks::Model;
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::measures::requests::Requester;
 use sim_eks::objects::ClientDial;
 use sim_eks::plan::traffic::{Demand, Source};
 use sim_eks::plan::{Change, ChaosFault};
@@ -77,8 +78,8 @@ const MAX_RATE_WITH_FAULT: f64 = 2e6;
 const DEFAULT_OBJECTIVE: (&str, &str) = ("traffic.availability", ">= 99.9%");
 
 /// Adds the `[[traffic]]` entries of a scenario to the model. Public services that none of them reaches get synthetic
-/// requests.
-pub(super) fn resolve(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
+/// requests. `has_built_in_limits` says whether the scenario is from the library, and keeps its service limits.
+pub(super) fn resolve(file: &Fields, folder: &Path, has_built_in_limits: bool, plan: &mut Model, errors: &mut Errors) {
     let directory = service_map::resolve(file, plan, errors);
     let source_tables = tables(file, "traffic");
     if source_tables.len() > SOURCES_MAX {
@@ -99,7 +100,10 @@ pub(super) fn resolve(file: &Fields, folder: &Path, plan: &mut Model, errors: &m
         check_traffic_objectives(file, plan, errors);
     }
     if plan.has_traffic() && errors.is_empty() {
-        add_default_objective(plan, errors);
+        // A share of the requests of an incident depends on the length of the run, which its user did not choose.
+        if !has_built_in_limits || Spec::of(plan).steps().next().is_none() {
+            add_default_objective(plan, errors);
+        }
         check_simulator_limits(file, plan, errors);
         tail_latency::warn_about_constant_or_default_service_times(plan);
     }
@@ -262,6 +266,9 @@ fn check_traffic_objectives(file: &Fields, plan: &Model, errors: &mut Errors) {
     let metrics = traffic_measures(&plan.full_traffic());
     for leaf in file.leaves("objectives").into_iter().flatten().filter(|leaf| is_about_requests(&leaf.path)) {
         let problem = match did_you_mean(&leaf.path, metrics.iter().map(String::as_str)) {
+            _ if matches!(Requester::parse(&leaf.path), Some((Requester::Service(_), _))) => {
+                "this metric cannot be an objective; use service.NAME.time_lost, or a metric of traffic.NAME".to_owned()
+            }
             _ if !plan.has_traffic() => {
                 "this metric requires traffic; add [[traffic]] or use --traffic NAME=200/s".to_owned()
             }

@@ -1,7 +1,7 @@
 //! The keys of the table `[service_limits]`.
 
 use super::IfAbsent::Derived;
-use super::ValueType::{FlagOrTable, Text, TextMap, Texts};
+use super::ValueType::{FlagOrTable, Table, Text, TextMap, Texts};
 use super::{Key, TableSchema, key};
 
 /// The keys that this module adds to the top level of a scenario.
@@ -19,6 +19,7 @@ static SERVICE_LIMITS: TableSchema = TableSchema {
         key("other", Text, Derived("10m"), "The limit of all other services, and of dependencies."),
         key("namespaces", TextMap, Derived("none"), "The limit of the services in each namespace."),
         key("services", TextMap, Derived("none"), "The limits of single services, by NAME or NAMESPACE/NAME."),
+        key("time_lost", Table(&TIME_LOST), Derived("the limits on downtime"), "The limits on time lost."),
         key(
             "error_rate",
             Text,
@@ -43,5 +44,15 @@ static SERVICE_LIMITS: TableSchema = TableSchema {
             Derived("none"),
             "Services that do not count as public although a load balancer, Ingress or route leads to them. NAMESPACE/* selects a whole namespace.",
         ),
+    ],
+};
+
+static TIME_LOST: TableSchema = TableSchema {
+    description: "The time that a service may lose in one run: the failed share of its requests, summed over time. Without a limit here, a default limit on downtime applies, and more than one that you set leaves the verdict open.",
+    keys: &[
+        key("public", Text, Derived("as for downtime"), "The limit of public services."),
+        key("other", Text, Derived("as for downtime"), "The limit of all other services, and of dependencies."),
+        key("namespaces", TextMap, Derived("none"), "The limit of the services in each namespace."),
+        key("services", TextMap, Derived("none"), "The limits of single services, by NAME or NAMESPACE/NAME."),
     ],
 };

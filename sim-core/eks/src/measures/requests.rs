@@ -1,5 +1,5 @@
 //! The metrics that API clients and application traffic share: the share of due requests that were served, the time
-//! down, the time slow, and latency percentiles before, during and after the incident.
+//! lost, down and slow, and latency percentiles before, during and after the incident.
 //!
 //! ```
 //! use sim_eks::measures::requests::{RequestMetric, Requester, RunPhase};
@@ -39,6 +39,8 @@ pub enum Requester<'a> {
     Traffic,
     /// The traffic source with this name.
     Source(&'a str),
+    /// The users of the service whose metrics have this name, whether their requests are stated or synthetic.
+    Service(&'a str),
 }
 
 /// A metric that every [`Requester`] has.
@@ -57,6 +59,10 @@ pub enum RequestMetric {
     TimeSlow,
     /// A pooled percentile, 50 or 99, in a phase of the incident or in the whole run.
     Latency(u8, Option<RunPhase>),
+    /// The share of the requests that were not served, summed over time.
+    TimeLost,
+    /// The share of the requests due after the incident that were served.
+    ServedAfter,
 }
 
 impl RequestMetric {
@@ -65,16 +71,25 @@ impl RequestMetric {
         use RequestMetric::*;
         let phases = std::iter::once(None).chain(RunPhase::ALL.map(Some));
         let percentiles = phases.flat_map(|phase| [Latency(50, phase), Latency(99, phase)]);
-        [Served, ServedDuring, AttemptSuccess, TimeDown, TimeSlow].into_iter().chain(percentiles)
+        [Served, ServedDuring, AttemptSuccess, TimeDown, TimeSlow]
+            .into_iter()
+            .chain(percentiles)
+            .chain([TimeLost, ServedAfter])
     }
 }
 
 impl<'a> Requester<'a> {
     /// Returns the name of a metric of these requests.
     pub fn metric(self, metric: RequestMetric) -> String {
+        let is_service = matches!(self, Requester::Service(_));
         match metric {
+            // `service.NAME.availability` and `service.NAME.latency.*` count stated traffic and calls instead.
+            RequestMetric::Served if is_service => self.name_of("served"),
+            RequestMetric::TimeDown if is_service => self.name_of("downtime"),
             RequestMetric::Served => self.name_of("availability"),
             RequestMetric::ServedDuring => self.name_of("served_during"),
+            RequestMetric::ServedAfter => self.name_of("served_after"),
+            RequestMetric::TimeLost => self.name_of("time_lost"),
             RequestMetric::AttemptSuccess => self.name_of("attempt_success"),
             RequestMetric::TimeDown => self.name_of("time_down"),
             RequestMetric::TimeSlow => self.name_of("time_slow"),
@@ -87,13 +102,15 @@ impl<'a> Requester<'a> {
 
     /// Returns the name of the metric, and of the time series, for a latency percentile of the served requests alone.
     pub fn latency_of_served(self, percentile: u8) -> String {
-        self.name_of(&format!("latency.p{percentile}"))
+        let whose = if matches!(self, Requester::Service(_)) { "user_" } else { "" };
+        self.name_of(&format!("{whose}latency.p{percentile}"))
     }
 
     fn name_of(self, quantity: &str) -> String {
         match self {
             Requester::Class(class) => ["api", quantity, class.name()].join("."),
             Requester::Client(name) => ["client", name, quantity].join("."),
+            Requester::Service(name) => ["service", name, quantity].join("."),
             Requester::Traffic => ["traffic", quantity].join("."),
             Requester::Source(name) => ["traffic", name, quantity].join("."),
         }
@@ -102,7 +119,8 @@ impl<'a> Requester<'a> {
     /// Splits a name that [`Requester::metric`] gives.
     pub fn parse(name: &'a str) -> Option<(Requester<'a>, RequestMetric)> {
         let (family, rest) = name.split_once('.')?;
-        let owner = || rest.rsplit_once(".latency.p").or(rest.rsplit_once('.')).map(|(owner, _)| owner);
+        let latency = if family == "service" { ".user_latency.p" } else { ".latency.p" };
+        let owner = || rest.rsplit_once(latency).or(rest.rsplit_once('.')).map(|(owner, _)| owner);
         let candidates = match family {
             "api" => {
                 let class = ClientClass::ALL.into_iter().find(|class| rest.split('.').any(|it| it == class.name()));
@@ -110,6 +128,7 @@ impl<'a> Requester<'a> {
             }
             "client" => [owner().map(Requester::Client), None],
             "traffic" => [Some(Requester::Traffic), owner().map(Requester::Source)],
+            "service" => [owner().map(Requester::Service), None],
             _ => return None,
         };
         let mut candidates = candidates.into_iter().flatten();
@@ -141,6 +160,8 @@ macro_rules! requesters {
         &[$(
             rows! {
                 concat!($of, "served_during", $class) => Share, Up, List, "share served during", "Percentage of the requests due during the incident that were served.";
+                concat!($of, "served_after", $class) => Share, Up, List, "share served after", "Percentage of the requests due after the incident that were served.";
+                concat!($of, "time_lost", $class) => Seconds, Down, List, "time lost", "The share of the due requests that were not served, summed over time. A third of them for 60 s is 20 s.";
                 concat!($of, "time_down", $class) => Seconds, Down, List, "time down", "Total time in which most of the due requests were not served.";
                 concat!($of, "time_slow", $class) => Seconds, Down, List, "time slow", "Total time in which requests were slow or not served, including the time down.";
             },
@@ -151,6 +172,19 @@ macro_rules! requesters {
 
 const EACH_REQUESTER: &[&[MetricDefinition]] =
     requesters!("api." ".*", "client.*." "", "traffic." "", "traffic.*." "",);
+
+const SERVICES: &[&[MetricDefinition]] = &[
+    rows! {
+        "service.time_lost" => Seconds, Down, List, "most time lost by a service", "The highest service.NAME.time_lost of any service or dependency.";
+        "service.public_time_lost" => Seconds, Down, List, "most time lost by a public service", "The highest service.NAME.time_lost of any public service.";
+        "service.*.time_lost" => Seconds, Down, List, "time lost by service", "The failed share of this service's requests, summed over time, without failures through guessed calls. Reported if the service is public, has requests of its own, or has this objective.";
+        "service.*.served" => Share, Up, List, "share served by service", "Percentage of this service's stated or synthetic requests that were served. This and the following metrics of a service cannot be objectives.";
+        "service.*.served_during" => Share, Up, List, "share served by service during", "The same during the incident.";
+        "service.*.served_after" => Share, Up, List, "share served by service after", "The same after the incident.";
+        "service.*.time_slow" => Seconds, Down, List, "time slow of service", "Total time in which those requests were slow or not served, including the downtime.";
+    },
+    percentiles!("service.*.user_" "" "p50" "p99"),
+];
 
 const ATTEMPTS: &[MetricDefinition] = rows! {
     "api.attempt_success" => Share, Up, List, "success rate of API attempts", "Percentage of the attempts of all API clients that succeeded. A blocked client makes few.";
@@ -166,5 +200,5 @@ const FOR_OBJECTIVES: &[MetricDefinition] = rows! {
 
 /// Returns the definitions. In those of `api`, the placeholder is a class of clients.
 pub fn rows() -> impl Iterator<Item = &'static MetricDefinition> {
-    EACH_REQUESTER.iter().copied().flatten().chain(ATTEMPTS).chain(FOR_OBJECTIVES)
+    EACH_REQUESTER.iter().chain(SERVICES).copied().flatten().chain(ATTEMPTS).chain(FOR_OBJECTIVES)
 }

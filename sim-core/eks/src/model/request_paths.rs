@@ -1,8 +1,9 @@
 //! The services that the requests of each traffic source and call are meant for.
 
 use super::Model;
-use crate::plan::traffic::Source;
+use crate::plan::traffic::{Source, Traffic};
 use crate::spec::ServiceGraph;
+use std::borrow::Cow;
 
 /// Maps the entries of [`Model::full_traffic`]'s servers to the services of the service graph.
 pub struct RequestPaths<'m> {
@@ -79,5 +80,66 @@ impl<'m> RequestPaths<'m> {
     /// Returns the server itself, or one of its workloads if it is a Service that selects several.
     fn first_workload(&self, server: usize) -> usize {
         self.members.get(server).and_then(|members| members.first()).copied().unwrap_or(server)
+    }
+}
+
+/// Follows the calls of a model's traffic. A flow is a source or a call, in the order of [`crate::record::senders`].
+pub struct CallGraph<'m> {
+    model: &'m Model,
+    traffic: Cow<'m, Traffic>,
+    members: Vec<Vec<usize>>,
+    /// For each server, the flow of its first call.
+    first_flows: Vec<usize>,
+    /// For each flow, the server that it leads to.
+    destinations: Vec<usize>,
+}
+
+/// What the requests of one flow reach.
+pub(crate) struct Reached {
+    /// Whether they reach each entry of [`Model::full_traffic`]'s servers.
+    pub servers: Vec<bool>,
+    /// The flow itself, and the calls that its requests make.
+    pub flows: Vec<usize>,
+}
+
+impl<'m> CallGraph<'m> {
+    /// Indexes the traffic of `model`.
+    pub fn of(model: &'m Model) -> Self {
+        let (traffic, mut first_flows) = (model.full_traffic(), Vec::new());
+        let mut destinations = Vec::from_iter(traffic.sources.iter().map(|source| source.server));
+        for server in &traffic.servers {
+            first_flows.push(destinations.len());
+            destinations.extend(server.calls.iter().map(|call| call.to));
+        }
+        CallGraph { model, traffic, members: model.service_members(), first_flows, destinations }
+    }
+
+    /// Returns the servers that the requests of a flow reach only through a guessed call.
+    pub fn guessed_servers(&self, flow: usize) -> Vec<usize> {
+        let [with, without] = [true, false].map(|follows_guesses| self.reached_by(flow, follows_guesses).servers);
+        (0..with.len()).filter(|server| with[*server] && !without[*server]).collect()
+    }
+
+    /// Returns what the requests of a flow reach, with or without their guessed calls.
+    pub(crate) fn reached_by(&self, flow: usize, follows_guesses: bool) -> Reached {
+        let mut reached = Reached { servers: vec![false; self.traffic.servers.len()], flows: vec![flow] };
+        let (source, mut next) = (self.traffic.sources.get(flow), vec![self.destinations[flow]]);
+        while let Some(server) = next.pop() {
+            if std::mem::replace(&mut reached.servers[server], true) {
+                continue;
+            }
+            next.extend(self.members.get(server).into_iter().flatten());
+            for (flow, call) in (self.first_flows[server]..).zip(&self.traffic.servers[server].calls) {
+                let is_made = self.model.objects.traffic.calls.get(&call.name).is_none_or(|settings| {
+                    (follows_guesses || !settings.guessed)
+                        && source.is_none_or(|it| settings.weight_for(&it.name) > 0.0)
+                });
+                if is_made {
+                    reached.flows.push(flow);
+                    next.push(call.to);
+                }
+            }
+        }
+        reached
     }
 }

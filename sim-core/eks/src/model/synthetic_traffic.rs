@@ -1,4 +1,4 @@
-//! Synthetic requests, which show whether a public service without stated traffic can be reached.
+//! Synthetic requests, which show what the users of a public service without stated traffic feel.
 //!
 //! They are stored apart from the plan's traffic and run in a simulation of their own, so they take no capacity from
 //! that traffic and appear in none of its metrics. To read them, swap them in with [`Model::with_synthetic_traffic`].
@@ -8,14 +8,11 @@
 //! - Path: the same load balancers, proxies, readiness gates and probes as stated traffic. If the entry point is
 //!   unknown, a ClusterIP.
 //! - Capacity: unlimited, so they never show overload. They add no CPU usage, cost or `traffic.*` metric.
-//! - Calls: declared and measured calls between workloads. Guessed calls and calls to dependencies are left to the
-//!   graph.
-//! - When: after a change on their path, until all have succeeded for about 10 seconds, or failed for 2 minutes (15
-//!   seconds if no pod works). That result holds until the next change.
+//! - Clients and calls: those of stated traffic.
+//! - When: for a minute before each fault or change, and after a change on their path until nothing is impaired and all
+//!   succeed, or until all have failed for 2 minutes (15 seconds if no pod works). That result holds until the next change.
 //! - First start: when a workload is created or scaled up from zero, the wait for its first healthy target is no
 //!   outage.
-//! - Partial loss: a loss of over 10 % leaves a limit undecided only if a fault slows or fails requests.
-//!   `service.synthetic_loss` has every loss, and an audit reports that of rollouts and drains.
 
 use super::Model;
 use crate::objects::SyntheticTraffic;

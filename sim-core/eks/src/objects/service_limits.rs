@@ -39,6 +39,12 @@ pub struct ServiceLimits {
     /// The limit of all other services; `None` for [`ServiceLimits::DEFAULT_OTHER`].
     #[serde(skip_serializing_if = "is_default")]
     pub other: Option<DowntimeLimit>,
+    /// The limit on the time lost of public services; `None` to go by their limit on downtime.
+    #[serde(skip_serializing_if = "is_default")]
+    pub public_time_lost: Option<DowntimeLimit>,
+    /// The same for all other services.
+    #[serde(skip_serializing_if = "is_default")]
+    pub other_time_lost: Option<DowntimeLimit>,
     /// The settings of all services in a namespace, by the name of the namespace.
     #[serde(skip_serializing_if = "is_default")]
     pub namespaces: BTreeMap<String, ServiceLimit>,
@@ -62,6 +68,9 @@ pub struct ServiceLimit {
     /// The limit; `None` to use a less specific setting.
     #[serde(skip_serializing_if = "is_default")]
     pub limit: Option<DowntimeLimit>,
+    /// The limit on time lost; `None` to use a less specific setting.
+    #[serde(skip_serializing_if = "is_default")]
+    pub time_lost: Option<DowntimeLimit>,
     /// Whether the service is public; `None` to decide by whether a load balancer, Ingress or route leads to it.
     #[serde(skip_serializing_if = "is_default")]
     pub public: Option<bool>,
@@ -77,8 +86,6 @@ impl ServiceLimits {
     /// The default percentage of failed requests from which a service is down. The value is an assumption: it is well
     /// above half, because a service with two replicas loses half of its requests until health checks notice a failure.
     pub const DEFAULT_ERROR_PERCENT: u8 = 75;
-    /// The fraction of failed requests above which a service is degraded. The value is an assumption.
-    pub(crate) const DEGRADED_ERROR_RATE: f64 = 0.1;
     /// The time by which failed requests must outlast an outage of the service graph, or precede it, to count. The value
     /// is an assumption: endpoints and requests take about this long to follow a change of the pods.
     pub(crate) const REQUEST_TIME_RESOLUTION: SimDuration = SimDuration::from_secs(2);

@@ -53,8 +53,8 @@ pub struct SyntheticTraffic {
     /// The counterpart of [`super::Objects::services`].
     #[serde(skip_serializing_if = "is_default")]
     pub services: Vec<Service>,
-    /// Always empty, because synthetic requests stay inside the cluster.
-    #[serde(skip)]
+    /// The counterpart of [`super::Objects::dependency_calls`].
+    #[serde(skip_serializing_if = "is_default")]
     pub(crate) dependency_calls: Vec<DependencyCall>,
 }
 
@@ -62,6 +62,12 @@ impl SyntheticTraffic {
     /// The time between two requests of one source. The value is an assumption: it gives enough requests in ten seconds
     /// to tell a service that loses two thirds of them from one that is down.
     pub const INTERVAL: SimDuration = SimDuration::from_millis(200);
+    /// The lowest rate, in requests per second, at which stated traffic replaces synthetic requests. At a lower rate, an
+    /// outage of some tens of seconds fails too few requests to be noticed.
+    pub const STATED_RATE_MIN: f64 = 1.0;
+    /// The time for which all sources send before a fault or change. It gives the usual latency, and opens the
+    /// connections that steady traffic would have: it is the default of `app_client.connection_age`.
+    pub(crate) const LEAD_TIME: SimDuration = SimDuration::from_secs(60);
     /// The longest time between two syncs with the cluster while any source sends or fails. Faults and changes of pods
     /// are reported at once, so this delays only what the cluster itself takes many seconds to notice, such as a node
     /// that stops being a target.

@@ -82,6 +82,9 @@ pub struct Details {
     /// The services and dependencies that did not work at some time, for any reason.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub service_downtimes: Vec<super::ServiceDowntime>,
+    /// What the users of each public or harmed service got.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub service_requests: Vec<super::ServiceRequests>,
     /// The services that lost application requests, whether or not they were down.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub request_losses: Vec<super::RequestLoss>,

@@ -27,7 +27,7 @@ pub struct RequestLoss {
     /// The failed requests, as the time in which the service receives that many.
     pub lost: SimDuration,
     /// The time in which over a tenth of the requests failed. Under a default limit, this excludes a managed database's
-    /// failover, and the requests to a load balancer's address in a failed zone.
+    /// failover, and the requests to a load balancer's address in a failed zone. No verdict depends on it.
     pub degraded: SimDuration,
 }
 

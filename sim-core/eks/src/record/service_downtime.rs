@@ -8,7 +8,7 @@ use crate::objects::is_default;
 use serde::{Deserialize, Serialize};
 use sim_kernel::{SimDuration, SimTime};
 
-/// The name of the metric for the number of services that were down for longer than their limit.
+/// The name of the metric for the number of services that were down for longer than their limit, or lost more time.
 pub const SERVICES_OVER_LIMIT: &str = "service.over_limit";
 /// The name of the metric for the longest time that any service did not work.
 pub const SERVICE_DOWNTIME: &str = "service.downtime";
@@ -17,8 +17,8 @@ pub const PUBLIC_DOWNTIME: &str = "service.public_downtime";
 /// The name of the metric for the recovery time, excluding the replicas that count as [`ReducedRedundancy`].
 pub const SERVICE_RECOVERY: &str = "service.recovery";
 
-/// The downtime of one service or dependency. A service has an entry only if it did not work at some time, or if
-/// [`ServiceDowntime::losing_requests`] is set.
+/// The downtime of one service or dependency. A service has an entry only if it did not work at some time, or lost
+/// more time than its limit.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -42,11 +42,16 @@ pub struct ServiceDowntime {
     /// The service's limit; `None` if it has none, or if the scenario has no service limits.
     #[serde(skip_serializing_if = "is_default")]
     pub limit: Option<SimDuration>,
-    /// How the downtime compares with the limit.
+    /// How the downtime and the time lost compare with the limits.
     pub status: LimitStatus,
-    /// The time in which the service lost over a tenth of its requests. It is set only if it exceeds the limit and the
-    /// downtime does not, which makes the status [`LimitStatus::Undecided`]. Synthetic requests count only in a scenario
-    /// with a fault that slows or fails requests.
+    /// The failed share of the service's requests, summed over time. Failures through guessed calls do not count.
+    #[serde(skip_serializing_if = "is_default")]
+    pub lost: SimDuration,
+    /// The limit that `lost` exceeds, if the downtime does not exceed its own.
+    #[serde(skip_serializing_if = "is_default")]
+    pub exceeded_lost_limit: Option<SimDuration>,
+    /// The time in which the service lost over a tenth of its requests, if that left its limit undecided. Only the records
+    /// of releases without `lost` have it.
     #[serde(skip_serializing_if = "is_default")]
     pub losing_requests: Option<SimDuration>,
     /// Whether the service still did not work at the end of the run. If so, `down` is a lower bound.
@@ -76,11 +81,11 @@ pub enum LimitStatus {
     /// The service has no limit, or it works again and stayed within its limit.
     #[default]
     Within,
-    /// The service was down for longer than its limit, or for as long as a fault of unknown duration lasted.
+    /// The service was down for longer than its limit or for as long as a fault of unknown duration lasted, or it lost too much time.
     Over,
     /// The run is inconclusive. Either the run ended during an outage that had not reached the limit yet, or the
-    /// service had never worked before the fault and stayed within its limit, or it lost part of its requests for longer
-    /// than the limit. [`SERVICES_OVER_LIMIT`] does not count such a service, but is listed in
+    /// service had never worked before the fault and stayed within its limit.
+    /// [`SERVICES_OVER_LIMIT`] does not count such a service, but is listed in
     /// [`super::Record::unfinished`].
     Undecided,
 }
@@ -199,6 +204,16 @@ impl ServiceDowntime {
         self.down - self.excused
     }
 
+    /// Returns whether the service exceeds its limit mostly by the requests that fail while it is up.
+    pub fn is_partial_loss(&self) -> bool {
+        self.exceeded_lost_limit.is_some() && self.down * 2 < self.lost
+    }
+
+    /// Returns the period that explains the harm: the longest one, unless that is a partial loss.
+    pub fn main_period(&self, end: SimTime) -> Option<&DownPeriod> {
+        self.longest_period(end).filter(|_| !self.is_partial_loss())
+    }
+
     /// Returns the longest period. `end` is the end of the run.
     pub fn longest_period(&self, end: SimTime) -> Option<&DownPeriod> {
         self.periods.iter().rev().max_by_key(|period| period.until.unwrap_or(end).saturating_since(period.from))
@@ -226,4 +241,5 @@ pub fn service_in_downtime_metric(metric: &str) -> Option<&str> {
 pub fn is_about_service_graph(metric: &str) -> bool {
     [SERVICES_OVER_LIMIT, SERVICE_DOWNTIME, PUBLIC_DOWNTIME, SERVICE_RECOVERY, super::SYNTHETIC_LOSS].contains(&metric)
         || service_in_downtime_metric(metric).is_some()
+        || super::is_about_service_time_lost(metric)
 }

@@ -110,6 +110,8 @@ pub struct GraphService {
     pub limit: Option<SimDuration>,
     /// Whether `limit` is a default rather than a value that the user set.
     pub has_default_limit: bool,
+    /// The limit that the user set on time lost.
+    pub(crate) lost_limit: Option<DowntimeLimit>,
 }
 
 /// A required call. The caller works while any of the callees does.
@@ -136,12 +138,21 @@ impl ServiceGraph {
         graph.merge_parts_of_stores(Spec::of(model));
         graph.index_services_by_member();
         graph.add_entry_points(model, &names);
-        graph.add_calls(model, &names);
+        graph.add_calls(model, &names, false);
         graph.exempt_optional_services(Spec::of(model));
         if let Some(limits) = &model.objects.service_limits {
             graph.services.iter_mut().for_each(|service| service.apply_limits(limits, Spec::of(model)));
         }
         graph
+    }
+
+    /// Returns the graph in which guessed calls count like declared ones, or `None` if no call is guessed.
+    pub(crate) fn with_guessed_calls(&self, model: &Model) -> Option<ServiceGraph> {
+        model.objects.service_map.calls.iter().find(|call| call.is_guessed)?;
+        let mut graph = ServiceGraph { needs: Vec::new(), dns_clients: Vec::new(), ..self.clone() };
+        graph.needs_by_callee.iter_mut().chain(&mut graph.possible_callers).for_each(Vec::clear);
+        graph.add_calls(model, &links::MemberNames::of(model), true);
+        Some(graph)
     }
 
     /// Returns the services of [`Model::monitored_services`], followed by the dependencies.
@@ -310,12 +321,14 @@ impl GraphService {
         let settings: [ServiceLimit; 2] = [own, of_namespace].map(|setting| setting.copied().unwrap_or_default());
         self.is_judged |= own.is_some();
         self.is_public = settings.iter().find_map(|setting| setting.public).unwrap_or(self.is_public);
-        let (general, default) = match self.is_public {
-            true => (limits.public, ServiceLimits::DEFAULT_PUBLIC),
-            false => (limits.other, ServiceLimits::DEFAULT_OTHER),
+        let (general, general_lost, default) = match self.is_public {
+            true => (limits.public, limits.public_time_lost, ServiceLimits::DEFAULT_PUBLIC),
+            false => (limits.other, limits.other_time_lost, ServiceLimits::DEFAULT_OTHER),
         };
         let chosen = settings.iter().find_map(|setting| setting.limit).or(general);
         self.has_default_limit = chosen.is_none();
+        self.lost_limit =
+            settings.iter().find_map(|setting| setting.time_lost).or(general_lost).filter(|_| self.is_judged);
         self.limit = chosen.unwrap_or(DowntimeLimit::AtMost(default)).duration().filter(|_| self.is_judged);
     }
 }

@@ -258,7 +258,7 @@ impl<'m> StepSpec<'m> {
     }
 
     /// Returns whether the step is a fault that slows or fails requests, while the pods keep running.
-    pub(crate) fn degrades_requests(self) -> bool {
+    fn degrades_requests(self) -> bool {
         use ChaosFault::{HttpFault, Latency, PacketLoss, SlowZone};
         matches!(
             self.as_change(),

@@ -40,13 +40,8 @@ pub(super) fn is_refused_by_pod(traffic: &Traffic, id: AttemptId) -> bool {
 }
 
 /// Whether the client moves on to another address if `segment` keeps getting lost.
-///
-/// Intermittent sources measure no latency. So that seconds of waiting for a dead target do not pass for a success, they
-/// stay with it and fail.
 pub(super) fn moves_on_if_lost(traffic: &Traffic, id: AttemptId, segment: LostSegment) -> bool {
-    let leaves_dead_target = traffic.intermittent.is_none() || traffic.dial == Dial::HappyEyeballs;
-    matches!(segment, LostSegment::SynToBalancer)
-        || segment.is_syn() && leaves_dead_target && is_passed_through(traffic, id)
+    matches!(segment, LostSegment::SynToBalancer) || segment.is_syn() && is_passed_through(traffic, id)
 }
 
 fn time_left(traffic: &Traffic, now: SimTime, attempt: &Attempt) -> SimDuration {

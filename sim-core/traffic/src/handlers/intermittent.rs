@@ -5,25 +5,32 @@
 //!                                           \-> every request fails for a while    -> pause, and keep failing
 //! ```
 //!
-//! A source whose requests partly fail keeps sending. The requests of a pause are counted only if they fail. To get
-//! the number of all requests in a period, divide its length by the interval between two requests.
+//! A source keeps sending while some of its requests fail or stall, and while anything on its path is impaired, which a
+//! short sample could miss. So the requests of a healthy pause would have had the usual latency.
+//!
+//! The requests of a pause are counted only if they fail. To get the number of all requests in a period, divide its
+//! length by the interval between two requests.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use sim_kernel::{SimDuration, SimTime};
 
 use super::ControlEvent;
-use crate::change::{Change, Process};
-use crate::ids::{NodeId, ServiceId, SourceId};
+use crate::change::{Change, Endpoint, Impairment, Process};
+use crate::components::fabric::NetworkPath;
+use crate::ids::{NodeId, PodId, ServiceId, SourceId, ZoneId};
 use crate::layout::{Entry, TargetType};
 use crate::outcomes::{Failure, FailureSummary};
 use crate::traffic::Traffic;
 
 /// The time between two decisions on which sources may pause.
 const REVIEW_PERIOD: SimDuration = SimDuration::from_secs(5);
-/// The time without a change or a failure after which a source pauses, in addition to the delay of kube-proxy. Proxies
-/// apply endpoint changes within this time.
+/// The time without a change after which a source pauses, in addition to the delay of kube-proxy. Proxies apply endpoint
+/// changes within this time.
 const HEALTHY_SETTLING_TIME: SimDuration = SimDuration::from_secs(10);
+/// The time without a failed or stalled request after which a source pauses. Most of its clients send within this time.
+const RECOVERY_SETTLING_TIME: SimDuration = SimDuration::from_secs(30);
 /// The time without a change or a success after which a source pauses. Clients replace their connections and cached
 /// addresses within this time, which can end failures without any change.
 const FAILING_SETTLING_TIME: SimDuration = SimDuration::from_secs(120);
@@ -40,13 +47,20 @@ pub struct IntermittentSources {
     sources_by_service: Vec<Vec<SourceId>>,
     sending: BTreeSet<SourceId>,
     next_review_at: SimTime,
+    /// The periods in which no healthy source pauses.
+    sending_periods: Vec<Range<SimTime>>,
+    ready_pods: BTreeSet<PodId>,
+    /// The links that delay packets, or lose some but not all of them.
+    impaired_links: BTreeSet<(Option<ZoneId>, ZoneId)>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 struct SourceState {
     changed_at: SimTime,
     succeeded: Counter,
-    failed: Counter,
+    failed: u64,
+    /// The latest review that found a new failure or a stalled request.
+    harmed_at: Option<SimTime>,
     /// The time of the first request that the source skips in a failing pause, and the way in which it would fail.
     failing_pause: Option<(SimTime, Failure)>,
 }
@@ -83,9 +97,21 @@ impl Traffic {
             sources_by_service,
             sending: BTreeSet::new(),
             next_review_at: SimTime::ZERO,
+            sending_periods: Vec::new(),
+            ready_pods: BTreeSet::new(),
+            impaired_links: BTreeSet::new(),
         });
         self.resume_all_sources(SimTime::ZERO);
         self
+    }
+
+    /// Makes intermittent sources send throughout a period, even if nothing changes.
+    #[doc(hidden)]
+    pub fn send_throughout(&mut self, period: Range<SimTime>) {
+        if let Some(all) = self.intermittent.as_mut().filter(|all| !all.sending_periods.contains(&period)) {
+            self.control_events.schedule(period.start, ControlEvent::ResumeSources);
+            all.sending_periods.push(period);
+        }
     }
 
     /// Returns whether all sources are intermittent, and pause because their requests succeed.
@@ -113,9 +139,16 @@ impl Traffic {
     /// Resumes the sources whose requests `change` can affect. Call it before the change is applied. A change of a
     /// load balancer's targets resumes its sources when it takes effect.
     pub(crate) fn resume_sources_for(&mut self, now: SimTime, change: &Change) {
-        if self.intermittent.is_none() {
-            return;
-        }
+        let Some(all) = &mut self.intermittent else { return };
+        match *change {
+            Change::Endpoint(pod, Endpoint::Ready) => all.ready_pods.insert(pod),
+            Change::Endpoint(pod, _) => all.ready_pods.remove(&pod),
+            Change::Link { from, to, delay, loss } if loss < 1.0 && (loss > 0.0 || delay > SimDuration::ZERO) => {
+                all.impaired_links.insert((from, to))
+            }
+            Change::Link { from, to, .. } => all.impaired_links.remove(&(from, to)),
+            _ => false,
+        };
         match *change {
             Change::Process(pod, _)
             | Change::Endpoint(pod, _)
@@ -211,7 +244,31 @@ impl Traffic {
         }
     }
 
+    /// Returns for each source whether it must keep sending, although its latest requests may all have succeeded.
+    fn sources_that_must_send(&self, now: SimTime) -> Vec<bool> {
+        let Some(all) = &self.intermittent else { return Vec::new() };
+        let is_dns_impaired = self.dns_lookup_count > 0 && self.dns_loss_probability + self.dns_error_probability > 0.0;
+        if is_dns_impaired || !all.impaired_links.is_empty() || all.sending_periods.iter().any(|it| it.contains(&now)) {
+            return vec![true; all.sources.len()];
+        }
+        let mut must_send = vec![false; all.sources.len()];
+        for server in &self.servers {
+            let is_impaired = server.process != Process::Serving
+                || server.impairment != Impairment::NONE
+                || self.services[server.service.index()].impairment != Impairment::NONE
+                || server.interface_path != NetworkPath::default()
+                // A dependency in a remote zone always has a delay.
+                || server.response_delay > SimDuration::ZERO && server.node != NodeId::outside(server.zone)
+                || self.fabric.node(server.node).is_some_and(|node| !node.reachable);
+            if is_impaired && all.ready_pods.contains(&server.pod) {
+                all.sources_by_service[server.service.index()].iter().for_each(|it| must_send[it.index()] = true);
+            }
+        }
+        must_send
+    }
+
     fn pause_settled_sources(&mut self, now: SimTime) {
+        let must_send = self.sources_that_must_send(now);
         let Some(all) = &mut self.intermittent else { return };
         all.next_review_at = now + REVIEW_PERIOD;
         let (mut in_flight, mut is_stalled) = (vec![0; all.sources.len()], vec![false; all.sources.len()]);
@@ -223,11 +280,17 @@ impl Traffic {
         }
         all.sending.retain(|source| {
             let (index, state) = (source.index(), &mut all.sources[source.index()]);
-            state.failed.update(now, self.failure_totals[index].failed());
+            let failed = self.failure_totals[index].failed();
+            if std::mem::replace(&mut state.failed, failed) != failed || is_stalled[index] {
+                state.harmed_at = Some(now);
+            }
             let ended = self.arrivals[index].count.saturating_sub(in_flight[index]);
-            state.succeeded.update(now, ended.saturating_sub(state.failed.count));
+            state.succeeded.update(now, ended.saturating_sub(failed));
             let unchanged_for = |counter: Counter| now - counter.grew_at.max(state.changed_at);
-            if unchanged_for(state.failed) >= HEALTHY_SETTLING_TIME + self.max_kube_proxy_delay && !is_stalled[index] {
+            if now - state.changed_at >= HEALTHY_SETTLING_TIME + self.max_kube_proxy_delay
+                && state.harmed_at.is_none_or(|at| now - at >= RECOVERY_SETTLING_TIME)
+                && !must_send[index]
+            {
                 return false;
             }
             if unchanged_for(state.succeeded) >= DOWN_SETTLING_TIME {

@@ -5,6 +5,7 @@ use super::{overload, weighted_episode_causes};
 use crate::diagnosis::Part;
 use crate::diagnosis::analysis::metrics::scale_to_total;
 use crate::diagnosis::analysis::pods::{IndexedRun, only_fails_probes};
+use sim_eks::internal::CallGraph;
 use sim_eks::record::{RequestLoss, SYNTHETIC_LOSS};
 
 /// Returns the causes of the requests to `service` that failed during `span`. Amounts are relative weights.
@@ -52,7 +53,13 @@ fn causes_of_loss(run: &IndexedRun<'_>, loss: &RequestLoss, (from, until): SendT
         (true, Some(model)) => TrafficContext::of_synthetic_requests(model, run.record),
         (true, None) => return Vec::new(),
     };
-    let is_selected = |episode: &&FailureEpisode<'_>| loss.senders.contains(&episode.run_totals.sender);
+    let calls = CallGraph::of(context.model);
+    let flows = context.flows.iter().enumerate().filter(|(_, flow)| loss.senders.contains(&flow.sender));
+    // What fails through a guessed call is no part of a loss.
+    let senders = Vec::from_iter(flows.map(|(index, flow)| (&flow.sender, calls.guessed_servers(index))));
+    let is_selected = |FailureEpisode { run_totals: failed, .. }: &&FailureEpisode<'_>| {
+        senders.iter().any(|(sender, guessed)| **sender == failed.sender && !guessed.contains(&failed.at))
+    };
     let episodes: Vec<FailureEpisode<'_>> = context.episodes.iter().filter(is_selected).copied().collect();
     let counts = episodes.iter().map(|episode| episode.count_between(from, until)).collect();
     let members = run.model.objects.service_map.selected.get(&loss.service);

@@ -3,41 +3,62 @@
 use crate::formats::table::{self, Align, Tone};
 use crate::formats::terminal::{Style, verdict_tone};
 use crate::results::short_answer::{Table, TableRow};
-use crate::results::text::{harmless, wrap_breaking_words};
+use crate::results::text::{harmless, width, wrap_breaking_words};
 
 /// The indent of the values in a list, in characters.
 const LIST_INDENT: usize = 4;
 
 pub(super) fn lines(table: &Table, rows: &[&TableRow], style: Style) -> Vec<String> {
-    let grid = grid_lines(table, rows, style).or_else(|| lines_without_run_counts(table, rows, style));
-    grid.unwrap_or_else(|| rows.iter().flat_map(|row| list_lines(table, row, style)).collect())
+    if rows.is_empty() {
+        return Vec::new();
+    }
+    let shown = Table {
+        rows: rows.iter().map(|row| (*row).clone()).collect(),
+        columns: table.columns.clone(),
+        ..Table::default()
+    };
+    let aligned = match table.noun.as_str() {
+        crate::answer::requests::ROW_NOUN => request_lines(shown, style),
+        _ => grid(&shown, style).map(|grid| grid.lines(style)),
+    };
+    let mut lines = aligned.unwrap_or_else(|| rows.iter().flat_map(|row| list_lines(table, row, style)).collect());
+    if !table.note.is_empty() {
+        let note = wrap_breaking_words(&harmless(&table.note), style.width - LIST_INDENT / 2);
+        lines.extend(note.iter().map(|line| format!("  {}", Tone::Dim.paint(line, style.colour))));
+    }
+    lines
 }
 
-/// Narrows the table of clients, whose counts of runs in parentheses become a mark.
-fn lines_without_run_counts(table: &Table, rows: &[&TableRow], style: Style) -> Option<Vec<String>> {
-    if table.noun != crate::answer::requests::ROW_NOUN {
-        return None;
-    }
-    let mut narrow = Table { rows: rows.iter().map(|row| (*row).clone()).collect(), ..table.clone() };
-    let headings = narrow.columns.iter_mut().skip(1).map(|(heading, _)| (heading, ""));
-    for (text, mark) in
-        narrow.rows.iter_mut().flat_map(|row| row.cells.iter_mut().skip(1)).map(|it| (it, "*")).chain(headings)
-    {
-        if let Some(start) = text.find(" (") {
-            text.replace_range(start.., mark);
+/// Lays out the opening table. The names that leave too little room for the figures get a line of their own.
+fn request_lines(table: Table, style: Style) -> Option<Vec<String>> {
+    let mut table = table.without_empty_columns()?;
+    let mut moved = vec![String::new(); table.rows.len() + 1];
+    let grid = loop {
+        if let Some(grid) = grid(&table, style) {
+            break grid;
         }
+        let names = [&mut table.columns[0].0].into_iter().chain(table.rows.iter_mut().map(|row| &mut row.cells[0]));
+        let (index, longest) = names.enumerate().filter(|(_, it)| !it.is_empty()).max_by_key(|(_, it)| width(it))?;
+        moved[index] = harmless(&std::mem::take(longest));
+    };
+    let mut lines = Vec::new();
+    for (name, row) in moved.iter().zip(grid.rows(style)) {
+        if !name.is_empty() {
+            lines.extend(wrap_breaking_words(name, style.width - LIST_INDENT / 2).iter().map(|it| format!("  {it}")));
+        }
+        lines.extend(row);
     }
-    let mut lines = grid_lines(&narrow, &Vec::from_iter(&narrow.rows), style)?;
-    lines.push("  * only in some runs".to_owned());
     Some(lines)
 }
 
-fn grid_lines(table: &Table, rows: &[&TableRow], style: Style) -> Option<Vec<String>> {
+/// Returns the table with aligned columns, if it fits.
+fn grid(table: &Table, style: Style) -> Option<table::Table> {
+    let rows = &table.rows;
     let verdict_column = rows.iter().any(|row| row.verdict.is_some()).then_some((String::new(), false));
     let columns = || verdict_column.iter().chain(&table.columns);
     let alignments = columns().map(|(_, is_numeric)| if *is_numeric { Align::Right } else { Align::Left });
     let mut grid = table::Table::new(&alignments.collect::<Vec<_>>());
-    if table.has_headings() && !rows.is_empty() {
+    if table.has_headings() {
         grid.set_quiet_header(columns().map(|(heading, _)| harmless(heading)).collect());
     }
     for row in rows {
@@ -46,7 +67,7 @@ fn grid_lines(table: &Table, rows: &[&TableRow], style: Style) -> Option<Vec<Str
         let cells = (0..table.columns.len()).map(|column| (tone, row.text(column)));
         grid.add_row(verdict_column.as_ref().map(|_| verdict).into_iter().chain(cells).collect());
     }
-    grid.fits(style.width).then(|| grid.lines(style))
+    grid.fits(style.width).then_some(grid)
 }
 
 /// Renders one row as its verdict and its name, followed by each value with its heading.

@@ -24,7 +24,9 @@ pub(super) fn resolve(file: &Fields, directory: &TargetDirectory, model: &mut Mo
     let limits = file.table(KEY).map(|table| {
         let names = Names::of(model, directory);
         let warning = |text| Diagnostic::new(DiagnosticKind::IgnoredInput, "", KEY, text);
-        model.diagnostics.extend(conflicts(table, &names).into_iter().map(warning));
+        for table in [table].into_iter().chain(table.table("time_lost")) {
+            model.diagnostics.extend(conflicts(table, &names).into_iter().map(warning));
+        }
         read(table, &names, errors)
     });
     model.objects.service_limits = limits.or_else(|| are_enabled(file).then(ServiceLimits::default));
@@ -32,25 +34,17 @@ pub(super) fn resolve(file: &Fields, directory: &TargetDirectory, model: &mut Mo
 
 fn read(table: &Fields, names: &Names, errors: &mut Errors) -> ServiceLimits {
     let mut limits = ServiceLimits::default();
-    [limits.public, limits.other] = ["public", "other"].map(|key| {
-        let limit = parse_limit(table.text(key)?);
-        limit.map_err(|problem| errors.add(table.line_of(key), table.key_path(key), problem)).ok()
-    });
+    [limits.public, limits.other] = read_durations(table, names, &mut limits, |it| &mut it.limit, errors);
+    if let Some(table) = table.table("time_lost") {
+        [limits.public_time_lost, limits.other_time_lost] =
+            read_durations(table, names, &mut limits, |it| &mut it.time_lost, errors);
+    }
     let parse_percent = |text: &str| text.strip_suffix('%')?.trim().parse().ok().filter(|it| (1..=100).contains(it));
     limits.error_percent =
         read_with_parser(table, "error_rate", "a whole percentage from 1% to 100%", parse_percent, errors);
     let mut report = |line: Line, field: String, result: Result<(), String>| {
         result.unwrap_or_else(|problem| errors.add(line, field, problem));
     };
-    for (key, suffix) in [("namespaces", "/*"), ("services", "")] {
-        for entry in table.leaves(key).into_iter().flatten() {
-            let result = names.get_or_add_limit(&format!("{}{suffix}", entry.path), &mut limits).and_then(|setting| {
-                setting.limit = Some(parse_limit(&entry.text)?);
-                Ok(())
-            });
-            report(entry.line, format!("{}.{}", table.key_path(key), truncated_input(&entry.path)), result);
-        }
-    }
     for entry in table.leaves("accepted").into_iter().flatten() {
         let result = if entry.text.trim().is_empty() { Err("expected a reason".to_owned()) } else { Ok(()) };
         report(entry.line, format!("{}.{}", table.key_path("accepted"), truncated_input(&entry.path)), result);
@@ -70,6 +64,35 @@ fn read(table: &Fields, names: &Names, errors: &mut Errors) -> ServiceLimits {
         }
     }
     limits
+}
+
+/// Stores the limits of namespaces and services in their `field`. Returns those of public and of other services.
+fn read_durations(
+    table: &Fields,
+    names: &Names,
+    limits: &mut ServiceLimits,
+    field: fn(&mut ServiceLimit) -> &mut Option<DowntimeLimit>,
+    errors: &mut Errors,
+) -> [Option<DowntimeLimit>; 2] {
+    let general = ["public", "other"].map(|key| {
+        let limit = parse_limit(table.text(key)?);
+        limit.map_err(|problem| errors.add(table.line_of(key), table.key_path(key), problem)).ok()
+    });
+    for (key, suffix) in [("namespaces", "/*"), ("services", "")] {
+        for entry in table.leaves(key).into_iter().flatten() {
+            match (names.get_or_add_limit(&format!("{}{suffix}", entry.path), limits), parse_limit(&entry.text)) {
+                (Ok(setting), Ok(limit)) => *field(setting) = Some(limit),
+                (Err(problem), _) | (_, Err(problem)) => {
+                    errors.add(
+                        entry.line,
+                        format!("{}.{}", table.key_path(key), truncated_input(&entry.path)),
+                        problem,
+                    );
+                }
+            }
+        }
+    }
+    general
 }
 
 /// Describes each pair of entries that give one service different limits under two of its names.

@@ -8,10 +8,12 @@ use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::{did_you_mean, truncated_input};
 use sim_eks::Model;
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::measures::requests::RequestMetric::{TimeDown, TimeLost};
+use sim_eks::measures::requests::Requester;
 use sim_eks::objects::{ServiceCall, ServiceEntryPoint, TargetGroup};
 use sim_eks::plan::traffic::TargetType;
 use sim_eks::plan::traffic::{LoadBalancer, Reuse};
-use sim_eks::record::{service_downtime_metric, service_in_downtime_metric, service_measures_of, service_metric};
+use sim_eks::record::{service_downtime_metric, service_measures_of, service_metric};
 use sim_eks::spec::{ServiceGraph, Spec};
 use sim_kernel::internal::{CompactSort, SortedSet};
 
@@ -189,8 +191,9 @@ fn add_workloads_with_clients(directory: &TargetDirectory, model: &mut Model) {
         let (workload, name) = (Spec::of(model).workload(index), model.workload_full_name(index));
         let is_reached = public.contains(&&name) || called.contains(&&name) || selected.contains(&index);
         let is_named = || {
-            let metrics =
-                [&planned.name, &name].map(|name| [service_downtime_metric(name), format!("workload.{name}.")]);
+            let metrics = [&planned.name, &name].map(|name| {
+                [service_downtime_metric(name), Requester::Service(name).metric(TimeLost), format!("workload.{name}.")]
+            });
             model.objects.service_limits.as_ref().is_some_and(|limits| limits.services.contains_key(&name))
                 || model.objectives.iter().any(|it| metrics.as_flattened().iter().any(|m| it.measure.starts_with(m)))
         };
@@ -222,10 +225,14 @@ fn check_service_objectives(file: &Fields, model: &Model, errors: &mut Errors) {
 
 fn check_downtime_objectives(file: &Fields, model: &Model, errors: &mut Errors) {
     let leaves = file.leaves("objectives").into_iter().flatten();
-    for leaf in leaves.filter(|leaf| service_in_downtime_metric(&leaf.path).is_some()) {
+    for leaf in leaves {
+        let Some((Requester::Service(_), kind @ (TimeDown | TimeLost))) = Requester::parse(&leaf.path) else {
+            continue;
+        };
         let graph = ServiceGraph::of(model);
         let services = graph.services().iter().filter(|service| !service.is_dependency);
-        let metrics: Vec<String> = services.map(|service| service_downtime_metric(&service.metric_name)).collect();
+        let metrics: Vec<String> =
+            services.map(|service| Requester::Service(&service.metric_name).metric(kind)).collect();
         if !metrics.contains(&leaf.path) {
             let hint = did_you_mean(&leaf.path, metrics.iter().map(String::as_str));
             errors.add(

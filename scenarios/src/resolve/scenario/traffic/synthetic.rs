@@ -1,8 +1,8 @@
 //! Gives each public service without traffic a source of synthetic requests at each of its entry points. Any other
 //! service gets one if a fault acts on its requests.
 //!
-//! The requests take the same paths as stated traffic, and are read by the same code. They differ in that the pods have
-//! unlimited capacity, and that only the calls in the service graph's own cluster are made.
+//! The requests take the same paths and make the same calls as stated traffic, and are read by the same code. They differ
+//! in that the pods have unlimited capacity.
 
 use super::calls::{self, DeclaredCall};
 use super::proxies::{PathResolver, Proxies};
@@ -19,14 +19,16 @@ use sim_kernel::SimDuration;
 use sim_kernel::internal::SortedSet;
 
 const KEY: &str = "synthetic_requests";
-/// The lowest rate, in requests per second, at which stated traffic replaces synthetic requests. At a lower rate, an
-/// outage of some tens of seconds fails too few requests to be noticed.
-const STATED_RATE_MIN: f64 = 1.0;
-/// The number of clients of one source. Each then sends as often as a default client at 20 requests a second, and so
-/// keeps its connections for as long.
-const CLIENTS: u32 = 25;
-/// The most calls that one request may cause. With more, the requests make no calls, so that they stay light.
+/// The most calls that one request may cause. With more, the requests make fewer kinds of call, so that they stay light.
 const CALLS_PER_REQUEST_MAX: f64 = 100.0;
+
+/// The calls that the requests make.
+#[derive(Clone, Copy, PartialEq)]
+enum Calls {
+    All,
+    NotGuessed,
+    None,
+}
 
 pub(super) fn has_entry_points(file: &Fields) -> bool {
     ["routes", "load_balancers", "unknown_entries"].iter().any(|list| !tables(file, list).is_empty())
@@ -43,17 +45,17 @@ pub(super) fn resolve(file: &Fields, directory: &TargetDirectory, model: &mut Mo
         return;
     }
     let (note_count, zonal_shift) = (model.diagnostics.len(), model.parameters.elb.zonal_shift);
-    let mut read = |makes_calls| {
+    let mut read = |made| {
         let mut synthetic = SyntheticTraffic::default();
         synthetic.settings.load_balancers.clone_from(&model.objects.traffic.load_balancers);
         synthetic.settings.load_balancers.retain(|_, settings| settings.limits_zones());
         synthetic.swap_with(model);
         // As in the service map, an invalid entry is left out. It is an error only in a scenario with traffic.
-        let result = read_into_model(file, directory, &services, makes_calls, model, &mut errors.empty_copy());
+        let result = read_into_model(file, directory, &services, made, model, &mut errors.empty_copy());
         synthetic.swap_with(model);
         result.map(|()| synthetic)
     };
-    let result = read(true).or_else(|_| read(false));
+    let result = read(Calls::All).or_else(|_| read(Calls::NotGuessed)).or_else(|_| read(Calls::None));
     model.diagnostics.truncate(note_count);
     if model.has_traffic() {
         model.parameters.elb.zonal_shift = zonal_shift;
@@ -74,8 +76,8 @@ pub(super) fn resolve(file: &Fields, directory: &TargetDirectory, model: &mut Mo
 /// a fault would otherwise meet no request.
 fn services_without_traffic<'g>(model: &Model, graph: &'g ServiceGraph) -> Vec<&'g GraphService> {
     let is_steady = |source: &&Source| match &source.demand {
-        Demand::Open { rates, .. } => rates.iter().all(|(_, rate)| *rate >= STATED_RATE_MIN),
-        Demand::Closed { .. } => source.demand.rates(0.0)[0] >= STATED_RATE_MIN,
+        Demand::Open { rates, .. } => rates.iter().all(|(_, rate)| *rate >= SyntheticTraffic::STATED_RATE_MIN),
+        Demand::Closed { .. } => source.demand.rates(0.0)[0] >= SyntheticTraffic::STATED_RATE_MIN,
     };
     let paths = RequestPaths::of(model, graph);
     let sources = model.traffic.sources.iter().filter(|source| source.load_balancer.is_some()).filter(is_steady);
@@ -109,17 +111,17 @@ fn read_into_model(
     file: &Fields,
     directory: &TargetDirectory,
     services: &[&GraphService],
-    makes_calls: bool,
+    made: Calls,
     model: &mut Model,
     errors: &mut Errors,
 ) -> Result<(), String> {
     let (names, balancers) = load_balancers::read(file, directory, errors);
-    let mut calls = if makes_calls { calls_to_make(file, directory, model, errors) } else { Vec::new() };
+    let mut calls = calls_to_make(file, directory, made, model, errors);
     let proxies = Proxies::read(file, directory, model, errors);
     let deployment_tables = tables_by_deployment(file, &model.deployments);
     let mut paths = PathResolver::new(file, &deployment_tables, &proxies, directory, (&names, &balancers), errors);
     let rates = vec![(SimDuration::ZERO, SyntheticTraffic::requests_per_second())];
-    let demand = Demand::Open { rates, period: None, poisson: false, clients: Some(CLIENTS) };
+    let demand = Demand::Open { rates, period: None, poisson: false, clients: None };
     let workloads: Vec<&[usize]> = services.iter().map(|service| &service.members[..]).collect();
     for (name, server, load_balancer) in paths.add_entry_points_of(&workloads, model) {
         let (demand, client) = (demand.clone(), ClientPolicy::default());
@@ -128,6 +130,7 @@ fn read_into_model(
     load_balancers::apply_zonal_shift_opt_out(file, &balancers, model);
     let has_calls = !calls.is_empty();
     paths.add_route_calls(&mut calls);
+    calls::guessed_calls::resolve(&mut calls, directory, model, errors);
     paths.route_calls_through_sidecars(&mut calls);
     add_servers(file, directory, &paths, &calls, model, errors).ok_or("the routes form a cycle")?;
     let mut sources = model.traffic.sources.iter().filter(|_| has_calls);
@@ -137,19 +140,20 @@ fn read_into_model(
     model.check_traffic().map_err(|error| error.to_string())
 }
 
-/// Returns the declared and measured calls to running workloads. If one of several alternatives is left out, all are,
+/// Returns the calls to running workloads and to dependencies. If one of several alternatives is left out, all are,
 /// because the others would take over its share.
 fn calls_to_make<'f>(
     file: &'f Fields,
     directory: &TargetDirectory,
+    made: Calls,
     model: &Model,
     errors: &mut Errors,
 ) -> Vec<DeclaredCall<'f>> {
     let is_made = |listed: &DeclaredCall<'_>| {
-        !listed.settings.guessed
+        (made == Calls::All || made == Calls::NotGuessed && !listed.settings.guessed)
             && listed.settings.sources.is_none()
-            && directory.dependency_index(listed.call.to).is_none()
-            && has_replicas(&directory.workloads_of(listed.call.to), model)
+            && (directory.dependency_index(listed.call.to).is_some()
+                || has_replicas(&directory.workloads_of(listed.call.to), model))
     };
     let group = |listed: &DeclaredCall<'_>| Some((listed.caller, listed.settings.alternative.as_ref()?.group.clone()));
     let mut calls = calls::read(file, directory, errors);

@@ -5,7 +5,7 @@
 //! | --- | --- |
 //! | `schedule` | the requests that were due while a client was blocked |
 //! | `log` | the due requests of each time window |
-//! | `harm` | the time down and the time slow |
+//! | `harm` | the time lost, down and slow |
 //! | `incident` | the periods before, during and after the incident |
 //!
 //! This file turns the windows into the metrics of [`crate::measures::requests`].
@@ -28,13 +28,14 @@ use crate::measures::build_metric;
 use crate::measures::requests::{RequestMetric, Requester};
 use crate::model::Model;
 use crate::objects::ServiceLimits;
-use crate::record::RunPhase;
+use crate::record::{RequestTiming, RunPhase};
+pub(crate) use harm::HarmTime;
 use harm::{Harm, SlowLimit};
 pub(crate) use incident::Incident;
 use log::{RequestWindow, sum_of};
-use sim_kernel::SimTime;
+use sim_kernel::{SimDuration, SimTime};
 use sim_study::internal::{excess_metric, pooled_metric};
-use sim_study::{LatencyDistribution, LatencyHistogram, Metric, Objective};
+use sim_study::{LatencyDistribution, LatencyHistogram, Metric, Objective, Series};
 
 /// The percentiles that are reported for each phase and in the time series.
 pub(crate) const PERCENTILES: [u8; 2] = [50, 99];
@@ -43,8 +44,9 @@ pub(crate) const PERCENTILES: [u8; 2] = [50, 99];
 pub(crate) struct RequestMeasurements<'m> {
     model: &'m Model,
     incident: Option<Incident>,
-    end: SimTime,
+    pub end: SimTime,
     pub metrics: Vec<Metric>,
+    pub series: Vec<Series>,
     pub unfinished_metrics: Vec<String>,
     pub distributions: Vec<LatencyDistribution>,
 }
@@ -53,7 +55,15 @@ impl<'m> RequestMeasurements<'m> {
     /// Prepares to measure a run that ends at `end`. `metrics` says how long its updates took.
     pub fn new(model: &'m Model, metrics: &[Metric], end: SimTime) -> Self {
         let incident = Incident::of(model, metrics);
-        RequestMeasurements { model, incident, end, metrics: vec![], unfinished_metrics: vec![], distributions: vec![] }
+        RequestMeasurements {
+            model,
+            incident,
+            end,
+            metrics: vec![],
+            series: vec![],
+            unfinished_metrics: vec![],
+            distributions: vec![],
+        }
     }
 
     /// Returns whether an objective needs the metrics of `requester`.
@@ -64,37 +74,88 @@ impl<'m> RequestMeasurements<'m> {
         })
     }
 
+    pub fn incident_start(&self) -> Option<SimTime> {
+        self.incident.as_ref().map(|incident| incident.start)
+    }
+
+    fn after_warm_up<'w>(&self, windows: &'w [RequestWindow]) -> &'w [RequestWindow] {
+        &windows[windows.partition_point(|window| window.end <= SimTime::ZERO + self.model.warm_up)..]
+    }
+
+    pub fn time_lost(&self, windows: &[RequestWindow]) -> HarmTime {
+        harm::time_lost(self.after_warm_up(windows), self.incident_start(), self.end)
+    }
+
     /// Measures the requests of `requester`. Without a latency target of its own, it takes that of `group`.
     pub fn add(&mut self, requester: Requester<'_>, group: Requester<'_>, windows: &[RequestWindow]) {
-        let measured_from = SimTime::ZERO + self.model.warm_up;
-        let measured = &windows[windows.partition_point(|window| window.end <= measured_from)..];
-        let target = self.latency_target(requester).or_else(|| self.latency_target(group));
-        let mut limit = SlowLimit::of(windows, self.incident.as_ref().map(|incident| incident.start), target);
+        use RequestMetric::{TimeDown, TimeLost, TimeSlow};
+        let (harm, limit) = self.harm(&[requester, group], windows);
+        let (mut lost, has_requests) = (self.time_lost(windows), !self.after_warm_up(windows).is_empty());
+        lost.is_ongoing |= harm.down.is_ongoing;
+        for (metric, time) in [(TimeDown, harm.down), (TimeSlow, harm.slow), (TimeLost, lost)] {
+            self.add_time(requester.metric(metric), has_requests.then_some(time.seconds), time.is_ongoing);
+        }
+        self.add_latencies(requester, windows, &harm, limit);
+    }
+
+    /// Measures the latency of a service, which is slow for at least the time `harmed`. `owners` are the requesters whose
+    /// latency targets apply. Also returns the share served.
+    pub fn add_service(
+        &mut self,
+        service: Requester<'_>,
+        owners: &[Requester<'_>],
+        windows: &[RequestWindow],
+        harmed: SimDuration,
+    ) -> (Option<f64>, RequestTiming) {
+        let (harm, limit) = self.harm(owners, windows);
+        let (slow, is_slow_at_end) = (SimDuration::from_secs_f64(harm.slow.seconds).max(harmed), harm.slow.is_ongoing);
+        self.add_time(service.metric(RequestMetric::TimeSlow), Some(slow.as_secs_f64()), is_slow_at_end);
+        let [served, served_during, served_after] = self.add_latencies(service, windows, &harm, limit);
+        self.metrics.push(build_metric(service.metric(RequestMetric::Served), served));
+        (served, RequestTiming { slow, is_slow_at_end, served_during, served_after, is_assumed: false })
+    }
+
+    pub fn add_time(&mut self, metric: String, seconds: Option<f64>, is_ongoing: bool) {
+        self.unfinished_metrics.extend(is_ongoing.then(|| metric.clone()));
+        self.metrics.push(build_metric(metric, seconds));
+    }
+
+    /// Finds the time down and slow, by the latency target of the first of `owners` that has one.
+    fn harm(&self, owners: &[Requester<'_>], windows: &[RequestWindow]) -> (Harm, SlowLimit) {
+        let target = owners.iter().find_map(|owner| self.latency_target(*owner));
+        let mut limit = SlowLimit::of(windows, self.incident_start(), target);
         // What misses a target for the incident is part of it. A lenient target for it makes nothing normal.
-        let during = requester.metric(RequestMetric::Latency(99, Some(RunPhase::During)));
-        for objective in self.model.objectives.iter().filter(|it| it.is_upper() && it.measure == during) {
+        let during = owners.first().map(|it| it.metric(RequestMetric::Latency(99, Some(RunPhase::During))));
+        for objective in self.model.objectives.iter().filter(|it| it.is_upper() && Some(&it.measure) == during.as_ref())
+        {
             limit.seconds = limit.seconds.min(objective.threshold);
         }
         let error_rate = ServiceLimits::error_rate_of(self.model.objects.service_limits.as_ref());
-        let harm = Harm::of(measured, limit, error_rate, self.end);
-        for (metric, time) in [(RequestMetric::TimeDown, harm.down), (RequestMetric::TimeSlow, harm.slow)] {
-            self.unfinished_metrics.extend(time.is_ongoing.then(|| requester.metric(metric)));
-            self.metrics.push(build_metric(requester.metric(metric), (!measured.is_empty()).then_some(time.seconds)));
-        }
-        let whole = sum_of(measured);
+        (Harm::of(self.after_warm_up(windows), limit, error_rate, self.end), limit)
+    }
+
+    /// Adds the percentiles of the run and of its phases. Returns the shares served in the run, during and after.
+    fn add_latencies(
+        &mut self,
+        requester: Requester<'_>,
+        windows: &[RequestWindow],
+        harm: &Harm,
+        limit: SlowLimit,
+    ) -> [Option<f64>; 3] {
+        let (whole, measured_from) = (sum_of(self.after_warm_up(windows)), SimTime::ZERO + self.model.warm_up);
         self.add_percentiles(requester, None, whole.clone());
         self.judge(&requester.latency_of_served(90), 90, || whole.clone());
-        if self.incident.is_none() && !self.has_objective(requester) {
-            return;
-        }
-        let phases =
-            self.incident.as_ref().map(|incident| incident.split(windows, measured_from, &harm, limit.seconds));
-        for (phase, requests) in RunPhase::ALL.into_iter().zip(phases.unwrap_or_default()) {
-            if phase == RunPhase::During {
-                self.metrics.push(build_metric(requester.metric(RequestMetric::ServedDuring), share_served(&requests)));
+        let phases = self.incident.as_ref().map(|it| it.split(windows, measured_from, harm, limit.seconds));
+        let phases = phases.unwrap_or_default();
+        let served = [&whole, &phases[1], &phases[2]].map(share_served);
+        if self.incident.is_some() || self.has_objective(requester) {
+            self.metrics.push(build_metric(requester.metric(RequestMetric::ServedDuring), served[1]));
+            self.metrics.push(build_metric(requester.metric(RequestMetric::ServedAfter), served[2]));
+            for (phase, requests) in RunPhase::ALL.into_iter().zip(phases) {
+                self.add_percentiles(requester, Some(phase), requests);
             }
-            self.add_percentiles(requester, Some(phase), requests);
         }
+        served
     }
 
     /// Returns the highest percentile from 90 on that has an objective for the whole run, with its lowest target in seconds.

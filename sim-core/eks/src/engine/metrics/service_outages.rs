@@ -6,7 +6,7 @@
 //! they take the service down.
 //!
 //! These trackers count only a service's own pods. The submodule `graph` also counts quorums, primaries, a service's
-//! dependencies and its failed requests.
+//! dependencies and its failed requests, and `users` adds the time lost and the latency.
 
 mod conditions;
 mod downtime;
@@ -14,6 +14,8 @@ mod graph;
 mod redundancy;
 mod requests;
 mod stores;
+mod stream;
+mod users;
 mod workloads;
 
 pub(crate) use graph::ServiceGraphMetrics;

@@ -118,7 +118,7 @@ impl TrafficResults {
 /// Returns the failures of the synthetic requests in `state`, whose final counts are `drained`.
 pub(crate) fn synthetic_failures(state: &TrafficState, drained: &[Flow], end: SimTime) -> SyntheticFailures {
     let (context, mut failures) = (failure_context(state, drained, end), SyntheticFailures::default());
-    for (sender, flow) in senders(&state.model.traffic).zip(drained) {
+    for (sender, flow) in senders(&state.model.full_traffic()).zip(drained) {
         let measured = flow.windows.iter().skip(context.measured_windows.start);
         for loss in measured.filter(|counts| !counts.losses.is_empty()).sum::<Counts>().losses {
             failures.episodes.extend(context.failure_episodes(flow, loss.failure, failures.failed_requests.len()));

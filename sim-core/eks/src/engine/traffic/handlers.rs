@@ -31,6 +31,7 @@ use crate::ids::PodId;
 use crate::model::Model;
 use crate::objects::SyntheticTraffic;
 use crate::plan::ZoneId;
+use crate::spec::Spec;
 use sim_kernel::{SimTime, StreamId};
 use sim_traffic::{Change, Traffic};
 use std::sync::Arc;
@@ -50,7 +51,14 @@ impl World {
                 TrafficKind::Stated => {
                     aggregation::aggregation_settings(&model).into_iter().fold(simulation, Traffic::aggregating)
                 }
-                TrafficKind::Synthetic => simulation.intermittent(SyntheticTraffic::INTERVAL),
+                TrafficKind::Synthetic => {
+                    let mut simulation = simulation.intermittent(SyntheticTraffic::INTERVAL);
+                    for at in Spec::of(&model).steps().map(|step| step.start_time()) {
+                        let from = at.as_nanos().saturating_sub(SyntheticTraffic::LEAD_TIME.as_nanos());
+                        simulation.send_throughout(SimTime::from_nanos(from)..at);
+                    }
+                    simulation
+                }
             };
             Box::new(TrafficState::new(kind, model, simulation))
         };

@@ -82,14 +82,14 @@ impl ServiceGraph {
 
     /// Adds a dependency edge for each required call. Alternative calls share one edge, which fails only if all of them
     /// fail.
-    pub(super) fn add_calls(&mut self, model: &Model, names: &MemberNames) {
+    pub(super) fn add_calls(&mut self, model: &Model, names: &MemberNames, follows_guesses: bool) {
         let mut need_by_group: BTreeMap<(usize, &str), usize> = BTreeMap::new();
         for call in &model.objects.service_map.calls {
             let (Some(caller), callees) = (names.workload(&call.from), names.callees(call)) else { continue };
             if call.is_guessed || call.one_of.is_some() {
                 callees.iter().for_each(|callee| self.possible_callers[*callee].push(caller));
             }
-            if call.is_guessed {
+            if call.is_guessed && !follows_guesses {
                 continue;
             }
             self.dns_clients.extend(call.needs_dns.then_some((caller, call.dependency.is_some())));

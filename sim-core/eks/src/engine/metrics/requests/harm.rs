@@ -1,4 +1,4 @@
-//! Finds the time for which a client was down or slow, from the requests of each time window.
+//! Finds the time for which a client was down or slow, and the time that it lost, from the requests of each time window.
 //!
 //! As in "Meaningful Availability" (Hauer et al., NSDI 2020), what a request finds holds until the next request. So a
 //! client that sends rarely is down for as long as one that sends often.
@@ -13,7 +13,7 @@
 use super::log::{RequestWindow, sum_of};
 use crate::engine::metrics::failing_periods::{FailingWindow, SUCCESSES_IN_A_ROW_MAX, failing_periods};
 use crate::objects::measurement_times::FINE_WINDOW;
-use sim_kernel::SimTime;
+use sim_kernel::{SimDuration, SimTime};
 use std::ops::Range;
 
 /// Without a target, a request is slow if it takes this many times the p99 before the incident. The value is assumed.
@@ -29,6 +29,12 @@ const SIGNIFICANCE_DEVIATIONS: f64 = 4.0;
 const SLOW_REQUESTS_MIN: f64 = 3.0;
 /// A client that sends nothing for this many times its mean spacing has stopped.
 const SILENT_SPACINGS_MAX: f64 = 8.0;
+
+/// The share of failed requests up to which those of a client that fails some all the time are no time lost. Otherwise
+/// that time would grow with the run. The value is assumed.
+const BACKGROUND_FAILURES_MAX: f64 = 0.01;
+/// A client still loses time at the end of the run if requests failed throughout this last part of it.
+const ONGOING_LOSS_PERIOD: SimDuration = SimDuration::from_secs(30);
 
 /// When requests count as slow.
 #[derive(Clone, Copy, Debug)]
@@ -54,7 +60,7 @@ impl SlowLimit {
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct TimeLost {
+pub(crate) struct HarmTime {
     pub seconds: f64,
     /// How long the client has been served well since then.
     quiet_s: f64,
@@ -64,9 +70,9 @@ pub(super) struct TimeLost {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Harm {
-    pub down: TimeLost,
+    pub down: HarmTime,
     /// It includes the time down.
-    pub slow: TimeLost,
+    pub slow: HarmTime,
     /// The part of each window in which the client was slow, in time order.
     pub periods: Vec<Range<SimTime>>,
 }
@@ -116,6 +122,27 @@ impl Harm {
         }
         harm
     }
+}
+
+/// Returns the failed share of the requests, summed over time.
+pub(super) fn time_lost(windows: &[RequestWindow], incident_start: Option<SimTime>, end: SimTime) -> HarmTime {
+    let mut lost = HarmTime::default();
+    let Some(first) = windows.iter().find(|window| window.requests.not_served() > 0) else { return lost };
+    let has_background = incident_start.is_none_or(|start| first.end < start);
+    let limit =
+        SlowLimit { seconds: sim_study::NOT_SERVED_S / 2.0, allowed: BACKGROUND_FAILURES_MAX, has_outliers: true };
+    let (tallies, mut failing) = (tallies(windows, limit, end), SimTime::ZERO..SimTime::ZERO);
+    for ((window, tally), significant_s) in windows.iter().zip(&tallies).zip(seconds_slow(&tallies, limit)) {
+        if significant_s > 0.0 || !has_background {
+            lost.seconds += tally.seconds * tally.failed / tally.due;
+        }
+        if let Some((first, last)) = window.failures.filter(|_| significant_s > 0.0) {
+            failing = if first > failing.end + ONGOING_LOSS_PERIOD { first } else { failing.start }..last;
+        }
+    }
+    lost.is_ongoing =
+        !failing.is_empty() && failing.end + FINE_WINDOW > end && failing.start + ONGOING_LOSS_PERIOD <= end;
+    lost
 }
 
 fn tallies(windows: &[RequestWindow], limit: SlowLimit, end: SimTime) -> Vec<Tally> {

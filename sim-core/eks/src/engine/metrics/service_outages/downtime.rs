@@ -122,8 +122,8 @@ struct AccumulatedDowntime {
     periods: Vec<Period>,
 }
 
-/// Returns the downtime of each service of the graph between `start` and `end`. `assumed_faults` has the periods of the
-/// faults whose duration is assumed.
+/// Returns the downtime of each service of the graph between `start` and `end`, with the periods of it that need no
+/// request to show. `assumed_faults` has the periods of the faults whose duration is assumed.
 pub(super) fn service_downtimes(
     graph: &ServiceGraph,
     mut changes: Vec<MemberChange>,
@@ -131,7 +131,7 @@ pub(super) fn service_downtimes(
     request_outages: &[RequestOutage],
     assumed_faults: &[Range<SimTime>],
     (start, end): (SimTime, SimTime),
-) -> Vec<ServiceDowntime> {
+) -> Vec<(ServiceDowntime, Vec<Range<SimTime>>)> {
     changes.compact_sort_by_key(|change| change.at);
     let idle = |member| MemberChange::new(SimTime::ZERO, member, MemberState::Idle);
     let mut members: Vec<MemberChange> = (0..graph.member_count()).map(idle).collect();
@@ -151,10 +151,16 @@ pub(super) fn service_downtimes(
             }
         }
     }
+    let in_graph = Vec::from_iter(tallies.iter().map(|it| it.periods.iter().map(|it| it.from..it.until).collect()));
     // A service can be blamed for another's failed requests only once its own outages are known.
     let (own, caused): (Vec<_>, Vec<_>) = request_outages.iter().partition(|outage| outage.origin.is_none());
     own.into_iter().chain(caused).for_each(|outage| add_request_outage(outage, &mut tallies));
-    tallies.iter().enumerate().map(|(service, tally)| tally.to_record(graph, service, assumed_faults, end)).collect()
+    tallies
+        .iter()
+        .enumerate()
+        .map(|(service, tally)| tally.to_record(graph, service, assumed_faults, end))
+        .zip(in_graph)
+        .collect()
 }
 
 /// Adds the parts of an outage in which the service is not down already. If the requests failed at another service, that
@@ -319,6 +325,8 @@ impl AccumulatedDowntime {
             excused,
             limit: service.limit,
             status,
+            lost: down,
+            exceeded_lost_limit: None,
             losing_requests: None,
             is_down_at_end,
             lasts_until_repair: awaited.is_some(),

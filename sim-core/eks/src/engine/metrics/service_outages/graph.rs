@@ -8,15 +8,16 @@ use super::downtime::{FailingLookups, dependency_changes, service_downtimes, wor
 use super::redundancy::{ReplicaRecovery, WaitingReplicas};
 use super::requests::{RequestReader, RequestResults, SimulatedRequests};
 use super::stores::Stores;
-use super::{MeasurementPeriod, PodLoss, Workloads};
+use super::{MeasurementPeriod, PodLoss, Workloads, users};
+use crate::engine::metrics::requests::RequestMeasurements;
 use crate::ids::{PodId, WorkloadId};
 use crate::measures::{build_metric, duration_metric};
 use crate::model::Model;
 use crate::record::{
     DependencyRecord, LimitStatus, PUBLIC_DOWNTIME, ReducedRedundancy, RequestLoss, SERVICE_DOWNTIME, SERVICE_RECOVERY,
-    SERVICES_OVER_LIMIT, SYNTHETIC_LOSS, ServiceDowntime, WORKLOADS_TOLD, service_downtime_metric,
+    SERVICES_OVER_LIMIT, SYNTHETIC_LOSS, ServiceDowntime, ServiceRequests, WORKLOADS_TOLD, service_downtime_metric,
 };
-use crate::spec::{ServiceGraph, Spec, StepSpec, StoreFailure};
+use crate::spec::{ServiceGraph, Spec, StoreFailure};
 use sim_kernel::{RunKey, SimDuration, SimTime};
 use sim_study::Metric;
 use std::sync::Arc;
@@ -40,6 +41,7 @@ pub(crate) struct ServiceGraphResults {
     pub per_service: Vec<Metric>,
     pub unfinished_metrics: Vec<String>,
     pub downtimes: Vec<ServiceDowntime>,
+    pub requests: Vec<ServiceRequests>,
     pub request_losses: Vec<RequestLoss>,
     pub has_fault_without_traffic: bool,
     pub reduced_redundancy: Vec<ReducedRedundancy>,
@@ -182,7 +184,7 @@ impl ServiceGraphMetrics {
         service.into_iter().flat_map(|service| self.graph.services()[*service].members.iter().copied())
     }
 
-    /// Returns the results of a run that ends at `end`. `unschedulable` has the creation time of each workload's oldest
+    /// Returns the results of a run, and adds to `measured`. `unschedulable` has the creation time of each workload's oldest
     /// unschedulable pod.
     pub fn results(
         &self,
@@ -190,9 +192,9 @@ impl ServiceGraphMetrics {
         (workloads, unschedulable): (Workloads<'_>, &[Option<SimTime>]),
         dependencies: &[DependencyRecord],
         simulations: &[SimulatedRequests<'_>],
-        end: SimTime,
+        measured: &mut RequestMeasurements<'_>,
     ) -> ServiceGraphResults {
-        let period = MeasurementPeriod::of(model);
+        let (period, end) = (MeasurementPeriod::of(model), measured.end);
         let mut changes = Vec::new();
         for (workload, history) in self.conditions.histories().iter().enumerate() {
             changes.extend(workload_changes(workload, history, period, end));
@@ -205,27 +207,36 @@ impl ServiceGraphMetrics {
         let has_fault_without_traffic = self.has_fault_without_traffic;
         let mut results = ServiceGraphResults { has_fault_without_traffic, ..ServiceGraphResults::default() };
         let is_small = self.graph.services().len() <= WORKLOADS_TOLD;
-        let mut failed = RequestResults::default();
-        for requests in simulations {
-            let measured = period.counted_from..end;
-            RequestReader { requests, graph: &self.graph, conditions: &self.conditions, measured }.add_to(&mut failed);
-        }
-        let measured = (period.counted_from, end);
         let mut assumed_faults = Vec::new();
         for step in Spec::of(model).steps().filter(|step| step.is_fault()) {
             let duration = step.duration().filter(|duration| model.objects.assumed_fault_durations.contains(duration));
             assumed_faults.extend(duration.map(|duration| step.start_time()..step.start_time() + duration));
         }
-        let mut downtimes =
-            service_downtimes(&self.graph, changes, &self.failing_lookups, &failed.outages, &assumed_faults, measured);
-        results.add_request_losses(model, failed.losses, &mut downtimes);
-        for (service, downtime) in self.graph.services().iter().zip(downtimes) {
+        let evaluate = |graph: &ServiceGraph, follows_guesses| {
+            let (mut failed, start, conditions) = (RequestResults::default(), period.counted_from, &self.conditions);
+            for requests in simulations {
+                RequestReader { requests, graph, conditions, measured: start..end, follows_guesses }
+                    .add_to(&mut failed);
+            }
+            let (changes, lookups) = (changes.clone(), &self.failing_lookups);
+            let downtimes = service_downtimes(graph, changes, lookups, &failed.outages, &assumed_faults, (start, end));
+            (users::harms(model, graph, downtimes, &mut failed, measured), failed.losses)
+        };
+        let with_guesses = self.graph.with_guessed_calls(model).map(|graph| evaluate(&graph, true).0);
+        let (harms, losses) = evaluate(&self.graph, with_guesses.is_none());
+        results.requests =
+            users::measure(model, &self.graph, [&harms, with_guesses.as_ref().unwrap_or(&harms)], measured);
+        for (service, loss) in losses {
+            let excused = harms[service].downtime.excused;
+            results.request_losses.push(RequestLoss { degraded: loss.degraded.max(excused) - excused, ..loss });
+        }
+        for (service, downtime) in self.graph.services().iter().zip(harms.into_iter().map(|harm| harm.downtime)) {
             let name = service_downtime_metric(&service.metric_name);
             if !service.is_dependency && (is_small || model.objectives.iter().any(|it| it.measure == name)) {
                 results.unfinished_metrics.extend(downtime.is_down_at_end.then(|| name.clone()));
                 results.per_service.push(duration_metric(name, Some(downtime.down)));
             }
-            let is_harmed = downtime.down > SimDuration::ZERO || downtime.losing_requests.is_some();
+            let is_harmed = downtime.down > SimDuration::ZERO || downtime.status == LimitStatus::Over;
             results.downtimes.extend((service.is_judged && is_harmed).then_some(downtime));
         }
         results.add_totals(model.objects.service_limits.is_some());
@@ -241,28 +252,6 @@ impl ServiceGraphMetrics {
 }
 
 impl ServiceGraphResults {
-    /// Adds the losses of requests, each with the index of its service in `downtimes`. A long loss leaves the service's
-    /// limit undecided, if the requests are stated or a fault acts on them.
-    fn add_request_losses(
-        &mut self,
-        model: &Model,
-        losses: Vec<(usize, RequestLoss)>,
-        downtimes: &mut [ServiceDowntime],
-    ) {
-        let has_request_fault = Spec::of(model).steps().any(StepSpec::degrades_requests);
-        for (service, mut loss) in losses {
-            let downtime = &mut downtimes[service];
-            loss.degraded = loss.degraded.max(downtime.excused) - downtime.excused;
-            let exceeds_limit =
-                (!loss.is_synthetic || has_request_fault) && downtime.limit.is_some_and(|limit| loss.degraded > limit);
-            if exceeds_limit && downtime.status != LimitStatus::Over {
-                downtime.status = LimitStatus::Undecided;
-                downtime.losing_requests = downtime.losing_requests.max(Some(loss.degraded));
-            }
-            self.request_losses.push(loss);
-        }
-    }
-
     fn add_totals(&mut self, has_limits: bool) {
         let count = |status| self.downtimes.iter().filter(|downtime| downtime.status == status).count();
         let (over, undecided) = (count(LimitStatus::Over), count(LimitStatus::Undecided));

@@ -5,16 +5,20 @@
 //! fail at its own pods or load balancer.
 
 use super::conditions::{Conditions, OwnFailure};
+use super::stream::{Stream, StreamKey};
 use crate::engine::metrics::failing_periods::{FailingWindow, failing_periods};
 use crate::model::Model;
-use crate::model::request_paths::RequestPaths;
+use crate::model::request_paths::{CallGraph, RequestPaths};
 use crate::objects::{ServiceLimits, SyntheticTraffic};
 use crate::record::{NeedKind, RequestLoss, senders};
 use crate::spec::ServiceGraph;
 use sim_kernel::{SimDuration, SimTime};
-use sim_traffic::{Cause, Counts, Failure, Flow};
+use sim_traffic::{Cause, Failure, FailureSummary, Flow};
 use std::collections::BTreeMap;
 use std::ops::Range;
+
+/// The fraction of failed requests that defines [`RequestLoss::degraded`].
+const DEGRADED_ERROR_RATE: f64 = 0.1;
 
 /// The requests of one traffic simulation, at the end of a run.
 pub(crate) struct SimulatedRequests<'a> {
@@ -38,112 +42,121 @@ pub(super) struct RequestOutage {
 
 /// The outages and losses of all services, from all traffic simulations.
 #[derive(Default)]
-pub(super) struct RequestResults {
+pub(super) struct RequestResults<'a> {
+    pub streams: Vec<Stream<'a>>,
     pub outages: Vec<RequestOutage>,
     /// Each loss, with the index of its service.
     pub losses: Vec<(usize, RequestLoss)>,
 }
 
-/// The requests that count together for one service.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Stream {
-    service: usize,
-    is_in_cluster: bool,
-    is_gateway: bool,
-}
-
 /// Reads the requests of one simulation.
-pub(super) struct RequestReader<'a> {
+pub(super) struct RequestReader<'a, 'g> {
     pub requests: &'a SimulatedRequests<'a>,
-    pub graph: &'a ServiceGraph,
+    pub graph: &'g ServiceGraph,
     pub conditions: &'a Conditions,
     pub measured: Range<SimTime>,
+    /// Whether guessed calls count, and what fails only through them.
+    pub follows_guesses: bool,
 }
 
-impl RequestReader<'_> {
-    pub fn add_to(&self, results: &mut RequestResults) {
+impl<'a> RequestReader<'a, '_> {
+    pub fn add_to(&self, results: &mut RequestResults<'a>) {
         let SimulatedRequests { model, flows, is_synthetic, .. } = *self.requests;
-        let has_failures = |flow: &Flow| flow.windows.iter().any(|counts| !counts.losses.is_empty());
-        let has_failures: Vec<bool> = flows.iter().map(has_failures).collect();
-        if !has_failures.contains(&true) {
-            return;
-        }
-        let paths = RequestPaths::of(model, self.graph);
-        let names: Vec<String> = senders(&model.full_traffic()).collect();
+        let has_failures = |flow: &usize| flows[*flow].windows.iter().any(|counts| !counts.losses.is_empty());
+        let (paths, calls) = (RequestPaths::of(model, self.graph), CallGraph::of(model));
+        let mut names: Vec<String> = Vec::new();
         let threshold = ServiceLimits::error_rate_of(model.objects.service_limits.as_ref());
-        let streams = self.streams(&paths).into_iter();
-        for (stream, members) in streams.filter(|(_, members)| members.iter().any(|flow| has_failures[*flow])) {
-            let (windows, degraded) = self.failing_windows(stream, &members, &paths);
-            if windows.is_empty() {
-                continue;
+        for mut stream in self.streams(&paths, &calls) {
+            let mut degraded = SimDuration::ZERO;
+            if stream.flows.iter().any(has_failures) {
+                (stream.failing, degraded) = self.failing_windows(&stream, &paths, &calls);
             }
-            for period in failing_periods(&windows, threshold) {
-                self.add_outages(stream.service, &members, period, &paths, &mut results.outages);
+            let StreamKey { service, is_in_cluster, .. } = stream.key;
+            for period in failing_periods(&stream.failing, threshold) {
+                self.add_outages(service, &stream.flows, period, &paths, &mut results.outages);
             }
-            let loss = RequestLoss {
-                service: self.graph.services()[stream.service].name.clone(),
-                senders: members.iter().map(|flow| names[*flow].clone()).collect(),
-                is_synthetic,
-                is_in_cluster: stream.is_in_cluster,
-                lost: windows.iter().map(|window| window.time_of(window.failed)).sum(),
-                degraded,
-            };
-            results.losses.push((stream.service, loss));
+            if let Some(worst) = stream.failing.iter().max_by_key(|window| window.failed as u64) {
+                stream.main_origin = self.origin_of(service, worst.failure, &paths).map(|(origin, _)| origin);
+                if names.is_empty() {
+                    names.extend(senders(&model.full_traffic()));
+                }
+                let loss = RequestLoss {
+                    service: self.graph.services()[service].name.clone(),
+                    senders: stream.flows.iter().map(|flow| names[*flow].clone()).collect(),
+                    is_synthetic,
+                    is_in_cluster,
+                    lost: stream.failing.iter().map(|window| window.time_of(window.failed)).sum(),
+                    degraded,
+                };
+                results.losses.push((service, loss));
+            }
+            results.streams.push(stream);
         }
     }
 
-    /// Returns the flows of each stream. The calls of synthetic requests are left out, because their number is unknown
-    /// while their sources pause.
-    fn streams(&self, paths: &RequestPaths<'_>) -> BTreeMap<Stream, Vec<usize>> {
-        let SimulatedRequests { model, flows, is_synthetic, .. } = *self.requests;
-        let mut streams: BTreeMap<Stream, Vec<usize>> = BTreeMap::new();
-        let mut add = |flow: usize, server: usize, is_in_cluster: bool, is_gateway: bool| {
-            for &service in paths.services_of(server).iter().filter(|it| !self.graph.services()[**it].is_dependency) {
-                let members = streams.entry(Stream { service, is_in_cluster, is_gateway }).or_default();
-                members.extend((members.last() != Some(&flow)).then_some(flow));
-            }
-        };
-        for (flow, source) in model.traffic.sources.iter().enumerate() {
+    fn streams(&self, paths: &RequestPaths<'_>, calls: &CallGraph<'_>) -> Vec<Stream<'a>> {
+        let SimulatedRequests { model, flows, .. } = *self.requests;
+        let mut streams: BTreeMap<StreamKey, Stream<'a>> = BTreeMap::new();
+        for (index, source) in model.traffic.sources.iter().enumerate() {
+            let reached = calls.reached_by(index, self.follows_guesses);
+            let assumes_latency = model.traffic.servers.iter().enumerate().any(|(at, server)| {
+                reached.servers[at] && !paths.is_gateway(at) && model.given_service_time(server, source).is_none()
+            });
+            let mut add = |flow: usize, server: usize, is_in_cluster: bool, is_gateway: bool| {
+                for &service in paths.services_of(server).iter().filter(|it| !self.graph.services()[**it].is_dependency)
+                {
+                    let key = StreamKey { service, is_in_cluster, is_gateway };
+                    let stream = streams.entry(key).or_insert_with(|| Stream::new(key, self.requests));
+                    stream.add(flow, index);
+                    stream.assumes_latency |= assumes_latency;
+                }
+            };
             let (path, is_in_cluster) = (paths.path_of(source), source.load_balancer.is_none());
-            path.gateways.iter().for_each(|server| add(flow, *server, is_in_cluster, true));
-            path.destinations.iter().for_each(|server| add(flow, *server, is_in_cluster, false));
+            path.gateways.iter().for_each(|server| add(index, *server, is_in_cluster, true));
+            path.destinations.iter().for_each(|server| add(index, *server, is_in_cluster, false));
+            for &call in &reached.flows[1..] {
+                add(call, flows[call].service.index(), true, paths.is_gateway(flows[call].service.index()));
+            }
         }
-        for (flow, call) in flows.iter().enumerate().skip(model.traffic.sources.len()).filter(|_| !is_synthetic) {
-            add(flow, call.service.index(), true, paths.is_gateway(call.service.index()));
-        }
-        streams
+        streams.into_values().collect()
     }
 
     /// Returns the windows in which requests of a stream failed, and the time for [`RequestLoss::degraded`].
     fn failing_windows(
         &self,
-        stream: Stream,
-        members: &[usize],
+        stream: &Stream<'_>,
         paths: &RequestPaths<'_>,
+        calls: &CallGraph<'_>,
     ) -> (Vec<FailingWindow>, SimDuration) {
         let SimulatedRequests { model, flows, is_synthetic, .. } = *self.requests;
+        let StreamKey { service, is_in_cluster, is_gateway } = stream.key;
+        let ignored =
+            stream.flows.iter().map(|it| if self.follows_guesses { Vec::new() } else { calls.guessed_servers(*it) });
+        let ignored = Vec::from_iter(ignored);
         // A caller that cannot resolve a service's name is down itself, but that service still works.
-        let is_charged = |failure: Failure| match paths.services_of(failure.at.index()).contains(&stream.service) {
-            true => !(stream.is_in_cluster && failure.cause == Cause::Dns),
-            false => !stream.is_gateway,
+        let is_charged = |failure: Failure| match paths.services_of(failure.at.index()).contains(&service) {
+            true => !(is_in_cluster && failure.cause == Cause::Dns),
+            false => !is_gateway,
         };
         // The clients of a load balancer with one zone have no other address to move to.
-        let balancers = members.iter().filter_map(|flow| model.traffic.sources.get(*flow)?.load_balancer);
+        let balancers = stream.sources().filter_map(|source| source.load_balancer);
         let mut limited = balancers.filter_map(|index| model.limited_zones_of(&model.traffic.load_balancers[index]));
         let excuses_failed_zones =
-            self.graph.services()[stream.service].has_default_limit && limited.all(|it| it.zones.len() != 1);
+            self.graph.services()[service].has_default_limit && limited.all(|it| it.zones.len() != 1);
         let (mut windows, mut degraded, mut succeeded_before) = (Vec::new(), SimDuration::ZERO, 0.0);
-        let mut ignored_until = SimTime::ZERO;
+        let (mut ignored_until, mut losses) = (SimTime::ZERO, Vec::new());
         for index in crate::engine::metrics::traffic::windows_overlapping(model, self.measured.start, self.measured.end)
         {
             let start = SimTime::ZERO + model.window() * index as u64;
             let length = model.window().min(self.measured.end - start);
-            let counts = members.iter().filter_map(|flow| flows[*flow].windows.get(index));
-            let mut sent = counts.clone().map(|counts| counts.sent).sum::<u64>() as f64;
-            if is_synthetic {
-                sent = sent.max(members.len() as f64 * length.as_secs_f64() * SyntheticTraffic::requests_per_second());
+            losses.clear();
+            for (flow, ignored) in stream.flows.iter().zip(&ignored) {
+                let all = flows[*flow].windows.get(index).into_iter().flat_map(|counts| &counts.losses);
+                losses
+                    .extend(all.filter(|loss| !ignored.contains(&loss.failure.at.index()) && is_charged(loss.failure)));
             }
-            let Some((window, in_failed_zone)) = sum_failures(counts, is_charged, start..start + length, sent) else {
+            let sent = stream.due(index, length);
+            let Some((window, in_failed_zone)) = sum_failures(&losses, start..start + length, sent) else {
                 (succeeded_before, ignored_until) = (succeeded_before + sent, SimTime::ZERO);
                 continue;
             };
@@ -155,7 +168,7 @@ impl RequestReader<'_> {
                 continue;
             }
             let counted = window.failed - if excuses_failed_zones { in_failed_zone } else { 0.0 };
-            if counted > ServiceLimits::DEGRADED_ERROR_RATE * window.sent_while_failing() && counted > 1.0 {
+            if counted > DEGRADED_ERROR_RATE * window.sent_while_failing() && counted > 1.0 {
                 degraded += window.time_of(window.sent_while_failing());
             }
             windows.push(FailingWindow { succeeded_before: std::mem::take(&mut succeeded_before), ..window });
@@ -167,7 +180,11 @@ impl RequestReader<'_> {
     fn has_started(&self, window: FailingWindow, paths: &RequestPaths<'_>) -> bool {
         let services = paths.services_of(window.failure.at.index()).iter();
         let members = services.flat_map(|service| &self.graph.services()[*service].members);
-        [window.first, window.last].iter().all(|at| members.clone().any(|it| self.conditions.has_started(*at, *it)))
+        let is_dependency = window.failure.at.index() >= self.requests.model.traffic.servers.len();
+        is_dependency
+            || [window.first, window.last]
+                .iter()
+                .all(|at| members.clone().any(|it| self.conditions.has_started(*at, *it)))
     }
 
     /// Adds the outages of one failing period. A new outage starts when the reason changes.
@@ -248,15 +265,10 @@ impl RequestReader<'_> {
     }
 }
 
-/// Sums the failures of one window for which `is_charged` holds. Also returns how many of them went to a load
-/// balancer's address in a failed zone. Returns `None` if there are no such failures.
-fn sum_failures<'c>(
-    counts: impl Iterator<Item = &'c Counts> + Clone,
-    is_charged: impl Fn(Failure) -> bool + Copy,
-    window: Range<SimTime>,
-    sent: f64,
-) -> Option<(FailingWindow, f64)> {
-    let losses = counts.flat_map(|counts| &counts.losses).filter(move |loss| is_charged(loss.failure));
+/// Sums the failures of one window. Also returns how many of them went to a load balancer's address in a failed zone.
+/// Returns `None` if there are no failures.
+fn sum_failures(losses: &[&FailureSummary], window: Range<SimTime>, sent: f64) -> Option<(FailingWindow, f64)> {
+    let losses = losses.iter();
     let in_failed_zone = losses.clone().filter(|loss| loss.failure.cause == Cause::BalancerUnreachable);
     let failing = FailingWindow {
         failure: losses

@@ -21,17 +21,19 @@ impl World {
         // IDs.
         let mut pod = PodId(u32::MAX);
         for index in 0..self.dependencies.len() {
-            let Some(traffic) = &mut self.traffic.stated else { return };
-            let service = ServiceId((self.model.traffic.servers.len() + index) as u16);
             let tracked = &mut self.dependencies[index];
             for (instance, instance_zone) in tracked.state.instances.iter().map(|instance| &instance.zone).enumerate() {
                 let planned_zone = instance_zone.as_ref().and_then(InstanceZone::planned);
                 for &zone in planned_zone.as_ref().map_or(&all_zones[..], std::slice::from_ref) {
                     pod.0 -= 1;
                     let node = NodeId::outside(sim_traffic::ZoneId(zone.0));
-                    traffic.simulation.change(now, Change::PodAdded { pod, service, node, cpu_limit_milli: None });
-                    if matches!(instance_zone, Some(InstanceZone::Other(_))) {
-                        traffic.simulation.change(now, Change::PodDelay(pod, cross_zone_round_trip));
+                    for kind in self.traffic.kinds() {
+                        let traffic = &mut self.traffic[kind];
+                        let service = ServiceId((traffic.model.traffic.servers.len() + index) as u16);
+                        traffic.simulation.change(now, Change::PodAdded { pod, service, node, cpu_limit_milli: None });
+                        if matches!(instance_zone, Some(InstanceZone::Other(_))) {
+                            traffic.simulation.change(now, Change::PodDelay(pod, cross_zone_round_trip));
+                        }
                     }
                     let response = ConnectionResponse::Refusing;
                     tracked.traffic_servers.push(DependencyServer {
@@ -47,9 +49,11 @@ impl World {
         }
     }
 
-    /// Reports changes in a dependency's state to the traffic simulation.
+    /// Reports changes in a dependency's state to the traffic simulations.
     pub(crate) fn sync_dependency_traffic(&mut self, now: SimTime, index: usize) {
-        let Some(traffic) = &mut self.traffic.stated else { return };
+        let mut report = |change: Change| {
+            self.traffic.kinds().for_each(|kind| self.traffic[kind].simulation.change(now, change.clone()))
+        };
         let tracked = &mut self.dependencies[index];
         for placeholder in &mut tracked.traffic_servers {
             let instance_zone = tracked.state.instances[placeholder.instance].zone.as_ref();
@@ -61,19 +65,17 @@ impl World {
             let (pod, is_listed) = (placeholder.id, tracked.state.dns_target_instance == placeholder.instance);
             if std::mem::replace(&mut placeholder.response, response) != response {
                 let loss = if response == ConnectionResponse::Unresponsive { 1.0 } else { 0.0 };
-                traffic.simulation.change(now, Change::PodLink { pod, delay: SimDuration::ZERO, loss });
+                report(Change::PodLink { pod, delay: SimDuration::ZERO, loss });
                 // Do not mark an unresponsive instance as down, because that would close the clients' connections.
                 match response {
-                    ConnectionResponse::Serving => {
-                        traffic.simulation.change(now, Change::Process(pod, Process::Serving))
-                    }
-                    ConnectionResponse::Refusing => traffic.simulation.change(now, Change::Process(pod, Process::Down)),
+                    ConnectionResponse::Serving => report(Change::Process(pod, Process::Serving)),
+                    ConnectionResponse::Refusing => report(Change::Process(pod, Process::Down)),
                     ConnectionResponse::Unresponsive => {}
                 }
             }
             if std::mem::replace(&mut placeholder.is_dns_target, is_listed) != is_listed {
                 let endpoint = if is_listed { Endpoint::Ready } else { Endpoint::Absent };
-                traffic.simulation.change(now, Change::Endpoint(pod, endpoint));
+                report(Change::Endpoint(pod, endpoint));
             }
         }
     }

@@ -1,0 +1,267 @@
+//! What the users of each service feel: its time lost, which is held against its limits, and its latency.
+//!
+//! Stated and synthetic requests are measured alike. With guessed calls, all is evaluated twice: limits and objectives go
+//! by what is certain, and a miss that needs the guesses is only a doubt.
+
+use super::requests::RequestResults;
+use super::stream::{Stream, resized};
+use crate::engine::metrics::requests::RequestMeasurements;
+use crate::engine::metrics::requests::log::{RequestWindow, series_of};
+use crate::measures::requests::{RequestMetric, Requester};
+use crate::metric_collection::Collection;
+use crate::model::Model;
+use crate::objects::{DowntimeLimit, ServiceLimits, SyntheticTraffic};
+use crate::record::{
+    DownReason, LimitDoubt, LimitStatus, PUBLIC_DOWNTIME, PUBLIC_TIME_LOST, SERVICE_DOWNTIME, SERVICE_TIME_LOST,
+    ServiceDowntime, ServiceRequests, WORKLOADS_TOLD,
+};
+use crate::spec::{GraphService, ServiceGraph};
+use sim_kernel::{SimDuration, SimTime};
+use sim_study::LatencyHistogram;
+use std::ops::Range;
+
+/// The harm to one service, with or without the guessed calls.
+pub(super) struct ServiceHarm<'a> {
+    pub downtime: ServiceDowntime,
+    /// The periods in which the graph has the service down, whatever its requests show.
+    down_in_graph: Vec<Range<SimTime>>,
+    /// The requests that stand for its users.
+    stream: Option<Stream<'a>>,
+    is_losing_at_end: bool,
+    doubt: Option<LimitDoubt>,
+}
+
+/// Adds the time lost to the result of [`super::downtime::service_downtimes`].
+pub(super) fn harms<'a>(
+    model: &Model,
+    graph: &ServiceGraph,
+    downtimes: Vec<(ServiceDowntime, Vec<Range<SimTime>>)>,
+    requests: &mut RequestResults<'a>,
+    measured: &RequestMeasurements<'_>,
+) -> Vec<ServiceHarm<'a>> {
+    let mut streams: Vec<Vec<Stream<'a>>> = downtimes.iter().map(|_| Vec::new()).collect();
+    requests.streams.drain(..).for_each(|stream| streams[stream.key.service].push(stream));
+    let (error_rate, mut harms) = (ServiceLimits::error_rate_of(model.objects.service_limits.as_ref()), Vec::new());
+    for ((service, (mut downtime, down_in_graph)), streams) in graph.services().iter().zip(downtimes).zip(streams) {
+        let (mut stream, mut lost_s, mut is_losing) = (None, 0.0, false);
+        for candidate in nearest_to_users(streams, measured.end) {
+            let lost = match candidate.failing.is_empty() {
+                true => Default::default(),
+                false => measured.time_lost(&candidate.failures_outside(&down_in_graph, measured.end)),
+            };
+            if stream.is_none() || lost.seconds > lost_s {
+                (stream, lost_s, is_losing) = (Some(candidate), lost.seconds, lost.is_ongoing);
+            }
+        }
+        let in_graph: SimDuration = down_in_graph.iter().map(|period| period.end - period.start).sum();
+        // The rest of the downtime may show only in the requests of another stream.
+        downtime.lost =
+            in_graph + SimDuration::from_secs_f64(lost_s).max((downtime.down - in_graph).scaled(error_rate));
+        let doubt = judge_time_lost(service, &mut downtime, is_losing);
+        let is_losing_at_end = is_losing || downtime.is_down_at_end;
+        harms.push(ServiceHarm { downtime, down_in_graph, stream, is_losing_at_end, doubt });
+    }
+    harms
+}
+
+/// Keeps the streams of one service that say most about its users: requests of its own before calls, those from outside
+/// before the others, and synthetic requests before too few stated ones.
+fn nearest_to_users(mut streams: Vec<Stream<'_>>, end: SimTime) -> Vec<Stream<'_>> {
+    let distance = |it: &Stream<'_>| {
+        let is_sparse = !it.requests.is_synthetic
+            && (it.total_sent() as f64) < SyntheticTraffic::STATED_RATE_MIN * end.as_secs_f64();
+        (it.sources().next().is_none(), it.key.is_gateway, it.key.is_in_cluster, is_sparse)
+    };
+    let least = streams.iter().map(distance).min();
+    streams.retain(|stream| Some(distance(stream)) == least);
+    streams
+}
+
+/// Holds the time lost against the service's limits. A limit that the user set on downtime alone can only raise a doubt.
+fn judge_time_lost(service: &GraphService, downtime: &mut ServiceDowntime, is_losing: bool) -> Option<LimitDoubt> {
+    let limit = service.lost_limit.map_or(service.limit, DowntimeLimit::duration)?;
+    let excused = if service.lost_limit.is_none() { downtime.excused } else { SimDuration::ZERO };
+    if downtime.status == LimitStatus::Over {
+        None
+    } else if downtime.lost <= limit + excused {
+        (downtime.status == LimitStatus::Within && (is_losing || downtime.is_down_at_end))
+            .then_some(LimitDoubt::StillLosing)
+    } else if service.lost_limit.is_none() && !service.has_default_limit {
+        Some(LimitDoubt::TimeLost(limit))
+    } else {
+        (downtime.status, downtime.exceeded_lost_limit) = (LimitStatus::Over, Some(limit));
+        None
+    }
+}
+
+/// Adds the metrics of all services, and returns their records. `felt` has the harm with the guessed calls.
+pub(super) fn measure(
+    model: &Model,
+    graph: &ServiceGraph,
+    [certain, felt]: [&[ServiceHarm<'_>]; 2],
+    measured: &mut RequestMeasurements<'_>,
+) -> Vec<ServiceRequests> {
+    for (name, is_only_public) in [(SERVICE_TIME_LOST, false), (PUBLIC_TIME_LOST, true)] {
+        let mut included =
+            graph.services().iter().zip(certain).filter(|(it, _)| it.is_judged && (it.is_public || !is_only_public));
+        let most = included.clone().map(|(_, harm)| harm.downtime.lost).max().unwrap_or_default();
+        measured.add_time(name.to_owned(), Some(most.as_secs_f64()), included.any(|(_, harm)| harm.is_losing_at_end));
+    }
+    let run_s = measured.end.saturating_since(SimTime::ZERO + model.warm_up).as_secs_f64().max(f64::MIN_POSITIVE);
+    let has_series = model.collection == Collection::Everything
+        && felt.iter().filter_map(ServiceHarm::own_requests).count() <= WORKLOADS_TOLD;
+    let mut records = Vec::new();
+    for ((service, certain), felt) in graph.services().iter().zip(certain).zip(felt) {
+        let has_users = service.is_public && service.is_judged || felt.own_requests().is_some();
+        let metric = Requester::Service(&service.metric_name).metric(RequestMetric::TimeLost);
+        if !service.is_dependency && (has_users || model.objectives.iter().any(|it| it.measure == metric)) {
+            measured.add_time(metric, Some(certain.downtime.lost.as_secs_f64()), certain.is_losing_at_end);
+        }
+        let lost = felt.downtime.lost.max(certain.downtime.lost);
+        if !has_users && (lost == SimDuration::ZERO || !service.is_judged) {
+            continue;
+        }
+        let mut record = ServiceRequests {
+            service: service.name.clone(),
+            served: (1.0 - lost.as_secs_f64() / run_s).max(0.0),
+            lost,
+            lost_by_guess: lost - certain.downtime.lost,
+            down: felt.downtime.down.max(certain.downtime.down),
+            is_down_at_end: felt.downtime.is_down_at_end,
+            is_losing_at_end: felt.is_losing_at_end,
+            timing: None,
+            doubt: certain.doubt.clone(),
+        };
+        if guesses_decide(model, service, certain, felt) {
+            record.doubt = Some(LimitDoubt::GuessedCall(felt.origin(graph, measured.end).to_owned()));
+        }
+        if let Some(stream) = felt.own_requests().filter(|_| model.collection.collects_api_latency()) {
+            let windows = stream.windows(&felt.down_in_graph, measured.incident_start(), measured.end);
+            add_latency(service, stream, &windows, &mut record, measured);
+            if has_series {
+                add_series(service, &windows, model.window(), measured);
+            }
+        }
+        records.push(record);
+    }
+    records
+}
+
+/// Returns whether a service misses a limit or an objective only with its guessed calls.
+fn guesses_decide(model: &Model, service: &GraphService, certain: &ServiceHarm<'_>, felt: &ServiceHarm<'_>) -> bool {
+    let [passes, passes_with_guesses] =
+        [certain, felt].map(|it| it.downtime.status == LimitStatus::Within && it.doubt.is_none());
+    let [certain, felt] = [&certain.downtime, &felt.downtime];
+    let times = [
+        (RequestMetric::TimeDown, SERVICE_DOWNTIME, PUBLIC_DOWNTIME, [certain.down, felt.down]),
+        (RequestMetric::TimeLost, SERVICE_TIME_LOST, PUBLIC_TIME_LOST, [certain.lost, felt.lost]),
+    ];
+    for (metric, of_all, of_public, times) in times.into_iter().filter(|(.., [certain, felt])| certain != felt) {
+        let own = Requester::Service(&service.metric_name).metric(metric);
+        for objective in &model.objectives {
+            let applies = objective.measure == own
+                || objective.measure == of_all
+                || objective.measure == of_public && service.is_public;
+            if applies && times.map(|time| objective.keeps(time.as_secs_f64())) == [true, false] {
+                return true;
+            }
+        }
+    }
+    passes && !passes_with_guesses
+}
+
+impl<'a> ServiceHarm<'a> {
+    /// Returns the stream if it has requests that are meant for this service, and not only calls.
+    fn own_requests(&self) -> Option<&Stream<'a>> {
+        self.stream.as_ref().filter(|it| !it.key.is_gateway && it.sources().next().is_some())
+    }
+
+    /// Returns the service in which most of the harm originates.
+    fn origin<'s>(&'s self, graph: &'s ServiceGraph, end: SimTime) -> &'s str {
+        let of_requests = self.stream.as_ref().and_then(|stream| stream.main_origin);
+        match self.downtime.main_period(end).map(|period| &period.reason) {
+            Some(DownReason::Needs { root, .. }) => root,
+            _ => of_requests.map_or(&self.downtime.service, |origin| &graph.services()[origin].name),
+        }
+    }
+}
+
+fn add_latency(
+    service: &GraphService,
+    stream: &Stream<'_>,
+    windows: &[RequestWindow],
+    record: &mut ServiceRequests,
+    measured: &mut RequestMeasurements<'_>,
+) {
+    let owners = match Vec::from_iter(stream.sources())[..] {
+        _ if stream.requests.is_synthetic => Vec::new(),
+        [only] => vec![Requester::Source(&only.name), Requester::Traffic],
+        _ => vec![Requester::Traffic],
+    };
+    let harmed = record.lost.max(record.down);
+    let (served, mut timing) = measured.add_service(Requester::Service(&service.metric_name), &owners, windows, harmed);
+    timing.is_assumed = stream.assumes_latency;
+    (record.served, record.timing) = (served.unwrap_or(record.served), Some(timing));
+}
+
+fn add_series(
+    service: &GraphService,
+    windows: &[RequestWindow],
+    step: SimDuration,
+    measured: &mut RequestMeasurements<'_>,
+) {
+    let index_at = |at: SimTime| at.as_nanos().div_ceil(step.as_nanos()) as usize;
+    let mut points = vec![LatencyHistogram::default(); index_at(measured.end)];
+    for RequestWindow { start, end, requests, .. } in windows {
+        let covered = &mut points[index_at(*start)..index_at(*end)];
+        covered.fill(resized(requests, requests.count() / covered.len() as u64));
+    }
+    let requester = Requester::Service(&service.metric_name);
+    measured.series.extend(series_of(requester, &service.name, &points, step));
+    measured.add_series(requester, points);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Judges a loss of 90 s, of which `excused_s` are a database's failover, under a limit of 60 s on downtime.
+    fn judged(
+        has_default_limit: bool,
+        lost_limit: Option<DowntimeLimit>,
+        excused_s: u64,
+    ) -> (LimitStatus, Option<LimitDoubt>) {
+        let service = GraphService {
+            limit: Some(SimDuration::from_secs(60)),
+            has_default_limit,
+            lost_limit,
+            ..Default::default()
+        };
+        let [lost, excused] = [90, excused_s].map(SimDuration::from_secs);
+        let mut downtime = ServiceDowntime { lost, excused, ..Default::default() };
+        let doubt = judge_time_lost(&service, &mut downtime, false);
+        (downtime.status, doubt)
+    }
+
+    #[test]
+    fn default_limit_applies_to_time_lost_and_excuses_a_failover() {
+        assert_eq!(judged(true, None, 0), (LimitStatus::Over, None));
+        assert_eq!(judged(true, None, 30), (LimitStatus::Within, None));
+    }
+
+    #[test]
+    fn stated_limit_on_downtime_only_raises_a_doubt() {
+        assert_eq!(
+            judged(false, None, 0),
+            (LimitStatus::Within, Some(LimitDoubt::TimeLost(SimDuration::from_secs(60))))
+        );
+    }
+
+    #[test]
+    fn stated_limit_on_time_lost_decides_and_excuses_nothing() {
+        let limit = |seconds| Some(DowntimeLimit::AtMost(SimDuration::from_secs(seconds)));
+        assert_eq!(judged(false, limit(90), 0), (LimitStatus::Within, None));
+        assert_eq!(judged(true, Some(DowntimeLimit::Unlimited), 0), (LimitStatus::Within, None));
+        assert_eq!(judged(true, limit(80), 30), (LimitStatus::Over, None));
+    }
+}
