@@ -8,7 +8,7 @@ use sim_eks::record::{LimitDoubt, SERVICES_OVER_LIMIT};
 const WEB: &str = r#"warm_up = "1m"
 service_limits = true
 cluster = { zones = ["a", "b", "c"], node_groups = [{ name = "general", desired = 6 }] }
-deployments = [{ name = "web", replicas = 6, zone_skew = 1, node_skew = 1, max_surge = 1, max_unavailable = 0 }]
+deployments = [{ name = "web", replicas = 6, zone_skew = 1, host_skew = 1, max_surge = "1", max_unavailable = "0" }]
 load_balancers = [{ name = "web", readiness_gate = true }]
 [parameters]
 app_client.connection_age = "1ms"
@@ -31,7 +31,7 @@ fn assert_loses(steps: &str, expected_s: f64) {
 
 #[test]
 fn dead_node_loses_its_share_until_health_checks_notice() {
-    assert_loses("faults = [{ kind = 'node.crash', count = 1, at = '2m' }]", DETECTION_S / 6.0);
+    assert_loses("faults = [{ kind = 'node.stop', count = 1, at = '2m' }]", DETECTION_S / 6.0);
 }
 
 #[test]
