@@ -25,6 +25,7 @@ mod determinism;
 mod diagnosis;
 mod diff;
 mod down_reasons;
+mod example_users;
 mod explain;
 mod external_databases;
 mod failed_requests;

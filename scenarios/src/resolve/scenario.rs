@@ -26,6 +26,7 @@ pub(crate) mod defects;
 mod dependencies;
 mod deployment_index;
 pub(crate) mod eksctl_tables;
+mod example_balancers;
 pub(crate) mod explicit_input;
 mod fargate;
 mod growth;
@@ -107,7 +108,11 @@ pub(crate) fn build(
     overrides: Overrides<'_>,
     hooks: &Hooks<'_>,
 ) -> Result<Model, InputErrors> {
-    own_cluster::build(source, source.tables()?, overrides, hooks)
+    let mut scenario = source.tables()?;
+    example_balancers::remove_for_user_input(&mut scenario, &overrides);
+    example_balancers::build_with_those_that_fit(scenario, |it| {
+        own_cluster::build(source, it, overrides.clone(), hooks)
+    })
 }
 
 /// Like [`build`], for a scenario that is already parsed and adapted to the user's cluster.

@@ -22,6 +22,7 @@ impl ExplicitInput {
     /// must already have been loaded without errors.
     pub fn read(source: &ScenarioSource, mut overrides: Overrides<'_>) -> Result<ExplicitInput, InputErrors> {
         let mut base = source.tables()?;
+        super::example_balancers::remove_for_user_input(&mut base, &overrides);
         if let Some(adapted) = super::own_cluster::examples::replace(source, &base, &overrides) {
             base = adapted.scenario;
         }

@@ -186,6 +186,12 @@ pub(super) static LOAD_BALANCER: TableSchema = TableSchema {
         key("target_zones", Texts, Derived("all"), "With instance targets: the zones whose nodes are targets."),
         key("secondary", Flag, Default("false"), "Whether traffic prefers another load balancer of the same Service."),
         key(
+            "example",
+            Flag,
+            Default("false"),
+            "Whether it only makes an example Deployment public. It is dropped, with that Deployment's pre_stop, if your files provide the cluster or the workloads, or if the Deployment has no pods.",
+        ),
+        key(
             "ports",
             Count(1, 1_000),
             Default("1"),
