@@ -1,10 +1,13 @@
 //! Selects the replications that the HTML report replays: the median one and the worst one. If an objective is
-//! missed, both are chosen among the runs that miss it. If the conclusion states an outage, the median run has it.
+//! missed, both are chosen among the runs that miss it. If the conclusion states an outage, the median run has it. Among
+//! the runs that remain, the median is that of the most common case.
 
 use crate::trial::Trial;
 use reports::internal::{leading_outage, reported_metric};
 use reports::{Verdict, judge_all};
 use sim_eks::Model;
+use sim_eks::record::DetailedRecord;
+use sim_eks::spec::Spec;
 use sim_kernel::internal::CompactSort;
 use sim_study::internal::RunStatus;
 use sim_study::{Better, Estimate, Findings, Objective, Unit, VerdictStatus};
@@ -44,6 +47,8 @@ enum Candidates {
 struct ZoneRuns<'t> {
     model: &'t Arc<Model>,
     findings: &'t Findings,
+    /// One run of each case.
+    records: &'t [DetailedRecord],
     /// The replications that show the outage that the conclusion states.
     with_outage: Vec<u32>,
 }
@@ -52,6 +57,7 @@ struct ZoneRuns<'t> {
 #[derive(Clone, Copy)]
 struct ReplicationValue {
     replication: u32,
+    case: usize,
     value: f64,
     is_unfinished: bool,
 }
@@ -108,7 +114,7 @@ impl<'t> ReplaySelection<'t> {
     fn from_metric(
         metric: &str,
         objective: Option<&Objective>,
-        ZoneRuns { model, findings, with_outage }: &ZoneRuns<'t>,
+        zone @ ZoneRuns { model, findings, with_outage, .. }: &ZoneRuns<'t>,
         candidates: Candidates,
     ) -> Option<ReplaySelection<'t>> {
         let metric = findings.pooled_or_same(reported_metric(metric, findings));
@@ -118,7 +124,12 @@ impl<'t> ReplaySelection<'t> {
         let mut values: Vec<ReplicationValue> = Vec::new();
         for run in &findings.runs {
             let (replication, is_unfinished) = (run.replication, run.unfinished.contains(&(column as u32)));
-            values.extend(run.values[column].map(|value| ReplicationValue { replication, value, is_unfinished }));
+            values.extend(run.values[column].map(|value| ReplicationValue {
+                replication,
+                case: run.case,
+                value,
+                is_unfinished,
+            }));
         }
         if candidates == Candidates::Misses {
             // A duration that is still ongoing at the end of the run misses the objective. A count of services that is
@@ -131,6 +142,9 @@ impl<'t> ReplaySelection<'t> {
         let worst = *values.last()?;
         let shows_outage = values.iter().any(|run| with_outage.contains(&run.replication));
         values.retain(|run| !shows_outage || with_outage.contains(&run.replication));
+        let ranks = zone.case_ranks();
+        let most_common = values.iter().map(|run| ranks[run.case]).max()?;
+        values.retain(|run| ranks[run.case] == most_common);
         let median = *values.get(values.len() / 2)?;
         let differs = median.is_unfinished != worst.is_unfinished
             || objective.is_some_and(|it| it.keeps(median.value) != it.keeps(worst.value))
@@ -146,19 +160,36 @@ impl<'t> ReplaySelection<'t> {
     }
 }
 
+impl ZoneRuns<'_> {
+    /// Ranks the cases, the most common highest. With two or more API servers, most zone failures take one. The leaders
+    /// split those runs into several cases, none of which is more probable than the one without a server.
+    fn case_ranks(&self) -> Vec<(bool, u32)> {
+        let failed = Spec::of(self.model).steps().filter_map(|step| step.failed_zone());
+        let failed = Vec::from_iter(failed.map(|zone| &self.model.cluster.zones[zone.index()].name));
+        let mut ranks = Vec::new();
+        for case in self.findings.cases.iter().map(|it| &it.case) {
+            let record = self.records.iter().find(|record| record.case.label == case.label);
+            let servers = record.map_or(&[][..], |record| &record.placement.api_servers);
+            let loses_server = servers.len() > 1 && servers.iter().any(|zone| failed.contains(&zone));
+            ranks.push((loses_server, (case.probability * 1e6).round() as u32));
+        }
+        ranks
+    }
+}
+
 /// Returns the runs of each zone, starting with the zone for which `metric` is reported.
 fn zones_of<'t>(trial: &'t Trial, metric: &str, verdict: Option<VerdictStatus>) -> Vec<ZoneRuns<'t>> {
-    let others = trial.other_zones.iter().map(|zone| (&zone.model, &zone.findings));
-    let all = std::iter::once((&trial.model, &trial.findings)).chain(others);
+    let others = trial.other_zones.iter().map(|zone| (&zone.model, &zone.findings, &zone.records));
+    let all = std::iter::once((&trial.model, &trial.findings, &trial.records)).chain(others);
     let stated = leading_outage(&trial.blast_radius, verdict);
     let mut zones = Vec::new();
-    for ((model, findings), runs) in all.zip(trial.outcomes.by_zone()) {
+    for ((model, findings, records), runs) in all.zip(trial.outcomes.by_zone()) {
         let with_outage = runs.iter().filter_map(|(replication, run)| {
             let (service, stated_s) = stated?;
             let down_s = run.get(service)?.down.total.as_secs_f64();
             (down_s >= STATED_OUTAGE_FRACTION_MIN * stated_s).then_some(*replication)
         });
-        zones.push(ZoneRuns { model, findings, with_outage: with_outage.collect() });
+        zones.push(ZoneRuns { model, findings, records, with_outage: with_outage.collect() });
     }
     let (reported, _) = trial.model_and_findings_for_metric(Some(metric));
     zones.compact_sort_by_key(|zone| !Arc::ptr_eq(zone.model, reported));

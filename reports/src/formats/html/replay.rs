@@ -111,9 +111,11 @@ pub fn render_replay_section(report: &Report) -> String {
 }
 
 fn describe_target(verdict: &Verdict, run: &RunLabel) -> Option<String> {
-    let metric = &run.metric.as_ref()?.name;
+    let metric = run.metric.as_ref()?.name.as_str();
     let mut objectives = verdict.objectives.iter().map(|judgement| &judgement.objective);
-    let objective = objectives.find(|it| it.measure == *metric && it.variant == run.variant && !is_limit(it))?;
+    let names = [metric, metric.trim_end_matches(".pooled")];
+    let objective =
+        objectives.find(|it| names.contains(&it.measure.as_str()) && it.variant == run.variant && !is_limit(it))?;
     Some(format!(" (target {})", objective.text))
 }
 
