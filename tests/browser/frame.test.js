@@ -29,7 +29,7 @@ const OUTAGE = [shopFile("zone-outage.toml"), ...SHOP];
 const NO_CAPACITY = ["suite-1/zone-lost-no-capacity", ...SHOP, "--set", "network.nat=HighlyAvailable", "--replications", "4"];
 /** Each command, with the check of its picture and the parts that its page must have between the verdict and the scope. */
 const PAGES = [
-  { command: ["run", ...OUTAGE, "--sensitivity", "off"], check: pictures.replay, parts: ["replay", "findings", "actions", "incidents"] },
+  { command: ["run", ...OUTAGE, "--sensitivity", "off"], check: pictures.replay, parts: ["opening", "replay", "over-time", "findings", "actions", "incidents"] },
   {
     command: ["audit", ...SHOP, "--set", "service_limits.other=10s", "--replications", "6"],
     check: pictures.matrix,
@@ -67,7 +67,10 @@ for (const { command, check, parts = ["picture", "table-1"] } of PAGES) {
     /** @param {string} selector @param {"top" | "bottom"} side */
     const edge = (selector, side) => page.locator(selector).last().evaluate((part, side) => part.getBoundingClientRect()[side] + scrollY, side);
     const end = await edge("#picture, main > #replay .rp-diagram", "bottom");
-    assert.ok(end <= DESKTOP.height, `the picture ends at ${end} px`);
+    // Only the table that a run opens with may push the end of the picture off the first screen.
+    const table = (await edge("#verdict, #opening", "bottom")) - (await edge("#verdict", "bottom"));
+    assert.ok(table <= 200, `the opening table takes ${table} px`);
+    assert.ok(end - table <= DESKTOP.height, `the picture ends at ${end} px`);
     for (const colorScheme of /** @type {const} */ (["dark", "light"])) {
       await page.emulateMedia({ colorScheme });
       assert.deepEqual(await page.evaluate(faintTexts), [], colorScheme);

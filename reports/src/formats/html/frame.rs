@@ -1,5 +1,5 @@
-//! The frame of every page: the cluster, the verdict and its picture, the findings, the actions and the incidents, then
-//! the page's own evidence, and last the scope with the model's accuracy. Long lists are folded.
+//! The frame of every page: the cluster, the verdict, a run's opening table, the picture, the findings, the actions and
+//! the incidents, then the page's own evidence, and last the scope with the model's accuracy. Long lists are folded.
 
 use super::render_template;
 use crate::results::sentence_format::{capitalized, format_sentence};
@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use sim_kernel::internal::CompactSort;
 
 /// The number of entries that each list shows before it is unfolded.
+const OPENING_ROWS_SHOWN: usize = 5;
 const ROWS_SHOWN: usize = 8;
 const PROBLEMS_SHOWN: usize = 5;
 const REMARKS_SHOWN: usize = 5;
@@ -71,13 +72,16 @@ fn answer_parts(answer: &ShortAnswer, fixes: Option<Table>) -> Value {
     let is_finding = |it: &Remark| !(is_method(it) || it.topic.is_caveat() || it.topic.is_about_actions());
     let problems =
         answer.problems.iter().zip(1..).map(|(problem, number)| (Weight::Important, json!([number, problem])));
+    let mut tables = answer.tables.iter().peekable();
+    let opening = tables.next_if(|it| it.noun == crate::answer::requests::ROW_NOUN);
     json!({
         "verdict": answer.verdict,
         "conclusion": answer.conclusion_text(),
         "input_files": answer.input_files,
         "input_hash": answer.input_hash.chars().take(12).collect::<String>(),
         "figures": answer.figures,
-        "tables": answer.tables.iter().map(|it| table(it, ROWS_SHOWN)).collect::<Value>(),
+        "opening": opening.map(|it| table(it, OPENING_ROWS_SHOWN)),
+        "tables": tables.map(|it| table(it, ROWS_SHOWN)).collect::<Value>(),
         "problems": fold(problems.collect(), PROBLEMS_SHOWN),
         "findings": remarks(&is_finding, REMARKS_SHOWN),
         "caveats": remarks(&|remark| remark.topic.is_caveat(), CAVEATS_SHOWN),
