@@ -73,12 +73,12 @@ struct Mark {
 /// Renders the picture of a study. Returns `None` if the result has nothing to draw.
 pub(super) fn render(result: &StudyResult) -> Option<String> {
     let picture = match result.study.as_str() {
-        "advise" => alternatives::with_changes(result),
+        "advise" => alternatives::with_changes(&result.for_display()),
         "availability" => availability::bars(result)?,
         "benchmark" => benchmark::scorecard(result),
         "calibrate" => calibrate::bars(result)?,
         "compare" if result.named.contains_key("differences") => alternatives::changed_cells(&result.for_display()),
-        "compare" => alternatives::scorecard(result),
+        "compare" => alternatives::scorecard(&result.for_display()),
         "diff" => diff::scorecard(result),
         "headroom" => headroom::bars(result)?,
         "size" => size::cost_steps(result),

@@ -7,6 +7,14 @@ use crate::results::{Cell, Row, StudyResult, VerdictStatus};
 /// The number of metrics that stand in for objectives, if there are none.
 const METRICS_MAX: usize = 3;
 const CHANGES_MAX: usize = 5;
+/// The columns of a table of requests that the scorecard repeats, with their headings there.
+const REQUEST_COLUMNS: [(&str, &str); 5] = [
+    ("served", "served"),
+    ("time_lost", "time lost"),
+    ("time_slow", "time slow"),
+    ("p99", "p99"),
+    ("p99_before", "p99 before"),
+];
 
 pub(super) fn scorecard(result: &StudyResult) -> Picture {
     let passing = result.rows.iter().enumerate().filter(|(_, row)| row.outcome == Some(VerdictStatus::Met));
@@ -15,9 +23,12 @@ pub(super) fn scorecard(result: &StudyResult) -> Picture {
     // This table has a row for each metric, and a column for each alternative.
     let others = result.details.first().filter(|_| !has_objectives);
     let metrics = Vec::from_iter(others.iter().flat_map(|table| &table.rows).take(METRICS_MAX));
+    let (mut columns, requests): (Vec<_>, Vec<_>) = request_columns(result).into_iter().unzip();
+    columns.extend(metrics.iter().map(|metric| metric.name.clone()).chain(headings(result)));
     let mut lines = Vec::new();
     for (index, row) in result.rows.iter().enumerate() {
         let cells = metrics.iter().filter_map(|metric| metric.cells.get(index)).chain(&row.cells);
+        let cells = requests.iter().filter_map(|column| column.get(index).copied()).chain(cells);
         let tag = if Some(index) == cheapest { "best choice" } else { "" };
         lines.push(Line { tag, detail: describe_verdict(row), ..Line::new(&row.name, cells.map(Mark::of)) });
     }
@@ -26,12 +37,26 @@ pub(super) fn scorecard(result: &StudyResult) -> Picture {
     let mut picture = Picture {
         title: format!("{question}, and at what cost?"),
         subtitle: format!("{}. Small figures are differences from the first row.", capitalized(&result.heading)),
-        columns: metrics.iter().map(|metric| metric.name.clone()).chain(headings(result)).collect(),
+        columns,
         lines: keep_foremost(lines, |_, line| line.tag.is_empty()),
         ..Picture::default()
     };
     picture.note_omitted(result.rows.len(), "other alternative");
     picture
+}
+
+/// Returns the headings and cells of the most relevant requests' availability and latency.
+fn request_columns(result: &StudyResult) -> Vec<(String, Vec<&Cell>)> {
+    let table = result.details.iter().find(|table| table.columns.iter().any(|it| it.name == "time_slow"));
+    let Some(table) = table else { return Vec::new() };
+    let mut columns = Vec::new();
+    for (name, heading) in REQUEST_COLUMNS {
+        if let Some(at) = table.columns.iter().position(|column| column.name == name) {
+            let cells = table.rows.iter().filter_map(|row| row.cells.get(at)).collect();
+            columns.push((format!("{}: {heading}", table.heading), cells));
+        }
+    }
+    columns
 }
 
 fn describe_verdict(row: &Row) -> String {
