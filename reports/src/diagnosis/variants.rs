@@ -86,6 +86,7 @@ pub fn key_rows(results: &RunResults, limit: usize) -> Vec<Row> {
     let is_per_class =
         |name: &str| ["api.availability.", "api.latency.p99.", "client."].iter().any(|family| name.starts_with(family));
     let rank = |row: &Row| match row.name.as_str() {
+        name if has_objective(name) && is_zero_in_all(results, name) => None,
         name if has_objective(name) || name == "api.availability" => Some(0),
         name if !row.differs || !row.is_shown || name.starts_with("api.latency.p50.") => None,
         name if is_superseded(name, &results.findings) => None,
@@ -98,6 +99,11 @@ pub fn key_rows(results: &RunResults, limit: usize) -> Vec<Row> {
     rows.truncate(limit);
     rows.compact_sort_by_key(|(at, _)| *at);
     rows.into_iter().map(|(_, (_, row))| row).collect()
+}
+
+fn is_zero_in_all(results: &RunResults, metric: &str) -> bool {
+    let all = std::iter::once(&results.findings).chain(results.variants.iter().map(|variant| &variant.findings));
+    all.filter_map(|findings| summary::find_estimate(&findings.total, metric)).all(summary::is_uneventful)
 }
 
 fn comparison_row(results: &RunResults, column: usize) -> Option<Row> {

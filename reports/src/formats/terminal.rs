@@ -52,9 +52,6 @@ const LISTED_PLACEMENTS_MAX: usize = 6;
 const METRICS_PER_PLACEMENT_MAX: usize = 3;
 /// Cluster metrics that are shown only if there is a node autoscaler.
 const AUTOSCALER_METRICS: [&str; 2] = ["nodes.peak", "nodes.start.p50"];
-/// Cluster metrics that are omitted if their value is 0, to leave more lines for the timeline.
-const METRICS_OMITTED_AT_ZERO: [&str; 5] =
-    ["nodes.deleted", "nodes.not_ready_falsely.share", "nodes.replaced", "pods.drained", "pods.restarts.max"];
 /// The maximum width of the name of a control plane placement, in terminal columns.
 const PLACEMENT_NAME_WIDTH_MAX: usize = 48;
 /// The maximum width of an event's text, in terminal columns. Text of this width usually wraps to two lines.
@@ -315,7 +312,7 @@ impl TerminalBuffer {
                 && !estimate.name.starts_with("cost.")
                 && (!estimate.name.starts_with("traffic.") || estimate.name == "traffic.error_burst")
                 && (plan.autoscaler.is_some() || !AUTOSCALER_METRICS.contains(&estimate.name.as_str()))
-                && (estimate.mean != Some(0.0) || !METRICS_OMITTED_AT_ZERO.contains(&estimate.name.as_str()))
+                && !summary::is_uneventful(estimate)
                 && estimate.mean.is_some()
         };
         let listed: Vec<&Estimate> = findings.total.iter().filter(is_listed).collect();

@@ -77,8 +77,13 @@ impl Report {
         answer.extend(self.service_outage_sentences());
         result.notes.extend(self.worst_zone().map(|_| "Each row shows the results for its worst zone.".to_owned()));
         let minor = others.rows.iter().filter(|row| row.is_minor);
-        let minor: Vec<&str> =
+        let mut minor: Vec<&str> =
             minor.filter_map(|row| row.cells.iter().find_map(|cell| cell.measure.as_deref())).collect();
+        // Each of dozens of services has its own metrics.
+        if minor.iter().filter(|name| name.starts_with("service.")).count() > SHOWN_METRICS_MAX {
+            minor.retain(|name| !name.starts_with("service."));
+            minor.push("service.*");
+        }
         if !minor.is_empty() {
             result.notes.insert(0, format!("These metrics differ too (see report.html): {}.", minor.join(", ")));
         }
