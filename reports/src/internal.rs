@@ -17,6 +17,7 @@ pub use crate::diagnosis::verdict::limits::{
     decide, is_judged_by_placement, is_limit, judged_metric, reported_metric, test_count,
 };
 pub use crate::formats::drill_timeline::{Agreement, ComparedMilestone, MedianAndRange};
+pub use crate::formats::figures::targets::chart_target;
 pub use crate::formats::html::{USER_CHARTS, replay_to_store};
 pub use crate::formats::terminal::short_answer::brief_without_footer;
 pub use crate::formats::write::{ExclusiveList, FileList, NewFile, OutputDirectory, replace_file, start_of_file};

@@ -3,10 +3,12 @@
 //! an unknown series gets its own chart.
 //!
 //! `outages` builds the chart of outage periods, and `recovery_stages` builds the waterfall chart of a recovery.
-//! `chart/gantt.rs` draws both charts.
+//! `chart/gantt.rs` draws both charts. `services` has the charts of the public services, which no group includes.
 
 mod outages;
 mod recovery_stages;
+pub(crate) mod services;
+pub(crate) mod targets;
 
 pub(crate) use outages::outage_chart;
 pub(crate) use recovery_stages::recovery_stage_chart;
@@ -14,9 +16,11 @@ pub(crate) use recovery_stages::recovery_stage_chart;
 use crate::diagnosis::{Report, variants};
 use crate::formats::chart::{Band, Chart, Figure, Line, Mark, MarkKind};
 use crate::results::summary;
+use services::is_service_series;
 use sim_eks::Record;
 use sim_kernel::internal::CompactSort;
 use sim_study::Unit;
+use targets::{chart_target, target_line};
 
 /// A time series to draw. It holds either the values of one run, or the mean and confidence band of all replications.
 struct PlottedSeries<'a> {
@@ -34,14 +38,18 @@ pub fn mean_chart_groups<'b>(report: &Report, bands: impl IntoIterator<Item = &'
         name: &band.name,
         unit: band.unit,
         definition: &band.definition,
-        line: Line {
-            label: String::new(),
-            window_s: band.window_s,
-            values: band.mean.clone(),
-            band: (report.findings.replications > 1).then(|| Band { low: band.low.clone(), high: band.high.clone() }),
-        },
+        line: mean_line(report, band),
     });
     group_into_figures(report, curves.collect())
+}
+
+fn mean_line(report: &Report, band: &sim_study::Band) -> Line {
+    Line {
+        label: String::new(),
+        window_s: band.window_s,
+        values: band.mean.clone(),
+        band: (report.findings.replications > 1).then(|| Band { low: band.low.clone(), high: band.high.clone() }),
+    }
 }
 
 /// Returns the chart groups for one run.
@@ -62,7 +70,7 @@ pub fn variant_chart_groups(report: &Report) -> Vec<Figure> {
     let mut figure = Figure::empty("variants", "The scenario and its variants");
     let names = variants::names(report);
     let all = || std::iter::once(&report.findings).chain(report.variants.iter().map(|variant| &variant.findings));
-    let mut bands: Vec<_> = report.findings.bands.iter().collect();
+    let mut bands: Vec<_> = report.findings.bands.iter().filter(|band| !is_service_series(&band.name)).collect();
     bands.compact_sort_by_key(|band| !band.name.starts_with("traffic."));
     for band in bands {
         let curve =
@@ -84,6 +92,7 @@ pub fn variant_chart_groups(report: &Report) -> Vec<Figure> {
             let (label, values) = (name.clone(), candidate.mean.clone());
             figure.add_line(template.clone(), Line { label, window_s: candidate.window_s, values, band: None });
         }
+        figure.add_target(report, &template.title, &band.name, "");
     }
     figure.paginate()
 }
@@ -132,7 +141,7 @@ fn group_into_figures(report: &Report, curves: Vec<PlottedSeries<'_>>) -> Vec<Fi
     let mut nodes = Figure::empty("nodes", NODES_TITLE);
     let mut pods = Figure::empty("pods", PODS_TITLE);
     let mut others = Figure::empty("other", "Other metrics over time");
-    for curve in curves {
+    for curve in curves.into_iter().filter(|curve| !is_service_series(curve.name)) {
         let (figure, title, label) = if let Some(class) = curve.name.strip_prefix(AVAILABILITY_PREFIX) {
             (&mut availability, format!("{class}: availability"), String::new())
         } else if let Some((quantile, class)) =
@@ -148,9 +157,10 @@ fn group_into_figures(report: &Report, curves: Vec<PlottedSeries<'_>>) -> Vec<Fi
         } else {
             (&mut others, series_title(&curve), String::new())
         };
-        let line = Line { label, ..curve.line };
+        let line = Line { label: label.clone(), ..curve.line };
         let log = is_latency_series(curve.name);
-        figure.add_line(chart(title, curve.unit, log, Vec::new()), line);
+        figure.add_line(chart(title.clone(), curve.unit, log, Vec::new()), line);
+        figure.add_target(report, &title, curve.name, &label);
     }
     let all = [traffic, availability, latency, nodes, pods, others];
     all.into_iter().map(Figure::with_labels_in_titles).flat_map(Figure::paginate).collect()
@@ -195,6 +205,13 @@ impl Figure {
         match self.charts.iter_mut().find(fits) {
             Some(chart) => chart.lines.push(line),
             None => self.charts.push(Chart { lines: vec![line], ..template }),
+        }
+    }
+
+    /// Adds the target of a series of availability or latency, if it has one, to the charts with this title.
+    fn add_target(&mut self, report: &Report, title: &str, series: &str, label: &str) {
+        for chart in self.charts.iter_mut().filter(|it| it.title == title && (it.log || it.unit == Unit::Share)) {
+            chart.lines.extend(chart_target(&report.plan, series).map(|it| target_line(&report.plan, it, label)));
         }
     }
 

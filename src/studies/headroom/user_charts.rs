@@ -43,7 +43,7 @@ pub(super) fn charts(
         (NORMAL_OPERATION.to_owned(), samples.iter().map(|it| (it.growth, it.experience.clone())).collect()),
         ("first 3m without the worst zone, in one run".to_owned(), growths.into_iter().zip(lost).collect()),
     ];
-    Ok(experience::charts(&Axis::new("growth, as a multiple of today's load", Unit::Count), &curves))
+    Ok(experience::charts(study.model(), &Axis::new("growth, as a multiple of today's load", Unit::Count), &curves))
 }
 
 /// The short run leaves the Cluster Autoscaler no time to add the nodes of the growth.

@@ -40,8 +40,10 @@ pub(crate) fn has_known_traffic(model: &Model) -> bool {
     model.has_traffic() && !model.objects.has_assumed_rate
 }
 
-/// Returns the charts of latency and availability. Each of `curves` has a label, and its points by their place on `x`.
-pub(crate) fn charts(x: &Axis, curves: &[(String, Vec<(f64, Experience)>)]) -> Vec<Diagram> {
+/// Returns the charts of latency and availability, with the targets of `model`. Each of `curves` has a label, and its
+/// points by their place on `x`.
+pub(crate) fn charts(model: &Model, x: &Axis, curves: &[(String, Vec<(f64, Experience)>)]) -> Vec<Diagram> {
+    let metrics = [Requester::Traffic.latency_of_served(99), Requester::Traffic.metric(RequestMetric::Served)];
     let mut charts = Vec::new();
     for (at, (title, unit)) in reports::internal::USER_CHARTS.into_iter().zip([Unit::Seconds, Unit::Share]).enumerate()
     {
@@ -54,10 +56,12 @@ pub(crate) fn charts(x: &Axis, curves: &[(String, Vec<(f64, Experience)>)]) -> V
             }
         }
         if !lines.is_empty() {
+            let target = reports::internal::chart_target(model, &metrics[at]);
+            let limit = target.map(|it| (it.threshold, format!("target {}", it.text)));
             charts.push(Diagram::Scatter(Scatter {
                 title: title.to_owned(),
                 x: x.clone(),
-                y: Axis::new("", unit),
+                y: Axis { limit, ..Axis::new("", unit) },
                 curves: lines,
             }));
         }

@@ -34,5 +34,5 @@ pub(super) fn charts(searcher: &SearchState<'_>) -> Vec<Diagram> {
         curves[1].1.extend(during.or(as_largest).map(|it| (x, it)));
     }
     let x = if has_node_counts { Axis::new("nodes", Unit::Count) } else { Axis::new("monthly cost", Unit::Usd) };
-    experience::charts(&x, &curves)
+    experience::charts(&answer.model, &x, &curves)
 }

@@ -153,7 +153,7 @@ fn tick_text(unit: Unit, value: f64, step: f64) -> String {
 
 /// Returns a logarithmic axis whose ends are 1, 2 or 5 times a power of ten. Ticks are at powers of ten. A narrow range
 /// also has ticks at 2 and 5 times each power.
-fn logarithmic_scale(unit: Unit, low: f64, high: f64) -> AxisScale {
+pub fn logarithmic_scale(unit: Unit, low: f64, high: f64) -> AxisScale {
     let steps = |from: i32, to: i32| {
         (from..=to).flat_map(|power| [1.0, 2.0, 5.0].map(|m| (m, m * libm::pow(10.0, f64::from(power)))))
     };

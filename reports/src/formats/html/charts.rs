@@ -6,11 +6,12 @@ use crate::answer::requests::Requests;
 use crate::diagnosis::Report;
 use crate::formats::chart::{Chart, Figure, Gantt, inline_svg, render_inline_gantt};
 use crate::formats::figures;
+use crate::formats::figures::services::{is_service_series, service_charts};
+use crate::formats::figures::targets::{charted_group, request_series};
 use crate::results::numbers::significant;
 use crate::results::text::harmless;
 use serde::Serialize;
-use sim_eks::api_op::ClientClass;
-use sim_eks::measures::requests::{RequestMetric, Requester};
+use sim_eks::measures::requests::Requester;
 use sim_kernel::internal::CompactSort;
 use sim_study::Band;
 
@@ -30,12 +31,20 @@ pub struct ChartsSection {
     stages: Option<ResponsiveChart>,
     /// The time series charts that are visible without expanding a section.
     key_charts: Vec<ResponsiveChart>,
-    /// The availability and latency charts under the replay.
     #[serde(skip)]
-    request_charts: Vec<ResponsiveChart>,
+    pub(super) request_charts: RequestCharts,
     tabs: Vec<Tab>,
     /// The [`TooltipData`] of all charts, as JSON that is safe to embed in a script element.
     values: String,
+}
+
+/// The charts of availability and latency under the replay, for `requests.html`.
+#[derive(Serialize)]
+pub(super) struct RequestCharts {
+    services: Vec<Vec<ResponsiveChart>>,
+    has_assumed_latency: bool,
+    /// The charts of all traffic and of API clients.
+    groups: Vec<ResponsiveChart>,
 }
 
 /// A chart that is rendered in two widths. The style sheet shows the one that suits the screen.
@@ -105,12 +114,8 @@ pub fn charts_section(report: &Report) -> ChartsSection {
             tabs.push(build_tab((label, note), figures::single_run_chart_groups(report, record), &mut values));
         }
     }
-    let mut responsive = |chart: &Chart| {
-        let wide = render_chart(chart, &mut values);
-        ResponsiveChart { wide, narrow: inline_svg(chart, NARROW_CHART_SIZE, values.len() - 1) }
-    };
-    let request_charts = request_charts(report).iter().map(&mut responsive).collect();
-    let top_charts = key_charts(report).iter().map(responsive).collect();
+    let request_charts = request_charts(report, &mut values);
+    let top_charts = key_charts(report).iter().map(|chart| responsive_chart(chart, &mut values)).collect();
     // Escape `<`, because a browser ends a script element at any `</script`, even inside a JSON string.
     let values = serde_json::to_string(&values).expect("plain numbers and names").replace('<', "\\u003c");
     let outages =
@@ -146,8 +151,10 @@ fn key_charts(report: &Report) -> Vec<Chart> {
     let varies =
         |band: &&Band| band.mean.iter().flatten().any(|value| Some(value) != band.mean.iter().flatten().next());
     let mut bands: Vec<Band> = report.findings.bands.iter().filter(varies).cloned().collect();
-    let shown = charted_requesters(report).into_iter().flat_map(series_names).collect::<Vec<_>>();
-    bands.retain(|band| !shown.contains(&band.name) && !band.name.starts_with("api.latency."));
+    let shown = charted_requesters(report).into_iter().flat_map(request_series).collect::<Vec<_>>();
+    bands.retain(|band| {
+        !shown.contains(&band.name) && !is_service_series(&band.name) && !band.name.starts_with("api.latency.")
+    });
     bands.compact_sort_by_key(|band| std::cmp::Reverse(relevance(band)));
     bands.truncate(KEY_CHARTS_MAX + 1);
     let figures = figures::mean_chart_groups(report, &bands);
@@ -158,37 +165,42 @@ fn key_charts(report: &Report) -> Vec<Chart> {
 
 /// Returns the groups of the most relevant clients. Only the classes and all traffic together have time series.
 fn charted_requesters(report: &Report) -> Vec<Requester<'_>> {
-    let mut groups = Vec::new();
+    let mut groups = Vec::from_iter(report.plan.has_traffic().then_some(Requester::Traffic));
     for requests in Requests::all(&report.plan, &report.findings) {
-        let group = match requests.requester {
-            Requester::Source(_) => Requester::Traffic,
-            Requester::Client(name) => {
-                let external = report.plan.clients.iter().find(|client| client.name == name);
-                Requester::Class(external.map_or(ClientClass::Workload, |client| client.class.into()))
-            }
-            group => group,
-        };
-        if groups.len() < CHARTED_REQUESTERS_MAX && !groups.contains(&group) {
-            groups.push(group);
-        }
+        groups.extend(charted_group(&report.plan, requests.requester).filter(|group| !groups.contains(group)));
     }
+    groups.truncate(CHARTED_REQUESTERS_MAX);
     groups
 }
 
-fn series_names(requester: Requester<'_>) -> [String; 3] {
-    [requester.metric(RequestMetric::Served), requester.latency_of_served(50), requester.latency_of_served(99)]
+fn request_charts(report: &Report, values: &mut Vec<TooltipData>) -> RequestCharts {
+    let services = service_charts(report);
+    let mut groups = Vec::new();
+    for group in charted_requesters(report) {
+        if group == Requester::Traffic && services.iter().any(|it| it.has_all_traffic) {
+            continue;
+        }
+        let names = request_series(group);
+        let bands = report.findings.bands.iter().filter(|band| names.contains(&band.name));
+        let charts = figures::mean_chart_groups(report, bands).into_iter().flat_map(|figure| figure.charts);
+        groups.extend(request_row(charts.collect(), values));
+    }
+    RequestCharts {
+        has_assumed_latency: services.iter().any(|it| it.is_latency_assumed),
+        services: services.into_iter().map(|it| request_row(it.charts, values)).collect(),
+        groups,
+    }
 }
 
-/// Returns a chart of availability and one of latency for each charted group.
-fn request_charts(report: &Report) -> Vec<Chart> {
-    let mut charts = Vec::new();
-    for names in charted_requesters(report).into_iter().map(series_names) {
-        let bands = report.findings.bands.iter().filter(|band| names.contains(&band.name));
-        charts.extend(figures::mean_chart_groups(report, bands).into_iter().flat_map(|figure| figure.charts));
-    }
+fn request_row(mut charts: Vec<Chart>, values: &mut Vec<TooltipData>) -> Vec<ResponsiveChart> {
     // One run with a slow client would fill the chart with its band.
     charts.iter_mut().filter(|chart| chart.log).flat_map(|chart| &mut chart.lines).for_each(|line| line.band = None);
-    charts
+    charts.iter().map(|chart| responsive_chart(chart, values)).collect()
+}
+
+fn responsive_chart(chart: &Chart, values: &mut Vec<TooltipData>) -> ResponsiveChart {
+    let wide = render_chart(chart, values);
+    ResponsiveChart { wide, narrow: inline_svg(chart, NARROW_CHART_SIZE, values.len() - 1) }
 }
 
 fn render_chart(chart: &Chart, values: &mut Vec<TooltipData>) -> String {
@@ -259,11 +271,4 @@ fn run_length_encode(values: &[Option<f64>]) -> Vec<serde_json::Value> {
 fn to_rounded_json(value: Option<f64>) -> serde_json::Value {
     let shown = value.filter(|value| value.is_finite()).map(|value| significant(value, 5).replace(',', ""));
     shown.and_then(|shown| shown.parse::<serde_json::Number>().ok()).map_or(serde_json::Value::Null, Into::into)
-}
-
-impl ChartsSection {
-    /// Returns the data of `requests.html`.
-    pub(super) fn under_replay(&self) -> impl Serialize {
-        std::collections::BTreeMap::from([("charts", &self.request_charts)])
-    }
 }

@@ -54,7 +54,7 @@ impl Report {
     pub fn to_html(&self) -> String {
         let charts = charts::charts_section(self);
         let requests =
-            render_template("requests.html", include_str!("../../../templates/requests.html"), &charts.under_replay());
+            render_template("requests.html", include_str!("../../../templates/requests.html"), &charts.request_charts);
         let evidence = ReportPage {
             summary: summary::summary_section(self),
             sensitivity: self.sensitivity.as_ref().map(sensitivity::sensitivity_section),

@@ -5,7 +5,7 @@ use super::{Axis, Curve, Dot, Scatter, TEXT_FONT_SIZE, draw_verdict_marker};
 use crate::formats::chart::draw::{Area, DrawResult, Plot, draw_axes};
 use crate::formats::chart::font;
 use crate::formats::chart::paint::PaintRole;
-use crate::formats::chart::scale::{AxisScale, linear_scale_for_values};
+use crate::formats::chart::scale::{AxisScale, linear_scale_for_values, logarithmic_scale};
 use crate::results::text::harmless;
 use plotters::chart::ChartBuilder;
 use plotters::element::{PathElement, Polygon};
@@ -19,6 +19,8 @@ const LEGEND_HEIGHT: i32 = 76;
 const LINE_HEIGHT: i32 = 28;
 /// The maximum number of labeled ticks on the horizontal axis.
 const TICKS_MAX: usize = 16;
+/// A time that is this many times its target would press the target onto the bottom of a linear axis.
+const LOGARITHMIC_RATIO: f64 = 20.0;
 
 pub(super) fn draw<B: DrawingBackend>(scatter: &Scatter, area: &Area<B>) -> DrawResult<B> {
     let dots: Vec<&Dot> = scatter.curves.iter().flat_map(|curve| &curve.dots).collect();
@@ -77,10 +79,19 @@ fn horizontal_scale(axis: &Axis, dots: &[&Dot], width: u32) -> AxisScale {
     AxisScale { low: low - margin, high: high + margin, is_logarithmic: false, ticks }
 }
 
-/// Builds the vertical scale, which includes zero unless the values are percentages. If any point has no value, the
-/// scale gets an extra tick at the top, labeled "never".
+/// Builds the vertical scale, which includes zero unless the values are percentages or far over their target. If any
+/// point has no value, the scale gets an extra tick at the top, labeled "never".
 fn vertical_scale(axis: &Axis, dots: &[&Dot]) -> AxisScale {
     let values = dots.iter().filter_map(|dot| dot.y).chain(axis.limit.iter().map(|(value, _)| *value));
+    let (low, high) = values.clone().fold((f64::MAX, 0.0_f64), |(low, high), y| (low.min(y), high.max(y)));
+    let dwarfs_target = axis.limit.as_ref().is_some_and(|(target, _)| high > LOGARITHMIC_RATIO * target);
+    if axis.unit == Unit::Seconds
+        && dwarfs_target
+        && low > 0.0
+        && dots.iter().all(|dot| dot.y.is_some_and(|y| y < 1e15))
+    {
+        return logarithmic_scale(axis.unit, low, high);
+    }
     let mut scale = linear_scale_for_values(axis.unit, values.chain((axis.unit != Unit::Share).then_some(0.0)));
     if dots.iter().any(|dot| dot.y.is_none()) {
         scale.high += (scale.high - scale.low) / 5.0;

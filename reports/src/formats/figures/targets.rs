@@ -1,0 +1,64 @@
+//! Finds the objective that a chart of availability or latency shows as its target.
+
+use crate::formats::chart::Line;
+use sim_eks::Plan;
+use sim_eks::api_op::ClientClass;
+use sim_eks::measures::requests::{RequestMetric, Requester};
+use sim_study::Objective;
+
+/// Returns the names of the time series of availability, p50 and p99. Each is also the name of a metric.
+pub(crate) fn request_series(requester: Requester<'_>) -> [String; 3] {
+    [requester.metric(RequestMetric::Served), requester.latency_of_served(50), requester.latency_of_served(99)]
+}
+
+/// Returns the group whose time series count these requests, if there is one.
+pub(crate) fn charted_group(plan: &Plan, requester: Requester<'_>) -> Option<Requester<'static>> {
+    match requester {
+        Requester::Traffic | Requester::Source(_) => Some(Requester::Traffic),
+        Requester::Class(class) => Some(Requester::Class(class)),
+        Requester::Client(name) => {
+            let external = plan.clients.iter().find(|client| client.name == name);
+            Some(Requester::Class(external.map_or(ClientClass::Workload, |client| client.class.into())))
+        }
+        _ => None,
+    }
+}
+
+/// Returns the objective on a time series of requests, in the whole run or else during the incident. A group with one
+/// member also has that member's objective.
+pub fn chart_target<'p>(plan: &'p Plan, series: &str) -> Option<&'p Objective> {
+    let mut members = Vec::from_iter(plan.traffic.sources.iter().map(|it| Requester::Source(&it.name)));
+    members.extend(plan.clients.iter().map(|it| Requester::Client(&it.name)));
+    members.extend(plan.workloads.iter().map(|it| Requester::Client(&it.name)));
+    let mut metrics = vec![series.to_owned()];
+    for member in members {
+        if let Some(at) = request_series(charted_group(plan, member)?).iter().position(|name| name == series) {
+            metrics.push(request_series(member)[at].clone());
+        }
+    }
+    if metrics.len() > 2 {
+        metrics.truncate(1);
+    }
+    objective_on(plan, &metrics)
+}
+
+pub(super) fn objective_on<'p>(plan: &'p Plan, metrics: &[String]) -> Option<&'p Objective> {
+    for suffix in ["", ".pooled", ".during", ".pooled_during"] {
+        for objective in plan.objectives.iter().filter(|it| it.variant.is_none()) {
+            if metrics.iter().any(|metric| objective.measure.strip_prefix(metric.as_str()) == Some(suffix)) {
+                return Some(objective);
+            }
+        }
+    }
+    None
+}
+
+/// Returns a level line at the target of the line that is labeled `label`.
+pub(super) fn target_line(plan: &Plan, objective: &Objective, label: &str) -> Line {
+    Line {
+        label: format!("{label} target").trim_start().to_owned(),
+        window_s: plan.duration.as_secs_f64(),
+        values: vec![Some(objective.threshold)],
+        band: None,
+    }
+}
