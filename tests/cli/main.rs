@@ -42,6 +42,7 @@ mod network_paths;
 mod network_scenarios;
 mod node_exhaustion;
 mod output_formats;
+mod pages;
 mod patch_diff;
 mod planted;
 mod prepared_cluster;
