@@ -5,9 +5,10 @@ use super::findings::Finding;
 use super::fixes::Fixes;
 use super::survey::Survey;
 use super::weaknesses::Weakness;
-use super::wording::{self, Obstacle};
+use super::wording;
 use crate::studies::shared::fixes::derivation::merged;
-use crate::studies::shared::fixes::patch::questions;
+use crate::studies::shared::fixes::obstacle::{Obstacle, obstacle};
+use crate::studies::shared::fixes::patch::{question_as_remedy, questions};
 use crate::studies::shared::fixes::recommendation::{format_cost, recommendation};
 use reports::internal::answer::{
     Action, Answer, DEPENDS_ON_REPLICAS, Entry, Label, Problem, Topic, Weight, capitalized, capitalized_unless_a_name,
@@ -45,12 +46,7 @@ pub(super) fn add_causes_and_fixes(
         let members = Vec::from_iter(cause.iter().map(|(weakness, _)| *weakness));
         let mut entries = recommended_fixes(&members, Some(index), survey, fixes);
         for question in questions(members.iter().filter_map(|it| fixes.of(it)), |it| fixes.prices.of_fix(it)) {
-            let price = if question.usd_a_month < 0.5 {
-                String::new()
-            } else {
-                format!(" ({})", format_cost(question.usd_a_month, false))
-            };
-            entries.push(Entry::context(Topic::Fix, Weight::Essential, capitalized(&question.summary) + &price));
+            entries.push(question_as_remedy(&question));
         }
         entries.extend(remainders(cause, survey, fixes));
         answer.extend(entries.into_iter().map(|entry| entry.about(index).weighing(Problem::weight_at(index))));
@@ -218,7 +214,7 @@ fn remainders(cause: &Cause<'_>, survey: &Survey, fixes: &Fixes) -> Vec<Entry> {
                 (step, capitalized(step))
             }
             _ => {
-                let Obstacle { summary, text } = wording::obstacle(weakness, survey);
+                let Obstacle { summary, text } = obstacle(&weakness.main().impact, survey.cluster.layout());
                 (summary, text)
             }
         };

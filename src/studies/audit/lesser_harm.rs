@@ -107,7 +107,7 @@ fn simulated(survey: &Survey) -> Vec<Finding> {
 
 /// Creates a finding whose fix is `fix`, or else the first sentence of its cause's usual fix.
 fn named(survey: &Survey, impact: Impact, run: PlannedRun, chance: f64, fix: Option<String>) -> Finding {
-    let usual = super::wording::usual_fix(impact.cause.id.kind);
+    let usual = crate::studies::shared::fixes::obstacle::usual_fix(impact.cause.id.kind);
     let mut finding = Finding::observed(survey, impact, run, chance);
     finding.usual_fix = fix.or(Some(usual));
     finding

@@ -168,7 +168,7 @@ impl Cluster {
         self.graph.find(service).map(|index| self.audiences[index]).unwrap_or_default()
     }
 
-    fn layout(&self) -> Layout<'_> {
+    pub fn layout(&self) -> Layout<'_> {
         Layout { model: &self.model, graph: &self.graph, fitting_groups: &self.fitting_groups }
     }
 

@@ -29,6 +29,7 @@ pub(crate) mod goals;
 mod hypotheses;
 pub(crate) mod modified_cluster;
 pub(crate) mod objections;
+pub(crate) mod obstacle;
 pub(crate) mod paired;
 pub(crate) mod patch;
 pub(crate) mod prices;

@@ -4,7 +4,7 @@ use super::derivation::{DerivedFix, merged};
 use super::format_cost;
 use crate::studies::shared::remedies::{Proposal, format_names, raise_counts};
 use crate::studies::shared::root_cause::WeaknessId;
-use reports::internal::answer::NextStep;
+use reports::internal::answer::{Entry, NextStep, Topic, Weight, capitalized};
 use reports::{Question, StudyResult};
 use serde::{Deserialize, Serialize};
 
@@ -102,6 +102,15 @@ pub(crate) fn questions<'f>(
         questions.push(to_question(&merged(alike), first.objection.as_ref(), usd));
     }
     questions
+}
+
+/// Returns a question as it stands under its problem.
+pub(crate) fn question_as_remedy(question: &Question) -> Entry {
+    let mut text = capitalized(&question.summary);
+    if question.usd_a_month >= 0.5 {
+        text += &format!(" ({})", format_cost(question.usd_a_month, false));
+    }
+    Entry::context(Topic::Fix, Weight::Essential, text)
 }
 
 /// Combines changes that belong together into one question.
