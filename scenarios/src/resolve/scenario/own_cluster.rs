@@ -110,6 +110,7 @@ impl Builder<'_> {
             pinned_amis::select_new_amis(&mut adapted, &baseline);
             clients::derive_from_network(&mut adapted, &baseline);
         }
+        let is_comparison = adapted.scenario.get("variants_in_details").is_some_and(|it| it.node == Node::Flag(false));
         let mut model = build_from_tree(self.source, adapted.scenario, self.overrides.clone(), self.hooks)?;
         model.objects.reports_zero_autoscaler_waits = scaling::has_autoscaler_wait_objective(&model);
         add_late(&mut model, false, adapted.notes);
@@ -120,7 +121,7 @@ impl Builder<'_> {
                 [note(DiagnosticKind::RunSetup, Spec::SUBJECT_FIELD, &adapted.subject.join(". "))],
             );
         }
-        if !model.variants.is_empty() {
+        if !model.variants.is_empty() && !is_comparison {
             let text = "the verdict is for your cluster as it is, and the details compare it with the variants";
             add_late(&mut model, false, [note(DiagnosticKind::AppliedDefault, Spec::SECONDARY_VARIANTS_FIELD, text)]);
         }

@@ -93,7 +93,7 @@ static OWN_CLUSTER: TableSchema = TableSchema {
             "variants",
             Tables(&VARIANT),
             Derived("those that change no example"),
-            "The variants, shown in the details.",
+            "The variants. The first screen has them only if the scenario states `variants_in_details = false`.",
         ),
     ],
 };
