@@ -17,7 +17,7 @@ pub struct OutputOptions {
     #[arg(help_heading = help::OUTPUT)]
     pub verbose: bool,
 
-    /// Print the short summary of at most 25 lines [default on a terminal]
+    /// Print the short summary of about 25 lines [default on a terminal]
     #[arg(long)]
     #[arg(help_heading = help::OUTPUT)]
     pub brief: bool,

@@ -1,5 +1,6 @@
 //! Tests the short summary (`--brief`). It is the default output on a terminal, and it must fit on one screen.
 
+mod asked_for;
 mod contents;
 mod rules;
 

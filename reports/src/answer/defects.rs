@@ -30,10 +30,10 @@ fn with_source(text: &str, defect: &Defect) -> String {
 }
 
 /// Returns an entry for each defect that is not accepted. It does not repeat what `screen` already states.
-pub(super) fn entries(judged: &Judged, screen: &ShortAnswer) -> Vec<Entry> {
+pub(super) fn entries(judged: &Judged, screen: &ShortAnswer, has_problem_for_each: bool) -> Vec<Entry> {
     let defects = judged.reported_defects();
     // An audit has a problem for each defect that decides.
-    let is_left = |it: &&Defect| it.accepted.is_none() && (screen.problems.is_empty() || !it.is(Severity::Missed));
+    let is_left = |it: &&Defect| it.accepted.is_none() && (!has_problem_for_each || !it.is(Severity::Missed));
     let left: Vec<&Defect> = defects.iter().filter(is_left).collect();
     let entry = |(position, defect): (usize, &&Defect)| {
         let by_hand = if defect.reason == LOCKED_OUT { "" } else { Cause::from(defect.kind).info().by_hand };

@@ -57,7 +57,7 @@ impl Report {
         let count = summary::format_objective_count(listed.deciding().len(), listed.objectives.len());
         let in_full = judged.verdict().map(|_| format!("{count}; {first}"));
         let mut answer = Answer::naming_verdict(judged.headline(first), Vec::new(), in_full);
-        answer.extend([super::defects::entries(&judged, &answer.screen), self.explanations()].concat());
+        answer.extend([super::defects::entries(&judged, &answer.screen, false), self.explanations()].concat());
         answer.account
     }
 

@@ -187,7 +187,7 @@ impl StudyResult {
         scope.add_reasons(judged);
         scope.store_in(&mut self);
         self.edit_answer(|answer| {
-            answer.extend(defects::entries(judged, &answer.screen));
+            answer.extend(defects::entries(judged, &answer.screen, !answer.screen.problems.is_empty()));
             answer.add_run_warnings(&super::warnings::unstated(warnings, judged));
             let screen = &mut answer.screen;
             judged.deciding_step().into_iter().for_each(|step| screen.decide_by(step));

@@ -1,5 +1,6 @@
 //! Builds the short answer of a run.
 
+mod causes;
 mod paths;
 mod services;
 mod tables;
@@ -20,9 +21,6 @@ use crate::results::{Cell, Fix, TrialSummary, VerdictStatus, View};
 use sim_eks::record::{LimitStatus, SERVICES_OVER_LIMIT};
 use sim_eks::spec::Spec;
 use std::borrow::Cow;
-
-/// The most words of an explanation that the answer gives in full. Of a longer one, it gives the main cause.
-const CAUSE_WORDS_MAX: usize = 40;
 
 impl Report {
     /// Returns the key results of this run, for the short summary and the top of the HTML report.
@@ -59,6 +57,9 @@ impl Report {
         };
         let other_rows = if is_about_other && verdict.missed { Weight::Background } else { weight };
         answer.add_table(super::requests::table(report, other_rows));
+        for row in answer.tables.iter_mut().flat_map(|table| &mut table.rows) {
+            row.is_required = row.weight == Weight::Essential;
+        }
         paths::table(report).into_iter().for_each(|table| answer.add_table(table));
         services::add_outages(&mut answer, report, &verdict);
         tables::add_tables(&mut answer, report, &verdict, &focus);
@@ -66,6 +67,7 @@ impl Report {
             |entry: &Entry| matches!(entry.label, Some(Label::Warning | Label::InputToVerify | Label::Input));
         let (caveats, explanations): (Vec<Entry>, _) = report.explanations().into_iter().partition(is_caveat);
         add_explanations(&mut answer, explanations, report, &focus);
+        causes::add_other_services(&mut answer, report, &focus);
         add_fix(&mut answer, report, &verdict);
         add_caveats(&mut answer, report, &focus);
         caveats.into_iter().for_each(|entry| answer.show(entry));
@@ -79,7 +81,7 @@ impl Report {
             row.verdict = row.verdict.map(|it| judged.on_objective(it));
         }
         judged.deciding_step().into_iter().for_each(|step| answer.decide_by(step));
-        super::defects::entries(&judged, &answer).into_iter().for_each(|entry| answer.show(entry));
+        super::defects::entries(&judged, &answer, false).into_iter().for_each(|entry| answer.show(entry));
         answer.incidents = incident_table(report, answer.verdict);
         // What the runs show stays on the screen if a reason has taken the headline.
         answer.with_single_headline()
@@ -149,7 +151,7 @@ fn add_explanations(answer: &mut ShortAnswer, entries: Vec<Entry>, report: &Repo
     let base_outages = report.blast_radius.entry();
     for entry in entries.into_iter().filter(|it| Some(it) != base_outages.as_ref()) {
         match entry.label {
-            Some(Label::Why) => add_cause(answer, report, focus, &entry.text),
+            Some(Label::Why) => causes::add_main(answer, report, focus, &entry.text),
             // The services of the base plan have their table, so this one is about a variant.
             Some(Label::ServicesDown | Label::ProbablyAffected) => answer.show(entry.weighing(Weight::Useful)),
             // The conclusion already says so.
@@ -170,37 +172,13 @@ fn add_explanations(answer: &mut ShortAnswer, entries: Vec<Entry>, report: &Repo
     }
 }
 
-fn add_cause(answer: &mut ShortAnswer, report: &Report, focus: &Focus<'_>, explanation: &str) {
-    let is_unmet = focus.unmet_objective().is_some();
-    // Next to a table of chances, the count of runs in an explanation would be a second estimate.
-    let has_chances = answer.tables.iter().any(|table| table.noun == "service");
-    let is_short = explanation.split_whitespace().count() <= CAUSE_WORDS_MAX && is_unmet;
-    let objective = focus.deciding_objective.map(|it| &it.objective).filter(|it| it.variant.is_none());
-    let objective = objective.filter(|it| it.measure != SERVICES_OVER_LIMIT && (has_chances || !is_short));
-    let main = objective.and_then(|objective| report.diagnosis(&objective.measure)).and_then(|diagnosis| {
-        if has_chances { diagnosis.main_cause().map(|cause| cause.text().to_owned()) } else { diagnosis.summary() }
-    });
-    let weight = match focus.met_objective_estimates.first() {
-        Some(estimate) if clause::has_best_possible_value(estimate) => Weight::Background,
-        Some(_) => Weight::Useful,
-        // The table of services has the cause in a few words.
-        None if has_chances
-            && focus.deciding_objective.is_some_and(|it| it.objective.measure == SERVICES_OVER_LIMIT) =>
-        {
-            Weight::Important
-        }
-        None => Weight::Essential,
-    };
-    answer.add(Topic::Cause, weight, main.as_deref().unwrap_or(explanation));
-    if main.is_some() {
-        answer.add(Topic::Cause, Weight::Background, explanation);
-    }
-}
-
-/// Adds the fix, unless the search has prepared its steps, and the questions.
+/// Adds the fix and the questions, unless the search has prepared them.
 fn add_fix(answer: &mut ShortAnswer, report: &Report, verdict: &Verdict) {
     let untested = headline::untested_fix(report, verdict).map(str::to_owned);
-    let stored = report.follow_up.fix.as_ref().filter(|_| answer.actions.is_empty() && untested.is_none());
+    let has = |topic| report.prepared_answer.remarks.iter().any(|it| it.topic == topic);
+    let has_questions = has(Topic::Fix) || has(Topic::Question);
+    let has_remedy = !answer.actions.is_empty() || has(Topic::Left) || untested.is_some();
+    let stored = report.follow_up.fix.as_ref().filter(|_| !has_remedy);
     match stored {
         Some(fix @ Fix::Found { .. }) => answer.actions.push(Action { text: fix.told(), ..Action::default() }),
         Some(none) => answer.add(Topic::Fix, Weight::Important, none.told()),
@@ -211,12 +189,23 @@ fn add_fix(answer: &mut ShortAnswer, report: &Report, verdict: &Verdict) {
         answer.actions.iter_mut().for_each(|action| action.weight = Weight::Useful);
         answer.remarks.iter_mut().filter(|it| it.topic.is_about_actions()).for_each(|it| it.weight = Weight::Useful);
     }
-    report.questions.iter().for_each(|question| answer.show(question.entry()));
+    if !has_questions {
+        report.questions.iter().for_each(|question| answer.show(question.entry()));
+    }
 }
 
 impl ShortAnswer {
+    /// Returns whether a recommended change is for the first problem, or for the cause if none is numbered.
+    pub fn fixes_first_problem(&self) -> bool {
+        self.actions.iter().any(|it| it.weight == Weight::Essential && it.problem.is_none_or(|at| at == 0))
+    }
+
     /// Adds what the quick trial of a run's fix shows, and the `caveats` on it.
     pub fn add_result_of_fix(&mut self, trial: &TrialSummary, radius: &BlastRadius, caveats: Vec<String>) {
+        // A first problem without a fix already says that the miss stays.
+        let weight = if self.fixes_first_problem() { Weight::Essential } else { Weight::Background };
+        let all =
+            if self.actions.len() > 1 { format!(" of all {} changes", self.actions.len()) } else { String::new() };
         let misses = trial.figures.iter().filter(|figure| figure.outcome == VerdictStatus::Missed);
         let missed = misses.min_by_key(|figure| figure.estimate.name != SERVICES_OVER_LIMIT);
         let result = missed.or(trial.figures.first()).map(|figure| clause::clause_with_mean(&figure.estimate));
@@ -227,12 +216,14 @@ impl ShortAnswer {
                     Some(outage) => outage,
                     None => format!("in an average run, {result}"),
                 };
-                self.add(Topic::Left, Weight::Essential, format!("Not enough: {left}"))
+                self.add(Topic::Left, weight, format!("Not enough: {left}"))
             }
-            (Some(result), None) => self.add(Topic::After, Weight::Important, format!("in a quick trial, {result}")),
+            (Some(result), None) => {
+                self.add(Topic::After, weight.max(Weight::Important), format!("in a quick trial{all}, {result}"))
+            }
             (None, _) => {}
         }
-        caveats.into_iter().for_each(|text| self.add(Topic::Left, Weight::Essential, text));
+        caveats.into_iter().for_each(|text| self.add(Topic::Left, weight, text));
     }
 }
 

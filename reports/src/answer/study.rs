@@ -68,7 +68,16 @@ fn row_weight(rows: &[&Row], index: usize) -> Weight {
 impl StudyResult {
     /// Returns the key results, for the short summary and the top of the HTML report.
     pub fn view(&self) -> View {
-        View(self.short_answer().with_single_headline())
+        let mut answer = self.short_answer().with_single_headline();
+        if ["compare", "sweep"].contains(&self.study.as_str()) {
+            for (index, table) in answer.tables.iter_mut().enumerate() {
+                // The rows of any other table are metrics.
+                if index == 0 || table.noun == super::requests::ROW_NOUN {
+                    table.require_rows();
+                }
+            }
+        }
+        View(answer)
     }
 
     /// Returns the stored answer, with the sentences that were added since. A result that stores none, such as one of

@@ -13,6 +13,8 @@ use sim_kernel::internal::CompactSort;
 /// A list of names is given in full up to this many names, and up to this many characters.
 const LISTED_NAMES_MAX: usize = 8;
 const NAME_LIST_LENGTH_MAX: usize = 220;
+/// The most alternatives that a screen shows in full.
+const REQUIRED_ROWS_MAX: usize = 40;
 /// What decides a verdict that only the runs have left open.
 const MORE_RUNS: &str = "To get a verdict, raise --replications or, if a run ends too soon, add --set duration=2h.";
 
@@ -134,6 +136,9 @@ pub struct TableRow {
     pub cells: Vec<String>,
     /// How much the row matters.
     pub weight: Weight,
+    /// Whether the row is what the user asked for, which a screen never leaves out.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_required: bool,
     /// How many things the row stands for besides its first.
     pub folded: usize,
 }
@@ -356,6 +361,13 @@ impl Table {
             }
         }
         (!self.rows.is_empty()).then_some(self)
+    }
+
+    /// Keeps every row on the screen, unless there are too many to read there.
+    pub(crate) fn require_rows(&mut self) {
+        if self.rows.len() <= REQUIRED_ROWS_MAX {
+            self.rows.iter_mut().for_each(|row| row.is_required = true);
+        }
     }
 
     pub(crate) fn has_headings(&self) -> bool {

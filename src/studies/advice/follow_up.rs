@@ -10,7 +10,7 @@ use crate::studies::shared::fixes::acceptance::TestedFix;
 use crate::studies::shared::fixes::goals::Goal;
 use crate::studies::shared::fixes::paired::{Comparison, Effect};
 use crate::studies::shared::fixes::recommendation::recommendations;
-use crate::studies::shared::fixes::search::{FullRunResults, Search};
+use crate::studies::shared::fixes::search::{FullRunResults, Retest, Search};
 use crate::studies::shared::fixes::{Assessment, Recommendation, format_cost};
 use crate::studies::shared::remedies::Remedy;
 use crate::trial::{MultipleTestCorrection, ReportedOutages, Task, Trial, run_to_verdict};
@@ -181,7 +181,7 @@ fn run_other_zones(
 ///
 /// If no fix is found, returns [`Fix::NotFound`] when an objective is missed and at least one change was tested, and
 /// `None` otherwise. The questions are about what the fix leaves, and get the same number of runs again.
-/// `steps` gets each change of the fix, and what is known about its result.
+/// `steps` gets each problem with its remedy, and what is known about the result.
 fn find_fix(
     report: &Report,
     model: &Arc<Model>,
@@ -205,6 +205,7 @@ fn find_fix(
         .then_some(Fix::NotFound { tried: search.last_tested_by_kind.len() });
     let without_fix = |search: &mut Search<'_>| {
         let questions = search.find_questions(&evidence, options.seed, affordable_runs)?;
+        *steps = search.problems_and_remedies(report, &questions, &Retest::default());
         Ok((not_found.filter(|_| questions.is_empty()), questions))
     };
     if !is_found {
@@ -251,11 +252,15 @@ fn find_fix(
     if !accepted.exposed_quorums.is_empty() {
         caveats.push("A quorum still needs nodes in a third zone".to_owned());
     }
-    change.why =
-        Some([vec![describe_terms(&changes, search.added_monthly_cost_usd)], caveats.clone()].concat().join(". "));
-    steps.actions = changes.iter().map(Recommendation::to_action).collect();
-    steps.add_result_of_fix(&change, &changed.blast_radius, caveats);
     let questions = search.find_questions(&changed.evidence(), changed.seed, affordable_runs)?;
+    let retest = Retest { improves_objective: is_confirmed, brought_within_limit: comparison.brought_within_limit() };
+    *steps = search.problems_and_remedies(report, &questions, &retest);
+    let mut terms = [vec![describe_terms(&changes, search.added_monthly_cost_usd)], caveats.clone()].concat();
+    if !steps.fixes_first_problem() {
+        terms.push("It does not address the main cause of the miss".to_owned());
+    }
+    change.why = Some(terms.join(". "));
+    steps.add_result_of_fix(&change, &changed.blast_radius, caveats);
     Ok((Some(Fix::Found { change, sets, usd_a_month: search.added_monthly_cost_usd }), questions))
 }
 

@@ -57,6 +57,7 @@ fn variants_table(report: &Report, focus: &Focus<'_>) -> Table {
     if let Some(prices) = final_prices.filter(|prices| prices.iter().any(|price| (price - prices[0]).abs() >= 1.0)) {
         add("monthly cost after".to_owned(), prices.into_iter().map(Cell::usd).collect());
     }
+    table.require_rows();
     table
 }
 

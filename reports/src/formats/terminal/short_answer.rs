@@ -2,6 +2,9 @@
 //!
 //! An answer is meant to fit. If it does not, whole entries are left out and counted, the least important first. The
 //! entries are chosen at 80 columns, so that a wider terminal shows the same answer.
+//!
+//! What was asked for is never left out: the required rows, with the first problem, its remedy, and the first caveats
+//! on a pass. Only these can make a screen longer.
 
 mod table;
 
@@ -20,6 +23,8 @@ const LINES_MAX: usize = 25;
 const WORDS_MAX: usize = 180;
 /// The most lines of the next command that count, so that a long list of inputs does not displace the answer.
 const COUNTED_COMMAND_LINES_MAX: usize = 4;
+/// The most caveats on a pass that stay beside required rows. The last line counts the others.
+const REQUIRED_CAVEATS_MAX: usize = 2;
 /// The least and the greatest width of the screen, and the width at which its entries are chosen, in columns.
 const WIDTHS: [usize; 3] = [40, 100, 80];
 /// The width of a heading with its gap.
@@ -51,7 +56,7 @@ struct Screen<'a> {
 impl View {
     /// Renders the short summary. `page` is the path of the HTML report, if one was written. Lines end with `\n`.
     ///
-    /// It has at most 25 lines of 100 columns, unless the conclusion, the next command or the path alone need more.
+    /// It has at most 25 lines of 100 columns, unless what was asked for, the next command or the path alone need more.
     pub fn to_brief(&self, style: Style, page: Option<&Path>) -> String {
         render(&self.0, style, page, true)
     }
@@ -122,7 +127,7 @@ impl Screen<'_> {
         if ranked.len() <= LINES_MAX && self.fits() {
             return;
         }
-        self.shown.clear();
+        self.shown = self.required_entries(&ranked);
         // A list that has lost an entry takes no later one, so that it shows its most important entries.
         let mut closed: Vec<(Weight, Entry)> = Vec::new();
         for (weight, _, entry) in ranked {
@@ -133,6 +138,7 @@ impl Screen<'_> {
             };
             let is_displacing = weight == Weight::Useful && closed.iter().any(is_part);
             if is_displacing
+                || self.shown.contains(&entry)
                 || !self.has_subject(entry)
                 || closed.iter().any(|(_, other)| self.share_a_list(*other, entry))
             {
@@ -143,7 +149,7 @@ impl Screen<'_> {
             if matches!(entry, Entry::Problem(1)) && !self.fits() {
                 self.shortened = Some(entry);
             }
-            if !self.fits() && entry != Entry::Problem(0) {
+            if !self.fits() {
                 self.shown = before;
                 closed.push((weight, entry));
             }
@@ -151,6 +157,40 @@ impl Screen<'_> {
                 break;
             }
         }
+    }
+
+    /// Returns the entries that are shown even if they do not fit.
+    fn required_entries(&self, ranked: &[(Weight, usize, Entry)]) -> BTreeSet<Entry> {
+        let (answer, mut required) = (self.answer, BTreeSet::new());
+        for (table, rows) in answer.tables.iter().map(|table| &table.rows).enumerate() {
+            required.extend((0..rows.len()).filter(|row| rows[*row].is_required).map(|row| Entry::Row { table, row }));
+        }
+        let has_rows = !required.is_empty();
+        if !answer.problems.is_empty() {
+            required.insert(Entry::Problem(0));
+            required.extend(self.remedy_of(Entry::Problem(0)));
+        }
+        if !has_rows {
+            return required;
+        }
+        // These must not give way to the rows.
+        let mut topics = vec![Topic::Cause, Topic::Fix, Topic::Left, Topic::Question];
+        let mut caveats_left = if answer.verdict == Some(VerdictStatus::Missed) { 0 } else { REQUIRED_CAVEATS_MAX };
+        for &(weight, _, entry) in ranked {
+            let (topic, problem) = match entry {
+                Entry::Action(at) => (Topic::Fix, answer.actions[at].problem),
+                Entry::Remark(at) => (answer.remarks[at].topic, answer.remarks[at].problem),
+                _ => continue,
+            };
+            if topic.is_caveat() && weight <= Weight::Important && caveats_left > 0 {
+                caveats_left -= 1;
+                required.insert(entry);
+            } else if weight == Weight::Essential && problem.is_none() && topics.contains(&topic) {
+                topics.retain(|it| *it != topic);
+                required.insert(entry);
+            }
+        }
+        required
     }
 
     /// Returns the first fix, question and remainder of `entry`, if it is a problem. They are one entry with it.
@@ -358,6 +398,21 @@ pub(super) fn wrap_command(command: &str, columns: usize) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn required_rows_displace_a_note_but_not_a_caveat_on_a_pass() {
+        use crate::results::short_answer::{Table, TableRow};
+        let mut answer = ShortAnswer::new(Some(VerdictStatus::Met), ["all is well".to_owned()]);
+        let rows = (0..30).map(|count| TableRow::new(None, Weight::Useful, vec![format!("nodes={count}")]));
+        answer.add_table(Table::new("row", &["setting"], 0..0, rows.collect()));
+        answer.tables[0].require_rows();
+        answer.add(Topic::Also, Weight::Important, "a further finding");
+        answer.add(Topic::Check, Weight::Essential, "the startup time decides");
+        let screen = render(&answer, Style { colour: false, width: 80 }, None, true);
+        assert_eq!(screen.matches("nodes=").count(), 30);
+        assert!(screen.contains("startup time decides"), "{screen}");
+        assert!(screen.contains("(not shown: 1 note)"), "{screen}");
+    }
 
     #[test]
     fn command_wraps_between_options_and_never_inside_quotes() {

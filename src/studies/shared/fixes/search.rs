@@ -6,10 +6,12 @@
 //! confirm the result with the full number of replications.
 
 mod change_impact;
+mod problems;
 mod pruning;
 mod questions;
 mod weaknesses;
 
+pub(crate) use problems::Retest;
 pub(crate) use pruning::MarginalEffect;
 
 use super::derivation::DerivedFix;
@@ -32,7 +34,7 @@ use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::{Findings, StudyError};
 use std::rc::Rc;
 use std::sync::Arc;
-use weaknesses::is_derived;
+use weaknesses::{Seen, is_derived};
 
 /// The number of runs for the first test of a single change. The runs are divided among the zones in which the faults
 /// are placed.
@@ -71,6 +73,8 @@ pub(crate) struct Search<'a> {
     pub asks_questions: bool,
     /// The cluster with all changes that the search has accepted so far.
     pub current_version: ModifiedCluster,
+    /// The harm in the original cluster.
+    seen: Vec<Seen>,
     /// The fix of each weakness.
     derived: Vec<DerivedFix>,
     /// The services that miss a limit for a cause of their own, which has no fix.
@@ -121,6 +125,7 @@ impl<'a> Search<'a> {
             asks_questions: false,
             current_version: ModifiedCluster { changes: Vec::new(), model: Arc::clone(model) },
             seed: runner.options.seed,
+            seen: Vec::new(),
             derived: Vec::new(),
             unfixable: Vec::new(),
             prices: Prices::default(),

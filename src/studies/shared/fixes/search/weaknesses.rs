@@ -30,11 +30,11 @@ const SURVEYED_PLACEMENTS_MAX: usize = 18;
 const TESTED_PLACEMENTS: usize = 2;
 
 /// An impact in one run.
-struct Seen {
+pub(super) struct Seen {
     replication: u32,
-    impact: Impact,
+    pub impact: Impact,
     /// Whether it misses a limit. The others are long outages that no limit forbids.
-    is_miss: bool,
+    pub is_miss: bool,
 }
 
 impl Seen {
@@ -104,7 +104,7 @@ impl Search<'_> {
         let own = before.iter().filter(|it| it.is_miss && it.impact.is_caused_by_root()).map(|it| &it.impact.cause.id);
         self.unfixable =
             own.filter(|id| fixes.iter().all(|fix| fix.weakness != **id)).map(|id| id.object.clone()).collect();
-        self.derived = fixes;
+        (self.derived, self.seen) = (fixes, before);
         Ok(())
     }
 

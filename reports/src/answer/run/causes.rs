@@ -1,0 +1,79 @@
+//! The `Cause` lines of a run, which explain what its numbered problems do not.
+
+use crate::answer::headline::clause;
+use crate::answer::headline::focus::Focus;
+use crate::diagnosis::Report;
+use crate::results::short_answer::{ShortAnswer, Topic, Weight, format_grouped_names};
+use sim_eks::record::{LimitStatus, SERVICES_OVER_LIMIT};
+
+/// The most words of an explanation that the answer gives in full. Of a longer one, it gives the main cause.
+const CAUSE_WORDS_MAX: usize = 40;
+/// The most causes of services on the first screen, and the most names for each.
+const LISTED_MAX: usize = 3;
+
+/// Adds the cause of the verdict.
+pub(super) fn add_main(answer: &mut ShortAnswer, report: &Report, focus: &Focus<'_>, explanation: &str) {
+    // Next to the chance of an outage, the count of runs in an explanation would be a second estimate.
+    let has_chances = !harmed_services(report).is_empty();
+    let is_short = explanation.split_whitespace().count() <= CAUSE_WORDS_MAX && focus.unmet_objective().is_some();
+    let objective = focus.deciding_objective.map(|it| &it.objective).filter(|it| it.variant.is_none());
+    let objective = objective.filter(|it| it.measure != SERVICES_OVER_LIMIT && (has_chances || !is_short));
+    let main = objective.and_then(|objective| report.diagnosis(&objective.measure)).and_then(|diagnosis| {
+        if has_chances { diagnosis.main_cause().map(|cause| cause.text().to_owned()) } else { diagnosis.summary() }
+    });
+    let weight = match focus.met_objective_estimates.first() {
+        _ if !answer.problems.is_empty() => Weight::Background,
+        Some(estimate) if clause::has_best_possible_value(estimate) => Weight::Background,
+        Some(_) => Weight::Useful,
+        None => Weight::Essential,
+    };
+    answer.add(Topic::Cause, weight, main.as_deref().unwrap_or(explanation));
+    if main.is_some() {
+        answer.add(Topic::Cause, Weight::Background, explanation);
+    }
+}
+
+/// Says in a few words why each other service is harmed. Those with the same cause share a line.
+pub(super) fn add_other_services(answer: &mut ShortAnswer, report: &Report, focus: &Focus<'_>) {
+    let mut services = harmed_services(report);
+    if !answer.problems.is_empty() {
+        services.retain(|it| !it.is_over);
+    } else if focus.unmet_objective().is_some_and(|it| it.objective.measure == SERVICES_OVER_LIMIT) {
+        services.drain(..services.len().min(1));
+    }
+    services.retain(|it| !it.cause.is_empty());
+    for index in 0..LISTED_MAX {
+        let Some(Harmed { cause, is_over, .. }) = services.first().cloned() else { break };
+        let names = Vec::from_iter(services.extract_if(.., |it| it.cause == cause).map(|it| it.name));
+        let names = match names.len() {
+            ..=LISTED_MAX => format_grouped_names(&names),
+            count => format!("{} and {} others", names[0], count - 1),
+        };
+        let is_leading = is_over || index == 0 && !report.blast_radius.exceeds_a_limit();
+        answer.add(
+            Topic::Cause,
+            if is_leading { Weight::Important } else { Weight::Useful },
+            format!("for {names}: {cause}"),
+        );
+    }
+}
+
+#[derive(Clone)]
+struct Harmed<'r> {
+    name: &'r str,
+    cause: String,
+    is_over: bool,
+}
+
+/// Returns the services whose harm is not brief, the worst first.
+fn harmed_services(report: &Report) -> Vec<Harmed<'_>> {
+    let radius = &report.blast_radius;
+    let Some(limits) = &radius.limits else {
+        let lasting = radius.down.iter().chain(&radius.dependencies).filter(|it| !it.is_brief());
+        return lasting.map(|it| Harmed { name: &it.name, cause: it.cause_text(false), is_over: false }).collect();
+    };
+    let lasting = limits.services.iter().filter(|it| !it.is_brief());
+    lasting
+        .map(|it| Harmed { name: &it.name, cause: it.cause.clone(), is_over: it.status == LimitStatus::Over })
+        .collect()
+}

@@ -1,0 +1,51 @@
+//! A screen has every row that was asked for, and each problem with its own remedy.
+
+use crate::support::TestDir;
+
+fn screen(command: &str) -> String {
+    let dir = TestDir::new();
+    dir.write("wiki.yaml", include_str!("../../data/unfixable-wiki.yaml"));
+    let (code, printed, errors) = dir.run(&format!("{command} -f wiki.yaml --brief"));
+    assert!(matches!(code, 0 | 99), "{command}: {errors}");
+    printed
+}
+
+/// Returns the words of the block that starts with `start`.
+fn block(screen: &str, start: &str) -> String {
+    let block = screen.split("\n\n").find(|it| it.starts_with(start)).unwrap_or_default();
+    Vec::from_iter(block.split_whitespace()).join(" ")
+}
+
+#[test]
+fn fix_of_an_allowed_outage_does_not_stand_for_the_miss() {
+    let screen = screen("run zone-outage --replications 6 --sensitivity off");
+    assert!(block(&screen, "1  ").contains("replicas of default/wiki are not safe"), "{screen}");
+    assert!(!screen.contains("replicas of thumbnails"), "{screen}");
+}
+
+#[test]
+fn misses_of_one_kind_with_different_remedies_are_separate_problems() {
+    let screen = screen("run zone-outage --replications 6 --sensitivity off --set service_limits.other=1m");
+    assert!(!block(&screen, "1  ").contains("thumbnails"), "{screen}");
+    assert!(block(&screen, "2  ").contains("Fix Run 2 replicas of thumbnails"), "{screen}");
+}
+
+#[test]
+fn run_without_a_search_gives_the_cause_for_each_service() {
+    let screen = screen("run zone-outage --replications 2 --sensitivity off --set service_limits.other=1m");
+    assert!(screen.contains("wiki has a single replica"), "{screen}");
+    assert!(screen.contains("For default/thumbnails: single replica"), "{screen}");
+}
+
+#[test]
+fn sweep_has_every_point_in_both_tables() {
+    let screen = screen("sweep zone-outage deployments.thumbnails.cpu=101m,102m,103m nodes=3,4,5 --replications 1");
+    let tables = Vec::from_iter(screen.split("\n\n").filter(|it| it.starts_with("  ")));
+    assert_eq!(Vec::from_iter(tables.iter().map(|it| it.matches("nodes=").count())), [9, 9], "{screen}");
+}
+
+#[test]
+fn built_in_comparison_shows_its_variants_on_the_users_files() {
+    let screen = screen("run endpoint-modes --replications 1 --sensitivity off");
+    assert!(screen.contains("public and private"), "{screen}");
+}
