@@ -58,9 +58,11 @@ impl PlanStudy for Availability {
 
     fn answer_on(&self, models: &[Arc<Model>], study: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
         let read = |task: &Task, trial: Trial| {
-            (Unavailability::of(&trial, self.run_metric()), RunWarning::of(&task.plan, &trial.findings, &trial.records))
+            let certain = Unavailability::of(&trial, self.run_metric(), |it| it.down.total);
+            let guessed = Unavailability::of(&trial, self.run_metric(), |it| it.down_with_guesses);
+            ((certain, guessed), RunWarning::of(&task.plan, &trial.findings, &trial.records))
         };
-        let (variants, warnings): (Vec<_>, Vec<_>) =
+        let ((variants, with_guesses), warnings): ((Vec<_>, Vec<_>), Vec<_>) =
             Runner::new(study)?.run_tasks(&self.tasks(models, study), read)?.into_iter().unzip();
         let names = self.incidents.iter().flat_map(|incident| incident.forms.iter().map(|_| &incident.name));
         let named = names.zip(warnings).flat_map(|(name, all)| all.into_iter().map(|it| it.in_configuration(name)));
@@ -69,7 +71,11 @@ impl PlanStudy for Availability {
         let by_metric = downtime::causes(&self.incidents, variants.iter().map(Unavailability::by_metric));
         let baseline = models.first().filter(|_| self.is_by_service());
         let services = baseline.map(|model| services::worst_first(self, model, &variants)).unwrap_or_default();
-        let judged = judge(models.first().map(|model| Evidence::of_input(Spec::of(model))).unwrap_or_default());
+        let mut evidence = models.first().map(|model| Evidence::of_input(Spec::of(model))).unwrap_or_default();
+        evidence
+            .gaps
+            .extend(baseline.and_then(|model| services::deciding_guess(self, model, services.first()?, &with_guesses)));
+        let judged = judge(evidence);
         let result = output::build_result(self, &by_metric, &services, &judged, study.empty_result("availability"));
         Ok(result.with_reasons(&judged, &warnings))
     }

@@ -71,7 +71,7 @@ export async function alternatives(page, { rows, columns, details }) {
     .filter(({ heading, cells }) => /over their limit/.test(heading) || cells.some((cell) => cell.text !== "never"));
   /** @type {{heading: string, rows: Row[], columns: {name: string}[]}[]} */
   const tables = details ?? [];
-  const requests = tables.find((table) => table.columns[0].name === "served");
+  const requests = tables.find((table) => table.columns[0].name === "served" && table.heading.includes("/"));
   for (const name of ["p99_before", "time_slow", "time_lost", "served"]) {
     const at = requests?.columns.findIndex((column) => column.name === name) ?? -1;
     if (requests && at >= 0) expected.unshift({ heading: `${requests.heading}: ${name.replace("_", " ")}`, cells: requests.rows.map((row) => row.cells[at]) });

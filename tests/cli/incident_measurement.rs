@@ -287,3 +287,52 @@ fn diff_does_not_take_unserved_requests_for_quick_ones() {
     assert_eq!(code, 99, "{out}{err}");
     assert!(!dir.read("out/result.json").contains("000000000.0"));
 }
+
+const PUBLIC_WEB: &str = r#"duration = "10m"
+warm_up = "1m"
+deployments = [{ name = "web", replicas = 3 }, { name = "back", replicas = 3 }]
+load_balancers = [{ name = "web" }]
+faults = [{ kind = "http.fault", deployment = "web", abort = "50%", at = "2m", duration = "4m" }]
+"#;
+
+#[test]
+fn partial_loss_misses_a_default_limit_and_leaves_a_stated_one_open() {
+    let run = |limits: &str| answer("run in.toml --replications 6", &format!("{PUBLIC_WEB}service_limits = {limits}"));
+    let default = run("true");
+    default.assert_shows("MISSED Public service default/web loses");
+    default.assert_shows("served lost down slow p99 before during after default/web");
+    default.assert_within("service.web.time_lost", 110.0..=130.0);
+    assert_eq!(default.json("result")["blast_radius"]["users"][0]["time_down_s"], 0.0);
+    run("{ public = '1m' }").assert_shows("OPEN Service default/web loses over 60 s of requests");
+    assert_eq!(run("{ public = '1m', time_lost.public = '3m' }").json("result")["verdict"], "met");
+    assert_eq!(run("{ public = '5m', time_lost.services.web = '1m' }").code, 99);
+}
+
+#[test]
+fn objective_on_time_lost_gives_its_service_requests() {
+    let zone = "faults = [{ kind = 'zone.power_loss', zone = 'a', at = '2m' }]";
+    let scenario = format!("duration = '10m'\ndeployments = [{{ name = 'web', replicas = 3, zone_skew = 1 }}]\n{zone}");
+    answer("run in.toml --objective service.web.time_lost<=2s --replications 4", &scenario)
+        .assert_shows("MISSED Service web loses");
+}
+
+#[test]
+fn row_of_a_service_is_down_for_as_long_as_the_headline_says() {
+    let scenario = PUBLIC_WEB.replace(r#""http.fault", deployment = "web", abort = "50%""#, r#""dns.error""#);
+    let run = answer("run in.toml --set service_limits=true --traffic web=5/s --replications 6", &scenario);
+    let radius = &run.json("result")["blast_radius"];
+    assert_eq!(radius["limits"]["services"][0]["downtime_s"], 240.0);
+    assert_eq!(radius["users"][0]["time_down_s"], 240.0);
+    run.assert_within("service.web.served", 0.5..=0.6);
+}
+
+#[test]
+fn optional_call_does_not_make_a_guessed_one_certain() {
+    let scenario = PUBLIC_WEB
+        .replace(r#""web", abort = "50%""#, r#""back", abort = "100%""#)
+        .replace("3 }]", "3 }, { name = 'api' }]");
+    let calls = "calls = [{ from = 'web', to = 'api', guessed = true }, { from = 'api', to = 'back' }, \
+                 { from = 'web', to = 'back', required = false }]";
+    let run = answer("run in.toml --set service_limits=true --replications 6", &format!("{scenario}{calls}"));
+    run.assert_shows("OPEN Service default/web fails for too long if it needs default/back");
+}

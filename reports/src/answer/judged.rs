@@ -117,7 +117,7 @@ impl Judged {
                     format!("Service {name} fails for too long if its guessed calls are real")
                 }
                 LimitDoubt::GuessedCall(callee) => format!(
-                    "Service {name} fails for too long if it needs {callee}, which is guessed from an address in a manifest"
+                    "Service {name} fails for too long if it needs {callee}, as addresses in the manifests suggest"
                 ),
                 LimitDoubt::TimeLost(limit) => format!(
                     "Service {name} loses over {} of requests, and your limit covers only its time down",
@@ -161,10 +161,10 @@ impl Judged {
                 Gap::FaultWithoutEffect { .. } => "aim the fault at something that the cluster has at that time",
                 Gap::UndeliveredLoad { .. } => "raise the client's own limits, or lower its rate",
                 Gap::UndecidedLimit { doubt: LimitDoubt::GuessedCall(_), .. } => {
-                    "declare the call under [[calls]] in a TOML file, with required = false if it has a fallback"
+                    "declare the guessed calls under [[calls]] in a TOML file, with required = false if there is a fallback"
                 }
                 Gap::UndecidedLimit { doubt: LimitDoubt::TimeLost(_), .. } => {
-                    "set a limit on time lost too, as in --set service_limits.time_lost.public=1m"
+                    "set its limit on time lost too, with --set service_limits.time_lost.services.NAME=DURATION"
                 }
                 Gap::UndecidedLimit { .. } => "make the run longer, as in --set duration=2h",
                 Gap::UnjudgedVariant { .. } => "use ekssim run, or leave the variants out with --set variants=null",

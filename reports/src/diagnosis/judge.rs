@@ -119,9 +119,11 @@ impl Judged {
         &self.reasons
     }
 
-    /// Returns the reason why the verdict is not that of the runs.
+    /// Returns the reason why the verdict is not that of the runs, or the harm that more runs cannot decide.
     pub(crate) fn overruling_reason(&self) -> Option<&Reason> {
-        self.reasons.first().filter(|_| self.verdict != self.evidence.of_runs)
+        let is_undecided =
+            |it: &Reason| matches!(it, Reason::Gap(Gap::UndecidedLimit { .. })) && self.verdict == Some(Open);
+        self.reasons.first().filter(|it| self.verdict != self.evidence.of_runs || is_undecided(it))
     }
 
     /// Returns the verdict on one objective, given that of its runs.

@@ -182,6 +182,8 @@ pub enum Harm {
     LostEgress,
     /// The service is down if it needs one that it probably calls.
     ProbableOutage,
+    /// The service is mostly up, but loses more time than its limit.
+    LostTime,
 }
 
 impl Harm {
@@ -204,6 +206,7 @@ impl Harm {
             Harm::MissingReplicas => ("replicas", "lacks replicas for over 10m"),
             Harm::LostSpread => ("spread", "can end in one zone"),
             Harm::LostEgress => ("egress", "cannot reach the internet"),
+            Harm::LostTime => ("errors", "loses more time than its limit"),
             Harm::ProbableOutage => ("likely", "probably goes down"),
         }
     }

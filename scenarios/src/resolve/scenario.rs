@@ -521,7 +521,7 @@ fn resolve(
     objects::resolve(file, &mut model, errors);
     node_group_discovery::resolve(file, &mut model, errors);
     dependencies::resolve(file, overrides.no_jitter, &mut model, errors);
-    let has_built_in_limits = limit_objectives::has_built_in_limits(source, &overrides.scenario_keys);
+    let has_built_in_limits = limit_objectives::has_built_in_limits(file, source, &overrides.scenario_keys);
     traffic::resolve(file, &source.folder, has_built_in_limits, &mut model, errors);
     quotas::resolve(file, &settings, &mut model, errors);
     measured::resolve(file, &mut model, errors);

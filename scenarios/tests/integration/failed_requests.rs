@@ -60,7 +60,7 @@ fn loss_of_half_the_requests_is_time_lost_and_no_downtime_unless_the_error_rate_
         let record = run_web("", &[ALB, &half, traffic]);
         let web = downtime(&record, "default/web");
         assert_eq!((web.status, web.down), (LimitStatus::Over, SimDuration::ZERO));
-assert!((330.0..390.0).contains(&web.lost.as_secs_f64()), "{web:?}");
+        assert!((330.0..390.0).contains(&web.lost.as_secs_f64()), "{web:?}");
     }
     let strict = format!("{CLUSTER}service_limits.error_rate = \"20%\"\ndeployments = [{{ {WEB} }}]\n{ALB}\n{half}");
     assert!(downtime(&run_detailed(&load(&[], &strict), 0), "default/web").down > SimDuration::from_mins(11));

@@ -22,10 +22,14 @@ const DETECTION_S: f64 = 7.5 + 15.0 + 5.0;
 #[track_caller]
 fn assert_loses(steps: &str, expected_s: f64) {
     for (duration, rate) in [("15m", ""), ("15m", "5/s"), ("15m", "50/s"), ("4h", "")] {
-        let traffic = if rate.is_empty() { String::new() } else { format!("traffic = [{{ name = 'web', rate = '{rate}' }}]") };
+        let traffic =
+            if rate.is_empty() { String::new() } else { format!("traffic = [{{ name = 'web', rate = '{rate}' }}]") };
         let model = load(&[], &format!("duration = '{duration}'\n{traffic}\n{steps}\n{WEB}"));
         let lost_s = (0..24).map(|replication| metric(&run_detailed(&model, replication), LOST)).sum::<f64>() / 24.0;
-        assert!((lost_s / expected_s - 1.0).abs() < 0.1, "{lost_s} s instead of {expected_s} s in {duration} at {rate:?}");
+        assert!(
+            (lost_s / expected_s - 1.0).abs() < 0.1,
+            "{lost_s} s instead of {expected_s} s in {duration} at {rate:?}"
+        );
     }
 }
 
@@ -36,7 +40,8 @@ fn dead_node_loses_its_share_until_health_checks_notice() {
 
 #[test]
 fn lost_zone_loses_its_share_until_health_checks_notice() {
-    assert_loses("faults = [{ kind = 'zone.power_loss', zone = 'a', at = '2m' }]", DETECTION_S / 3.0);
+    // A third of the requests first wait 10 s for the load balancer's dead address, and so meet the dead pods later.
+    assert_loses("faults = [{ kind = 'zone.power_loss', zone = 'a', at = '2m' }]", (DETECTION_S - 10.0 / 3.0) / 3.0);
 }
 
 #[test]
@@ -47,7 +52,10 @@ fn rollout_loses_the_share_of_each_old_pod_until_it_is_deregistered() {
 
 #[test]
 fn rare_errors_count_for_as_long_as_their_fault_lasts() {
-    assert_loses("faults = [{ kind = 'http.fault', deployment = 'web', abort = '2%', at = '2m', duration = '10m' }]", 12.0);
+    assert_loses(
+        "faults = [{ kind = 'http.fault', deployment = 'web', abort = '2%', at = '2m', duration = '10m' }]",
+        12.0,
+    );
 }
 
 #[test]

@@ -28,6 +28,8 @@ pub struct TimingWheel<E> {
     list_heads: Box<[u32; SLOT_COUNT]>,
     /// A bitmap of the wheel's time slots that have events.
     occupied_slots: [u64; SLOT_COUNT / 64],
+    /// A bit for each word of `occupied_slots` that is not zero. Light traffic leaves most of them empty.
+    occupied_words: u64,
     list_nodes: Vec<(SimTime, E, u32)>,
     first_free_list_node: u32,
     distant_events: BinaryHeap<Reverse<(SimTime, E)>>,
@@ -43,6 +45,7 @@ impl<E: Copy + Ord> TimingWheel<E> {
             next_slot: u64::MAX,
             list_heads: heads,
             occupied_slots,
+            occupied_words: 0,
             list_nodes: cells,
             first_free_list_node: END_OF_LIST,
             distant_events,
@@ -64,6 +67,7 @@ impl<E: Copy + Ord> TimingWheel<E> {
         let index = slot as usize % SLOT_COUNT;
         let cell = (at, event, self.list_heads[index]);
         self.occupied_slots[index / 64] |= 1 << (index % 64);
+        self.occupied_words |= 1 << (index / 64);
         if let Some(unused) = self.list_nodes.get_mut(self.first_free_list_node as usize) {
             self.list_heads[index] = self.first_free_list_node;
             self.first_free_list_node = std::mem::replace(unused, cell).2;
@@ -93,6 +97,7 @@ impl<E: Copy + Ord> TimingWheel<E> {
         self.current_slot = self.next_slot;
         let index = self.current_slot as usize % SLOT_COUNT;
         self.occupied_slots[index / 64] &= !(1 << (index % 64));
+        self.occupied_words &= !(u64::from(self.occupied_slots[index / 64] == 0) << (index / 64));
         let mut next = std::mem::replace(&mut self.list_heads[index], END_OF_LIST);
         while let Some((at, event, link)) = self.list_nodes.get_mut(next as usize) {
             self.current_events.push((*at, *event));
@@ -110,15 +115,15 @@ impl<E: Copy + Ord> TimingWheel<E> {
     }
 
     fn first_occupied_slot(&self) -> u64 {
-        let mut slot = self.current_slot;
-        while slot < self.current_slot + SLOT_COUNT as u64 {
-            let ahead = self.occupied_slots[slot as usize % SLOT_COUNT / 64] >> (slot % 64);
-            if ahead != 0 {
-                return slot + u64::from(ahead.trailing_zeros());
-            }
-            slot = (slot | 63) + 1;
+        let word = self.current_slot / 64;
+        let ahead = self.occupied_slots[word as usize % 64] >> (self.current_slot % 64);
+        if ahead != 0 {
+            return self.current_slot + u64::from(ahead.trailing_zeros());
+        } else if self.occupied_words == 0 {
+            return u64::MAX;
         }
-        u64::MAX
+        let next = word + 1 + u64::from(self.occupied_words.rotate_right((word + 1) as u32 % 64).trailing_zeros());
+        next * 64 + u64::from(self.occupied_slots[next as usize % 64].trailing_zeros())
     }
 }
 

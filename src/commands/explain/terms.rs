@@ -115,8 +115,14 @@ const TERMS: &[(&str, &str)] = &[
         "slow",
         "The time in which a client's p99 was over its target, or else over three times its p99 before and 250 ms. It includes the time down, in which 75 % of its requests were not served.",
     ),
-    ("lost, time lost", "The share of the requests that failed, summed over time: a third of them for 60 s is 20 s. A service's default limit applies to it, and service_limits.time_lost sets your own."),
-    ("in runs", "The share of the runs that a row describes, if the others have little or no harm. For a service, each pod placement counts with its worst zone."),
+    (
+        "lost, time lost",
+        "The share of the requests that failed, summed over time: a third of them for 60 s is 20 s. A service's default limit applies to it, and service_limits.time_lost sets your own.",
+    ),
+    (
+        "in runs",
+        "The share of the runs that a row describes, if the others have little or no harm. For a service, each pod placement counts with its worst zone.",
+    ),
     ("etcd", "The database of the control plane. It takes writes while it has a leader and a quorum of its members."),
     ("Pods", "What the pods in a failed zone go through."),
     ("Tested", "The scenario that was simulated."),

@@ -266,12 +266,19 @@ fn describe_remaining_misses(advice: &Advice) -> Vec<Entry> {
     missed.map(sentence).collect()
 }
 
-/// Describes the services that still go down, grouped by cause.
+/// Describes the services that still lose too much time, and those that go down, grouped by cause.
 fn describe_remaining_outages(advice: &Advice) -> Vec<Entry> {
     let result = advice.result();
     let (model, graph) = (&*result.model, ServiceGraph::of(&result.model));
     let mut groups: SortedMap<(&str, Option<String>), Vec<String>> = SortedMap::new();
-    for name in result.outcomes.services_down() {
+    let mut losses = Vec::new();
+    for service in result.outcomes.over_limit() {
+        let text =
+            service.describe_time_lost().map(|lost| format!("{} can lose {lost} ({})", service.name, service.cause));
+        losses.extend(text.map(|text| Label::RemainingProblem.entry(text)));
+    }
+    let is_down = |name: &String| result.outcomes.result_of(name).is_none_or(|it| it.time_lost_s.is_none());
+    for name in result.outcomes.services_down().into_iter().filter(is_down) {
         // The summary of a service without pods has the causes that explain why no remedy applies.
         let without_pods = result.blast_radius.down.iter().find(|it| it.name == name);
         let Some(service) = without_pods.filter(|it| !it.never_served && !it.is_brief()) else {
@@ -322,7 +329,7 @@ fn describe_remaining_outages(advice: &Advice) -> Vec<Entry> {
     };
     let is_over = |names: &[String]| result.outcomes.over_limit().any(|service| names.contains(&service.name));
     let (over, others): (Vec<_>, Vec<_>) = groups.into_iter().partition(|(_, names)| is_over(names));
-    over.into_iter().chain(others).map(sentence).collect()
+    losses.into_iter().chain(over.into_iter().chain(others).map(sentence)).collect()
 }
 
 /// Builds the table row for the cluster with the changes applied.

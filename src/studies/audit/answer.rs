@@ -166,7 +166,7 @@ pub(super) fn describe_harm(weakness: &Weakness, survey: &Survey, states_limit: 
     let limit = graph
         .find(service)
         .and_then(|index| graph.services()[index].limit)
-        .filter(|_| states_limit && main.impact.harm == Harm::Outage);
+        .filter(|_| states_limit && main.impact.harm == Harm::Outage && main.impact.lost_s.is_none());
     text + &limit
         .map_or_else(String::new, |limit| format!("; limit {}", show_value(Unit::Seconds, limit.as_secs_f64())))
 }
@@ -307,6 +307,7 @@ pub(super) fn conclusion(
     let exceptions = [
         (survey.findings.iter().any(|it| it.accepted.is_some()), "what you accept"),
         (has_excused_outage, "a database's failover"),
+        (survey.dropped.iter().any(|it| it.impact.harm == Harm::LostTime), "a partial loss in a subnet cut"),
         (
             weaknesses.iter().any(|it| it.main().is_background && it.accepted.is_none()),
             "background work in a subnet cut",
@@ -365,6 +366,7 @@ fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> 
         (Harm::BlockedOperation, "block a routine operation"),
         (Harm::StrandedPods, "leave pods Pending indefinitely"),
         (Harm::LostRequests, "lose requests in normal or routine operation"),
+        (Harm::LostTime, "make a service lose too many requests"),
         (Harm::Restarts, "make containers restart"),
         (Harm::FailedLookups, "make DNS lookups fail"),
         (Harm::BlockedPods, "keep DaemonSets from starting"),

@@ -112,6 +112,22 @@ impl Outcome {
         Outcome { dropped: Vec::new(), lesser: Vec::new(), undecided_service, ..self }
     }
 
+    /// Only names the partial losses of a subnet cut, unless the user has set a limit. The pods there stay Ready, so even a
+    /// well-built proxy keeps sending to them.
+    pub fn set_aside_partial_losses(&mut self, graph: &ServiceGraph, record: &DetailedRecord) {
+        let has_default_limits = |name: &str| {
+            graph
+                .find(name)
+                .map(|index| &graph.services()[index])
+                .is_some_and(|it| it.has_default_limit && it.lost_limit.is_none())
+        };
+        self.lesser
+            .extend(self.impacts.extract_if(.., |it| it.harm == Harm::LostTime && has_default_limits(&it.service)));
+        let is_partial =
+            |name: &str| record.details.service_requests.iter().any(|it| it.service == name && it.down * 2 < it.lost);
+        self.doubts.retain(|(name, _)| !(has_default_limits(name) && is_partial(name)));
+    }
+
     /// Returns only the releases that a webhook rejects. The node failure that causes it is an incident of its own.
     pub fn into_rejected_releases(mut self) -> Outcome {
         self.impacts.retain(Impact::is_blocked_by_webhook);
@@ -129,7 +145,7 @@ impl Outcome {
 }
 
 /// Returns the service whose failure raises a doubt about `service`.
-pub(super) fn origin_of_doubt<'s>(service: &'s String, doubt: &'s LimitDoubt) -> &'s String {
+fn origin_of_doubt<'s>(service: &'s String, doubt: &'s LimitDoubt) -> &'s String {
     if let LimitDoubt::GuessedCall(callee) = doubt { callee } else { service }
 }
 

@@ -99,7 +99,9 @@ fn simulated(survey: &Survey) -> Vec<Finding> {
             let suffix = if *harm == Harm::Restarts { " if measured" } else { "s" };
             let mut run = run.clone();
             run.sets.extend(objectives.map(|(metric, most, _)| format!("objectives+={metric}<={most}{suffix}")));
-            findings.push(named(survey, Impact { explanation, ..impact.clone() }, run, chance, None));
+            let fix = (*harm == Harm::LostTime)
+                .then(|| "Its pods there stay Ready. Set service_limits.time_lost to make this count".to_owned());
+            findings.push(named(survey, Impact { explanation, ..impact.clone() }, run, chance, fix));
         }
     }
     findings

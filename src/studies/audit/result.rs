@@ -2,7 +2,7 @@
 
 use super::findings::Finding;
 use super::fixes::Fixes;
-use super::harm::{Outcome, origin_of_doubt};
+use super::harm::Outcome;
 use super::location::locate;
 use super::survey::{Cluster, Survey};
 use super::weaknesses::Weakness;
@@ -24,6 +24,7 @@ use reports::{Detail, StudyResult, VerdictStatus};
 use serde_json::json;
 use sim_eks::internal::NoteTopic;
 use sim_eks::quantity::counted;
+use sim_eks::record::LimitDoubt;
 use sim_eks::spec::Spec;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::StudyError;
@@ -165,12 +166,13 @@ fn rare_findings(survey: &Survey) -> impl Iterator<Item = &Finding> {
     survey.findings.iter().filter(|finding| finding.counts && !finding.is_confirmed)
 }
 
-/// Returns a doubt of one run, unless the team accepts an outage of the service in which it originates.
+/// Returns a doubt of one run, unless the team accepts an outage of the guessed callee behind it.
 pub(super) fn open_doubt(survey: &Survey, outcome: &Outcome) -> Option<Gap> {
     let accepted = &survey.cluster.model.objects.service_limits.as_ref()?.accepted;
-    let (name, doubt) = outcome.doubts.iter().find(|(service, doubt)| {
+    let (name, doubt) = outcome.doubts.iter().find(|(_, doubt)| {
+        let LimitDoubt::GuessedCall(callee) = doubt else { return true };
         let impacts = survey.findings.iter().chain(&survey.dropped).map(|it| &it.impact);
-        let of_origin = impacts.filter(|it| !accepted.is_empty() && it.root == *origin_of_doubt(service, doubt));
+        let of_origin = impacts.filter(|it| !accepted.is_empty() && it.root == *callee);
         let outages = of_origin.filter(|it| matches!(it.harm, Harm::Outage | Harm::ProbableOutage));
         !outages.flat_map(|it| it.accepting_names()).any(|name| accepted.contains_key(&name))
     })?;

@@ -26,6 +26,7 @@ use scenarios::InputErrors;
 use sim_eks::objects::Defect;
 use sim_eks::plan::ZoneId;
 use sim_eks::record::DetailedRecord;
+use sim_eks::record::LimitDoubt;
 use sim_eks::spec::{GraphService, ServiceGraph};
 use sim_eks::{Model, ModelRun};
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -237,6 +238,9 @@ impl Simulator<'_> {
             let incident = &cluster.cases[run.case].first;
             if incident.event == Event::WebhookNodeFailure {
                 outcome = outcome.into_rejected_releases();
+            }
+            if incident.event == Event::SubnetCut {
+                outcome.set_aside_partial_losses(&graph, &record);
             }
             outcome.lesser.extend(lesser_harm::impacts(&model, &graph, &record, &cluster.cases[run.case], &outcome));
             if incident.is_in_quiet_hour {
@@ -506,10 +510,14 @@ impl Survey {
         let mut suspects: SortedMap<usize, SortedSet<u32>> = SortedMap::new();
         for (run, outcome) in new.iter_mut().filter(|(run, _)| run.case == case) {
             let loses_requests = outcome.impacts.iter().any(|impact| impact.harm == Harm::LostRequests);
+            // The requests may fail at any callee.
+            let loses_time = outcome.impacts.iter().any(|it| it.lost_s.is_some())
+                || outcome.doubts.iter().any(|it| !matches!(it.1, LimitDoubt::GuessedCall(_)));
+            let callees = (0..model.deployments.len()).filter(|it| loses_time && model.receives_requests(*it));
             let roots = outcome.take_suspect_roots().into_iter().filter_map(|root| graph.find(&root));
             let members = roots.flat_map(|root| graph.services()[root].members.clone());
             let servers = model.traffic.servers.iter().map(|server| server.deployment).filter(|_| loses_requests);
-            for workload in members.chain(outcome.unfinished_rollouts.drain(..)).chain(servers) {
+            for workload in members.chain(outcome.unfinished_rollouts.drain(..)).chain(servers).chain(callees) {
                 suspects.entry(workload).or_default().insert(run.replication);
             }
         }

@@ -1,7 +1,8 @@
 //! Reads the unavailability in the runs of each incident, and converts it to causes of yearly downtime.
 
 use super::{Incident, minutes_after_warm_up};
-use crate::trial::Trial;
+use crate::trial::{ServiceOutcome, Trial};
+use sim_kernel::SimDuration;
 use sim_kernel::internal::SortedMap;
 use sim_study::years::Cause;
 use sim_study::{Better, Findings};
@@ -16,13 +17,13 @@ pub(super) struct Unavailability {
 
 impl Unavailability {
     /// Reads the unavailability of each service, and that according to `metric`.
-    pub fn of(trial: &Trial, metric: &str) -> Unavailability {
+    pub fn of(trial: &Trial, metric: &str, downtime: fn(&ServiceOutcome) -> SimDuration) -> Unavailability {
         let (runs, measured_s) = (trial.outcomes.runs().count(), 60.0 * minutes_after_warm_up(&trial.model));
         let mut by_service: SortedMap<String, Vec<f64>> = SortedMap::new();
         for (index, run) in trial.outcomes.runs().enumerate() {
-            for (service, outcome) in run.iter().filter(|(_, outcome)| outcome.down.total.as_nanos() > 0) {
+            for (service, outcome) in run.iter().filter(|(_, outcome)| downtime(outcome).as_nanos() > 0) {
                 let fractions = by_service.entry(service.clone()).or_insert_with(|| vec![0.0; runs]);
-                fractions[index] = (outcome.down.total.as_secs_f64() / measured_s).min(1.0);
+                fractions[index] = (downtime(outcome).as_secs_f64() / measured_s).min(1.0);
             }
         }
         Unavailability { by_metric: unavailable_fractions(&trial.findings, metric), by_service, runs }

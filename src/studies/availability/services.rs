@@ -2,9 +2,12 @@
 
 use super::Availability;
 use super::downtime::{Unavailability, causes};
+use reports::internal::Gap;
 use sim_eks::Model;
+use sim_eks::record::LimitDoubt;
 use sim_eks::spec::{GraphService, ServiceGraph};
 use sim_kernel::internal::CompactSort;
+use sim_study::internal::is_frequent;
 use sim_study::years::{Cause, IntervalEstimate, chance_to_keep, minutes_within};
 
 /// The precision with which the chances of two services are compared. Below it, their mean downtime ranks them.
@@ -34,4 +37,17 @@ pub(super) fn worst_first(study: &Availability, model: &Model, variants: &[Unava
     let chance = |year: &ServiceYear| (year.chance / CHANCE_PRECISION).round();
     years.compact_sort_by(|a, b| chance(a).total_cmp(&chance(b)).then(b.minutes.value.total_cmp(&a.minutes.value)));
     years
+}
+
+/// Returns a gap if guessed calls would give a service a clearly lower chance than the `worst` one has without them.
+pub(super) fn deciding_guess(
+    study: &Availability,
+    model: &Model,
+    worst: &ServiceYear,
+    with_guesses: &[Unavailability],
+) -> Option<Gap> {
+    model.objects.service_map.calls.iter().find(|call| call.is_guessed)?;
+    let year = worst_first(study, model, with_guesses).into_iter().next()?;
+    is_frequent(worst.chance - year.chance)
+        .then(|| Gap::UndecidedLimit { doubt: LimitDoubt::GuessedCall(year.name.clone()), name: year.name })
 }

@@ -17,11 +17,14 @@ use crate::prepared_cluster::PreparedCluster;
 use crate::studies::shared::Runner;
 use crate::studies::shared::reach::Reach;
 use crate::{RunOptions, StoppingRule};
+use reports::internal::Gap;
 use reports::{Cell, RunWarning};
 use scenarios::Transition;
 use sim_eks::{Model, Run};
 use sim_kernel::internal::CompactSort;
 use sim_kernel::internal::SortedSet;
+use sim_kernel::internal::SortedSet;
+use sim_study::internal::is_frequent;
 use sim_study::{AnalysisSchedule, StudyError};
 use std::sync::Arc;
 
@@ -55,6 +58,8 @@ pub(super) struct IncidentResult {
     /// Whether the two monthly costs differ, but only by chance.
     pub is_cost_difference_noise: bool,
     pub warnings: Vec<RunWarning>,
+    /// A limit that the change leaves undecided.
+    pub undecided_limit: Option<Gap>,
     pub preexisting_unavailability: Option<PreexistingUnavailability>,
     /// Advice on how to apply the change more safely. It is set only for an incident that simulates applying the
     /// change.
@@ -188,6 +193,7 @@ impl Diff<'_> {
             monthly_cost_usd: sides.each_ref().map(|side| reports::month(&side.0[0].findings)),
             is_cost_difference_noise: cost::differs_by_chance(&sides),
             warnings: run_warnings_after_change(incident.kind, &sides).into_iter().chain(doubt).collect(),
+            undecided_limit: newly_undecided_limit(&sides),
             preexisting_unavailability: has_no_earlier_fault
                 .then(|| find_preexisting_unavailability(&sides[0]))
                 .flatten(),
@@ -321,6 +327,17 @@ fn select_reported_metrics(compared: &mut Vec<ComparedMetric>) {
 /// another one: its mean over all zones, and its fraction of unfinished runs.
 fn is_directly_measured(compared: &ComparedMetric) -> bool {
     compared.metric.aggregation != Aggregation::MeanOfZones && compared.metric.value_source != ValueSource::IsUnfinished
+}
+
+/// Returns a limit that a service often leaves undecided after the change, and that it always kept before.
+fn newly_undecided_limit([before, after]: &[RunsByZone; 2]) -> Option<Gap> {
+    let known = before.outcomes().filter(|(_, it)| it.doubt.is_some() || it.is_over_limit());
+    let known: SortedSet<&String> = known.map(|(name, _)| name).collect();
+    let new = Vec::from_iter(after.outcomes().filter(|(name, it)| it.doubt.is_some() && !known.contains(name)));
+    let placements = f64::from(after.0[0].findings.replications);
+    let (name, outcome) =
+        new.iter().find(|(name, _)| is_frequent(new.iter().filter(|it| it.0 == *name).count() as f64 / placements))?;
+    Some(Gap::UndecidedLimit { name: (*name).clone(), doubt: outcome.doubt.clone()? })
 }
 
 /// Checks whether the cluster is already unhealthy in the fault-free runs before the change. Returns the request

@@ -110,7 +110,7 @@ fn outage_impact(model: &Model, graph: &ServiceGraph, outage: &OutageDiagnosis<'
         lacks_image: outage.causes.iter().any(|part| part.cause == Cause::ImageRegistry),
         other_causes: outage.causes.iter().map(id_of).collect(),
         service: outage.downtime.service.clone(),
-        harm: if outage.downtime.is_partial_loss() { Harm::LostRequests } else { Harm::Outage },
+        harm: if outage.downtime.is_partial_loss() { Harm::LostTime } else { Harm::Outage },
         lost_s: outage.downtime.exceeded_lost_limit.map(|_| outage.downtime.lost.as_secs_f64()),
         downtime_s: outage.downtime.down.as_secs_f64(),
         is_unfinished: outage.downtime.is_down_at_end,

@@ -654,7 +654,10 @@ impl<'c> ChosenSize<'c> {
             let time = reports::show_value(Unit::Seconds, service.downtime_s.round());
             let bound = if service.is_unfinished { "more than " } else { "" };
             let cause = if service.cause.is_empty() { String::new() } else { format!(" ({})", service.cause) };
-            format!(". {} is down for {bound}{time}, over its limit{cause}", service.name)
+            match service.describe_time_lost() {
+                Some(lost) => format!(". {} loses {lost}{cause}", service.name),
+                None => format!(". {} is down for {bound}{time}, over its limit{cause}", service.name),
+            }
         });
         (!names.is_empty())
             .then(|| Label::ServicesDown.entry(format!("{} {verb} down {size}{worst}", format_name_list(&names))))

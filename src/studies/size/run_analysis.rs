@@ -494,7 +494,10 @@ pub(super) fn rejection_reason_for_limits(trial: &Trial, largest: &Trial) -> Opt
         is_frequent(chance_of_outage(service)) && largest.outcomes.over_limit().all(|other| other.name != service.name)
     })?;
     let downtime = reports::show_value(Unit::Seconds, service.downtime_s);
-    let text = format!("{} is down for {downtime}, which is over its limit ({})", service.name, service.cause);
+    let text = match service.describe_time_lost() {
+        Some(lost) => format!("{} loses {lost} ({})", service.name, service.cause),
+        None => format!("{} is down for {downtime}, which is over its limit ({})", service.name, service.cause),
+    };
     Some(RejectionReason::new(Rejection::Downtime, text))
 }
 

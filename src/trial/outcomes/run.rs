@@ -3,7 +3,7 @@
 use super::roots::recorded_root;
 use sim_eks::internal::DownReasonKind;
 use sim_eks::objects::ServiceLimits;
-use sim_eks::record::{DetailedRecord, LimitStatus, ServiceDowntime, ServiceImpact};
+use sim_eks::record::{DetailedRecord, LimitDoubt, LimitStatus, ServiceDowntime, ServiceImpact};
 use sim_kernel::internal::SortedMap;
 use sim_kernel::{SimDuration, SimTime};
 
@@ -28,6 +28,9 @@ pub(crate) struct ServiceOutcome {
     pub degraded: ImpairedTime,
     /// The synthetic requests that failed at the service's real entry points, as the time in which it gets that many.
     pub dropped: SimDuration,
+    /// The time down if the guessed calls are real.
+    pub down_with_guesses: SimDuration,
+    pub doubt: Option<LimitDoubt>,
     /// The desired replicas; 0 if the service lost none.
     pub replicas: u32,
     /// The number of pods of the workload with this name that were unschedulable before any fault.
@@ -61,6 +64,12 @@ impl RunOutcomes {
         for loss in record.details.request_losses.iter().filter(|loss| loss.counts_as_synthetic_loss()) {
             let dropped = &mut outcomes.entry(loss.service.clone()).or_default().dropped;
             *dropped = loss.lost.max(*dropped);
+        }
+        for requests in
+            record.details.service_requests.iter().filter(|it| it.down > SimDuration::ZERO || it.doubt.is_some())
+        {
+            let outcome = outcomes.entry(requests.service.clone()).or_default();
+            (outcome.down_with_guesses, outcome.doubt) = (requests.down, requests.doubt.clone());
         }
         for pods in record.details.baseline.iter().flat_map(|baseline| &baseline.unschedulable) {
             outcomes.entry(pods.workload.clone()).or_default().unschedulable_pods = pods.pods;

@@ -11,7 +11,7 @@ use sim_eks::measures::requests::RequestMetric::{TimeDown, TimeLost, TimeSlow};
 use sim_eks::record::PUBLIC_TIME_LOST;
 use sim_study::Unit;
 
-/// The most rows of one kind that a terminal always shows.
+/// The most rows of one kind that a terminal prefers. It shows all public services if they are at most twice as many.
 const MAIN_ROWS_MAX: usize = 4;
 /// An API client that loses less time than this, in seconds, is unharmed. The value is an assumption.
 const UNHARMED_LOSS_MAX_S: f64 = 10.0;
@@ -98,10 +98,13 @@ fn service_rows(report: &Report) -> Vec<(RequestRow, Weight)> {
     for (index, service) in with_users.iter().enumerate().chain(others.iter().enumerate()) {
         let weight = match index {
             _ if in_headline.is_some_and(|it| it.name == service.name) => Weight::Essential,
-            ..MAIN_ROWS_MAX if has_users(service) => Weight::Essential,
+            _ if has_users(service) && (index < MAIN_ROWS_MAX || with_users.len() <= 2 * MAIN_ROWS_MAX) => {
+                Weight::Essential
+            }
             0 => Weight::Important,
             _ if service.is_over_limit && rows.len() < 2 * MAIN_ROWS_MAX => Weight::Important,
-            _ => Weight::Useful,
+            _ if has_users(service) || index < MAIN_ROWS_MAX => Weight::Useful,
+            _ => Weight::Background,
         };
         rows.push((RequestRow::of_service(service, &report.findings), weight));
     }

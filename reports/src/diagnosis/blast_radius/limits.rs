@@ -183,7 +183,8 @@ impl ServiceResult {
     }
 
     /// Returns the time lost and the limit that it exceeds, as text, if the downtime exceeds none.
-    pub(crate) fn describe_time_lost(&self) -> Option<String> {
+    #[doc(hidden)]
+    pub fn describe_time_lost(&self) -> Option<String> {
         let [lost, limit] = [self.time_lost_s?, self.exceeded_lost_limit_s?].map(|it| show(Unit::Seconds, it));
         Some(format!("{lost} of requests, over its limit of {limit}"))
     }
@@ -205,7 +206,8 @@ fn severity(status: LimitStatus) -> u8 {
 /// Summarizes all outages of one service.
 fn summarize(model: &Model, counted: &CountedOutages<'_>) -> ServiceResult {
     let CountedOutages { worst, all: ref outages, ref by_placement, placements } = *counted;
-    let ServiceDowntime { status, down: longest, limit, .. } = *worst.downtime;
+    let ServiceDowntime { status, down, limit, .. } = *worst.downtime;
+    let longest = outages.iter().map(|it| it.downtime.down).fold(down, SimDuration::max);
     let downtime_s = counted.mean_s(|it| it.down);
     let lost_limit = outages.iter().find_map(|outage| outage.downtime.exceeded_lost_limit);
     let lost_limit =

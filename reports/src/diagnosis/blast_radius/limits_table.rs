@@ -39,7 +39,9 @@ impl ServiceResult {
             self.limit_s.map_or_else(|| Cell::words("none"), limit),
             Cell::figure(Unit::Share, self.chance(), format_chance(self.chance())),
             Cell::words(zones),
-            Cell::words(self.cause.clone()),
+            Cell::words(
+                self.describe_time_lost().map_or(self.cause.clone(), |it| format!("loses {it}; {}", self.cause)),
+            ),
         ];
         let name = if self.is_dependency { format!("dependency {}", self.name) } else { self.name.clone() };
         Row { name, cells, ..Row::default() }

@@ -108,16 +108,16 @@ impl ServiceFigures {
     }
 }
 
-/// Returns the runs of a service's outage and the number of placements, unless it is brief, or guessed calls do more harm
-/// to a service that keeps its limit.
+/// Returns the runs of a service's outage and the number of placements, unless it is within the limit and brief, or
+/// other harm matters more.
 fn runs_with_outage<'a>(
     runs: &[Run<'a>],
     outages: Option<&CountedOutages<'_>>,
 ) -> Option<(Vec<&'a ServiceRequests>, u32)> {
     let outages = outages?;
     let downtime_s = outages.mean_s(|it| it.down);
-    let is_minor =
-        downtime_s < BlastRadius::BRIEF_S || runs.iter().any(|it| it.requests.lost_by_guess.as_secs_f64() > downtime_s);
+    let is_minor = downtime_s < BlastRadius::BRIEF_S
+        || runs.iter().any(|it| it.requests.doubt.is_some() || it.requests.lost_by_guess.as_secs_f64() > downtime_s);
     if outages.worst.downtime.status == LimitStatus::Within && is_minor {
         return None;
     }

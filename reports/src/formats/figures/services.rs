@@ -14,15 +14,11 @@ use sim_study::Unit;
 
 pub(crate) struct ServiceCharts {
     pub charts: Vec<Chart>,
-    /// Whether the service's requests are synthetic.
+    /// Whether a service time on the path of its requests is assumed.
     pub is_latency_assumed: bool,
     /// Whether the charts of all traffic would repeat these.
     pub has_all_traffic: bool,
     time_lost_s: f64,
-}
-
-fn service_series(metric_name: &str) -> [String; 3] {
-    ["served", "user_latency.p50", "user_latency.p99"].map(|quantity| format!("service.{metric_name}.{quantity}"))
 }
 
 pub(crate) fn is_service_series(name: &str) -> bool {
@@ -52,10 +48,10 @@ pub(crate) fn service_charts(report: &Report) -> Vec<ServiceCharts> {
 }
 
 fn charts_of(report: &Report, service: &GraphService, sources: &[Requester<'_>]) -> Option<ServiceCharts> {
-    let (plan, names) = (&report.plan, service_series(&service.metric_name));
+    let (plan, names) = (&report.plan, request_series(Requester::Service(&service.metric_name)));
     let bands = names.each_ref().map(|name| report.findings.bands.iter().find(|band| band.name == *name));
     let served = bands[0]?;
-    let is_latency_assumed = sources.is_empty();
+    let is_latency_assumed = report.blast_radius.users.iter().any(|it| it.name == service.name && it.assumes_latency);
     let has_all_traffic = !sources.is_empty() && sources.len() == plan.traffic.sources.len();
     // An objective can name the same requests in up to three ways.
     let mut synonyms = vec![names];

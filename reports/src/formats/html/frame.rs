@@ -116,6 +116,7 @@ fn fold(entries: Vec<(Weight, Value)>, limit: usize) -> Value {
 fn table(table: &Table, limit: usize) -> Value {
     json!({
         "columns": table.columns,
+        "note": table.note,
         "has_headings": table.has_headings(),
         "has_verdicts": table.rows.iter().any(|row| row.verdict.is_some()),
         "rows": fold(table.rows.iter().map(|row| (row.weight, json!(row))).collect(), limit),

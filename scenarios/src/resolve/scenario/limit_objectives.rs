@@ -21,17 +21,18 @@ fn is_in_library(source: &ScenarioSource) -> bool {
     library().iter().any(|built_in| built_in.text == source.text)
 }
 
-/// Returns whether the scenario gets the default service limits.
-pub(super) fn has_built_in_limits(source: &ScenarioSource, overrides: &[KeyOverride]) -> bool {
+/// Returns whether the scenario is from the library, and has service limits.
+pub(super) fn has_built_in_limits(file: &Fields, source: &ScenarioSource, overrides: &[KeyOverride]) -> bool {
     let replaces_defaults = |set: &KeyOverride| {
         !set.is_addition() && (set.segments == ["objectives"] || set.segments == ["service_limits"])
     };
-    is_in_library(source) && !overrides.iter().any(replaces_defaults)
+    is_in_library(source)
+        && (!overrides.iter().any(replaces_defaults) || super::traffic::service_limits::are_enabled(file))
 }
 
 /// Gives a scenario in `library()` the default service limits. Then adds the objectives to any scenario with limits.
 pub(super) fn resolve(file: &Fields, source: &ScenarioSource, overrides: &[KeyOverride], model: &mut Model) {
-    if has_built_in_limits(source, overrides) {
+    if has_built_in_limits(file, source, overrides) {
         model.objects.service_limits.get_or_insert_default();
     }
     if !source.is_built_in() && !model.objectives.is_empty() {

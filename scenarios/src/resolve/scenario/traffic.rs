@@ -37,7 +37,7 @@ mod operations;
 mod proxies;
 mod rates_file;
 mod servers;
-mod service_limits;
+pub(super) mod service_limits;
 mod service_map;
 mod synthetic;
 mod tail_latency;
@@ -57,7 +57,7 @@ use sim_eks::measures::requests::Requester;
 use sim_eks::objects::ClientDial;
 use sim_eks::plan::traffic::{Demand, Source};
 use sim_eks::plan::{Change, ChaosFault};
-use sim_eks::record::{is_about_requests, request_measures, traffic_measures};
+use sim_eks::record::{is_about_requests, is_about_service_time_lost, request_measures, traffic_measures};
 use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::internal::SortedMap;
 use std::path::Path;
@@ -287,7 +287,7 @@ fn check_traffic_objectives(file: &Fields, plan: &Model, errors: &mut Errors) {
 
 /// Adds the default availability objective, unless the plan already has an objective on a request metric.
 fn add_default_objective(model: &mut Model, errors: &mut Errors) {
-    if model.objectives.iter().any(|objective| is_about_requests(&objective.measure)) {
+    if model.objectives.iter().any(|it| is_about_requests(&it.measure) || is_about_service_time_lost(&it.measure)) {
         return;
     }
     let (path, text) = DEFAULT_OBJECTIVE;

@@ -175,7 +175,7 @@ const EACH_REQUESTER: &[&[MetricDefinition]] =
 
 const SERVICES: &[&[MetricDefinition]] = &[
     rows! {
-        "service.time_lost" => Seconds, Down, List, "most time lost by a service", "The highest service.NAME.time_lost of any service or dependency.";
+        "service.time_lost" => Seconds, Down, List, "most time lost by a service", "The highest service.NAME.time_lost of any service or dependency. One that gets no requests counts only with its downtime.";
         "service.public_time_lost" => Seconds, Down, List, "most time lost by a public service", "The highest service.NAME.time_lost of any public service.";
         "service.*.time_lost" => Seconds, Down, List, "time lost by service", "The failed share of this service's requests, summed over time, without failures through guessed calls. Reported if the service is public, has requests of its own, or has this objective.";
         "service.*.served" => Share, Up, List, "share served by service", "Percentage of this service's stated or synthetic requests that were served. This and the following metrics of a service cannot be objectives.";

@@ -1,7 +1,7 @@
 //! The services that the requests of each traffic source and call are meant for.
 
 use super::Model;
-use crate::plan::traffic::{Source, Traffic};
+use crate::plan::traffic::{Call, Source, Traffic};
 use crate::spec::ServiceGraph;
 use std::borrow::Cow;
 
@@ -90,8 +90,9 @@ pub struct CallGraph<'m> {
     members: Vec<Vec<usize>>,
     /// For each server, the flow of its first call.
     first_flows: Vec<usize>,
-    /// For each flow, the server that it leads to.
+    /// For each flow, the server that it leads to, and whether it is a guessed call.
     destinations: Vec<usize>,
+    is_guessed: Vec<bool>,
 }
 
 /// What the requests of one flow reach.
@@ -111,30 +112,43 @@ impl<'m> CallGraph<'m> {
             first_flows.push(destinations.len());
             destinations.extend(server.calls.iter().map(|call| call.to));
         }
-        CallGraph { model, traffic, members: model.service_members(), first_flows, destinations }
+        let is_guessed =
+            traffic.sources.iter().map(|_| false).chain(traffic.calls().map(|it| model.is_guessed(it))).collect();
+        CallGraph { model, traffic, members: model.service_members(), first_flows, destinations, is_guessed }
     }
 
-    /// Returns the servers that the requests of a flow reach only through a guessed call.
+    /// Returns the servers that the requests of a flow reach through a guessed call, and do not need for certain.
     pub fn guessed_servers(&self, flow: usize) -> Vec<usize> {
-        let [with, without] = [true, false].map(|follows_guesses| self.reached_by(flow, follows_guesses).servers);
-        (0..with.len()).filter(|server| with[*server] && !without[*server]).collect()
+        let source = self.traffic.sources.get(flow);
+        let mut guesses = self.reached_by(flow, true).flows.split_off(1);
+        guesses.retain(|call| self.is_guessed[*call]);
+        if guesses.is_empty() {
+            return Vec::new();
+        }
+        let guessed = self.walk(guesses, source, |_, _| true).servers;
+        let needed = self.walk(vec![flow], source, |flow, call| call.required && !self.is_guessed[flow]).servers;
+        (0..guessed.len()).filter(|server| guessed[*server] && !needed[*server]).collect()
     }
 
     /// Returns what the requests of a flow reach, with or without their guessed calls.
     pub(crate) fn reached_by(&self, flow: usize, follows_guesses: bool) -> Reached {
-        let mut reached = Reached { servers: vec![false; self.traffic.servers.len()], flows: vec![flow] };
-        let (source, mut next) = (self.traffic.sources.get(flow), vec![self.destinations[flow]]);
+        self.walk(vec![flow], self.traffic.sources.get(flow), |flow, _| follows_guesses || !self.is_guessed[flow])
+    }
+
+    /// Follows `flows`, and the calls that `source` makes and `follows` accepts.
+    fn walk(&self, flows: Vec<usize>, source: Option<&Source>, follows: impl Fn(usize, &Call) -> bool) -> Reached {
+        let mut next = Vec::from_iter(flows.iter().map(|flow| self.destinations[*flow]));
+        let mut reached = Reached { servers: vec![false; self.traffic.servers.len()], flows };
         while let Some(server) = next.pop() {
             if std::mem::replace(&mut reached.servers[server], true) {
                 continue;
             }
             next.extend(self.members.get(server).into_iter().flatten());
             for (flow, call) in (self.first_flows[server]..).zip(&self.traffic.servers[server].calls) {
-                let is_made = self.model.objects.traffic.calls.get(&call.name).is_none_or(|settings| {
-                    (follows_guesses || !settings.guessed)
-                        && source.is_none_or(|it| settings.weight_for(&it.name) > 0.0)
-                });
-                if is_made {
+                let settings = self.model.objects.traffic.calls.get(&call.name);
+                if follows(flow, call)
+                    && settings.zip(source).is_none_or(|(it, source)| it.weight_for(&source.name) > 0.0)
+                {
                     reached.flows.push(flow);
                     next.push(call.to);
                 }

@@ -65,8 +65,8 @@ impl SyntheticTraffic {
     /// The lowest rate, in requests per second, at which stated traffic replaces synthetic requests. At a lower rate, an
     /// outage of some tens of seconds fails too few requests to be noticed.
     pub const STATED_RATE_MIN: f64 = 1.0;
-    /// The time for which all sources send before a fault or change. It gives the usual latency, and opens the
-    /// connections that steady traffic would have: it is the default of `app_client.connection_age`.
+    /// The time for which all sources send before a fault or change, or else at the start. It gives the usual latency, and
+    /// opens the connections that steady traffic would have: it is the default of `app_client.connection_age`.
     pub(crate) const LEAD_TIME: SimDuration = SimDuration::from_secs(60);
     /// The longest time between two syncs with the cluster while any source sends or fails. Faults and changes of pods
     /// are reported at once, so this delays only what the cluster itself takes many seconds to notice, such as a node

@@ -111,7 +111,7 @@ pub struct GraphService {
     /// Whether `limit` is a default rather than a value that the user set.
     pub has_default_limit: bool,
     /// The limit that the user set on time lost.
-    pub(crate) lost_limit: Option<DowntimeLimit>,
+    pub lost_limit: Option<DowntimeLimit>,
 }
 
 /// A required call. The caller works while any of the callees does.

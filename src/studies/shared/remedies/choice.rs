@@ -40,7 +40,7 @@ fn suits(remedy: RemedyId, target: &Target<'_>, harm: Harm) -> bool {
         RemedyId::OneUnavailable => any_workload(|it| has_rollout_of(it.model, it.index)),
         RemedyId::Recreate => is_blocked,
         RemedyId::ZeroMaxUnavailable | RemedyId::WebhookExemptsItself => !is_blocked,
-        RemedyId::ShorterGracePeriod => harm != Harm::LostRequests,
+        RemedyId::ShorterGracePeriod => !matches!(harm, Harm::LostRequests | Harm::LostTime),
         RemedyId::ThirdZone => any_workload(|it| it.needs_three_zones()),
         RemedyId::RemoveZoneConstraint => target.cause == Cause::NodeSelector || any_workload(|it| it.names_one_zone()),
         RemedyId::StartupProbe | RemedyId::LongerStartupProbe => any_workload(|it| it.may_be_killed_at_start()),

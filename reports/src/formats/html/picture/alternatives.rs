@@ -47,7 +47,9 @@ pub(super) fn scorecard(result: &StudyResult) -> Picture {
 
 /// Returns the headings and cells of the most relevant requests' availability and latency.
 fn request_columns(result: &StudyResult) -> Vec<(String, Vec<&Cell>)> {
-    let table = result.details.iter().find(|table| table.columns.iter().any(|it| it.name == "time_slow"));
+    let on_screen = result.view().0.tables.into_iter().find(|it| it.noun == crate::answer::requests::ROW_NOUN);
+    let name = on_screen.as_ref().and_then(|table| table.columns.first()).map(|(heading, _)| heading);
+    let table = result.details.iter().find(|table| Some(&table.heading) == name);
     let Some(table) = table else { return Vec::new() };
     let mut columns = Vec::new();
     for (name, heading) in REQUEST_COLUMNS {

@@ -15,7 +15,7 @@ use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
 const KEY: &str = "service_limits";
 
 /// Whether the scenario has service downtime limits.
-pub(super) fn are_enabled(file: &Fields) -> bool {
+pub(crate) fn are_enabled(file: &Fields) -> bool {
     file.table(KEY).is_some() || file.flag(KEY) == Some(&true)
 }
 

@@ -13,7 +13,7 @@ use sim_eks::measures::requests::Requester;
 use sim_eks::objects::{ServiceCall, ServiceEntryPoint, TargetGroup};
 use sim_eks::plan::traffic::TargetType;
 use sim_eks::plan::traffic::{LoadBalancer, Reuse};
-use sim_eks::record::{service_downtime_metric, service_measures_of, service_metric};
+use sim_eks::record::{service_downtime_metric, service_in_time_lost_metric, service_measures_of, service_metric};
 use sim_eks::spec::{ServiceGraph, Spec};
 use sim_kernel::internal::{CompactSort, SortedSet};
 
@@ -27,7 +27,7 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) -> 
     // reader then reports them.
     let skipped = &mut errors.empty_copy();
     let mut directory = TargetDirectory::default();
-    if LISTS.iter().any(|list| !tables(file, list).is_empty()) || file.table("service_limits").is_some() {
+    if LISTS.iter().any(|list| !tables(file, list).is_empty()) || may_name_services(file, model) {
         directory = TargetDirectory::build(file, model, skipped);
         add_services(&directory, model);
         model.objects.scalability.services = tables(file, "services").len() as u64;
@@ -121,6 +121,12 @@ fn warn_about_instance_targets_on_fargate(
         );
         model.diagnostics.push(Diagnostic::new(DiagnosticKind::ClosedPath, place, "target_type", text));
     }
+}
+
+/// Returns whether limits or an objective on time lost can ask for requests to a service that nothing leads to.
+pub(super) fn may_name_services(file: &Fields, model: &Model) -> bool {
+    file.table("service_limits").is_some()
+        || model.objectives.iter().any(|it| service_in_time_lost_metric(&it.measure).is_some())
 }
 
 fn entry_point_to(target: usize, directory: &TargetDirectory, model: &Model) -> ServiceEntryPoint {

@@ -1,5 +1,5 @@
 //! Gives each public service without traffic a source of synthetic requests at each of its entry points. Any other
-//! service gets one if a fault acts on its requests.
+//! service gets one if a fault acts on its requests, or an objective or a limit is on its time lost.
 //!
 //! The requests take the same paths and make the same calls as stated traffic, and are read by the same code. They differ
 //! in that the pods have unlimited capacity.
@@ -14,6 +14,7 @@ use sim_eks::Model;
 use sim_eks::internal::{Diagnostic, DiagnosticKind, RequestPaths};
 use sim_eks::objects::SyntheticTraffic;
 use sim_eks::plan::traffic::{ClientPolicy, Demand, Source};
+use sim_eks::record::service_in_time_lost_metric;
 use sim_eks::spec::{GraphService, ServiceGraph, Spec, StepSpec};
 use sim_kernel::SimDuration;
 use sim_kernel::internal::SortedSet;
@@ -36,7 +37,8 @@ pub(super) fn has_entry_points(file: &Fields) -> bool {
 
 /// Stores the synthetic traffic in a model whose service map and stated traffic are complete.
 pub(super) fn resolve(file: &Fields, directory: &TargetDirectory, model: &mut Model, errors: &Errors) {
-    if file.flag(KEY) == Some(&false) || !has_entry_points(file) && file.table("service_limits").is_none() {
+    if file.flag(KEY) == Some(&false) || !has_entry_points(file) && !super::service_map::may_name_services(file, model)
+    {
         return;
     }
     let graph = ServiceGraph::of(model);
@@ -73,7 +75,7 @@ pub(super) fn resolve(file: &Fields, directory: &TargetDirectory, model: &mut Mo
 }
 
 /// Returns the public services that have pods and no steady traffic through a load balancer, and the services in which
-/// a fault would otherwise meet no request.
+/// a fault or a target would otherwise meet no request.
 fn services_without_traffic<'g>(model: &Model, graph: &'g ServiceGraph) -> Vec<&'g GraphService> {
     let is_steady = |source: &&Source| match &source.demand {
         Demand::Open { rates, .. } => rates.iter().all(|(_, rate)| *rate >= SyntheticTraffic::STATED_RATE_MIN),
@@ -97,9 +99,16 @@ fn services_without_traffic<'g>(model: &Model, graph: &'g ServiceGraph) -> Vec<&
     let needs_requests = |(index, service): &(usize, &GraphService)| {
         service.is_public && !covered.contains(index) && has_entry_point(service)
             || service.members.iter().any(|member| targets.contains(member))
+            || has_target_on_time_lost(service, model) && !service.members.iter().any(|it| model.receives_requests(*it))
     };
     let services = graph.services().iter().enumerate().filter(needs_requests).map(|(_, service)| service);
     services.filter(|it| it.is_judged && !it.is_dependency && has_replicas(&it.members, model)).collect()
+}
+
+fn has_target_on_time_lost(service: &GraphService, model: &Model) -> bool {
+    let own = model.objects.service_limits.as_ref().and_then(|limits| limits.services.get(&service.name));
+    own.and_then(|it| it.time_lost?.duration()).is_some()
+        || model.objectives.iter().any(|it| service_in_time_lost_metric(&it.measure) == Some(&service.metric_name))
 }
 
 fn has_replicas(workloads: &[usize], model: &Model) -> bool {

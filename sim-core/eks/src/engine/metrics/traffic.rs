@@ -11,9 +11,11 @@ use crate::measures::requests::Requester;
 use crate::measures::traffic::ALL_SOURCES;
 use crate::metric_collection::Collection;
 use crate::model::Model;
+use crate::model::request_paths::CallGraph;
 use crate::plan::Plan;
 use crate::record::Balance;
 use crate::record::{FailedRequests, RequestDetails, RunPhase, SyntheticFailures, request_measures, senders};
+use sim_kernel::internal::SortedSet;
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::{Metric, Series, Unit};
 use sim_traffic::{Counts, FailureSummary, Flow};
@@ -115,12 +117,18 @@ impl TrafficResults {
     }
 }
 
-/// Returns the failures of the synthetic requests in `state`, whose final counts are `drained`.
+/// Returns the failures of the synthetic requests in `state`, whose final counts are `drained`. Those of guessed calls
+/// are left out, because they explain no loss.
 pub(crate) fn synthetic_failures(state: &TrafficState, drained: &[Flow], end: SimTime) -> SyntheticFailures {
     let (context, mut failures) = (failure_context(state, drained, end), SyntheticFailures::default());
-    for (sender, flow) in senders(&state.model.full_traffic()).zip(drained) {
+    let (calls, sources) = (CallGraph::of(&state.model), 0..state.model.traffic.sources.len());
+    let certain: SortedSet<usize> = sources.flat_map(|source| calls.reached_by(source, false).flows).collect();
+    let traffic = state.model.full_traffic();
+    for (index, (sender, flow)) in senders(&traffic).zip(drained).enumerate().filter(|(it, _)| certain.contains(it)) {
         let measured = flow.windows.iter().skip(context.measured_windows.start);
-        for loss in measured.filter(|counts| !counts.losses.is_empty()).sum::<Counts>().losses {
+        let losses = measured.filter(|counts| !counts.losses.is_empty()).sum::<Counts>().losses;
+        let guessed = if losses.is_empty() { Vec::new() } else { calls.guessed_servers(index) };
+        for loss in losses.into_iter().filter(|loss| !guessed.contains(&loss.failure.at.index())) {
             failures.episodes.extend(context.failure_episodes(flow, loss.failure, failures.failed_requests.len()));
             failures.failed_requests.push(failed_requests(&sender, flow, &loss));
         }

@@ -53,7 +53,9 @@ impl World {
                 }
                 TrafficKind::Synthetic => {
                     let mut simulation = simulation.intermittent(SyntheticTraffic::INTERVAL);
-                    for at in Spec::of(&model).steps().map(|step| step.start_time()) {
+                    let mut ends = Vec::from_iter(Spec::of(&model).steps().map(|step| step.start_time()));
+                    ends.extend(ends.is_empty().then_some(now + SyntheticTraffic::LEAD_TIME));
+                    for at in ends {
                         let from = at.as_nanos().saturating_sub(SyntheticTraffic::LEAD_TIME.as_nanos());
                         simulation.send_throughout(SimTime::from_nanos(from)..at);
                     }

@@ -167,7 +167,7 @@ impl Search<'_> {
         let mut seen = Vec::from_iter(&self.seen);
         seen.compact_sort_by_key(|it| {
             let rank = leading.iter().position(|name| *name == it.impact.service).unwrap_or(usize::MAX);
-            let is_other_harm = (it.impact.harm == Harm::Outage) == leading.is_empty();
+            let is_other_harm = matches!(it.impact.harm, Harm::Outage | Harm::LostTime) == leading.is_empty();
             (!it.is_miss, is_other_harm, rank, Reverse(it.impact.harm_s() as u64))
         });
         let mut all: Vec<Weakness<'_>> = Vec::new();

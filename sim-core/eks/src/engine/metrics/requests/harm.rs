@@ -33,7 +33,7 @@ const SILENT_SPACINGS_MAX: f64 = 8.0;
 /// The share of failed requests up to which those of a client that fails some all the time are no time lost. Otherwise
 /// that time would grow with the run. The value is assumed.
 const BACKGROUND_FAILURES_MAX: f64 = 0.01;
-/// A client still loses time at the end of the run if requests failed throughout this last part of it.
+/// A client still loses time at the end of the run if its failures began at least this long before, and have not stopped.
 const ONGOING_LOSS_PERIOD: SimDuration = SimDuration::from_secs(30);
 
 /// When requests count as slow.
@@ -131,17 +131,20 @@ pub(super) fn time_lost(windows: &[RequestWindow], incident_start: Option<SimTim
     let has_background = incident_start.is_none_or(|start| first.end < start);
     let limit =
         SlowLimit { seconds: sim_study::NOT_SERVED_S / 2.0, allowed: BACKGROUND_FAILURES_MAX, has_outliers: true };
-    let (tallies, mut failing) = (tallies(windows, limit, end), SimTime::ZERO..SimTime::ZERO);
+    // The latest series of failures, and their number.
+    let (tallies, mut failing, mut count) = (tallies(windows, limit, end), SimTime::ZERO..SimTime::ZERO, 0.0);
     for ((window, tally), significant_s) in windows.iter().zip(&tallies).zip(seconds_slow(&tallies, limit)) {
-        if significant_s > 0.0 || !has_background {
-            lost.seconds += tally.seconds * tally.failed / tally.due;
+        let Some((first, last)) = window.failures.filter(|_| significant_s > 0.0 || !has_background) else { continue };
+        lost.seconds += tally.seconds * tally.failed / tally.due;
+        if count == 0.0 || first > failing.end + ONGOING_LOSS_PERIOD * 2 {
+            (failing.start, count) = (first, 0.0);
         }
-        if let Some((first, last)) = window.failures.filter(|_| significant_s > 0.0) {
-            failing = if first > failing.end + ONGOING_LOSS_PERIOD { first } else { failing.start }..last;
-        }
+        (failing.end, count) = (last, count + tally.failed);
     }
-    lost.is_ongoing =
-        !failing.is_empty() && failing.end + FINE_WINDOW > end && failing.start + ONGOING_LOSS_PERIOD <= end;
+    if count >= SLOW_REQUESTS_MIN && failing.start + ONGOING_LOSS_PERIOD <= end {
+        let longest_gap = (failing.end - failing.start).scaled(SLOW_REQUESTS_MIN / count).max(FINE_WINDOW);
+        lost.is_ongoing = failing.end + longest_gap > end;
+    }
     lost
 }
 
