@@ -79,6 +79,10 @@ impl Report {
         // Each variant has a verdict of its own.
         for row in answer.tables.iter_mut().filter(|it| it.noun != tables::VARIANT_NOUN).flat_map(|it| &mut it.rows) {
             row.verdict = row.verdict.map(|it| judged.on_objective(it));
+            // The second problem and its remedy say more than another symptom.
+            if answer.problems.len() > 1 && !row.is_required {
+                row.weight = row.weight.max(Weight::Important);
+            }
         }
         judged.deciding_step().into_iter().for_each(|step| answer.decide_by(step));
         super::defects::entries(&judged, &answer, false).into_iter().for_each(|entry| answer.show(entry));

@@ -14,7 +14,7 @@ fn partial_fix_names_the_service_that_it_leaves_down_and_the_rest_of_the_fix() {
         screen("run zone-outage . --replications 6 --sensitivity off --set deployments.payments.keeps_sessions=true");
     assert!(screen.contains("Not enough: shop/storefront can be down for "), "{screen}");
     assert!(screen.contains("API, kubelets"), "they lose the API for the whole outage: {screen}");
-    assert!(screen.contains("run 2 replicas of payments"), "{screen}");
+    assert!(screen.contains("Fix Run 2 replicas of payments"), "{screen}");
 }
 
 #[test]
