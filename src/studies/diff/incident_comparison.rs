@@ -23,7 +23,6 @@ use scenarios::Transition;
 use sim_eks::{Model, Run};
 use sim_kernel::internal::CompactSort;
 use sim_kernel::internal::SortedSet;
-use sim_kernel::internal::SortedSet;
 use sim_study::internal::is_frequent;
 use sim_study::{AnalysisSchedule, StudyError};
 use std::sync::Arc;
