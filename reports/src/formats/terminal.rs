@@ -84,6 +84,7 @@ impl Report {
         if !headline.is_empty() {
             screen.write_newline();
         }
+        screen.write_public_services(self);
         screen.write_blast_radius(self);
         screen.write_scenario_setup(self);
         screen.write_objectives(self);

@@ -61,6 +61,13 @@ pub(crate) fn table(report: &Report, weight: Weight, is_about_api: bool) -> Tabl
     screen_table(&heading, &rows, notes.into_iter().chain(stricter).collect())
 }
 
+/// Returns the rows of the public services alone.
+pub(crate) fn public_services(report: &Report) -> Option<Table> {
+    let public = report.blast_radius.users.iter().filter(|it| it.is_public);
+    let rows = Vec::from_iter(public.map(|it| (RequestRow::of_service(it, &report.findings), Weight::Essential)));
+    screen_table("public service", &rows, Vec::new()).without_empty_columns()
+}
+
 /// Lays out rows, and explains their marks after the `notes`.
 pub(super) fn screen_table(heading: &str, rows: &[(RequestRow, Weight)], mut notes: Vec<String>) -> Table {
     let has = |holds: &dyn Fn(&RequestRow) -> bool| rows.iter().any(|(row, _)| holds(row));

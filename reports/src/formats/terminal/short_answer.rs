@@ -6,7 +6,7 @@
 //! What was asked for is never left out: the required rows, with the first problem, its remedy, and the first caveats
 //! on a pass. Only these can make a screen longer.
 
-mod table;
+pub(super) mod table;
 
 use super::{Style, verdict_tone};
 use crate::formats::table::Tone;

@@ -8,7 +8,7 @@ use crate::results::text::{harmless, width, wrap_breaking_words};
 /// The indent of the values in a list, in characters.
 const LIST_INDENT: usize = 4;
 
-pub(super) fn lines(table: &Table, rows: &[&TableRow], style: Style) -> Vec<String> {
+pub(in crate::formats::terminal) fn lines(table: &Table, rows: &[&TableRow], style: Style) -> Vec<String> {
     if rows.is_empty() {
         return Vec::new();
     }
@@ -23,7 +23,7 @@ pub(super) fn lines(table: &Table, rows: &[&TableRow], style: Style) -> Vec<Stri
     };
     let mut lines = aligned.unwrap_or_else(|| rows.iter().flat_map(|row| list_lines(table, row, style)).collect());
     if !table.note.is_empty() {
-        let note = wrap_breaking_words(&harmless(&table.note), style.width - LIST_INDENT / 2);
+        let note = wrap_breaking_words(&harmless(&table.note), style.width.saturating_sub(LIST_INDENT / 2));
         lines.extend(note.iter().map(|line| format!("  {}", Tone::Dim.paint(line, style.colour))));
     }
     lines
@@ -66,6 +66,10 @@ fn grid(table: &Table, style: Style) -> Option<table::Table> {
         let tone = if row.is_chosen { Tone::Strong } else { Tone::Plain };
         let cells = (0..table.columns.len()).map(|column| (tone, row.text(column)));
         grid.add_row(verdict_column.as_ref().map(|_| verdict).into_iter().chain(cells).collect());
+    }
+    // Alternatives are hard to compare in a list.
+    if !grid.fits(style.width) && rows.iter().any(|row| row.is_required) {
+        grid.fold_headings_freely();
     }
     grid.fits(style.width).then_some(grid)
 }
