@@ -45,10 +45,10 @@ pub(crate) fn describe_unmet_limits(spec: Spec<'_>, radius: &BlastRadius, outcom
         };
         return Some(format!("{} {verb} down {when}, so the limits cannot be judged", name_or_count(&undecided)));
     };
-    let by_guess = radius.users.iter().find(|it| it.name == first.name && it.lost_by_guess_s >= BlastRadius::BRIEF_S);
-    let remark = match by_guess {
+    let by_guess = radius.users.iter().find(|it| it.name == first.name && it.has_guessed_harm());
+    let remark = match by_guess.and_then(|it| it.time_lost_s) {
         _ if outcome == VerdictStatus::Open => " (inconclusive)".to_owned(),
-        Some(it) => format!("; guessed calls add {}", show(Unit::Seconds, it.lost_by_guess_s)),
+        Some(lost_s) => format!("; with guessed calls, it loses {}", show(Unit::Seconds, lost_s.round())),
         None => String::new(),
     };
     let (verb, chance) = match first.chance() {

@@ -76,7 +76,7 @@ impl RequestRow {
             cells,
             share_of_runs: service.share_of_placements,
             assumes_latency: service.assumes_latency,
-            has_guessed_calls: service.lost_by_guess_s >= 1.0,
+            has_guessed_calls: service.has_guessed_harm(),
         }
     }
 

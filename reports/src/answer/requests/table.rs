@@ -9,6 +9,7 @@ use crate::results::short_answer::{Table, TableRow, Weight};
 use crate::results::summary::count_with_noun;
 use sim_eks::measures::requests::RequestMetric::{TimeDown, TimeLost, TimeSlow};
 use sim_eks::record::PUBLIC_TIME_LOST;
+use sim_kernel::internal::CompactSort;
 use sim_study::Unit;
 
 /// The most rows of one kind that a terminal prefers. It shows all public services if they are at most twice as many.
@@ -33,6 +34,10 @@ pub(crate) fn table(report: &Report, weight: Weight, is_about_api: bool) -> Tabl
         let weight = if rows.len() < MAIN_ROWS_MAX { Weight::Important } else { Weight::Useful };
         rows.push((RequestRow::of_client(source), weight));
     }
+    let has_entry_points = report.plan.has_traffic() || !report.objects().service_map.entry_points.is_empty();
+    if !has_entry_points && !is_about_api && !report.blast_radius.users.iter().any(has_users) {
+        notes.push("No service is public.".to_owned());
+    }
     let mut unharmed = 0;
     for (index, client) in clients.iter().enumerate() {
         let share = client.share_of_runs();
@@ -52,8 +57,8 @@ pub(crate) fn table(report: &Report, weight: Weight, is_about_api: bool) -> Tabl
         rows.push((RequestRow::of_client(*client), weight));
     }
     if unharmed > 0 {
-        let clients =
-            count_with_noun(unharmed as u64, if unharmed < clients.len() { "other API client" } else { "API client" });
+        let all = count_with_noun(clients.len() as u64, "API client");
+        let clients = if unharmed < clients.len() { format!("{unharmed} of {all}") } else { all };
         notes
             .push(format!("{clients} {} under {UNHARMED_LOSS_MAX_S} s.", if unharmed == 1 { "loses" } else { "lose" }));
     }
@@ -92,7 +97,8 @@ pub(super) fn has_users(service: &ServiceFigures) -> bool {
 }
 
 fn service_rows(report: &Report) -> Vec<(RequestRow, Weight)> {
-    let (with_users, mut others): (Vec<_>, Vec<_>) = services_of(&report.blast_radius).into_iter().partition(has_users);
+    let (mut with_users, mut others): (Vec<_>, Vec<_>) =
+        services_of(&report.blast_radius).into_iter().partition(has_users);
     others.retain(|it| {
         it.is_over_limit
             || it.doubt.is_some()
@@ -101,6 +107,8 @@ fn service_rows(report: &Report) -> Vec<(RequestRow, Weight)> {
     });
     let in_headline =
         report.blast_radius.limits.as_ref().and_then(|it| it.services.first()).filter(|it| !it.is_brief());
+    with_users
+        .compact_sort_by_key(|service| !service.is_over_limit || in_headline.is_none_or(|it| it.name != service.name));
     let mut rows = Vec::new();
     for (index, service) in with_users.iter().enumerate().chain(others.iter().enumerate()) {
         let weight = match index {

@@ -95,6 +95,10 @@ pub(super) fn figures<'a>(model: &Model, zones: &'a [ZoneRuns<'a>]) -> Vec<Servi
 }
 
 impl ServiceFigures {
+    pub(crate) fn has_guessed_harm(&self) -> bool {
+        self.lost_by_guess_s >= 1.0
+    }
+
     /// A proxy has no requests of its own, and comes after the services behind it.
     fn rank(&self) -> impl Ord + use<> {
         let expected_s = self.time_lost_s.unwrap_or(0.0) * self.share_of_placements;
@@ -116,9 +120,10 @@ fn runs_with_outage<'a>(
 ) -> Option<(Vec<&'a ServiceRequests>, u32)> {
     let outages = outages?;
     let downtime_s = outages.mean_s(|it| it.down);
-    let is_minor = downtime_s < BlastRadius::BRIEF_S
-        || runs.iter().any(|it| it.requests.doubt.is_some() || it.requests.lost_by_guess.as_secs_f64() > downtime_s);
-    if outages.worst.downtime.status == LimitStatus::Within && is_minor {
+    let is_minor = downtime_s < BlastRadius::BRIEF_S || runs.iter().any(|it| it.requests.doubt.is_some());
+    if outages.worst.downtime.status == LimitStatus::Within && is_minor
+        || runs.iter().any(|it| it.requests.lost_by_guess > outages.worst.downtime.lost)
+    {
         return None;
     }
     let is_counted =
