@@ -66,7 +66,8 @@ pub(super) fn after_run(report: &Report, arguments: &Run, has_own_workloads: boo
     let verdict = reports::verdict(report);
     // More runs do not decide a wait that outlasts the run, or fill a gap in the input.
     let is_cut_short = verdict.deciding().iter().any(|it| it.estimate.as_ref().is_some_and(|it| it.unfinished > 0));
-    let needs_runs = verdict.outcome() == Some(VerdictStatus::Open) && !is_cut_short;
+    let has_doubt = report.blast_radius.users.iter().any(|service| service.doubt.is_some());
+    let needs_runs = verdict.outcome() == Some(VerdictStatus::Open) && !is_cut_short && !has_doubt;
     let command = match report.outcome() {
         _ if inputs.input_files.reads_stdin() => return None,
         // The advice starts from a missed objective.

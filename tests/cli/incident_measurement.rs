@@ -303,6 +303,7 @@ fn partial_loss_misses_a_default_limit_and_leaves_a_stated_one_open() {
     default.assert_shows("served lost down slow p99 before during after default/web");
     default.assert_within("service.web.time_lost", 110.0..=130.0);
     assert_eq!(default.json("result")["blast_radius"]["users"][0]["time_down_s"], 0.0);
+    assert!(default.dir.read("out/report.html").contains("default/web: assumed latency"));
     run("{ public = '1m' }").assert_shows("OPEN Service default/web loses over 60 s of requests");
     assert_eq!(run("{ public = '1m', time_lost.public = '3m' }").json("result")["verdict"], "met");
     assert_eq!(run("{ public = '5m', time_lost.services.web = '1m' }").code, 99);
@@ -335,4 +336,42 @@ fn optional_call_does_not_make_a_guessed_one_certain() {
                  { from = 'web', to = 'back', required = false }]";
     let run = answer("run in.toml --set service_limits=true --replications 6", &format!("{scenario}{calls}"));
     run.assert_shows("OPEN Service default/web fails for too long if it needs default/back");
+}
+
+/// Returns a directory in which `web` probably calls `back`, which has the replicas in the name of each file.
+fn guessed_backends() -> TestDir {
+    let dir = TestDir::new();
+    for replicas in [1, 3] {
+        let workloads = format!(
+            "network.nat = 'HighlyAvailable'\nload_balancers = [{{ name = 'web' }}]\n\
+             deployments = [{{ name = 'web', replicas = 3, zone_skew = 1 }}, {{ name = 'back', replicas = {replicas}, zone_skew = 1 }}]\n"
+        );
+        dir.write(&format!("alone-{replicas}.toml"), &format!("{CLUSTER}{workloads}"));
+        dir.write(
+            &format!("{replicas}.toml"),
+            &format!("{CLUSTER}{workloads}calls = [{{ from = 'web', to = 'back', guessed = true }}]"),
+        );
+    }
+    dir
+}
+
+#[test]
+fn diff_is_open_for_a_new_guessed_call_only_if_it_would_decide() {
+    let dir = guessed_backends();
+    for (replicas, has_doubt) in [(1, true), (3, false)] {
+        let (_, out, err) =
+            dir.run(&format!("diff alone-{replicas}.toml {replicas}.toml --replications 3 --format json"));
+        assert!(out.contains("scope"), "{err}");
+        assert_eq!(out.contains("undecided_limit"), has_doubt, "{out}");
+    }
+}
+
+#[test]
+fn stated_limit_on_time_lost_applies_to_a_guessed_callee_with_or_without_a_rate() {
+    let run =
+        "run zone-outage -f 3.toml --set service_limits.time_lost.other=2s --replications 6 --sensitivity off --brief";
+    for rate in ["", "--traffic web=5/s"] {
+        let (_, out, _) = guessed_backends().run(&format!("{run} {rate}"));
+        assert!(out.starts_with("MISSED  Service default/back loses"), "{out}");
+    }
 }

@@ -75,3 +75,11 @@ fn guessed_call_raises_a_doubt_and_a_declared_one_misses_with_or_without_traffic
         }
     }
 }
+
+#[test]
+fn subnet_cut_that_spares_a_database_fails_no_call_to_it() {
+    let more = "duration = '15m'\ncalls = [{ from = 'web', to = 'orders' }]\n\
+                dependencies = [{ name = 'orders', type = 'rds-multi-az', zone = 'a' }]\n\
+                faults = [{ kind = 'subnet.disrupt', zone = 'a', dependencies = false, at = '2m', duration = '10m' }]";
+    assert!(metric(&run_detailed(&load(&[], &format!("{more}\n{WEB}")), 0), LOST) < DETECTION_S);
+}

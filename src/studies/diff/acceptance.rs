@@ -38,6 +38,14 @@ impl Diff<'_> {
         accepted
     }
 
+    pub(super) fn accepts_regression_of(&self, incident: &Incident, service: &str) -> bool {
+        let mut names = std::iter::once(incident.name.clone()).chain(self.former_names_of(incident));
+        names.any(|name| {
+            self.is_accepted(&format!("{REGRESSION_PREFIX}{name}"))
+                || self.is_accepted(&format!("{REGRESSION_PREFIX}{name}:{service}"))
+        })
+    }
+
     fn is_accepted(&self, name: &String) -> bool {
         self.comparison.other_accepted_names().contains(name) || self.reason_for(name).is_some()
     }

@@ -20,6 +20,7 @@ use crate::{RunOptions, StoppingRule};
 use reports::internal::Gap;
 use reports::{Cell, RunWarning};
 use scenarios::Transition;
+use sim_eks::record::LimitDoubt;
 use sim_eks::{Model, Run};
 use sim_kernel::internal::CompactSort;
 use sim_kernel::internal::SortedSet;
@@ -192,7 +193,7 @@ impl Diff<'_> {
             monthly_cost_usd: sides.each_ref().map(|side| reports::month(&side.0[0].findings)),
             is_cost_difference_noise: cost::differs_by_chance(&sides),
             warnings: run_warnings_after_change(incident.kind, &sides).into_iter().chain(doubt).collect(),
-            undecided_limit: newly_undecided_limit(&sides),
+            undecided_limit: newly_undecided_limit(&sides, |service| self.accepts_regression_of(incident, service)),
             preexisting_unavailability: has_no_earlier_fault
                 .then(|| find_preexisting_unavailability(&sides[0]))
                 .flatten(),
@@ -328,15 +329,23 @@ fn is_directly_measured(compared: &ComparedMetric) -> bool {
     compared.metric.aggregation != Aggregation::MeanOfZones && compared.metric.value_source != ValueSource::IsUnfinished
 }
 
-/// Returns a limit that a service often leaves undecided after the change, and that it always kept before.
-fn newly_undecided_limit([before, after]: &[RunsByZone; 2]) -> Option<Gap> {
+/// Returns a limit that a service often leaves undecided after the change, and that it always kept before. `is_accepted`
+/// says whether the user accepts a regression of a service.
+fn newly_undecided_limit([before, after]: &[RunsByZone; 2], is_accepted: impl Fn(&str) -> bool) -> Option<Gap> {
     let known = before.outcomes().filter(|(_, it)| it.doubt.is_some() || it.is_over_limit());
     let known: SortedSet<&String> = known.map(|(name, _)| name).collect();
-    let new = Vec::from_iter(after.outcomes().filter(|(name, it)| it.doubt.is_some() && !known.contains(name)));
-    let placements = f64::from(after.0[0].findings.replications);
-    let (name, outcome) =
-        new.iter().find(|(name, _)| is_frequent(new.iter().filter(|it| it.0 == *name).count() as f64 / placements))?;
-    Some(Gap::UndecidedLimit { name: (*name).clone(), doubt: outcome.doubt.clone()? })
+    let doubts = Vec::from_iter(after.outcomes().filter_map(|(name, it)| Some((name, it.doubt.as_ref()?))));
+    doubts.first()?;
+    let former_names = super::renames::former_names([&before.0[0].model, &after.0[0].model]);
+    let (name, doubt) = doubts.iter().find(|(name, doubt)| {
+        let runs = doubts.iter().filter(|it| it.0 == *name).count();
+        let is_old = known.contains(&former_names.get(*name).unwrap_or(name));
+        let has_accepted_callee = matches!(doubt, LimitDoubt::GuessedCall(callee) if is_accepted(callee));
+        runs > 1
+            && is_frequent(runs as f64 / f64::from(after.0[0].findings.replications))
+            && !(is_old || has_accepted_callee || is_accepted(name))
+    })?;
+    Some(Gap::UndecidedLimit { name: (*name).clone(), doubt: (*doubt).clone() })
 }
 
 /// Checks whether the cluster is already unhealthy in the fault-free runs before the change. Returns the request

@@ -44,9 +44,7 @@ impl Diff<'_> {
         let spec = model.as_ref().map(Spec::of);
         let mut evidence = spec.map(Evidence::of_input).unwrap_or_default();
         evidence.gaps.extend(warnings.iter().filter_map(Gap::of_warning));
-        evidence.gaps.extend(
-            rows.iter().filter(|row| row.accepted_names.is_empty()).find_map(|row| row.undecided_limit.clone()),
-        );
+        evidence.gaps.extend(rows.iter().find_map(|row| row.undecided_limit.clone()));
         // The regressions that depend on a gap are already inconclusive, so there is no miss left to excuse.
         let judged = judge(Evidence { of_runs: self.verdict(rows), defects: self.defects.clone(), ..evidence });
         let answer = self.build_answer(&result, &judged, rows);

@@ -120,15 +120,20 @@ fn runs_with_outage<'a>(
 ) -> Option<(Vec<&'a ServiceRequests>, u32)> {
     let outages = outages?;
     let downtime_s = outages.mean_s(|it| it.down);
-    let is_minor = downtime_s < BlastRadius::BRIEF_S || runs.iter().any(|it| it.requests.doubt.is_some());
-    if outages.worst.downtime.status == LimitStatus::Within && is_minor
-        || runs.iter().any(|it| it.requests.lost_by_guess > outages.worst.downtime.lost)
-    {
+    let is_minor = downtime_s < BlastRadius::BRIEF_S
+        || runs.iter().any(|it| it.requests.doubt.is_some() || it.requests.lost_by_guess.as_secs_f64() > downtime_s);
+    if outages.worst.downtime.status == LimitStatus::Within && is_minor {
         return None;
     }
-    let is_counted =
-        |run: &&Run<'_>| outages.by_placement.get(&run.replication).is_some_and(|it| std::ptr::eq(it.zone, run.zone));
-    Some((runs.iter().filter(is_counted).map(|run| run.requests).collect(), outages.placements))
+    let mut shown = Vec::new();
+    for (replication, outage) in &outages.by_placement {
+        // With guessed calls, another zone of the placement can be worse.
+        let of_placement = runs.iter().filter(|run| run.replication == *replication);
+        let candidates = of_placement
+            .filter(|it| std::ptr::eq(it.zone, outage.zone) || it.requests.lost_by_guess > outage.downtime.lost);
+        shown.extend(candidates.map(|run| run.requests).max_by_key(|requests| requests.lost));
+    }
+    Some((shown, outages.placements))
 }
 
 /// Returns the run that loses most in each placement, and the number of placements.

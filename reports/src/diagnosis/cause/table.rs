@@ -695,7 +695,7 @@ causes! {
     }
     GuessedCall("guessed-call", Replicas, Root) {
         meaning: "A public service probably needs one that is down for longer than the public limit. The call is only \
-            guessed, so this does not decide an audit.",
+            guessed, so the verdict is at best OPEN.",
         fix: "State the call in `[[calls]]`, or accept the weakness if the caller works without it.",
         remedies: &[],
     }

@@ -52,13 +52,13 @@ use calls::DeclaredCall;
 use operations::Operations;
 use proxies::{PathResolver, Proxies};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, RequestPaths};
 use sim_eks::measures::requests::Requester;
 use sim_eks::objects::ClientDial;
 use sim_eks::plan::traffic::{Demand, Source};
 use sim_eks::plan::{Change, ChaosFault};
 use sim_eks::record::{is_about_requests, is_about_service_time_lost, request_measures, traffic_measures};
-use sim_eks::spec::{Spec, StepSpec};
+use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
 use sim_kernel::internal::SortedMap;
 use std::path::Path;
 use target_directory::TargetDirectory;
@@ -285,9 +285,19 @@ fn check_traffic_objectives(file: &Fields, plan: &Model, errors: &mut Errors) {
     }
 }
 
+fn limits_time_lost_of_all_sources(model: &Model) -> bool {
+    if !model.objectives.iter().any(|it| is_about_service_time_lost(&it.measure)) {
+        return false;
+    }
+    let graph = ServiceGraph::of(model);
+    let paths = RequestPaths::of(model, &graph);
+    let mut services = model.traffic.sources.iter().flat_map(|source| paths.services_of_source(source));
+    services.all(|index| synthetic::has_objective_on_time_lost(&graph.services()[index], model))
+}
+
 /// Adds the default availability objective, unless the plan already has an objective on a request metric.
 fn add_default_objective(model: &mut Model, errors: &mut Errors) {
-    if model.objectives.iter().any(|it| is_about_requests(&it.measure) || is_about_service_time_lost(&it.measure)) {
+    if model.objectives.iter().any(|it| is_about_requests(&it.measure)) || limits_time_lost_of_all_sources(model) {
         return;
     }
     let (path, text) = DEFAULT_OBJECTIVE;

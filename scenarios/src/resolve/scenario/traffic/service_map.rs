@@ -13,7 +13,7 @@ use sim_eks::measures::requests::Requester;
 use sim_eks::objects::{ServiceCall, ServiceEntryPoint, TargetGroup};
 use sim_eks::plan::traffic::TargetType;
 use sim_eks::plan::traffic::{LoadBalancer, Reuse};
-use sim_eks::record::{service_downtime_metric, service_in_time_lost_metric, service_measures_of, service_metric};
+use sim_eks::record::{is_about_service_time_lost, service_downtime_metric, service_measures_of, service_metric};
 use sim_eks::spec::{ServiceGraph, Spec};
 use sim_kernel::internal::{CompactSort, SortedSet};
 
@@ -125,8 +125,7 @@ fn warn_about_instance_targets_on_fargate(
 
 /// Returns whether limits or an objective on time lost can ask for requests to a service that nothing leads to.
 pub(super) fn may_name_services(file: &Fields, model: &Model) -> bool {
-    file.table("service_limits").is_some()
-        || model.objectives.iter().any(|it| service_in_time_lost_metric(&it.measure).is_some())
+    file.table("service_limits").is_some() || model.objectives.iter().any(|it| is_about_service_time_lost(&it.measure))
 }
 
 fn entry_point_to(target: usize, directory: &TargetDirectory, model: &Model) -> ServiceEntryPoint {

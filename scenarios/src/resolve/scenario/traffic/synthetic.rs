@@ -11,10 +11,10 @@ use super::{add_servers, load_balancers, tables};
 use crate::resolve::scenario::deployment_index::tables_by_deployment;
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, RequestPaths};
+use sim_eks::internal::{CallGraph, Diagnostic, DiagnosticKind, RequestPaths};
 use sim_eks::objects::SyntheticTraffic;
 use sim_eks::plan::traffic::{ClientPolicy, Demand, Source};
-use sim_eks::record::service_in_time_lost_metric;
+use sim_eks::record::{PUBLIC_TIME_LOST, SERVICE_TIME_LOST, service_in_time_lost_metric};
 use sim_eks::spec::{GraphService, ServiceGraph, Spec, StepSpec};
 use sim_kernel::SimDuration;
 use sim_kernel::internal::SortedSet;
@@ -84,6 +84,8 @@ fn services_without_traffic<'g>(model: &Model, graph: &'g ServiceGraph) -> Vec<&
     let paths = RequestPaths::of(model, graph);
     let sources = model.traffic.sources.iter().filter(|source| source.load_balancer.is_some()).filter(is_steady);
     let covered: SortedSet<usize> = sources.flat_map(|source| paths.services_of_source(source)).collect();
+    let with_source: SortedSet<usize> =
+        model.traffic.sources.iter().flat_map(|it| paths.services_of_source(it)).collect();
     // An assumed load balancer makes a service public too, but is no entry point that users have.
     let has_entry_point = |service: &GraphService| {
         let names: Vec<String> = service.members.iter().map(|member| model.workload_full_name(*member)).collect();
@@ -95,20 +97,31 @@ fn services_without_traffic<'g>(model: &Model, graph: &'g ServiceGraph) -> Vec<&
         graph.cluster_dns() == Some(it) || Spec::of(model).pod_webhooks().any(|hook| hook.deployment == Some(it))
     };
     let targets = Spec::of(model).steps().filter_map(StepSpec::workload_with_degraded_requests);
-    let targets: Vec<usize> = targets.filter(|it| !model.receives_requests(*it) && !serves_cluster(*it)).collect();
+    // What fails through a guessed call counts against no limit.
+    let calls = CallGraph::of(model);
+    let guessed = (0..model.traffic.sources.len()).flat_map(|source| calls.guessed_servers(source));
+    let guessed: SortedSet<usize> = guessed.filter_map(|it| Some(model.traffic.servers.get(it)?.deployment)).collect();
+    let lacks_requests = |it: &usize| !model.receives_requests(*it) || guessed.contains(it);
+    let targets: Vec<usize> = targets.filter(|it| lacks_requests(it) && !serves_cluster(*it)).collect();
     let needs_requests = |(index, service): &(usize, &GraphService)| {
         service.is_public && !covered.contains(index) && has_entry_point(service)
             || service.members.iter().any(|member| targets.contains(member))
-            || has_target_on_time_lost(service, model) && !service.members.iter().any(|it| model.receives_requests(*it))
+            || (service.lost_limit.is_some_and(|it| it.duration().is_some())
+                || has_objective_on_time_lost(service, model))
+                && !with_source.contains(index)
+                && !service.members.iter().any(|it| serves_cluster(*it))
     };
     let services = graph.services().iter().enumerate().filter(needs_requests).map(|(_, service)| service);
     services.filter(|it| it.is_judged && !it.is_dependency && has_replicas(&it.members, model)).collect()
 }
 
-fn has_target_on_time_lost(service: &GraphService, model: &Model) -> bool {
-    let own = model.objects.service_limits.as_ref().and_then(|limits| limits.services.get(&service.name));
-    own.and_then(|it| it.time_lost?.duration()).is_some()
-        || model.objectives.iter().any(|it| service_in_time_lost_metric(&it.measure) == Some(&service.metric_name))
+pub(super) fn has_objective_on_time_lost(service: &GraphService, model: &Model) -> bool {
+    let covers = |metric: &str| {
+        metric == SERVICE_TIME_LOST
+            || metric == PUBLIC_TIME_LOST && service.is_public
+            || service_in_time_lost_metric(metric) == Some(&service.metric_name)
+    };
+    model.objectives.iter().any(|it| covers(&it.measure))
 }
 
 fn has_replicas(workloads: &[usize], model: &Model) -> bool {

@@ -104,7 +104,13 @@ pub(super) fn measure(
     for (name, is_only_public) in [(SERVICE_TIME_LOST, false), (PUBLIC_TIME_LOST, true)] {
         let mut included =
             graph.services().iter().zip(certain).filter(|(it, _)| it.is_judged && (it.is_public || !is_only_public));
-        let most = included.clone().filter_map(|(_, harm)| harm.lost_s()).reduce(f64::max);
+        // Without any request, the downtime would pass for all that is lost.
+        let has_requests = included.clone().any(|(_, harm)| harm.stream.is_some());
+        let most = included
+            .clone()
+            .map(|(_, harm)| harm.downtime.lost.as_secs_f64())
+            .reduce(f64::max)
+            .filter(|_| has_requests);
         measured.add_time(name.to_owned(), most, included.any(|(_, harm)| harm.is_losing_at_end));
     }
     let run_s = measured.end.saturating_since(SimTime::ZERO + model.warm_up).as_secs_f64().max(f64::MIN_POSITIVE);
@@ -115,7 +121,11 @@ pub(super) fn measure(
         let has_users = service.is_public && service.is_judged || felt.own_requests().is_some();
         let metric = Requester::Service(&service.metric_name).metric(RequestMetric::TimeLost);
         if !service.is_dependency && (has_users || model.objectives.iter().any(|it| it.measure == metric)) {
-            measured.add_time(metric, certain.lost_s(), certain.is_losing_at_end);
+            measured.add_time(
+                metric,
+                certain.stream.as_ref().map(|_| certain.downtime.lost.as_secs_f64()),
+                certain.is_losing_at_end,
+            );
         }
         let lost = felt.downtime.lost.max(certain.downtime.lost);
         if !has_users && (lost == SimDuration::ZERO || !service.is_judged) {
@@ -171,11 +181,6 @@ fn guesses_decide(model: &Model, service: &GraphService, certain: &ServiceHarm<'
 }
 
 impl<'a> ServiceHarm<'a> {
-    /// Returns the time lost in seconds. That nothing is lost takes requests to show.
-    fn lost_s(&self) -> Option<f64> {
-        Some(self.downtime.lost.as_secs_f64()).filter(|seconds| *seconds > 0.0 || self.stream.is_some())
-    }
-
     /// Returns the stream if it has requests that are meant for this service, and not only calls.
     fn own_requests(&self) -> Option<&Stream<'a>> {
         self.stream.as_ref().filter(|it| !it.key.is_gateway && it.sources().next().is_some())

@@ -27,7 +27,9 @@ impl World {
             for server in &dependency.traffic_servers {
                 let zone = dependency.state.instances[server.instance].zone.as_ref().and_then(InstanceZone::planned);
                 let subnet = zone.map(|zone| self.vpc.subnet_of_managed_services(zone));
-                members.push((SubnetMember::Pod(server.id), subnet));
+                let is_cut =
+                    |it: &SubnetRef| self.vpc.acl_of(*it).is_some_and(|acl| !acl.disruption.spares_dependencies);
+                members.push((SubnetMember::Pod(server.id), subnet.filter(is_cut)));
             }
         }
         for kind in self.traffic.kinds() {
