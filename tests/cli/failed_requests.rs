@@ -74,14 +74,15 @@ fn diff_sees_the_removal_of_a_pre_stop_hook_from_any_public_service() {
 }
 
 #[test]
-fn run_is_open_if_a_fault_fails_part_of_the_requests_or_needs_load() {
-    for (fault, expected) in
-        [("http.fault,abort=50%", "requests to public service default/web fail"), ("pod.oom,in_flight=5", "--traffic")]
-    {
+fn run_does_not_pass_if_a_fault_fails_part_of_the_requests_or_needs_load() {
+    for (fault, verdict, expected) in [
+        ("http.fault,abort=50%", "missed", "public service default/web loses 2m"),
+        ("pod.oom,in_flight=5", "open", "--traffic"),
+    ] {
         let command = format!("run incidents/audit --fault {fault},deployment=web,duration=5m");
         let result = result(&service("web", PRE_STOP, "alb"), &command);
         let headline = result["answer"][0]["text"].as_str().unwrap_or_default();
-        assert!(result["verdict"] == "open" && headline.contains(expected), "{headline}");
+        assert!(result["verdict"] == verdict && headline.contains(expected), "{headline}");
     }
 }
 
@@ -100,7 +101,7 @@ fn audit_finds_the_fix_of_a_cluster_whose_settings_need_synthetic_requests() {
 fn missed_objective_leads_the_headline_although_a_partial_loss_leaves_the_limits_open() {
     let dir = TestDir::new();
     dir.write("cluster.toml", &format!("{NODES}{}", service("web", PRE_STOP, "alb")));
-    let fault = "--fault http.fault,abort=50%,deployment=web,duration=5m";
+    let fault = "--fault http.fault,abort=50%,deployment=web,duration=5m --set service_limits.public=1m";
     let (code, out, _) = dir.run(&format!("run incidents/audit -f cluster.toml {fault} --traffic web=2/s --brief"));
     let headline = out.split("\n\n").next().unwrap_or_default();
     assert!(code == 99 && headline.contains("of requests succeed") && !headline.contains("too few"), "{out}");

@@ -70,7 +70,7 @@ fn blocked_client_is_not_served_for_as_long_as_it_is_blocked() {
     run.assert_within("api.time_down.kubelet", 280.0..=320.0);
     run.assert_within("client.sync.latency.p99", 0.0..=0.1);
     assert_eq!(run.code, 99, "an unserved request is over the target");
-    run.assert_shows("served down slow p99 before during after API, sync");
+    run.assert_shows("served lost down slow p99 before during after API, sync");
     run.assert_shows("Cause etcd members are partitioned");
 }
 
@@ -110,7 +110,7 @@ objectives = { "client.op.latency.p99" = "<= 1s" }
     let sweep = answer("sweep in.toml faults.0.times=100,1000,10000 --replications 3", scenario);
     let result = sweep.json("result");
     assert_eq!([0, 1, 2].map(|row| &result["rows"][row]["verdict"]), ["met", "missed", "missed"]);
-    sweep.assert_shows("API, op served down slow p99 before during");
+    sweep.assert_shows("API, op served lost down slow p99 before during");
 }
 
 #[test]

@@ -26,8 +26,11 @@ fn collecting_only_objective_metrics_gives_the_same_values_and_diagnoses() {
             run_with_collection(&model, Collection::Everything),
             run_with_collection(&model, Collection::for_metrics(metrics())),
         );
-        full.details.latency_distributions.clear();
-        reduced.details.latency_distributions.clear();
+        for details in [&mut full.details, &mut reduced.details] {
+            details.latency_distributions.clear();
+            // With latencies, the share served is counted in their windows.
+            details.service_requests.iter_mut().for_each(|it| (it.timing, it.served) = (None, 0.0));
+        }
         assert_eq!(
             (reduced.digest, &reduced.timeline, &reduced.details),
             (full.digest, &full.timeline, &full.details),

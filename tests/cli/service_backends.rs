@@ -33,7 +33,9 @@ fn weaknesses_of_web(manifests: &str) -> Vec<String> {
     let result: Value = serde_json::from_str(&out).unwrap_or_else(|_| panic!("{err}"));
     assert!(!result["remedies"].to_string().contains("deployments.default/web"), "{}", result["remedies"]);
     let weaknesses = result["audit"]["weaknesses"].as_array().expect("a list").iter();
-    let names = weaknesses.map(|weakness| weakness["name"].as_str().expect("a name").to_owned());
+    let names = weaknesses
+        .filter(|it| it["decides"] == true)
+        .map(|weakness| weakness["name"].as_str().expect("a name").to_owned());
     names.filter(|name| name.ends_with("default/web")).collect()
 }
 

@@ -94,7 +94,7 @@ fn stored_sweep_has_the_same_short_summary_and_verbosity_does_not_change_its_res
 #[test]
 fn short_summary_reports_the_main_result_of_each_scenario() {
     for (scenario, parts) in [
-        ("rollout", ["MISSED ", " requests fail", "served down slow"]),
+        ("rollout", ["MISSED ", " requests fail", "served lost down slow"]),
         ("public-cidr-mistake", ["6 nodes become NotReady", "API, kubelets", "worst outage"]),
         ("capacity-buffer", ["With \"no buffer\", ", "scaling out takes ", "monthly cost"]),
         ("private-endpoint-switch", ["p99 before", "bastion", "worst outage"]),

@@ -63,7 +63,7 @@ fn single_volume_is_judged_by_its_own_zone() {
     let (code, screen, result) = run("az-failure --replications 4", &[stateful_set("db", "postgres:17", 1)]);
     assert_eq!(code, 99);
     assert!(screen.starts_with("MISSED Service default/db goes down for 3"), "{screen}");
-    assert!(screen.contains("10m always") && screen.contains("Cause db has a single replica"), "{screen}");
+    assert!(screen.contains("over its limit of 10m.") && screen.contains("Cause db has a single replica"), "{screen}");
     let recovery = &objective(&result, "workload.recovery").expect("the released objective")["cells"][0];
     assert!(recovery["value"].as_f64().is_some_and(|seconds| seconds > 1800.0), "{recovery}");
     assert_eq!(recovery["measure"], "workload.recovery");
@@ -91,7 +91,7 @@ fn public_service_is_ranked_above_a_longer_outage() {
     let services = &result["blast_radius"]["limits"]["services"];
     assert_eq!((code, &services[0]["name"], &services[0]["limit_s"]), (99, &json!("default/web"), &json!(60.0)));
     assert_eq!(services[1]["name"], "default/db", "{screen}");
-    assert!(screen.contains("web (public) 5m30s 60 s always single replica"), "{screen}");
+    assert!(screen.contains("during after default/web "), "{screen}");
     assert!(screen.contains("Cause web has a single replica"), "{screen}");
 }
 
@@ -181,8 +181,7 @@ fn long_fix_stays_whole_and_the_warnings_that_it_displaces_are_counted() {
     }));
     let command = "az-failure --replications 6 --set duration=20m --set faults.0.at=6m --set service_limits.other=1m";
     let (_, screen, _) = run_with_follow_up(command, &objects);
-    let parts =
-        ["Fix ", "The extra pods use node capacity", "helm-generates-1 and 3 others and spread them out", " warnings)"];
+    let parts = ["Fix ", "The extra pods use node capacity", " and 3 others and spread them out", " warnings)"];
     assert!(parts.iter().all(|part| screen.contains(part)), "{screen}");
 }
 
@@ -277,9 +276,10 @@ fn slow_exit_in_a_graceful_node_shutdown_counts_as_downtime_and_is_named() {
     web["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = json!(100);
     let command = "incidents/audit --fault node.terminate,zone=every,count=1 --replications 6 \
                    --set deployments.web.ends_after=100s";
-    let (code, screen, _) = run(command, &[web, public_service()]);
+    let (code, screen, result) = run(command, &[web, public_service()]);
     assert_eq!(code, 99, "{screen}");
-    assert!(screen.contains("single replica") && screen.contains("web pods close their port"), "{screen}");
+    assert!(screen.contains("single replica"), "{screen}");
+    assert!(result["answer"].to_string().contains("web pods close their port"), "{}", result["answer"]);
 }
 
 #[test]

@@ -9,7 +9,7 @@ mod row;
 mod table;
 
 pub(crate) use row::service_table;
-pub(crate) use table::{describe_loss, public_services, table};
+pub(crate) use table::{describe_loss, has_row, public_services, table};
 
 use crate::diagnosis::Report;
 use crate::results::numbers::show;

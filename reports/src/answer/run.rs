@@ -211,8 +211,11 @@ impl ShortAnswer {
     pub fn add_result_of_fix(&mut self, trial: &TrialSummary, radius: &BlastRadius, caveats: Vec<String>) {
         // A first problem without a fix already says that the miss stays.
         let weight = if self.fixes_first_problem() { Weight::Essential } else { Weight::Background };
-        let all =
-            if self.actions.len() > 1 { format!(" of all {} changes", self.actions.len()) } else { String::new() };
+        let all = match self.actions.len() {
+            ..=1 => String::new(),
+            2 => " of both changes".to_owned(),
+            count => format!(" of all {count} changes"),
+        };
         let misses = trial.figures.iter().filter(|figure| figure.outcome == VerdictStatus::Missed);
         let missed = misses.min_by_key(|figure| figure.estimate.name != SERVICES_OVER_LIMIT);
         let result = missed.or(trial.figures.first()).map(|figure| clause::clause_with_mean(&figure.estimate));

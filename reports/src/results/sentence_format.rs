@@ -4,7 +4,7 @@
 const CAPITALIZABLE_WORDS: &str = "a add after all already also an another apart application as at because before both calls \
     chance change clients containers control controllers create delete dependency detection disk drop each enable every exclude fewer \
     for from give harmless healthy if images in instance it its keep larger latency less load longest lower monthly more most neither new \
-    no node nodes none nothing on one only over peak pod pods private public probably pull raise recovery remove replica replicas \
+    no node nodes none nothing on one only over peak pod pods private public probably proxies pull raise recovery remove replica replicas \
     request requests restoring retries retry run running runs scale-in scheduling set some service services spread stores subnet suspend the there these \
     this time to today's two under until use what when while with without your zone";
 

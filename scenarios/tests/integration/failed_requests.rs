@@ -97,6 +97,13 @@ fn optional_call_takes_its_caller_down_if_its_timeout_is_longer_than_the_clients
 }
 
 #[test]
+fn wait_for_a_dead_target_is_a_synthetic_loss_but_no_time_lost() {
+    let record = run_web("", &[r#"load_balancers = [{ name = "web", type = "nlb", readiness_gate = true }]"#, ROLLOUT]);
+    assert!(metric(&record, SYNTHETIC_LOSS) > 5.0);
+    assert!(metric(&record, "service.web.time_lost") < 2.0);
+}
+
+#[test]
 fn rollout_drops_synthetic_requests_unless_the_pods_wait_for_the_load_balancer() {
     for kind in ["alb", "nlb"] {
         let balancer = |gate| {
@@ -138,7 +145,8 @@ fn public_service_stays_down_until_its_new_pod_is_a_healthy_target() {
     let [edge, web, caller] = ["default/edge", "default/web", "default/caller"].map(|name| downtime(&record, name));
     assert!(caller.down < SimDuration::from_secs(60), "the pod itself is back within the limit");
     let registration_s = (edge.down - caller.down).as_secs_f64();
-    assert!(registration_s > 70.0 && edge.status == LimitStatus::Over, "{edge:?}");
+    // The requests of the last 20 s wait, and are served at another address.
+    assert!(registration_s > 50.0 && edge.status == LimitStatus::Over, "{edge:?}");
     assert_eq!(edge.periods[1].reason, DownReason::NoHealthyTarget);
     assert!((web.down.as_secs_f64() - edge.down.as_secs_f64()).abs() < 1.0, "{web:?}");
 }
@@ -149,7 +157,7 @@ fn delay_of_a_new_target_follows_the_target_type_and_the_health_checks() {
         (r#"type = "nlb", target_type = "instance""#, 0.0..=0.0),
         (
             r#"type = "nlb", target_type = "instance", external_traffic_policy = "Local", healthy_threshold = 5"#,
-            40.0..=55.0,
+            55.0..=65.0,
         ),
         // Fewer requests fail than it takes to show an outage.
         (r#"type = "alb", check_interval = "2s", check_timeout = "1s""#, 0.0..=3.0),
@@ -185,7 +193,7 @@ faults = [
     let web = downtime(&record, "default/web");
     assert!(web.periods.iter().all(|period| period.reason == DownReason::NoHealthyTarget), "{web:?}");
     // The NLB fails open, so it uses a new pod before that is a healthy target.
-    assert!((70.0..100.0).contains(&web.down.as_secs_f64()) && web.status == LimitStatus::Over, "{web:?}");
+    assert!((70.0..100.0).contains(&web.lost.as_secs_f64()) && web.status == LimitStatus::Over, "{web:?}");
     let with_traffic = run_detailed(&load(&[], &format!("{scenario}\n{TRAFFIC}")), 0);
     assert!((metric(&with_traffic, "service.web.downtime") - web.down.as_secs_f64()).abs() < 15.0);
 }

@@ -84,7 +84,8 @@ calls = [{ from = "caller", to = "web" }]"#,
     assert_eq!(metric(&record, "workload.web.downtime"), 0.0);
     assert_eq!(metric(&record, "service.api.downtime"), 0.0, "api has a second entry point");
     assert_eq!(metric(&record, "service.caller.downtime"), 0.0, "callers in the cluster need no proxy");
-    assert_eq!(metric(&record, "service.over_limit"), 3.0);
+    assert!(downtime(&record, "default/api").is_partial_loss(), "half of its users come through edge");
+    assert_eq!(metric(&record, "service.over_limit"), 4.0);
 }
 
 #[test]

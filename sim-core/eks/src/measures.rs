@@ -316,7 +316,7 @@ pub(crate) const ALWAYS_REPORTED: &[&[MetricDefinition]] = &[
         "service.downtime" => Seconds, Down, List, "longest time that a service did not work", "The highest service.NAME.downtime of any service or dependency.";
         "service.public_downtime" => Seconds, Down, List, "longest time that a public service did not work", "The highest service.NAME.downtime of any public service. A service is public if a load balancer, Ingress or route leads to it.";
         "service.recovery" => Seconds, Down, List, "time to restore replicas", "Like workload.recovery, but without the replicas that wait for a zonal volume in a failed zone, or are ordered behind such a replica, while their service works.";
-        "service.synthetic_loss" => Seconds, Down, List, "loss of synthetic requests", "The most synthetic requests that any public service lost through a load balancer, in seconds of its traffic. Losing half of them for a minute gives 30 s. It has no value if no synthetic requests are sent.";
+        "service.synthetic_loss" => Seconds, Down, List, "loss of synthetic requests", "The most synthetic requests that any public service lost through a load balancer, in seconds of its traffic. Losing half of them for a minute gives 30 s. Unlike time lost, it counts a request that waits for a dead target of an NLB. It has no value if no synthetic requests are sent.";
         "pods.drained" => Count, Neither, Summary, "pods evicted by drains", "Pods that were evicted through the Eviction API to drain, update, consolidate or remove their node.";
         "pods.restarts.max" => Count, Down, Summary, "maximum restarts per pod", "Highest container restart count of any pod, from crashes, OOM kills and failed probes. Several restarts indicate a crash loop.";
     },

@@ -329,8 +329,10 @@ impl Run {
             service_requests: graph.requests,
             request_losses: graph.request_losses,
             has_fault_without_traffic: graph.has_fault_without_traffic,
-            synthetic_failures: (simulations.synthetic.as_deref().zip(flows.last()))
-                .map(|(state, flows)| traffic::synthetic_failures(state, flows, now))
+            synthetic_failures: (simulations.synthetic.as_deref().zip(requests.last()))
+                .map(|(state, it)| {
+                    traffic::synthetic_failures(state, it.with_waits.as_deref().unwrap_or(it.flows), now)
+                })
                 .unwrap_or_default(),
             reduced_redundancy: graph.reduced_redundancy,
             slowest_to_recover: graph.slowest_to_recover,

@@ -251,8 +251,8 @@ fn outage_near_its_limit_is_followed_into_other_placements() {
 
 #[test]
 fn outage_too_rare_to_fail_ekssim_run_is_listed_but_does_not_decide() {
-    // Zone rebalancing evicts all replicas of weak0 together in about 1 placement of 10.
-    let (_, result) = audit_of(&planted_cluster(20), "--no-fixes");
+    // Zone rebalancing evicts all replicas of weak0 together in about 1 placement of 10. In as many others it loses time.
+    let (_, result) = audit_of(&planted_cluster(20), "--no-fixes --set service_limits.time_lost.public=none");
     assert!(findings_of(&result).iter().all(|(_, incidents)| incidents.contains("rollout")), "{}", result["answer"]);
     assert!(result["answer"].to_string().contains("Some placements harm default/weak0"), "{}", result["answer"]);
     let findings = result["audit"]["findings"].as_array().expect("a list").iter();

@@ -193,7 +193,7 @@ fn guessed_call_is_named_with_the_line_that_makes_it_decide() {
     objects[0]["spec"]["template"]["spec"]["containers"][0]["env"] =
         json!([{ "name": "LOGIN_URL", "value": "http://login" }]);
     let (dir, audit) = (dir_with(&objects), format!("{AUDIT} --set service_limits.other=none"));
-    assert_eq!(result_of(&dir, &audit)["verdict"], "met");
+    assert_eq!(result_of(&dir, &audit)["verdict"], "open");
     // A subnet cut has no bound, so login misses even this limit of its own. The guessed call does not decide.
     let guessed = result_of(&dir, &format!("{AUDIT} --set service_limits.other=1h"));
     assert_eq!(deciding(&guessed), ["single-replica:shop/login"]);

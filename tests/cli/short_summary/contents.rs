@@ -13,7 +13,7 @@ fn partial_fix_names_the_service_that_it_leaves_down_and_the_rest_of_the_fix() {
     let screen =
         screen("run zone-outage . --replications 6 --sensitivity off --set deployments.payments.keeps_sessions=true");
     assert!(screen.contains("Not enough: shop/storefront can be down for "), "{screen}");
-    assert!(screen.contains("API, kubelets"), "they lose the API for the whole outage: {screen}");
+    assert!(screen.contains("Nodes cannot reach the API server"), "{screen}");
     assert!(screen.contains("Fix Run 2 replicas of payments"), "{screen}");
 }
 
@@ -21,7 +21,7 @@ fn partial_fix_names_the_service_that_it_leaves_down_and_the_rest_of_the_fix() {
 fn downtime_over_a_limit_is_marked_if_it_is_excused() {
     let failover = "run failover . --replications 2 --sensitivity off";
     let excused = screen(failover);
-    assert!(excused.starts_with("MET") && excused.contains("60 s (excused)"), "{excused}");
+    assert!(excused.starts_with("MET") && excused.contains("which is excused"), "{excused}");
     assert!(!excused.contains("peak.toml"), "a scenario file says nothing about the verdict: {excused}");
     let stated = screen(&format!("{failover} --set service_limits.public=30s"));
     assert!(stated.starts_with("MISSED") && !stated.contains("excused"), "{stated}");

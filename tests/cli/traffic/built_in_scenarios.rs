@@ -81,7 +81,8 @@ fn setting_a_rate_adds_traffic_to_every_built_in_scenario() {
         for plan in plan.variants.iter().map(|variant| &variant.plan).chain([&plan]) {
             let behind_proxy = plan.traffic.servers.iter().find(|server| server.name != "nginx").unwrap();
             assert_eq!((plan.traffic.sources.len(), behind_proxy.name.as_str()), (1, "api"), "{}", scenario.name);
-            assert!(plan.objectives.iter().any(|objective| objective.measure.starts_with("traffic.")));
+            let judges_requests = |metric: &str| metric.starts_with("traffic.") || metric == "service.over_limit";
+            assert!(plan.objectives.iter().any(|it| judges_requests(&it.measure)), "{}", scenario.name);
         }
     }
 }

@@ -236,16 +236,18 @@ fn describe_guessed_callers(limits: &LimitResults) -> Option<String> {
     Some(format!("{}, by {calls}", format_names(&Vec::from_iter(callers))))
 }
 
-/// Counts the services that keep working. The table of the short answer has the others.
+/// Describes the services that keep working or pause briefly. The table of the short answer has the others.
 pub(crate) fn describe_services_not_in_table(report: &Report) -> Option<String> {
     describe_services_within_limits(report, report.blast_radius.limits.as_ref()?, false)
 }
 
 fn describe_services_within_limits(report: &Report, limits: &LimitResults, has_pauses: bool) -> Option<String> {
-    let paused = limits.with_status(LimitStatus::Within);
+    let mut paused = limits.with_status(LimitStatus::Within);
+    let in_table = Vec::from_iter(report.blast_radius.users.iter().filter(|it| !has_pauses && requests::has_row(it)));
+    paused.retain(|service| has_pauses || service.is_brief() && in_table.iter().all(|it| it.name != service.name));
     let callers = limits.services.iter().filter(|it| !it.is_brief()).flat_map(|it| &it.probably_affected);
     let mut names: BTreeSet<&String> = limits.services.iter().map(|service| &service.name).chain(callers).collect();
-    names.extend(report.blast_radius.users.iter().filter(|_| !has_pauses).map(|service| &service.name));
+    names.extend(in_table.iter().map(|service| &service.name));
     let is_listed = |name: &String| names.contains(name);
     // DaemonSets and dependencies have no namespace in their names, and do not count as services.
     let listed = names.iter().filter(|name| name.contains('/')).count();
@@ -280,12 +282,7 @@ fn describe_services_within_limits(report: &Report, limits: &LimitResults, has_p
         let state = if fails_requests { "running" } else { "working" };
         format!("{} {verb} {state}{fewer}", count_with_noun(up as u64, noun))
     });
-    paused
-        .filter(|_| has_pauses)
-        .into_iter()
-        .chain(up)
-        .reduce(|paused, up| format!("{paused}; {up}"))
-        .map(|text| format!("{remark}{text}"))
+    paused.into_iter().chain(up).reduce(|paused, up| format!("{paused}; {up}")).map(|text| format!("{remark}{text}"))
 }
 
 fn describe_reduced_redundancy(limits: &LimitResults) -> Option<String> {

@@ -52,6 +52,7 @@ pub(crate) fn table(report: &Report, weight: Weight, is_about_api: bool) -> Tabl
             }
             0 if is_about_api => Weight::Essential,
             MAIN_ROWS_MAX.. => weight.max(Weight::Useful),
+            _ if down_s >= NOTABLE_HARM_S => Weight::Important,
             _ => weight,
         };
         rows.push((RequestRow::of_client(*client), weight));
@@ -96,15 +97,18 @@ pub(super) fn has_users(service: &ServiceFigures) -> bool {
     service.is_public || service.time_slow_s.is_some()
 }
 
+pub(crate) fn has_row(service: &ServiceFigures) -> bool {
+    has_users(service)
+        || service.is_over_limit
+        || service.doubt.is_some()
+        || service.is_down_at_end
+        || service.time_lost_s.unwrap_or(0.0).max(service.time_down_s) >= BlastRadius::BRIEF_S
+}
+
 fn service_rows(report: &Report) -> Vec<(RequestRow, Weight)> {
     let (mut with_users, mut others): (Vec<_>, Vec<_>) =
         services_of(&report.blast_radius).into_iter().partition(has_users);
-    others.retain(|it| {
-        it.is_over_limit
-            || it.doubt.is_some()
-            || it.is_down_at_end
-            || it.time_lost_s.unwrap_or(0.0).max(it.time_down_s) >= BlastRadius::BRIEF_S
-    });
+    others.retain(has_row);
     let in_headline =
         report.blast_radius.limits.as_ref().and_then(|it| it.services.first()).filter(|it| !it.is_brief());
     with_users

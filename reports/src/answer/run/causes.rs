@@ -3,8 +3,9 @@
 use crate::answer::headline::clause;
 use crate::answer::headline::focus::Focus;
 use crate::diagnosis::Report;
+use crate::results::VerdictStatus;
 use crate::results::short_answer::{ShortAnswer, Topic, Weight, format_grouped_names};
-use sim_eks::record::{LimitStatus, SERVICES_OVER_LIMIT};
+use sim_eks::record::{LimitDoubt, LimitStatus, SERVICES_OVER_LIMIT};
 
 /// The most words of an explanation that the answer gives in full. Of a longer one, it gives the main cause.
 const CAUSE_WORDS_MAX: usize = 40;
@@ -42,6 +43,13 @@ pub(super) fn add_other_services(answer: &mut ShortAnswer, report: &Report, focu
         services.drain(..services.len().min(1));
     }
     services.retain(|it| !it.cause.is_empty());
+    // The callee that leaves the verdict open comes first.
+    let doubt = report.blast_radius.users.iter().find_map(|it| it.doubt.as_ref());
+    if let Some(LimitDoubt::GuessedCall(callee)) = doubt.filter(|_| answer.verdict == Some(VerdictStatus::Open)) {
+        for it in services.extract_if(.., |it| it.name == callee) {
+            answer.add(Topic::Cause, Weight::Essential, format!("for {callee}: {}", it.cause));
+        }
+    }
     for index in 0..LISTED_MAX {
         let Some(Harmed { cause, is_over, .. }) = services.first().cloned() else { break };
         let names = Vec::from_iter(services.extract_if(.., |it| it.cause == cause).map(|it| it.name));

@@ -3,8 +3,8 @@
 //! An answer is meant to fit. If it does not, whole entries are left out and counted, the least important first. The
 //! entries are chosen at 80 columns, so that a wider terminal shows the same answer.
 //!
-//! What was asked for is never left out: the required rows, with the first problem, its remedy, and the first caveats
-//! on a pass. Only these can make a screen longer.
+//! What was asked for is never left out: the required rows, with the first two problems, their remedies, and the first
+//! caveats on a pass. Only these can make a screen longer.
 
 pub(super) mod table;
 
@@ -128,6 +128,9 @@ impl Screen<'_> {
             return;
         }
         self.shown = self.required_entries(&ranked);
+        if !self.fits() {
+            self.shortened = Some(Entry::Problem(1));
+        }
         // A list that has lost an entry takes no later one, so that it shows its most important entries.
         let mut closed: Vec<(Weight, Entry)> = Vec::new();
         for (weight, _, entry) in ranked {
@@ -174,6 +177,10 @@ impl Screen<'_> {
             return required;
         }
         // These must not give way to the rows.
+        if answer.problems.len() > 1 && answer.verdict == Some(VerdictStatus::Missed) {
+            required.insert(Entry::Problem(1));
+            required.extend(self.remedy_of(Entry::Problem(1)));
+        }
         let mut topics = vec![Topic::Cause, Topic::Fix, Topic::Left, Topic::Question];
         let mut caveats_left = if answer.verdict == Some(VerdictStatus::Missed) { 0 } else { REQUIRED_CAVEATS_MAX };
         for &(weight, _, entry) in ranked {

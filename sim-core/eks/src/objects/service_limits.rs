@@ -77,6 +77,9 @@ pub struct ServiceLimit {
 }
 
 impl ServiceLimits {
+    /// Time is still being lost at the end of a run if failures began at least this long before, and have not stopped. The
+    /// value is an assumption.
+    pub(crate) const ONGOING_LOSS_PERIOD: SimDuration = SimDuration::from_secs(30);
     /// The default limit of a public service. The value is an assumption: it allows for the time that health checks
     /// take to notice a failure, but not for the replacement of a pod on a lost node.
     pub const DEFAULT_PUBLIC: SimDuration = SimDuration::from_mins(1);

@@ -204,9 +204,9 @@ impl ServiceDowntime {
         self.down - self.excused
     }
 
-    /// Returns whether the service exceeds its limit mostly by the requests that fail while it is up.
+    /// Returns whether the service would exceed its limit without any outage, and loses most of its time while it is up.
     pub fn is_partial_loss(&self) -> bool {
-        self.exceeded_lost_limit.is_some() && self.down * 2 < self.lost
+        self.exceeded_lost_limit.is_some_and(|limit| self.lost > limit + self.down) && self.down * 2 < self.lost
     }
 
     /// Returns the period that explains the harm: the longest one, unless that is a partial loss.

@@ -24,7 +24,8 @@ fn record_has_exactly_the_listed_metrics_in_order() {
         assert_eq!(names[..listed.len()], listed, "{label}");
         for name in &names[listed.len()..] {
             assert!(
-                *name == "api.attempt_success" || sim_eks::measures::requests::Requester::parse(name).is_some(),
+                ["api.attempt_success", "service.time_lost", "service.public_time_lost"].contains(name)
+                    || sim_eks::measures::requests::Requester::parse(name).is_some(),
                 "{name}"
             );
         }

@@ -19,9 +19,10 @@ use sim_kernel::{SimDuration, SimTime};
 use super::ControlEvent;
 use crate::change::{Change, Endpoint, Impairment, Process};
 use crate::components::fabric::NetworkPath;
-use crate::ids::{NodeId, PodId, ServiceId, SourceId, ZoneId};
+use crate::dial::Dial;
+use crate::ids::{AttemptId, FlowId, NodeId, PodId, ServiceId, SourceId, ZoneId};
 use crate::layout::{Entry, TargetType};
-use crate::outcomes::{Failure, FailureSummary};
+use crate::outcomes::{Cause, Failure, FailureSummary, Flow, Symptom};
 use crate::traffic::Traffic;
 
 /// The time between two decisions on which sources may pause.
@@ -52,6 +53,8 @@ pub struct IntermittentSources {
     ready_pods: BTreeSet<PodId>,
     /// The links that delay packets, or lose some but not all of them.
     impaired_links: BTreeSet<(Option<ZoneId>, ZoneId)>,
+    /// The requests whose client gave up on a dead target of an NLB, and tried the next address.
+    dead_target_waits: Vec<(FlowId, FailureSummary)>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -100,6 +103,7 @@ impl Traffic {
             sending_periods: Vec::new(),
             ready_pods: BTreeSet::new(),
             impaired_links: BTreeSet::new(),
+            dead_target_waits: Vec::new(),
         });
         self.resume_all_sources(SimTime::ZERO);
         self
@@ -119,6 +123,35 @@ impl Traffic {
     pub fn is_idle(&self) -> bool {
         let has_failing_pause = |all: &IntermittentSources| all.sources.iter().any(|it| it.failing_pause.is_some());
         self.intermittent.as_ref().is_some_and(|all| all.sending.is_empty() && !has_failing_pause(all))
+    }
+
+    /// Notes that a client has waited in vain for its first target, and moves on.
+    pub(super) fn record_dead_target_wait(&mut self, id: AttemptId, cause: Cause) {
+        let attempt = &self.attempts[id];
+        // A client that races its addresses hardly waits.
+        if let Some(all) = &mut self.intermittent
+            && attempt.failed_addresses == 0
+            && self.dial != Dial::HappyEyeballs
+        {
+            let (flow, sent) = (attempt.request.flow, attempt.request.sent_at);
+            let failure = Failure { symptom: Symptom::ConnectTimeout, cause, at: self.senders[flow.index()].service };
+            all.dead_target_waits.push((flow, FailureSummary { failure, count: 1, first: sent, last: sent }));
+        }
+    }
+
+    /// Returns the final `flows` as if no client had moved on from a dead target, or `None` if none did.
+    #[doc(hidden)]
+    pub fn with_waits_as_failures(&self, flows: &[Flow]) -> Option<Vec<Flow>> {
+        let all = self.intermittent.as_ref().filter(|all| !all.dead_target_waits.is_empty())?;
+        let mut flows = flows.to_vec();
+        for (flow, wait) in &all.dead_target_waits {
+            let counts = flows[flow.index()].window_at_mut(wait.first, self.layout.window);
+            // The request may have failed at the other addresses too.
+            if counts.failed() < counts.sent {
+                counts.add_failures(*wait);
+            }
+        }
+        Some(flows)
     }
 
     fn services_on_path(&self, source: SourceId) -> BTreeSet<ServiceId> {

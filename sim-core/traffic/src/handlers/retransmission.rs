@@ -232,6 +232,9 @@ impl Traffic {
         self.record_possible_timeout_cause(id, pending.cause, limit.max(MIN_STEP_DELAY));
         let ends_at = (pending.first_lost_at + limit).max(now + MIN_STEP_DELAY);
         if is_dialing && self.try_next_address(ends_at, id, pending.cause) {
+            if !pending.segment.is_from_client_to_balancer() {
+                self.record_dead_target_wait(id, pending.cause);
+            }
             return;
         }
         // When the pod's kernel stops retransmitting a response, the client is not notified.

@@ -209,7 +209,8 @@ impl TrafficState {
     /// Returns the requests of a finished run, whose final counts are `flows`.
     pub fn finished_requests<'a>(&'a self, flows: &'a [Flow]) -> SimulatedRequests<'a> {
         let is_synthetic = self.kind == TrafficKind::Synthetic;
-        SimulatedRequests { model: &self.model, is_synthetic, flows, without_target: &self.without_target }
+        let with_waits = self.simulation.with_waits_as_failures(flows);
+        SimulatedRequests { model: &self.model, is_synthetic, flows, with_waits, without_target: &self.without_target }
     }
 
     /// Returns a workload's index in the plan's `traffic.servers`, or `None` if the workload receives no requests.

@@ -12,8 +12,9 @@
 
 use super::log::{RequestWindow, sum_of};
 use crate::engine::metrics::failing_periods::{FailingWindow, SUCCESSES_IN_A_ROW_MAX, failing_periods};
+use crate::objects::ServiceLimits;
 use crate::objects::measurement_times::FINE_WINDOW;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::SimTime;
 use std::ops::Range;
 
 /// Without a target, a request is slow if it takes this many times the p99 before the incident. The value is assumed.
@@ -33,8 +34,6 @@ const SILENT_SPACINGS_MAX: f64 = 8.0;
 /// The share of failed requests up to which those of a client that fails some all the time are no time lost. Otherwise
 /// that time would grow with the run. The value is assumed.
 const BACKGROUND_FAILURES_MAX: f64 = 0.01;
-/// A client still loses time at the end of the run if its failures began at least this long before, and have not stopped.
-const ONGOING_LOSS_PERIOD: SimDuration = SimDuration::from_secs(30);
 
 /// When requests count as slow.
 #[derive(Clone, Copy, Debug)]
@@ -136,12 +135,12 @@ pub(super) fn time_lost(windows: &[RequestWindow], incident_start: Option<SimTim
     for ((window, tally), significant_s) in windows.iter().zip(&tallies).zip(seconds_slow(&tallies, limit)) {
         let Some((first, last)) = window.failures.filter(|_| significant_s > 0.0 || !has_background) else { continue };
         lost.seconds += tally.seconds * tally.failed / tally.due;
-        if count == 0.0 || first > failing.end + ONGOING_LOSS_PERIOD * 2 {
+        if count == 0.0 || first > failing.end + ServiceLimits::ONGOING_LOSS_PERIOD * 2 {
             (failing.start, count) = (first, 0.0);
         }
         (failing.end, count) = (last, count + tally.failed);
     }
-    if count >= SLOW_REQUESTS_MIN && failing.start + ONGOING_LOSS_PERIOD <= end {
+    if count >= SLOW_REQUESTS_MIN && failing.start + ServiceLimits::ONGOING_LOSS_PERIOD <= end {
         let longest_gap = (failing.end - failing.start).scaled(SLOW_REQUESTS_MIN / count).max(FINE_WINDOW);
         lost.is_ongoing = failing.end + longest_gap > end;
     }

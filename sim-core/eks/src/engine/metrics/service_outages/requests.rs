@@ -26,6 +26,8 @@ pub(crate) struct SimulatedRequests<'a> {
     pub model: &'a Model,
     pub is_synthetic: bool,
     pub flows: &'a [Flow],
+    /// The same, with each wait for a dead target as a failure, if there was any. A [`RequestLoss`] goes by these.
+    pub with_waits: Option<Vec<Flow>>,
     /// For each target group, the periods in which it had no healthy target.
     pub without_target: &'a [Vec<Range<SimTime>>],
 }
@@ -62,21 +64,24 @@ pub(super) struct RequestReader<'a, 'g> {
 impl<'a> RequestReader<'a, '_> {
     pub fn add_to(&self, results: &mut RequestResults<'a>) {
         let SimulatedRequests { model, flows, is_synthetic, .. } = *self.requests;
-        let has_failures = |flow: &usize| flows[*flow].windows.iter().any(|counts| !counts.losses.is_empty());
         let (paths, calls) = (RequestPaths::of(model, self.graph), CallGraph::of(model));
         let mut names: Vec<String> = Vec::new();
         let threshold = ServiceLimits::error_rate_of(model.objects.service_limits.as_ref());
         for mut stream in self.streams(&paths, &calls) {
-            let mut degraded = SimDuration::ZERO;
-            if stream.flows.iter().any(has_failures) {
-                (stream.failing, degraded) = self.failing_windows(&stream, &paths, &calls);
-            }
+            let (failing, degraded) = self.failing_windows(&stream, flows, &paths, &calls);
+            stream.failing = failing;
             let StreamKey { service, is_in_cluster, .. } = stream.key;
             for period in failing_periods(&stream.failing, threshold) {
                 self.add_outages(service, &stream.flows, period, &paths, &mut results.outages);
             }
             if let Some(worst) = stream.failing.iter().max_by_key(|window| window.failed as u64) {
                 stream.main_origin = self.origin_of(service, worst.failure, &paths).map(|(origin, _)| origin);
+            }
+            let with_waits =
+                self.requests.with_waits.as_ref().map(|it| self.failing_windows(&stream, it, &paths, &calls));
+            let (failing, degraded) =
+                with_waits.as_ref().map_or((&stream.failing, degraded), |(all, time)| (all, *time));
+            if !failing.is_empty() {
                 if names.is_empty() {
                     names.extend(senders(&model.full_traffic()));
                 }
@@ -85,7 +90,7 @@ impl<'a> RequestReader<'a, '_> {
                     senders: stream.flows.iter().map(|flow| names[*flow].clone()).collect(),
                     is_synthetic,
                     is_in_cluster,
-                    lost: stream.failing.iter().map(|window| window.time_of(window.failed)).sum(),
+                    lost: failing.iter().map(|window| window.time_of(window.failed)).sum(),
                     degraded,
                 };
                 results.losses.push((service, loss));
@@ -125,10 +130,14 @@ impl<'a> RequestReader<'a, '_> {
     fn failing_windows(
         &self,
         stream: &Stream<'_>,
+        flows: &[Flow],
         paths: &RequestPaths<'_>,
         calls: &CallGraph<'_>,
     ) -> (Vec<FailingWindow>, SimDuration) {
-        let SimulatedRequests { model, flows, is_synthetic, .. } = *self.requests;
+        if stream.flows.iter().flat_map(|flow| &flows[*flow].windows).all(|counts| counts.losses.is_empty()) {
+            return Default::default();
+        }
+        let SimulatedRequests { model, is_synthetic, .. } = *self.requests;
         let StreamKey { service, is_in_cluster, is_gateway } = stream.key;
         let ignored =
             stream.flows.iter().map(|it| if self.follows_guesses { Vec::new() } else { calls.guessed_servers(*it) });
