@@ -81,7 +81,7 @@ impl Clusters {
         ] {
             let limits = format!(
                 "[service_limits]\npublic = \"{LOOSE_LIMIT_S}s\"\nother = \"{LOOSE_LIMIT_S}s\"\n\
-                 services = {{ \"{SERVICE}\" = \"{limit_s}s\" }}\n"
+                 services = {{ \"{SERVICE}\" = \"{limit_s}s\" }}\ntime_lost.public = \"{LOOSE_LIMIT_S}s\"\n"
             );
             dir.write(
                 &format!("{name}.toml"),
