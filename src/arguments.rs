@@ -522,8 +522,12 @@ pub struct Compare {
     #[arg(value_name = "DIR|SCENARIO", value_hint = ValueHint::AnyPath)]
     pub others: Vec<PathBuf>,
 
-    /// Add an alternative in which this setting is changed (repeatable)
-    #[arg(long = "try", value_name = "PATH=VALUE")]
+    /// Add an alternative: an architecture such as fargate, or a setting (repeatable)
+    ///
+    /// The architectures are fargate, karpenter, auto-mode, node-groups, spot, two-zones, three-zones, single-nat, public,
+    /// public-and-private and private. Each transforms your cluster and resizes it, and `resized` does only that. Commas
+    /// combine names, and then settings: karpenter,spot,deployments.web.replicas=6
+    #[arg(long = "try", value_name = "NAME|PATH=VALUE")]
     pub alternative_settings: Vec<String>,
 
     /// Also compare the alternatives with each other

@@ -4,7 +4,6 @@ mod advise;
 mod alternatives;
 mod audit;
 mod availability;
-mod axes;
 mod benchmark;
 mod calibrate;
 mod check;

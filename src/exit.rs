@@ -1,6 +1,7 @@
 //! The outcomes of a command and their exit codes.
 
 use scenarios::{InputError, InputErrors};
+use sim_study::StudyError;
 use std::fmt;
 use std::process::ExitCode;
 
@@ -54,6 +55,25 @@ impl Failure {
 impl From<InputErrors> for Failure {
     fn from(errors: InputErrors) -> Self {
         Failure::Input(errors)
+    }
+}
+
+impl From<ekssim::SimulationError> for Failure {
+    fn from(error: ekssim::SimulationError) -> Self {
+        match error {
+            ekssim::SimulationError::Input(errors) => Failure::Input(errors),
+            ekssim::SimulationError::Study(error) => Failure::from(&error),
+            other => Failure::Usage(other.to_string()),
+        }
+    }
+}
+
+impl From<&StudyError> for Failure {
+    fn from(error: &StudyError) -> Self {
+        match error {
+            StudyError::Contradiction { .. } | StudyError::Stuck { .. } => Failure::Internal(error.to_string()),
+            StudyError::Interrupted | StudyError::Threads(_) => Failure::System(error.to_string()),
+        }
     }
 }
 

@@ -28,6 +28,8 @@ mod stopping_rule;
 mod store;
 pub mod studies;
 mod trial;
+#[doc(hidden)]
+pub mod what_if;
 
 pub use compat::study;
 use reports::TrialSummary;

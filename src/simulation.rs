@@ -1,6 +1,7 @@
 //! A builder that runs a scenario or a study on the user's files and returns the report.
 
 mod inputs;
+mod what_if;
 
 use crate::studies::{Audit, AuditReport, FitCheck, Headroom, HeadroomReport};
 use crate::{Report, RunOptions, StoppingRule, study_model};
@@ -11,11 +12,13 @@ use sim_eks::Model;
 use sim_study::StudyError;
 use std::path::PathBuf;
 
-/// A builder that runs one scenario, as `ekssim run` does, or studies a cluster, as `audit` and `headroom` do.
+/// A builder that runs one scenario, as `ekssim run` does, or studies a cluster, as the other commands do.
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Simulation {
     scenario: String,
+    /// Whether the caller chose the scenario.
+    has_own_scenario: bool,
     inputs: Inputs,
     seed: u64,
     stopping_rule: StoppingRule,
@@ -41,19 +44,29 @@ pub enum SimulationError {
     /// The growth is not a factor from 1 to 1000.
     #[error("expected a growth factor from 1 to 1000, found {0}")]
     InvalidGrowth(f64),
+    /// The study cannot be done as it was asked for. For example, an architecture is unknown.
+    #[error("{0}")]
+    Question(String),
 }
 
 impl Simulation {
     /// Creates a simulation from the name of a built-in scenario, or the path of a scenario file.
     pub fn new(scenario: impl Into<String>) -> Simulation {
         let RunOptions { seed, runs, threads, .. } = RunOptions::default();
-        Simulation { scenario: scenario.into(), inputs: Inputs::default(), seed, stopping_rule: runs, threads }
+        Simulation {
+            scenario: scenario.into(),
+            has_own_scenario: true,
+            inputs: Inputs::default(),
+            seed,
+            stopping_rule: runs,
+            threads,
+        }
     }
 
     /// Creates a simulation of the cluster and workloads at `path`, with the scenario `steady-state`. Directories are
     /// read recursively, including those that [`Simulation::file`] adds.
     pub fn from_path(path: impl Into<PathBuf>) -> Simulation {
-        Simulation::new("steady-state").recursive().file(path)
+        Simulation { has_own_scenario: false, ..Simulation::new("steady-state").recursive().file(path) }
     }
 
     /// Sets the seed of all random draws. The default is 1.
@@ -91,7 +104,8 @@ impl Simulation {
         let options = self.options();
         let (imported, prices) = (self.inputs.import()?, self.inputs.read_prices()?);
         let source = self.inputs.source(imported.as_ref(), prices.as_ref());
-        let model = source.model(&self.scenario, &[])?;
+        let mut model = source.model(&self.scenario, &[])?;
+        crate::what_if::size_variants(source, &self.scenario, &mut model, &options)?;
         let fit = FitCheck::new(source, &self.scenario, &model)?.run(&options)?;
         let mut report = study_model(model, &options)?;
         report.fit = fit;

@@ -38,6 +38,7 @@ pub use headroom::{GrowthFix, GrowthLimit, Headroom, HeadroomReport};
 pub use reports::StudyResult;
 pub(crate) use shared::Runner;
 pub use shared::fixes::{Assessment, Recommendation, WeaknessPatch};
+pub(crate) use shared::missing_requests::why_requests_cannot_size;
 pub use shared::remedies::{Remedy, remedies_for};
 pub use shared::{AssumptionCheck, Baseline, Combination, Depth, FitCheck, Growth, GrowthError, Source};
 pub use size::{Candidate, Size, Sizing, SizingError, SizingOptions};

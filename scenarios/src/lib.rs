@@ -103,11 +103,13 @@ pub mod internal {
     pub use crate::resolve::quiet_hour::{QUIET_HOUR, replica_floors};
     pub use crate::resolve::scenario::accepted_file::with_accepted_weaknesses;
     pub use crate::resolve::scenario::api_load::reduce_api_load;
+    pub use crate::resolve::scenario::architecture::{Aspect, NamedArchitecture, fargate::fargate_obstacles};
     pub use crate::resolve::scenario::node_pools::declared_name;
     pub use crate::resolve::scenario::own_cluster::adds_examples;
     pub use crate::resolve::scenario::own_cluster::clients::is_stand_in_client;
     pub use crate::tables::account::{AccountEntry, Fate};
     pub use crate::tables::import_notes::SKIPPED_FILE_PLACE;
+    pub use crate::tables::set_overrides::is_setting;
     pub use crate::text::quantity::show_memory;
     pub use crate::write::patch::manifest_diff::{Diffs, MANIFESTS_DIFF, NoDiff};
     pub use crate::write::redact::{Redactor, redact_config_map};

@@ -96,6 +96,16 @@ impl CommonArgs {
         ScenarioArgs { scenario: scenario.to_owned(), inputs: self.inputs.clone() }
     }
 
+    /// Returns the options for runs that no signal handler or progress bar follows.
+    pub fn run_options(&self) -> ekssim::RunOptions<'static> {
+        ekssim::RunOptions {
+            seed: self.seed,
+            runs: self.replication_rule().unwrap_or_default(),
+            threads: self.threads,
+            ..Default::default()
+        }
+    }
+
     /// Returns the rule for how many replications to run, if the user specified one.
     pub fn replication_rule(&self) -> Option<StoppingRule> {
         let limit = self.max_replications;

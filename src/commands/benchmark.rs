@@ -5,6 +5,7 @@ use super::model_loader::ModelLoader;
 use crate::arguments::{Benchmark, Inputs, env_lookup};
 use crate::exit::{Completion, Failure};
 use ekssim::studies;
+use ekssim::what_if::{Alternatives, BenchmarkAlternatives};
 use scenarios::problem::did_you_mean;
 use scenarios::{Imported, Suite};
 use std::path::{Path, PathBuf};
@@ -35,26 +36,51 @@ pub fn benchmark(arguments: &Benchmark) -> Result<Completion, Failure> {
         [] => suite.architectures.iter().map(|architecture| PathBuf::from(architecture.name)).collect(),
         named => named.to_vec(),
     };
-    validate_arguments(&architecture_args, &scenario_args.inputs)?;
-    let loaders = architecture_args.iter().map(|argument| {
-        ModelLoader::with_imported(&scenario_args, Some(import_architecture(argument, &scenario_args.inputs)?))
-    });
-    let loaders = loaders.collect::<Result<Vec<_>, Failure>>()?;
-    let architectures: Vec<_> =
-        architecture_names(&architecture_args).into_iter().zip(loaders.iter().map(ModelLoader::source)).collect();
+    let inputs = &scenario_args.inputs;
+    validate_arguments(&architecture_args, inputs)?;
+    let given = ModelLoader::new(&scenario_args)?;
+    let has_given_cluster =
+        inputs.cluster.is_some() || given.source().extras.imported.is_some_and(Imported::has_cluster);
+    // Names transform the user's cluster. Without one, they are the suite's example clusters.
+    let is_named =
+        |it: &PathBuf| suite.number != Suite::third().number && Alternatives::is_named(&it.to_string_lossy());
+    let has_own_cluster = has_given_cluster || architecture_args.iter().any(|it| !is_named(it) && it.exists());
+    let (named, files): (Vec<_>, Vec<_>) =
+        architecture_args.iter().cloned().partition(|it| has_own_cluster && is_named(it));
+    let (mut names, mut loaders) = (architecture_names(&files), Vec::new());
+    if has_given_cluster {
+        if !files.is_empty() {
+            return Err(Failure::Usage(
+                "a cluster in -f or --cluster would replace every architecture. Pass it as an argument instead: ekssim \
+                 benchmark cluster.yaml other.yaml -f manifests/".to_owned(),
+            ));
+        }
+        names.push("today".to_owned());
+        loaders.push(given);
+    }
+    for file in &files {
+        loaders.push(ModelLoader::with_imported(&scenario_args, Some(import_architecture(file, inputs)?))?);
+    }
+    let named = Vec::from_iter(named.iter().map(|it| it.to_string_lossy().into_owned()));
+    // A file such as fargate.yaml must not share the name of an architecture.
+    for (name, file) in names.iter_mut().zip(&files).filter(|(name, _)| named.contains(name)) {
+        *name = file.display().to_string();
+    }
+    let alternatives = BenchmarkAlternatives::new(suite, loaders[0].source(), &named, &arguments.common.run_options())?;
+    let mut order = Vec::from_iter(has_given_cluster.then(|| names[0].clone()));
+    for argument in &architecture_args {
+        let of_file = files.iter().position(|it| it == argument).map(|at| names[at].clone());
+        order.push(of_file.unwrap_or_else(|| argument.to_string_lossy().into_owned()));
+    }
+    let study =
+        alternatives.beside(names.into_iter().zip(loaders.iter().map(ModelLoader::source)).collect(), &order)?;
     // All architectures run the same workloads, so checking the first architecture against the user's measurements is
     // enough.
     let fit = loaders.first().map(ModelLoader::load_fit_check).unwrap_or_default();
-    execute_study(&arguments.common, &fit, &studies::Benchmark::of_suite(suite, &architectures)?)
+    execute_study(&arguments.common, &fit, &study)
 }
 
 fn validate_arguments(architecture_args: &[PathBuf], inputs: &Inputs) -> Result<(), Failure> {
-    let has_cluster = || {
-        inputs
-            .input_files
-            .import(env_lookup(inputs.env))
-            .map(|given| given.is_some_and(|imported| imported.has_cluster()))
-    };
     let duplicate = (0..architecture_args.len().min(ARCHITECTURES_MAX))
         .find(|at| architecture_args[..*at].contains(&architecture_args[*at]));
     Err(Failure::Usage(if architecture_args.len() > ARCHITECTURES_MAX {
@@ -63,10 +89,6 @@ fn validate_arguments(architecture_args: &[PathBuf], inputs: &Inputs) -> Result<
         format!("{}: specified more than once", architecture_args[duplicate].display())
     } else if inputs.input_files.reads_stdin() {
         "-f -: the workloads are read again for each architecture. Save standard input to a file first".to_owned()
-    } else if inputs.cluster.is_some() || has_cluster()? {
-        "a cluster in -f or --cluster would replace every architecture. Pass it as an argument instead: ekssim \
-         benchmark cluster.yaml three-zones -f manifests/"
-            .to_owned()
     } else {
         return Ok(());
     }))

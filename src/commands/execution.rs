@@ -295,8 +295,7 @@ fn shard_file_stem(stem: &str, Shard { number, of }: Shard) -> String {
 /// Converts a study error to the command's failure.
 pub(super) fn failure_from_study_error(error: &StudyError, signals: &Signals) -> Failure {
     match error {
-        StudyError::Interrupted => signals.interruption().unwrap_or(Failure::System(error.to_string())),
-        StudyError::Contradiction { .. } | StudyError::Stuck { .. } => Failure::Internal(error.to_string()),
-        StudyError::Threads(_) => Failure::System(error.to_string()),
+        StudyError::Interrupted => signals.interruption().unwrap_or(error.into()),
+        _ => error.into(),
     }
 }

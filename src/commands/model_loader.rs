@@ -6,9 +6,6 @@ use ekssim::studies::{FitCheck, Source};
 use scenarios::price_file::{self, CustomPrices};
 use scenarios::{Extras, Imported, TraceRequest};
 use sim_eks::Model;
-use sim_eks::quantity::show_duration;
-use sim_kernel::SimDuration;
-use std::collections::BTreeSet;
 
 /// The name of the built-in scenario that has no fault or change.
 pub(super) const NO_INCIDENT_SCENARIO: &str = "incidents/none";
@@ -50,22 +47,6 @@ impl<'q> ModelLoader<'q> {
             prices: Some(&self.prices),
             still: *no_jitter,
         }
-    }
-
-    /// Overrides `duration` so that every variation runs as long as the longest one. A variation is a list of `--set`
-    /// arguments. One that adds a fault or change can extend the run, which is why durations differ. Does nothing if
-    /// the user sets `duration`.
-    pub fn equalize_durations(&mut self, variations: &[Vec<String>]) -> Result<(), Failure> {
-        let paths = || self.overrides.iter().chain(variations.iter().flatten()).filter_map(|set| set.split('=').next());
-        let adds_step = |path: &str| ["faults+", "changes+"].contains(&path) || path.ends_with(".kind");
-        if !paths().any(adds_step) || paths().any(|path| path.trim() == "duration") {
-            return Ok(());
-        }
-        let durations = variations.iter().map(|sets| Ok(self.load_variation(sets)?.duration));
-        let durations: BTreeSet<SimDuration> = durations.collect::<Result<_, Failure>>()?;
-        let longest = durations.last().filter(|_| durations.len() > 1);
-        self.overrides.extend(longest.map(|longest| format!("duration={}", show_duration(*longest))));
-        Ok(())
     }
 
     /// Loads the model with additional settings in `--set` syntax.

@@ -36,6 +36,9 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     let loader = ModelLoader::new(&scenario_args)?;
     let signals = Signals::install_handlers()?;
     let mut model = loader.load(&[])?;
+    let options = ekssim::RunOptions { stop: &signals.stop, ..common.run_options() };
+    ekssim::what_if::size_variants(loader.source(), &arguments.scenario, &mut model, &options)
+        .map_err(|error| signals.interruption().unwrap_or_else(|| error.into()))?;
     let fit = loader.fit_check_for(&model)?;
     model.modes = debug_modes(&arguments.debug);
     check_precision_has_objectives(common, &model)?;

@@ -1,13 +1,11 @@
 //! `ekssim size [SCENARIO]`: finds the cheapest cluster size that meets every objective.
 
-use super::axes::{Axis, combinations};
 use super::execution::execute_scenario_study;
 use super::model_loader::ModelLoader;
 use crate::arguments::Size;
 use crate::exit::{Completion, Failure};
-use ekssim::RunOptions;
-use ekssim::studies::{Audit, DecidingWeakness, Growth, Sizing, SizingError, SizingOptions, Source};
-use sim_study::StudyError;
+use ekssim::studies::{Growth, SizingOptions};
+use ekssim::what_if::{Axis, combinations, sizing};
 
 /// The maximum value for `--nodes`.
 const NODES_MAX: u32 = 100_000;
@@ -26,15 +24,7 @@ pub fn size(arguments: &Size) -> Result<Completion, Failure> {
     }
     let scenario_args = arguments.common.with_scenario(arguments.scenario.as_deref().unwrap_or_default());
     let loader = ModelLoader::new(&scenario_args)?;
-    let scenario = match &arguments.scenario {
-        Some(scenario) => scenario,
-        None => Sizing::capacity_scenario(loader.source())?,
-    };
-    let sizing = Sizing::new(loader.source(), scenario, &options).map_err(|error| match error {
-        SizingError::Input(errors) => errors.into(),
-        other => Failure::Usage(other.to_string()),
-    })?;
-    let sizing = sizing.with_audit(deciding_weaknesses);
+    let (scenario, sizing) = sizing(loader.source(), arguments.scenario.as_deref(), &options)?;
     execute_scenario_study(&arguments.common, Some(scenario), sizing.fit(), &sizing)
 }
 
@@ -63,34 +53,4 @@ fn sizing_options(arguments: &Size) -> Result<SizingOptions, Failure> {
     options.growth = Growth { all: arguments.traffic_growth, single: arguments.workload_growth.clone() };
     options.allows_downtime = arguments.allow_downtime;
     Ok(options)
-}
-
-/// Audits a cluster with further settings. Returns each deciding weakness.
-/// Any verdict but MET adds a last entry. Settings that only the scenario of `size` accepts are left out.
-fn deciding_weaknesses(
-    source: Source<'_>,
-    sets: &[String],
-    options: &RunOptions<'_>,
-) -> Result<Vec<DecidingWeakness>, StudyError> {
-    let doubt = |name: &str, title: String| DecidingWeakness { name: name.to_owned(), title, downtime_s: 0.0 };
-    let of_scenario = ["faults", "changes", "objectives", "duration", "warm_up", "variants"];
-    let own = source.sets.iter().filter(|set| !of_scenario.iter().any(|key| set.trim_start().starts_with(key)));
-    let all: Vec<String> = own.chain(sets.iter().filter(|set| *set != scenarios::measured::AT_PEAK)).cloned().collect();
-    let audit = match Audit::new(Source { sets: &all, ..source }, &|_| String::new()) {
-        Ok(audit) => audit.with_fixes(false),
-        // A size that cannot be audited must not pass as one without a new weakness.
-        Err(errors) => {
-            return Ok(Vec::from_iter((!sets.is_empty()).then(|| doubt("unknown", errors.to_string()))));
-        }
-    };
-    let report = audit.run(&RunOptions { progress: &|_, _| {}, ..*options })?;
-    let has_passed = report.result.verdict == Some(sim_study::VerdictStatus::Met);
-    let doubt = (!has_passed).then(|| doubt("undecided", "its audit is OPEN".to_owned()));
-    Ok(report
-        .weaknesses
-        .into_iter()
-        .filter(|it| it.decides)
-        .map(|it| DecidingWeakness { name: it.name, title: it.title, downtime_s: it.downtime_s })
-        .chain(doubt)
-        .collect())
 }

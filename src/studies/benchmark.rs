@@ -232,7 +232,7 @@ impl<'s> Benchmark<'s> {
         result: &mut StudyResult,
     ) -> Answer {
         let (names, is_about_requests) = (&self.architecture_names[..], self.suite.number == Suite::second().number);
-        let is_example = self.cases[0].model.as_ref().is_ok_and(|model| {
+        let is_example = self.cases.iter().take(names.len()).flat_map(|case| &case.model).any(|model| {
             Spec::of(model).has_note(NoteTopic::ExampleInput) || Spec::of(model).has_note(NoteTopic::NoWorkloads)
         });
         let workloads = if is_example { "the example workloads" } else { "these workloads" };
@@ -323,8 +323,12 @@ impl StudyDefinition for Benchmark<'_> {
         let has_own_load = self.suite.number == Suite::third().number;
         answer.extend(has_own_load.then(|| Label::Caveat.entry(SUITE_3_CAVEAT).weighing(Weight::Essential)));
         // The pods of that suite are its load, and stand for none of the user's.
-        let models =
+        let mut models =
             Vec::from_iter(first.map(|it| without_notes(it, |topic| has_own_load && topic == NoteTopic::ExampleInput)));
+        // The answer says what each named architecture changes.
+        for model in models.iter_mut().skip(1) {
+            model.notes.retain(|note| scenarios::internal::NamedArchitecture::of_field(&note.field).is_none());
+        }
         let result = result.with_answer(answer).with_reasons(&study, &warnings);
         Ok(result.with_input_warnings(&Vec::from_iter(models.iter().map(Spec::of))).with_scope_of_rows(&judged))
     }

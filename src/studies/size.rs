@@ -15,7 +15,7 @@
 //! | `request_range` | the range of sizes for pods without requests |
 //! | `search`, `pricing`, `run_analysis`, `rejection_reason` | the runs, their cost, and the reason why a size is rejected |
 //! | `confirmation` | the audit of a smaller size |
-//! | `fargate`, `fargate_result` | Fargate as an alternative to nodes |
+//! | `fargate_result` | Fargate as an alternative to nodes |
 //! | `output`, `user_charts`, `running_nodes`, `config_edits` | the result, its charts, the nodes that a size runs, and the lines to edit |
 
 mod answer;
@@ -23,7 +23,6 @@ mod capacity_check;
 pub(super) mod config_edits;
 mod confirmation;
 mod failing_runs;
-mod fargate;
 mod fargate_result;
 mod groups;
 mod ip_addresses;

@@ -17,6 +17,7 @@
 pub(crate) mod accepted_file;
 mod allocatable;
 pub(crate) mod api_load;
+pub(crate) mod architecture;
 pub(crate) mod autoscaler;
 mod capacity_buffers;
 mod cluster;
@@ -77,6 +78,7 @@ use crate::tables::tree;
 use crate::tables::tree::{Item, Line};
 use crate::tables::user_input;
 use crate::text::problem::{InputError, InputErrors, truncated_input};
+use architecture::NamedArchitecture;
 use eksctl_tables::Translation;
 use resolved_cluster::{ResolvedCluster, UnresolvedCluster};
 use sim_eks::internal::{Diagnostic, DiagnosticKind, Memo, NoteTopic};
@@ -154,10 +156,21 @@ fn build_from_tree(
         stand_in::fit(&mut tree);
     }
     let set_paths: Vec<String> = overrides.scenario_keys.iter().map(|set| set.path.clone()).collect();
+    let of_architecture = architecture::take_overrides(&mut overrides.scenario_keys, &tree);
     overrides.split_eksctl_keys(&tree);
     apply_set_overrides(&mut tree, &overrides.scenario_keys, set_line, &mut notes, &mut errors);
+    let resolve_draft = |draft: Translation, errors: &mut Errors| {
+        let file = fields::validate_table(&draft.tables, &format::SCENARIO, "", errors);
+        let mut model = resolve(&file, &PlanRole::Scenario(&[]), source, &overrides, Some(draft), errors)?;
+        defects::write_from_diagnostics(&file, &mut model);
+        Some(model)
+    };
     let validate = |tree: &Item, errors: &mut Errors| {
-        let eksctl = eksctl_tables::expand(tree, source, &overrides, hooks, set_line, errors);
+        let mut eksctl = eksctl_tables::expand(tree, source, &overrides, hooks, set_line, errors);
+        if errors.is_empty() && (tree.get(NamedArchitecture::KEY).is_some() || !of_architecture.is_empty()) {
+            let own = || Translation { tables: tree.clone(), options: CreationOptions::default(), notes: Vec::new() };
+            architecture::apply(eksctl.get_or_insert_with(own), &of_architecture, set_line, &resolve_draft, errors);
+        }
         (fields::validate_table(eksctl.as_ref().map_or(tree, |it| &it.tables), &format::SCENARIO, "", errors), eksctl)
     };
     let (file, eksctl) = validate(&tree, &mut errors);
@@ -194,6 +207,13 @@ fn build_from_tree(
                 notes.extend(errors.first().map(|error| variant.merge_failure_warning(error)));
                 (plan, errors) = (unmerged_plan, other_errors);
             }
+        }
+        if let Some(error) =
+            errors.first().filter(|_| source.is_built_in() && variant.tree.get(NamedArchitecture::KEY).is_some())
+        {
+            let text = format!("{} cannot be compared: {}", variant.name, error.problem);
+            notes.push(Diagnostic::new(DiagnosticKind::RunSetup, "", "variants", text));
+            continue;
         }
         if let Some(Model { plan, objects, .. }) = plan {
             variants.push(variant.build_variant(plan));

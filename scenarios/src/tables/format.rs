@@ -436,6 +436,7 @@ const VARIANT_KEYS: &[Key] = &[
         Derived("only the scenario's objectives"),
         "Additional objectives for this variant. They count toward the verdict and the exit code.",
     ),
+    own_cluster::ARCHITECTURE,
     own_cluster::RUN_ON_FARGATE,
 ];
 

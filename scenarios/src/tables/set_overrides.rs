@@ -75,6 +75,12 @@ pub(crate) fn split_keys_and_parameters(sets: &[String]) -> (Vec<KeyOverride>, V
     (keys, parameters)
 }
 
+/// Returns whether `text` is `PATH=VALUE` with the path of a scenario key or a parameter.
+pub fn is_setting(text: &str) -> bool {
+    let is_parameter = |path: &str| declaration(path.trim().trim_start_matches("parameters.")).is_some();
+    parse_key_override(text).is_some() || text.split_once('=').is_some_and(|(path, _)| is_parameter(path))
+}
+
 /// Parses a `--set` argument that overrides a scenario key. Returns `None` if the argument sets a simulation parameter
 /// or is malformed.
 fn parse_key_override(set: &str) -> Option<KeyOverride> {

@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 
 /// The top-level keys that the user's files may provide, in addition to [`KUBERNETES_OBJECT_KEYS`]. Only the scenario
 /// can set other keys.
-pub(crate) const USER_PROVIDED_KEYS: [&str; 35] = [
+pub(crate) const USER_PROVIDED_KEYS: [&str; 36] = [
+    "architecture",
     "cluster",
     "observed_cluster",
     "network",

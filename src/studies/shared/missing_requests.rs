@@ -27,6 +27,15 @@ pub(crate) struct MissingRequests {
     pub total_pod_count: u32,
 }
 
+/// Says why the pods' requests cannot give the price of other compute, if too many have none.
+pub(crate) fn why_requests_cannot_size(model: &Model) -> Option<String> {
+    let missing = MissingRequests::of_manifests(model).filter(MissingRequests::makes_sizing_unreliable)?;
+    Some(format!(
+        "its price follows the pods' CPU and memory requests, and {:.0} % of them lack one",
+        100.0 * missing.fraction_of_pods()
+    ))
+}
+
 impl MissingRequests {
     /// Finds the workloads that lack a CPU or memory request, or returns `None` if there are none. When sizing for the
     /// measured peak, a resource with a measured peak usage needs no request.

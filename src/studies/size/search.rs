@@ -215,6 +215,20 @@ impl SizeSearch {
         })
     }
 
+    /// Returns the settings of the size that [`SizeSearch::run`] would choose.
+    pub fn choose(
+        &self,
+        study: &RunOptions<'_>,
+        auditor: Option<Auditor<'_>>,
+    ) -> Result<Option<Vec<String>>, StudyError> {
+        if let [only] = &self.candidates[..] {
+            return Ok(Some(only.changes.sets.clone()));
+        }
+        let runner = Runner::new(study)?;
+        let searcher = self.search(&runner, auditor)?;
+        Ok(searcher.chosen.as_ref().map(|(at, _)| searcher.candidate_states[*at].candidate.changes.sets.clone()))
+    }
+
     /// Judges a model as this question needs it, with its runs if it has any.
     pub fn judge(&self, model: &Model, trial: Option<&Trial>) -> Judged {
         let mut evidence = trial.map_or_else(|| Evidence::of_input(Spec::of(model)), Trial::evidence);

@@ -11,7 +11,7 @@ use super::rejection_reason::format_name_list;
 use super::run_analysis::results_by_zone;
 use super::search::{FargateOption, Question, SearchResult, SizeCandidate, SizeSearch};
 use super::size_sequence::{NodeCounts, SizeConstraints, SizeSequence, has_zone_failure};
-use super::{fargate, usage_objectives};
+use super::usage_objectives;
 use crate::studies::shared::growth::{HOW_TO_MEASURE_LOAD, overloaded_services, unmeasured_services};
 use crate::studies::shared::missing_requests::MissingRequests;
 use crate::studies::shared::missing_requests::{ASSUMED_REQUESTS, AssumedRequests};
@@ -216,6 +216,20 @@ impl<'a> Sizing<'a> {
         Sizing { audit: Some(audit), ..self }
     }
 
+    /// Returns only the settings of the size that the study recommends, if it finds one.
+    pub(crate) fn chosen_settings(&self, options: &RunOptions<'_>) -> Result<Option<Vec<String>>, StudyError> {
+        let audit = self.auditor();
+        let chosen = self.search.choose(options, audit.as_ref().map(|audit| audit as Auditor<'_>))?;
+        Ok(chosen.map(|sets| sets.into_iter().filter(|set| set != AT_PEAK).collect()))
+    }
+
+    fn auditor(&self) -> Option<impl Fn(&[String], &RunOptions<'_>) -> Result<Vec<DecidingWeakness>, StudyError>> {
+        // An audit does not know the cluster or the workloads of a scenario.
+        let is_own = self.source.extras.imported.is_some_and(|files| files.has_cluster() && files.has_workloads());
+        let audit = self.audit.filter(|_| is_own || self.search.question == Question::Capacity)?;
+        Some(move |sets: &[String], options: &RunOptions<'_>| audit(self.source, sets, options))
+    }
+
     /// Returns the check that compares the simulated cluster with measurements from the real cluster. If the check
     /// warns of a poor match, callers should show that warning with the sizing result.
     pub fn fit(&self) -> &FitCheck {
@@ -229,11 +243,7 @@ impl StudyDefinition for Sizing<'_> {
     }
 
     fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
-        // An audit does not know the cluster or the workloads of a scenario.
-        let is_own = self.source.extras.imported.is_some_and(|files| files.has_cluster() && files.has_workloads());
-        let audit = self.audit.filter(|_| is_own || self.search.question == Question::Capacity);
-        let audit =
-            audit.map(|audit| move |sets: &[String], options: &RunOptions<'_>| audit(self.source, sets, options));
+        let audit = self.auditor();
         let auditor = audit.as_ref().map(|audit| audit as Auditor<'_>);
         let SearchResult { study_result: mut result, candidate, passing_trial } =
             self.search.run(options, auditor, self.peak_load.as_ref())?;
@@ -530,7 +540,7 @@ impl CandidateBuilder<'_> {
     }
 
     fn build_fargate_option(&self) -> FargateOption {
-        let obstacles = fargate::unsupported_features(self.base_model);
+        let obstacles = scenarios::internal::fargate_obstacles(self.base_model);
         if !obstacles.is_empty() {
             return FargateOption::Impossible(format!("it does not support {}", format_name_list(&obstacles)));
         }
@@ -540,7 +550,7 @@ impl CandidateBuilder<'_> {
             );
         }
         let sets: Vec<String> =
-            fargate::migration_settings(self.base_model).into_iter().chain(self.peak_load_setting.clone()).collect();
+            ["architecture=fargate".to_owned()].into_iter().chain(self.peak_load_setting.clone()).collect();
         let Ok(model) = self.load_model(&sets) else {
             let reason =
                 "a profile for all pods needs private subnets, and the cluster or the scenario does not allow one";

@@ -31,6 +31,7 @@ pub(crate) const EKSCTL_FIELDS_BY_NODE_GROUP_KEY: [(&str, &str); 10] = [
 ];
 
 /// What an eksctl file gives a scenario.
+#[derive(Clone)]
 pub(crate) struct Translation {
     /// `cluster`, `network` and `scoring_strategy`. After [`expand`], the whole scenario.
     pub tables: Item,

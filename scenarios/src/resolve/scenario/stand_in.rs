@@ -34,7 +34,8 @@ pub(super) fn fit(scenario: &mut Item) {
     }
     let claims = scenario.list("volume_claims").unwrap_or_default();
     pinned.extend(claims.iter().filter_map(|claim| claim.text("zone")).map(str::to_owned));
-    let (instance, nodes) = size(scenario);
+    let list = |key| scenario.list(key).unwrap_or_default();
+    let (instance, nodes) = half_full_nodes(list("deployments").iter().chain(list("jobs")), list("daemon_sets"));
     let mut text = String::new();
     let region = pinned.iter().find_map(|zone| catalogue::region(zone.get(..zone.len().checked_sub(1)?)?));
     let mut zones = 3;
@@ -50,7 +51,7 @@ pub(super) fn fit(scenario: &mut Item) {
             SortedSet::from_iter(letters).iter().collect::<Vec<_>>()
         );
     }
-    let nodes = nodes.next_multiple_of(zones.max(1));
+    let nodes = nodes.max(NODE_COUNTS[0]).next_multiple_of(zones.max(1));
     text += &format!(
         "node_groups = [{{ name = 'general', instance_type = '{instance}', min = {}, desired = {nodes}, max = {} }}]",
         nodes / 2,
@@ -84,11 +85,13 @@ fn keep_only_zone_constraints(workload: &mut Item, pinned: &mut SortedSet<String
 }
 
 /// Returns the smallest instance type that holds every pod on few enough nodes, and the number of nodes.
-fn size(scenario: &Item) -> (&'static str, u64) {
-    let list = |key| scenario.list(key).unwrap_or_default();
-    let daemons = list("daemon_sets").iter().map(requests).fold([0, 0, SYSTEM_PODS], |sum, it| add(sum, it, 1));
+pub(super) fn half_full_nodes<'t>(
+    workloads: impl Iterator<Item = &'t Item>,
+    daemon_sets: &[Item],
+) -> (&'static str, u64) {
+    let daemons = daemon_sets.iter().map(requests).fold([0, 0, SYSTEM_PODS], |sum, it| add(sum, it, 1));
     let (mut total, mut largest, mut apart) = ([0; 3], [0; 3], 0);
-    for workload in list("deployments").iter().chain(list("jobs")).filter(|it| it.get("one_per_node").is_none()) {
+    for workload in workloads.filter(|it| it.get("one_per_node").is_none()) {
         let (pod, replicas) =
             (requests(workload), count(workload, "replicas").or(count(workload, "parallelism")).unwrap_or(1));
         total = add(total, pod, replicas);
@@ -111,7 +114,7 @@ fn size(scenario: &Item) -> (&'static str, u64) {
     let chosen =
         all().find(|(_, nodes, holds_each_pod)| *holds_each_pod && *nodes <= NODE_COUNTS[1]).or(all().next_back());
     let (name, needed, _) = chosen.unwrap_or((INSTANCE_TYPES[0], 0, true));
-    (name, needed.max(apart).clamp(NODE_COUNTS[0], NODES_MAX))
+    (name, needed.max(apart).min(NODES_MAX))
 }
 
 fn add(sum: Amounts, pod: Amounts, count: u64) -> Amounts {

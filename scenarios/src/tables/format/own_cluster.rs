@@ -34,7 +34,16 @@ pub(super) const RUN_ON_FARGATE: Key = key(
     "A workload that runs on Fargate. If no Fargate profile selects it, one is assumed in the private subnets.",
 );
 
+pub(super) const ARCHITECTURE: Key = key(
+    "architecture",
+    Texts,
+    Derived("the cluster as it is"),
+    "The architectures into which the cluster is transformed: fargate, karpenter, auto-mode or node-groups; spot; two-zones or three-zones; \
+     single-nat; public, public-and-private or private. Node groups get a rough size, which `size` and `--try` refine.",
+);
+
 pub(super) const TOP_LEVEL_KEYS: &[Key] = &[
+    ARCHITECTURE,
     RUN_ON_FARGATE,
     key(
         "own_cluster",

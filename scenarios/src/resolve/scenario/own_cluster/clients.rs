@@ -124,7 +124,7 @@ pub(super) fn derive_from_network(adapted: &mut AdaptedScenario, model: &Model) 
 
 /// Returns the ranges of `publicAccessCidrs` that represent clients. This excludes the default range, which identifies
 /// no client, and the NAT gateway addresses, which the nodes use.
-fn public_ranges(network: &Network) -> Vec<IpNet> {
+pub(crate) fn public_ranges(network: &Network) -> Vec<IpNet> {
     let is_nat = |range: &IpNet| network.nat_gateways.iter().any(|nat| IpNet::from(nat.address) == *range);
     let is_private = |range: &IpNet| matches!(range, IpNet::V4(v4) if v4.network().is_private());
     let mut ranges = Vec::new();

@@ -1,14 +1,19 @@
 //! The axes of a sweep: a `--set` path and its values, written as `PATH=A..B[:STEP]` or `PATH=a,b,c`.
 
-use crate::exit::Failure;
-use ekssim::studies::Combination;
+use crate::SimulationError;
+use crate::studies::{Combination, Source, Sweep};
+use sim_eks::objects::Objects;
+use sim_eks::plan::WorkloadCall;
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_kernel::SimDuration;
+use std::sync::Arc;
 
 /// One dimension of a sweep: a `--set` path and the values to try for it.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Axis {
+pub struct Axis {
+    /// The path, as for `--set`.
     pub path: String,
+    /// The values, in order.
     pub values: Vec<String>,
 }
 
@@ -22,8 +27,8 @@ impl Axis {
     ///
     /// # Errors
     /// If the argument is malformed. The message states the expected syntax.
-    pub fn parse(text: &str) -> Result<Axis, Failure> {
-        let invalid = |reason: String| Failure::Usage(format!("{text}: {reason}"));
+    pub fn parse(text: &str) -> Result<Axis, SimulationError> {
+        let invalid = |reason: String| SimulationError::Question(format!("{text}: {reason}"));
         let expected = "expected PATH=A..B, PATH=A..B:STEP or PATH=a,b,c, such as nodes=6..12";
         let (path, values) = text.split_once('=').ok_or_else(|| invalid(expected.to_owned()))?;
         let (path, values) = (path.trim(), values.trim());
@@ -36,8 +41,9 @@ impl Axis {
 
     /// Parses the values of the command-line option `option`, which is a shorthand for the `--set` path `path`. For
     /// example, `--nodes 6..12` is the axis `nodes=6..12`.
-    pub fn parse_option(option: &str, path: &str, text: &str) -> Result<Axis, Failure> {
-        let values = parse_values(text).map_err(|reason| Failure::Usage(format!("{option} {text}: {reason}")))?;
+    pub fn parse_option(option: &str, path: &str, text: &str) -> Result<Axis, SimulationError> {
+        let values =
+            parse_values(text).map_err(|reason| SimulationError::Question(format!("{option} {text}: {reason}")))?;
         Ok(Axis { path: path.to_owned(), values })
     }
 }
@@ -158,13 +164,15 @@ fn format_decimal(value: i64, decimals: u32) -> String {
 }
 
 /// Returns the Cartesian product of the axes. The last axis changes fastest.
-pub(super) fn combinations(axes: &[Axis]) -> Result<Vec<Vec<(String, String)>>, Failure> {
+pub fn combinations(axes: &[Axis]) -> Result<Vec<Vec<(String, String)>>, SimulationError> {
     if let Some(at) = (0..axes.len()).find(|at| axes[..*at].iter().any(|other| other.path == axes[*at].path)) {
-        return Err(Failure::Usage(format!("{}: specified more than once", axes[at].path)));
+        return Err(SimulationError::Question(format!("{}: specified more than once", axes[at].path)));
     }
     let count = axes.iter().fold(1_usize, |count, axis| count.saturating_mul(axis.values.len()));
     if count > COMBINATIONS_MAX {
-        return Err(Failure::Usage(format!("expected at most {COMBINATIONS_MAX} combinations, found {count}")));
+        return Err(SimulationError::Question(format!(
+            "expected at most {COMBINATIONS_MAX} combinations, found {count}"
+        )));
     }
     Ok(axes.iter().fold(vec![Vec::new()], |prefixes, axis| {
         let extend_combination = |prefix: &Vec<(String, String)>| {
@@ -176,17 +184,49 @@ pub(super) fn combinations(axes: &[Axis]) -> Result<Vec<Vec<(String, String)>>, 
 }
 
 /// Formats settings in `--set` syntax.
-pub(super) fn format_overrides(settings: &[(String, String)]) -> Vec<String> {
+fn format_overrides(settings: &[(String, String)]) -> Vec<String> {
     settings.iter().map(|(path, value)| format!("{path}={value}")).collect()
+}
+
+/// Returns the sweep over `axes`, each a `PATH=VALUES`, with the Kubernetes objects of each combination.
+///
+/// # Errors
+/// If an axis or the input is invalid.
+pub fn sweep(
+    source: Source<'_>,
+    scenario: &str,
+    axes: &[String],
+    metrics: &[String],
+) -> Result<(Sweep, Vec<Objects>), SimulationError> {
+    let axes = axes.iter().map(|path| Axis::parse(path)).collect::<Result<Vec<_>, _>>()?;
+    let all = combinations(&axes)?;
+    let sets =
+        super::with_equal_durations(source, scenario, &Vec::from_iter(all.iter().map(|it| format_overrides(it))))?;
+    let (source, mut cases, mut objects) = (Source { sets: &sets, ..source }, Vec::new(), Vec::new());
+    for settings in all {
+        let sets = format_overrides(&settings);
+        let model = source.model_variation(scenario, &sets)?;
+        cases.push(Combination { name: sets.join(" "), settings, plan: Arc::new(model.plan) });
+        objects.push(model.objects);
+    }
+    check_same_objective_metrics(cases.iter())?;
+    let last = &cases.last().expect("every axis has a value").plan;
+    // A sweep over a client's settings shows how much of its load is served.
+    let swept_clients = last.workloads.iter().filter(|client| client.does != WorkloadCall::Watch);
+    let swept_clients = swept_clients.filter(|_| axes.iter().any(|axis| axis.path.starts_with("clients")));
+    let rates =
+        swept_clients.take(1).flat_map(|client| ["offered", "rate"].map(|it| format!("client.{}.{it}", client.name)));
+    let measures = metrics.iter().cloned().chain(rates.filter(|it| !metrics.contains(it))).collect();
+    Ok((Sweep { title: last.title.clone(), measures, combinations: cases }, objects))
 }
 
 /// Rejects a sweep unless the objectives of all its combinations use the same metrics. The result table has one set of
 /// metric columns for all combinations.
-pub(super) fn check_same_objective_metrics<'c>(mut all: impl Iterator<Item = &'c Combination>) -> Result<(), Failure> {
+fn check_same_objective_metrics<'c>(mut all: impl Iterator<Item = &'c Combination>) -> Result<(), SimulationError> {
     let metrics = |combination: &'c Combination| combination.plan.objectives.iter().map(|objective| &objective.measure);
     let Some(first) = all.next() else { return Ok(()) };
     match all.find(|other| metrics(other).ne(metrics(first))) {
-        Some(other) => Err(Failure::Usage(format!(
+        Some(other) => Err(SimulationError::Question(format!(
             "{}: its objectives use different metrics than those of {}",
             other.name, first.name
         ))),

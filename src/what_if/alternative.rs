@@ -1,0 +1,302 @@
+//! An alternative to the user's cluster: named architectures and settings, at the size that `ekssim size` gives it.
+
+use super::sizes::chosen_size;
+use crate::studies::{Source, why_requests_cannot_size};
+use crate::{RunOptions, SimulationError};
+use reports::StudyResult;
+use reports::internal::answer::{Entry, Topic, Weight};
+use scenarios::InputErrors;
+use scenarios::internal::{Aspect, NamedArchitecture, find_built_in, is_setting};
+use serde_json::json;
+use sim_eks::Model;
+use sim_eks::internal::DiagnosticKind;
+use sim_eks::quantity::counted;
+use sim_eks::spec::Spec;
+
+/// The name that asks for a size without any other change.
+const RESIZED: &str = "resized";
+
+/// One alternative that can be run.
+pub struct Alternative {
+    /// What the user typed.
+    pub name: String,
+    /// The `--set` arguments that give it.
+    pub sets: Vec<String>,
+    /// The sentences on what it changes.
+    changes: Vec<String>,
+}
+
+/// The alternatives of one study.
+#[derive(Default)]
+pub struct Alternatives {
+    /// Those that can be run.
+    pub possible: Vec<Alternative>,
+    /// The names of the others, each with the reason.
+    impossible: Vec<(String, String)>,
+}
+
+/// An alternative as it is typed: names, and then settings, all separated by commas.
+#[derive(Debug, Default, PartialEq)]
+struct Request<'t> {
+    names: Vec<&'t str>,
+    settings: Vec<String>,
+}
+
+impl<'t> Request<'t> {
+    fn parse(text: &'t str) -> Request<'t> {
+        let mut request = Request::default();
+        for part in text.split(',') {
+            match request.settings.last_mut() {
+                None if !part.contains('=') => request.names.extend(part.split(['+', ' ']).flat_map(names_behind)),
+                Some(last) if !starts_setting(part, last) => *last += &format!(",{part}"),
+                _ => request.settings.push(part.trim_start().to_owned()),
+            }
+        }
+        request
+    }
+
+    fn states_size(&self) -> bool {
+        let is_size = |path: &str| path == "nodes" || path.ends_with(".desired") || path.ends_with(".desiredCapacity");
+        self.settings.iter().filter_map(|set| set.split('=').next()).any(is_size)
+    }
+}
+
+/// `karpenter-spot` is the name of a built-in architecture of `benchmark`.
+fn names_behind(word: &str) -> Vec<&str> {
+    match word {
+        "" => Vec::new(),
+        "karpenter-spot" => vec!["karpenter", "spot"],
+        _ => vec![word],
+    }
+}
+
+/// Returns whether the text after a comma is a further setting. A value can have commas too, and that of `faults+` has keys
+/// such as `duration`.
+fn starts_setting(part: &str, previous: &str) -> bool {
+    let is_open = previous.matches(['[', '{', '(']).count() > previous.matches([']', '}', ')']).count();
+    let [path, previous_path] = [part, previous].map(|it| it.split('=').next().unwrap_or_default());
+    !is_open && is_setting(part) && (!previous_path.ends_with('+') || path.contains(['.', '+']))
+}
+
+impl Alternatives {
+    /// Returns whether `text` starts with the name of an architecture.
+    pub fn is_named(text: &str) -> bool {
+        Request::parse(text).names.first().is_some_and(|it| *it == RESIZED || NamedArchitecture::named(it).is_some())
+    }
+
+    /// Transforms and sizes the cluster for each of `texts`. If any is sized and today's cluster has spare nodes, that is
+    /// resized too, so that the prices do not compare spare capacity.
+    ///
+    /// # Errors
+    /// If a name or a setting is invalid, no alternative is possible, or the runs fail.
+    pub fn new(
+        source: Source<'_>,
+        scenario: &str,
+        texts: &[String],
+        options: &RunOptions<'_>,
+    ) -> Result<Self, SimulationError> {
+        for text in texts {
+            let Request { mut names, settings } = Request::parse(text);
+            if names.is_empty() && settings.is_empty() {
+                return Err(SimulationError::Question(
+                    "expected an architecture or PATH=VALUE, found nothing".to_owned(),
+                ));
+            }
+            names.retain(|it| *it != RESIZED);
+            NamedArchitecture::combined(&names)
+                .map_err(|problem| SimulationError::Question(format!("{text}: {problem}")))?;
+        }
+        let (today, mut all) = (source.model_variation(scenario, &[])?, Alternatives::default());
+        for text in texts {
+            match Alternative::new(source, (scenario, &today), text, options)? {
+                Ok(alternative) => all.possible.push(alternative),
+                Err(reason) => all.impossible.push((text.clone(), reason)),
+            }
+        }
+        if all.possible.iter().any(|it| Alternatives::is_named(&it.name))
+            && texts.iter().all(|it| it != RESIZED)
+            && let Ok(resized) = Alternative::new(source, (scenario, &today), RESIZED, options)?
+            && source.model_variation(scenario, &resized.sets)?.cluster.nodes() != today.cluster.nodes()
+        {
+            all.possible.insert(0, resized);
+        }
+        if all.possible.is_empty() && !texts.is_empty() {
+            return Err(SimulationError::Question(Vec::from_iter(all.describe_impossible()).join("\n")));
+        }
+        Ok(all)
+    }
+
+    fn describe_impossible(&self) -> impl Iterator<Item = String> {
+        self.impossible.iter().map(|(name, reason)| format!("{name} cannot be compared: {reason}"))
+    }
+
+    /// Says what each alternative changes, and how to repeat it.
+    pub fn add_to(&self, result: &mut StudyResult) {
+        let mut all = Vec::new();
+        for Alternative { name, sets, changes } in &self.possible {
+            all.push(json!({ "name": name, "set": sets, "changes": changes }));
+            if !changes.is_empty() {
+                let text = format!("{name}: {}", changes.join("; "));
+                let repeat = if sets.is_empty() {
+                    String::new()
+                } else {
+                    format!(" To repeat it: {}", reports::set_flags(sets))
+                };
+                result.notes.push(format!("{text}.{repeat}"));
+                result.edit_answer(|answer| {
+                    answer.add(Entry::context(Topic::Change, Weight::Essential, format!("with {text}")))
+                });
+            }
+        }
+        for text in self.describe_impossible() {
+            result.notes.push(format!("{text}."));
+            result.edit_answer(|answer| answer.add(Entry::context(Topic::Change, Weight::Essential, text)));
+        }
+        all.extend(self.impossible.iter().map(|(name, reason)| json!({ "name": name, "why_not": reason })));
+        if !all.is_empty() {
+            result.named.insert("architectures".to_owned(), json!(all));
+        }
+    }
+}
+
+impl Alternative {
+    /// The inner error is the reason why this cluster cannot have the architecture.
+    fn new(
+        source: Source<'_>,
+        (scenario, today): (&str, &Model),
+        text: &str,
+        options: &RunOptions<'_>,
+    ) -> Result<Result<Alternative, String>, SimulationError> {
+        let request = Request::parse(text);
+        let names = Vec::from_iter(request.names.iter().copied().filter(|it| *it != RESIZED));
+        let mut sets =
+            Vec::from_iter((!names.is_empty()).then(|| format!("{}={}", NamedArchitecture::KEY, names.join(","))));
+        sets.extend_from_slice(&request.settings);
+        let model = match source.model_variation(scenario, &sets) {
+            Ok(model) => model,
+            Err(errors) => return Ok(Err(why_impossible(errors, request.settings.is_empty())?)),
+        };
+        if let Some(reason) = Spec::of(&model).why_not_applicable().filter(|_| !names.is_empty()) {
+            return Ok(Err(reason.to_owned()));
+        }
+        let mut changes = Vec::new();
+        for note in model.diagnostics.iter().filter(|it| !today.diagnostics.contains(it)) {
+            let Some(architecture) = NamedArchitecture::of_field(&note.field) else { continue };
+            let moves_pods = architecture.aspect == Aspect::Compute && note.kind == DiagnosticKind::RunSetup;
+            if let Some(reason) = why_requests_cannot_size(&model).filter(|_| moves_pods) {
+                return Ok(Err(reason));
+            }
+            changes.push(note.text.clone());
+        }
+        if request.names.is_empty() || request.states_size() {
+            changes.extend(describe_emptied_nodes(today, &model));
+        } else {
+            match chosen_size(source, scenario, &sets, options)? {
+                Ok(size) => sets.extend(size),
+                Err(reason) => changes.push(format!("not resized, because {reason}")),
+            }
+            changes.extend(describe_size(today, &source.model_variation(scenario, &sets)?));
+        }
+        Ok(Ok(Alternative { name: text.to_owned(), sets, changes }))
+    }
+}
+
+/// Returns the reason why an architecture does not load, or the errors if the user's settings may have caused them.
+fn why_impossible(errors: InputErrors, has_only_names: bool) -> Result<String, InputErrors> {
+    match (errors.0.iter().find(|it| NamedArchitecture::of_field(&it.field).is_some()), errors.0.first()) {
+        (Some(error), _) if errors.0.len() == 1 || has_only_names => Ok(error.problem.clone()),
+        (_, Some(error)) if has_only_names => Ok(error.to_string()),
+        _ => Err(errors),
+    }
+}
+
+fn describe_size(today: &Model, model: &Model) -> Option<String> {
+    let [before, after] = [today, model].map(|it| it.cluster.nodes());
+    let groups = &model.cluster.node_groups;
+    let place = if groups.iter().any(|it| it.pool.is_some()) { " in node groups" } else { "" };
+    (before != after && after > 0).then(|| format!("{}{place} instead of {before}", counted(after as usize, "node")))
+}
+
+/// Says so if settings take most pods off the nodes, and keep the nodes.
+fn describe_emptied_nodes(today: &Model, model: &Model) -> Option<String> {
+    let [before, after] = [today, model].map(|model| {
+        let on_nodes = scenarios::applications(model).filter(|it| model.cluster.fargate_profile_of(it).is_none());
+        let amounts = on_nodes
+            .map(|it| [1, it.requests.milli_cpu, it.requests.memory_mib].map(|n| n as f64 * f64::from(it.replicas)));
+        amounts.fold([0.0; 3], |sum, it| [0, 1, 2].map(|at| sum[at] + it[at]))
+    });
+    let share =
+        before.iter().zip(after).filter(|it| *it.0 > 0.0).map(|(before, after)| after / before).reduce(f64::max)?;
+    let nodes = model.cluster.nodes();
+    let spare = nodes.saturating_sub((f64::from(today.cluster.nodes()) * share).ceil() as u32);
+    (share < 1.0 && spare > 0).then(|| {
+        format!("about {spare} of {nodes} nodes lose their pods, and are still billed. To remove them, put \"{RESIZED},\" before the setting")
+    })
+}
+
+/// Sizes those variants of a built-in scenario that give the user's cluster other nodes, as [`Alternatives::new`] does.
+///
+/// # Errors
+/// If the runs fail.
+pub fn size_variants(
+    source: Source<'_>,
+    scenario: &str,
+    model: &mut Model,
+    options: &RunOptions<'_>,
+) -> Result<(), SimulationError> {
+    if find_built_in(scenario).is_none() || NamedArchitecture::applied_to(model).next().is_some() {
+        return Ok(());
+    }
+    for index in (0..model.variants.len()).rev() {
+        let applied = NamedArchitecture::applied_to(&model.variants[index].plan).next();
+        let Some((architecture, _)) = applied.filter(|it| it.0.aspect <= Aspect::Compute) else { continue };
+        let name = model.variants[index].name.clone();
+        let text = match Alternative::new(source, (scenario, model), architecture.name, options)? {
+            Ok(Alternative { sets, changes, .. }) => {
+                let mut sized = source.model_variation(scenario, &sets)?;
+                sized.plan.objectives.clone_from(&model.variants[index].plan.objectives);
+                (model.plan.variants[index].plan, model.variant_objects[index]) = (sized.plan, sized.objects);
+                format!("with {name}, {} ({})", changes.join("; "), reports::set_flags(&sets))
+            }
+            Err(reason) => {
+                model.plan.variants.remove(index);
+                model.variant_objects.remove(index);
+                format!("{name} cannot be compared: {reason}")
+            }
+        };
+        let note = model.objects.note_kinds.add(&sim_eks::internal::Diagnostic::new(
+            DiagnosticKind::RunSetup,
+            "",
+            "variants",
+            text,
+        ));
+        model.plan.notes.insert(0, note);
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_come_before_settings() {
+        let request = Request::parse("fargate,two-zones,nodes=4, etcd.election_timeout=2s");
+        assert_eq!(request.names, ["fargate", "two-zones"]);
+        assert_eq!(request.settings, ["nodes=4", "etcd.election_timeout=2s"]);
+    }
+
+    #[test]
+    fn commas_of_a_value_start_no_setting() {
+        for text in [
+            "cluster.zones={a,b}",
+            "placement.api_server_zones=a,b",
+            "faults+=node.stop,zone=a,duration=5m",
+            "faults=[{kind='node.stop',duration='5m'}]",
+            "node_pools.a.requirements=karpenter.sh/capacity-type in on-demand,spot",
+            "deployments.web.tolerations=a=b:NoSchedule,c=d:NoSchedule",
+        ] {
+            assert_eq!(Request::parse(text), Request { names: Vec::new(), settings: vec![text.to_owned()] });
+        }
+    }
+}

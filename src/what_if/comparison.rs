@@ -1,0 +1,121 @@
+//! Compares a scenario with alternatives, on the same random numbers.
+
+use super::{Alternatives, with_equal_durations};
+use crate::studies::Source;
+use crate::{RunOptions, SimulationError, study_model_without_replays};
+use reports::StudyResult;
+use reports::internal::answer::NextStep;
+use scenarios::internal::{NamedArchitecture, adds_examples};
+use sim_eks::Model;
+use sim_eks::plan::Variant;
+use sim_study::StudyError;
+use std::path::PathBuf;
+
+/// The maximum number of alternatives in one comparison.
+const ALTERNATIVES_MAX: usize = 50;
+
+/// A comparison that is ready to run.
+pub struct Comparison {
+    /// Today's cluster, with a variant for each alternative.
+    pub model: Model,
+    alternatives: Alternatives,
+}
+
+impl Comparison {
+    /// `tried` has the values of `--try`, and `files` other scenarios or eksctl files. Sizing the first takes runs.
+    ///
+    /// # Errors
+    /// If the input is invalid, there is nothing to compare, or the runs fail.
+    pub fn new(
+        source: Source<'_>,
+        scenario: &str,
+        tried: &[String],
+        files: &[PathBuf],
+        options: &RunOptions<'_>,
+    ) -> Result<Self, SimulationError> {
+        let count = tried.len() + files.len();
+        if count == 0 {
+            let problem = "nothing to compare it with. Add --try PATH=VALUE, --try fargate or another architecture, a scenario or an eksctl file";
+            return Err(SimulationError::Question(format!("{scenario}: {problem}")));
+        }
+        if count > ALTERNATIVES_MAX {
+            let problem = format!(
+                "expected at most {ALTERNATIVES_MAX} alternatives, found {count}. For more, use `ekssim sweep`"
+            );
+            return Err(SimulationError::Question(problem));
+        }
+        let alternatives = Alternatives::new(source, scenario, tried, options)?;
+        let variations = Vec::from_iter(alternatives.possible.iter().map(|it| it.sets.clone()).chain([Vec::new()]));
+        let sets = with_equal_durations(source, scenario, &variations)?;
+        let source = Source { sets: &sets, ..source };
+        let (mut model, mut others) = (source.model(scenario, &[])?, Vec::new());
+        for alternative in &alternatives.possible {
+            let mut other = source.model_variation(scenario, &alternative.sets)?;
+            if adds_examples(&other) && !adds_examples(&model) && other.deployments.len() > model.deployments.len() {
+                let problem = "that names one of the scenario's examples, which do not run in your cluster";
+                return Err(SimulationError::Question(format!(
+                    "--try {}: {problem}. Name one of your own",
+                    alternative.name
+                )));
+            }
+            // The answer says what each alternative changes.
+            other.notes.retain(|note| NamedArchitecture::of_field(&note.field).is_none());
+            others.push((alternative.name.clone(), other));
+        }
+        for file in files {
+            let name = file.to_string_lossy().into_owned();
+            let is_cluster =
+                file.extension().is_some_and(|it| it.eq_ignore_ascii_case("yaml") || it.eq_ignore_ascii_case("yml"));
+            let other = match is_cluster {
+                true => Source { cluster: Some(file), ..source }.model(scenario, &[])?,
+                false => source.model(&name, &[])?,
+            };
+            others.push((name, other));
+        }
+        replace_variants(&mut model, others)?;
+        Ok(Comparison { model, alternatives })
+    }
+
+    /// Runs all rows. With `has_pairs`, the alternatives are also compared with each other.
+    ///
+    /// # Errors
+    /// If the runs fail.
+    pub fn run(self, has_pairs: bool, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+        let report = study_model_without_replays(self.model, options)?;
+        let mut result = report.compared();
+        result.details.splice(..0, has_pairs.then(|| reports::pairs(&report)));
+        self.alternatives.add_to(&mut result);
+        // The report knows a row only by its name, and no setting gives the row of a file.
+        result.edit_answer(|answer| {
+            answer.screen.next_steps.retain_mut(|step| {
+                let NextStep::Run(sets) = step else { return true };
+                let chosen = self.alternatives.possible.iter().find(|it| sets.contains(&it.name));
+                chosen.map(|it| sets.clone_from(&it.sets)).is_some()
+            });
+        });
+        Ok(result)
+    }
+}
+
+/// Replaces the variants of `model` with `others`. Fails if two of `others` have the same name, or if one differs from
+/// `model` in its duration or warm-up.
+fn replace_variants(model: &mut Model, mut others: Vec<(String, Model)>) -> Result<(), SimulationError> {
+    scenarios::share_default_warm_up(others.iter_mut().map(|(_, other)| &mut other.plan).chain([&mut model.plan]));
+    model.base = reports::internal::UNCHANGED.to_owned();
+    *model = reports::internal::base_scenario(model.clone());
+    for (name, mut other) in others {
+        if other.duration != model.duration || other.warm_up != model.warm_up {
+            let problem =
+                "its duration or warm_up differs from that of the first scenario, so their runs cannot be compared";
+            return Err(SimulationError::Question(format!("{name}: {problem}")));
+        }
+        if model.variants.iter().any(|variant| variant.name == name) {
+            return Err(SimulationError::Question(format!("{name}: specified more than once")));
+        }
+        other = reports::internal::base_scenario(other);
+        other.objectives.clone_from(&model.objectives);
+        model.variants.push(Variant { name, plan: other.plan });
+        model.variant_objects.push(other.objects);
+    }
+    Ok(())
+}
