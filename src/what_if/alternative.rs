@@ -195,7 +195,11 @@ impl Alternative {
                 Ok(size) => sets.extend(size),
                 Err(reason) => changes.push(format!("not resized, because {reason}")),
             }
-            changes.extend(describe_size(today, &source.model_variation(scenario, &sets)?));
+            let sized = source.model_variation(scenario, &sets)?;
+            changes.extend(describe_size(today, &sized));
+            if sized.capacity_buffers.len() > model.capacity_buffers.len() {
+                changes.push("capacity buffers keep spare nodes".to_owned());
+            }
         }
         Ok(Ok(Alternative { name: text.to_owned(), sets, changes }))
     }

@@ -4,7 +4,7 @@ use super::{Alternatives, with_equal_durations};
 use crate::studies::Source;
 use crate::{RunOptions, SimulationError, study_model_without_replays};
 use reports::StudyResult;
-use reports::internal::answer::NextStep;
+use reports::internal::answer::{Label, NextStep};
 use scenarios::internal::{NamedArchitecture, adds_examples};
 use sim_eks::Model;
 use sim_eks::plan::Variant;
@@ -93,6 +93,17 @@ impl Comparison {
                 chosen.map(|it| sets.clone_from(&it.sets)).is_some()
             });
         });
+        let is_chosen = |name: &str| result.named.get("recommended").is_some_and(|it| it == name);
+        if let Some(chosen) =
+            self.alternatives.possible.iter().find(|it| Alternatives::is_named(&it.name) && is_chosen(&it.name))
+        {
+            result.edit_answer(|answer| {
+                answer.add(Label::Caveat.entry(
+                    "this is one scenario. Before you choose, ekssim benchmark compares the same names in many",
+                ));
+                answer.screen.next_steps = vec![NextStep::Run(chosen.sets.clone())];
+            });
+        }
         Ok(result)
     }
 }

@@ -67,6 +67,9 @@ pub(super) fn build(
         (false, false) => match builder.build_adapted(adapted) {
             Ok(model) if replaces_clients && clients::has_ci_objective_without_client(&model) => None,
             Ok(model) => return Ok(model),
+            Err(errors) if errors.0.iter().any(|it| super::NamedArchitecture::of_field(&it.field).is_some()) => {
+                return Err(errors);
+            }
             Err(errors) => Some(errors),
         },
     };

@@ -10,7 +10,6 @@ use crate::tables::tree::Node;
 use sim_eks::Model;
 use sim_eks::internal::fargate_size;
 use sim_eks::objects::HOSTNAME_LABEL;
-use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
 use std::sync::Arc;
 
@@ -79,10 +78,7 @@ pub(super) fn migrate(draft: &mut Draft<'_>) -> Result<Option<String>, String> {
     }
     draft.detach_pods_from_nodes();
     add_profile(draft, Some(&moving[..]).filter(|_| !staying.is_empty()))?;
-    let mut text = format!(
-        "Fargate runs {}",
-        if staying.is_empty() { "all pods".to_owned() } else { counted(moving.len(), "workload") }
-    );
+    let mut text = format!("Fargate runs {}", if staying.is_empty() { "all pods" } else { "the pods that it can" });
     text += if use_ip_targets(draft) { ", as IP targets" } else { "" };
     text.extend(custom_daemon_sets(&before).map(|names| format!(", without their DaemonSets ({names})")));
     draft.cluster.tables.remove("capacity_buffers");
