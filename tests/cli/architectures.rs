@@ -16,7 +16,7 @@ cpu = '1'
 memory = '1Gi'
 spread_zones = true
 ";
-const DATABASE: &str = "[[deployments]]\nname = 'db'\nkind = 'StatefulSet'\nreplicas = 1\nvolume = true\n";
+const DATABASE: &str = "[[deployments]]\nname = 'db'\nkind = 'StatefulSet'\nreplicas = 1\nvolume = '10Gi'\n";
 
 fn dir_with(more: &str) -> TestDir {
     let dir = TestDir::new();

@@ -40,7 +40,7 @@ def cluster(seed: int) -> tuple[str, set[str]]:
         lines.append(f'[[deployments]]\nname = "app-{index}"\nreplicas = {draw.randint(2, 4)}\nspread_zones = true')
         lines.append(f'cpu = "{draw.choice([100, 250, 500])}m"\nmemory = "{draw.choice([256, 1024])}Mi"')
     if compute != "fargate" and draw.random() < 0.3:
-        lines.append('[[deployments]]\nname = "app-db"\nkind = "StatefulSet"\nreplicas = 1\nvolume = true')
+        lines.append('[[deployments]]\nname = "app-db"\nkind = "StatefulSet"\nreplicas = 1\nvolume = "10Gi"')
     return "\n".join(lines) + "\n", {compute, access, "two-zones" if zones == 2 else "three-zones"}
 
 
