@@ -196,6 +196,10 @@ fn add_fix(answer: &mut ShortAnswer, report: &Report, verdict: &Verdict) {
         answer.actions.iter_mut().for_each(|action| action.weight = Weight::Useful);
         answer.remarks.iter_mut().filter(|it| it.topic.is_about_actions()).for_each(|it| it.weight = Weight::Useful);
     }
+    // It is not if a guessed call to the service leaves the verdict open.
+    if answer.verdict == Some(VerdictStatus::Open) && report.blast_radius.users.iter().any(|it| it.doubt.is_some()) {
+        answer.actions.iter_mut().take(1).for_each(|action| action.weight = Weight::Essential);
+    }
     if !has_questions {
         report.questions.iter().for_each(|question| answer.show(question.entry()));
     }
@@ -209,8 +213,9 @@ impl ShortAnswer {
 
     /// Adds what the quick trial of a run's fix shows, and the `caveats` on it.
     pub fn add_result_of_fix(&mut self, trial: &TrialSummary, radius: &BlastRadius, caveats: Vec<String>) {
-        // A first problem without a fix already says that the miss stays.
-        let weight = if self.fixes_first_problem() { Weight::Essential } else { Weight::Background };
+        // Problems without a fix already say that the miss stays.
+        let has_fix = self.fixes_first_problem() || self.actions.iter().any(|it| it.problem == Some(1));
+        let weight = if has_fix { Weight::Essential } else { Weight::Background };
         let all = match self.actions.len() {
             ..=1 => String::new(),
             2 => " of both changes".to_owned(),
@@ -229,7 +234,8 @@ impl ShortAnswer {
                 self.add(Topic::Left, weight, format!("Not enough: {left}"))
             }
             (Some(result), None) => {
-                self.add(Topic::After, weight.max(Weight::Important), format!("in a quick trial{all}, {result}"))
+                let weight = if self.problems.len() > 1 { weight } else { weight.max(Weight::Important) };
+                self.add(Topic::After, weight, format!("in a quick trial{all}, {result}"))
             }
             (None, _) => {}
         }

@@ -269,7 +269,10 @@ fn describe_services_within_limits(report: &Report, limits: &LimitResults, has_p
             Some(format!("{count} {verb} for {}, and {} briefly", longest_downtime(&lasting), brief.len()))
         }
         [only] => Some(format!("{} pauses for {}", only.name, longest_downtime(&paused))),
-        _ => Some(format!("{} services pause for {}", paused.len(), longest_downtime(&paused))),
+        _ => {
+            let other = if in_table.is_empty() { "" } else { " other" };
+            Some(format!("{}{other} services pause for {}", paused.len(), longest_downtime(&paused)))
+        }
     };
     let up = (up > 0).then(|| {
         let verb = if up == 1 { "keeps" } else { "keep" };

@@ -63,6 +63,14 @@ pub(crate) fn table(report: &Report, weight: Weight, is_about_api: bool) -> Tabl
         notes
             .push(format!("{clients} {} under {UNHARMED_LOSS_MAX_S} s.", if unharmed == 1 { "loses" } else { "lose" }));
     }
+    let burst_s =
+        crate::results::summary::find_estimate(&report.findings.total, "traffic.error_burst").and_then(|it| it.mean);
+    // Time down says how long an outage lasts, but no column says it of a partial loss.
+    if let Some(seconds) =
+        burst_s.filter(|it| *it >= 1.0 && report.blast_radius.users.iter().all(|user| user.time_down_s < it / 2.0))
+    {
+        notes.insert(0, format!("Requests fail over {}.", show(Unit::Seconds, seconds.round())));
+    }
     rows.iter_mut().take(1).for_each(|(_, weight)| *weight = Weight::Essential);
     screen_table(&heading, &rows, notes.into_iter().chain(stricter).collect())
 }

@@ -22,7 +22,7 @@ pub(super) fn add_components(answer: &mut ShortAnswer, report: &Report, weight: 
     let failure = ZoneFailure { report, zones: zones.collect(), at };
     if report.records.len() == report.findings.cases.len() {
         answer.add(Topic::Api, weight, failure.api_servers());
-        answer.add(Topic::Etcd, weight, failure.etcd());
+        answer.add(Topic::Etcd, if failure.loses_quorum() { Weight::Essential } else { weight }, failure.etcd());
     }
     failure.pods().into_iter().for_each(|text| answer.add(Topic::Pods, weight, text));
 }
@@ -72,12 +72,15 @@ impl ZoneFailure<'_> {
         text
     }
 
+    fn loses_quorum(&self) -> bool {
+        self.delay_of(&[EventKind::EtcdNoQuorum], 1.0).is_some()
+            || self.mean_of("etcd.election") > Some(crate::diagnosis::ETCD_ELECTION_MAX_S)
+    }
+
     fn etcd(&self) -> String {
         let leaderless = self.mean_of("etcd.election").map(|seconds| format!(", for {}", show(Unit::Seconds, seconds)));
         let leaderless = leaderless.unwrap_or_default();
-        if self.delay_of(&[EventKind::EtcdNoQuorum], 1.0).is_some()
-            || self.mean_of("etcd.election") > Some(crate::diagnosis::ETCD_ELECTION_MAX_S)
-        {
+        if self.loses_quorum() {
             return format!("the quorum is lost{leaderless}");
         }
         match self.frequency(|record| self.zones.contains(&&record.placement.etcd_leader)) {

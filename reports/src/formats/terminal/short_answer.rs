@@ -128,9 +128,6 @@ impl Screen<'_> {
             return;
         }
         self.shown = self.required_entries(&ranked);
-        if !self.fits() {
-            self.shortened = Some(Entry::Problem(1));
-        }
         // A list that has lost an entry takes no later one, so that it shows its most important entries.
         let mut closed: Vec<(Weight, Entry)> = Vec::new();
         for (weight, _, entry) in ranked {
@@ -181,7 +178,8 @@ impl Screen<'_> {
             required.insert(Entry::Problem(1));
             required.extend(self.remedy_of(Entry::Problem(1)));
         }
-        let mut topics = vec![Topic::Cause, Topic::Fix, Topic::Left, Topic::Question];
+        let mut topics = vec![Topic::Cause, Topic::Fix, Topic::Left, Topic::Question, Topic::Tested, Topic::Etcd];
+        topics.extend((answer.problems.len() > 1).then_some(Topic::After));
         let mut caveats_left = if answer.verdict == Some(VerdictStatus::Missed) { 0 } else { REQUIRED_CAVEATS_MAX };
         for &(weight, _, entry) in ranked {
             let (topic, problem) = match entry {

@@ -46,10 +46,7 @@ pub(crate) fn obstacle(impact: &Impact, layout: Layout<'_>) -> Obstacle {
             "the data is on EBS in one zone, so the application must replicate it",
             format!("{root} keeps its data on an EBS volume in one zone, so the application itself must replicate it"),
         ),
-        _ => (
-            "no setting of your files removes it",
-            format!("no setting of your files removes it. {}", usual_fix(cause.id.kind)),
-        ),
+        _ => ("ekssim has no patch for it", format!("ekssim has no patch for it. {}", usual_fix(cause.id.kind))),
     };
     Obstacle { summary, text }
 }

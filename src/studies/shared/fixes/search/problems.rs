@@ -57,7 +57,7 @@ impl Weakness<'_> {
     /// Returns whether one sentence gives the remedy of both.
     fn is_like(&self, other: &Weakness<'_>, layout: Layout<'_>) -> bool {
         let remedy = |fix: &DerivedFix| Vec::from_iter(fix.changes.iter().map(|it| (it.remedy, it.is_question())));
-        let kind = |it: &Weakness<'_>| (it.main.cause.id.kind, it.main.harm, it.services.is_empty());
+        let kind = |it: &Weakness<'_>| (it.main.cause.id.kind, it.main.harm);
         kind(self) == kind(other)
             && match (self.fix, other.fix) {
                 (Some(one), Some(other)) => one.objection == other.objection && remedy(one) == remedy(other),
@@ -88,8 +88,18 @@ impl Search<'_> {
 
         let mut for_targets = self.remedies_for_targets(asked);
         let mut weaknesses = self.weaknesses(&leading, layout);
+        // A public service would stay down with the callees that it is guessed to need.
+        let radius = &report.blast_radius;
+        let is_public = |name: &String| radius.users.iter().any(|it| it.is_public && it.name == *name);
+        let callees = radius
+            .limits
+            .iter()
+            .flat_map(|it| &it.services)
+            .filter(|it| is_numbered && it.probably_affected.iter().any(is_public));
+        let callees = Vec::from_iter(callees.map(|it| &it.name));
         let is_needed = |it: &Weakness<'_>| {
-            !it.services.is_empty() && missed.iter().any(|objective| is_harm(&objective.measure))
+            callees.contains(&&it.main.service) && it.fix.is_some_and(DerivedFix::is_recommended)
+                || !it.services.is_empty() && missed.iter().any(|objective| is_harm(&objective.measure))
                 || diagnoses.iter().flat_map(|diagnosis| &diagnosis.parts).any(|part| it.is_blamed_by(part))
         };
         // The runs can show a benefit that no diagnosis explains.
@@ -123,7 +133,9 @@ impl Search<'_> {
             remedies.extend(questions(fixes, |it| self.prices.of_fix(it)).iter().map(question_as_remedy));
             if remedies.is_empty() && retest.brought_within_limit.contains(&main.service) {
                 remedies.append(&mut for_targets);
-                if remedies.is_empty() {
+                if remedies.is_empty() && !problems.is_empty() {
+                    continue;
+                } else if remedies.is_empty() {
                     remedies
                         .push(Label::RemainingProblem.entry("a quick trial with the other changes did not show it"));
                 }
