@@ -41,10 +41,10 @@ pub fn benchmark(arguments: &Benchmark) -> Result<Completion, Failure> {
     let given = ModelLoader::new(&scenario_args)?;
     let has_given_cluster =
         inputs.cluster.is_some() || given.source().extras.imported.is_some_and(Imported::has_cluster);
-    // Names transform the user's cluster. Without one, they are the suite's example clusters.
+    // Names transform the user's cluster if that comes first. Otherwise they are the suite's example clusters.
     let is_named =
         |it: &PathBuf| suite.number != Suite::third().number && Alternatives::is_named(&it.to_string_lossy());
-    let has_own_cluster = has_given_cluster || architecture_args.iter().any(|it| !is_named(it) && it.exists());
+    let has_own_cluster = has_given_cluster || architecture_args.first().is_some_and(|it| !is_named(it) && it.exists());
     let (named, files): (Vec<_>, Vec<_>) =
         architecture_args.iter().cloned().partition(|it| has_own_cluster && is_named(it));
     let (mut names, mut loaders) = (architecture_names(&files), Vec::new());

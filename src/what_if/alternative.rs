@@ -9,7 +9,8 @@ use scenarios::InputErrors;
 use scenarios::internal::{Aspect, NamedArchitecture, find_built_in, is_setting};
 use serde_json::json;
 use sim_eks::Model;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::plan::Variant;
 use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
 
@@ -88,7 +89,7 @@ impl Alternatives {
     /// resized too, so that the prices do not compare spare capacity.
     ///
     /// # Errors
-    /// If a name or a setting is invalid, no alternative is possible, or the runs fail.
+    /// If a name or a setting is invalid, or the runs fail.
     pub fn new(
         source: Source<'_>,
         scenario: &str,
@@ -115,15 +116,19 @@ impl Alternatives {
         }
         if all.possible.iter().any(|it| Alternatives::is_named(&it.name))
             && texts.iter().all(|it| it != RESIZED)
-            && let Ok(resized) = Alternative::new(source, (scenario, &today), RESIZED, options)?
-            && source.model_variation(scenario, &resized.sets)?.cluster.nodes() != today.cluster.nodes()
+            && let Some(resized) = Alternative::of_other_size(source, (scenario, &today), options)?
         {
             all.possible.insert(0, resized);
         }
-        if all.possible.is_empty() && !texts.is_empty() {
-            return Err(SimulationError::Question(Vec::from_iter(all.describe_impossible()).join("\n")));
-        }
         Ok(all)
+    }
+
+    /// Fails with the reasons if every alternative is impossible, so that nothing is left to compare.
+    pub(super) fn require_one(&self) -> Result<(), SimulationError> {
+        match self.possible.is_empty() && !self.impossible.is_empty() {
+            true => Err(SimulationError::Question(Vec::from_iter(self.describe_impossible()).join("\n"))),
+            false => Ok(()),
+        }
     }
 
     fn describe_impossible(&self) -> impl Iterator<Item = String> {
@@ -160,6 +165,17 @@ impl Alternatives {
 }
 
 impl Alternative {
+    /// Returns today's cluster at the size that it needs, unless it has that size.
+    fn of_other_size(
+        source: Source<'_>,
+        (scenario, today): (&str, &Model),
+        options: &RunOptions<'_>,
+    ) -> Result<Option<Self>, SimulationError> {
+        let Ok(resized) = Alternative::new(source, (scenario, today), RESIZED, options)? else { return Ok(None) };
+        Ok((source.model_variation(scenario, &resized.sets)?.cluster.nodes() != today.cluster.nodes())
+            .then_some(resized))
+    }
+
     /// The inner error is the reason why this cluster cannot have the architecture.
     fn new(
         source: Source<'_>,
@@ -188,6 +204,9 @@ impl Alternative {
             }
             changes.push(note.text.clone());
         }
+        if today.cluster.network.access.public && !model.cluster.network.access.public && !names.contains(&"private") {
+            changes.push("clients on the internet lose the API, which only the name private judges".to_owned());
+        }
         if request.names.is_empty() || request.states_size() {
             changes.extend(describe_emptied_nodes(today, &model));
         } else {
@@ -197,6 +216,7 @@ impl Alternative {
             }
             let sized = source.model_variation(scenario, &sets)?;
             changes.extend(describe_size(today, &sized));
+            changes.extend(describe_move_to_spot(&model, &sized));
             if sized.capacity_buffers.len() > model.capacity_buffers.len() {
                 changes.push("capacity buffers keep spare nodes".to_owned());
             }
@@ -219,6 +239,15 @@ fn describe_size(today: &Model, model: &Model) -> Option<String> {
     let groups = &model.cluster.node_groups;
     let place = if groups.iter().any(|it| it.pool.is_some()) { " in node groups" } else { "" };
     (before != after && after > 0).then(|| format!("{}{place} instead of {before}", counted(after as usize, "node")))
+}
+
+/// The cheapest size prefers the groups of Spot Instances that a cluster has.
+fn describe_move_to_spot(before: &Model, after: &Model) -> Option<String> {
+    let [old, new] = [before, after].map(|model| {
+        let spot = model.cluster.node_groups.iter().filter(|group| group.preferred().spot);
+        (spot.map(|group| u64::from(group.desired)).sum::<u64>(), u64::from(model.cluster.nodes()))
+    });
+    (new.0 * old.1 > old.0 * new.1).then(|| format!("{} of them are Spot Instances instead of {}", new.0, old.0))
 }
 
 /// Says so if settings take most pods off the nodes, and keep the nodes.
@@ -251,14 +280,32 @@ pub fn size_variants(
     if find_built_in(scenario).is_none() || NamedArchitecture::applied_to(model).next().is_some() {
         return Ok(());
     }
-    for index in (0..model.variants.len()).rev() {
-        let applied = NamedArchitecture::applied_to(&model.variants[index].plan).next();
-        let Some((architecture, _)) = applied.filter(|it| it.0.aspect <= Aspect::Compute) else { continue };
+    let mut rows = Vec::new();
+    for (index, variant) in model.variants.iter().enumerate().rev() {
+        if let Some(architecture) = NamedArchitecture::applied_to(&variant.plan).find(|it| it.aspect <= Aspect::Compute)
+        {
+            rows.push((
+                index,
+                architecture.aspect,
+                Alternative::new(source, (scenario, model), architecture.name, options)?,
+            ));
+        }
+    }
+    // Among the numbers of zones, one is today's.
+    if let Some(&(index, ..)) = rows.iter().find(|it| it.1 == Aspect::Compute && it.2.is_ok())
+        && let Some(resized) = Alternative::of_other_size(source, (scenario, model), options)?
+    {
+        rows.insert(0, (model.variants.len(), Aspect::Compute, Ok(resized)));
+        model.plan.variants.push(Variant { name: RESIZED.to_owned(), plan: model.plan.variants[index].plan.clone() });
+        model.variant_objects.push(Default::default());
+    }
+    for (index, _, alternative) in rows {
         let name = model.variants[index].name.clone();
-        let text = match Alternative::new(source, (scenario, model), architecture.name, options)? {
+        let text = match alternative {
             Ok(Alternative { sets, changes, .. }) => {
                 let mut sized = source.model_variation(scenario, &sets)?;
                 sized.plan.objectives.clone_from(&model.variants[index].plan.objectives);
+                sized.plan.notes.clear();
                 (model.plan.variants[index].plan, model.variant_objects[index]) = (sized.plan, sized.objects);
                 format!("with {name}, {} ({})", changes.join("; "), reports::set_flags(&sets))
             }
@@ -268,12 +315,7 @@ pub fn size_variants(
                 format!("{name} cannot be compared: {reason}")
             }
         };
-        let note = model.objects.note_kinds.add(&sim_eks::internal::Diagnostic::new(
-            DiagnosticKind::RunSetup,
-            "",
-            "variants",
-            text,
-        ));
+        let note = model.objects.note_kinds.add(&Diagnostic::new(DiagnosticKind::RunSetup, "", "variants", text));
         model.plan.notes.insert(0, note);
     }
     Ok(())

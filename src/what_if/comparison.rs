@@ -45,6 +45,9 @@ impl Comparison {
             return Err(SimulationError::Question(problem));
         }
         let alternatives = Alternatives::new(source, scenario, tried, options)?;
+        if files.is_empty() {
+            alternatives.require_one()?;
+        }
         let variations = Vec::from_iter(alternatives.possible.iter().map(|it| it.sets.clone()).chain([Vec::new()]));
         let sets = with_equal_durations(source, scenario, &variations)?;
         let source = Source { sets: &sets, ..source };

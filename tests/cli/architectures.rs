@@ -172,3 +172,21 @@ fn benchmark_runs_the_users_workloads_on_a_named_architecture() {
     let prices = [compared, benchmark].map(|it| it.rows.last().and_then(|row| row.cells.last()?.value).map(f64::round));
     assert_eq!(prices[0], prices[1]);
 }
+
+#[test]
+fn two_zones_keep_the_nodes_zones_and_a_standby() {
+    let database = "[[dependencies]]\nname = 'db'\ntype = 'aurora'\nzone = 'b'\nstandby_zones = ['a']\n";
+    let moved = load(database, "cluster.node_groups.general.zones=b,c architecture=two-zones").expect("a model");
+    let expected = load(&database.replace("['a']", "['c']"), "cluster.zones=b,c").expect("a model");
+    assert_eq!(moved.cluster.node_groups, expected.cluster.node_groups);
+    assert_eq!(moved.objects.dependencies, expected.objects.dependencies);
+}
+
+#[test]
+fn group_with_on_demand_nodes_does_not_become_a_spot_pool() {
+    let model = load(
+        "",
+        "cluster.node_groups.general.managed=false cluster.node_groups.general.on_demand_percent=80 architecture=karpenter",
+    );
+    assert!(model.expect("a model").cluster.offerings().all(|(_, offering)| !offering.spot));
+}

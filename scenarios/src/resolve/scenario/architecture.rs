@@ -18,7 +18,6 @@ use crate::tables::tree::{Item, Line, Node};
 use crate::text::problem::truncated_input;
 use draft::Draft;
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::plan::Note;
 use sim_eks::{Model, Plan};
 
 /// Describes what it has changed. It returns `None` if the cluster has the architecture already, and an error with the reason
@@ -65,9 +64,9 @@ impl NamedArchitecture {
         Self::new("node-groups", Aspect::Compute, nodes::to_node_groups),
         Self::new("spot", Aspect::CapacityType, nodes::to_spot),
         Self::new("single-nat", Aspect::Egress, network::share_nat_gateway),
-        Self::new("public", Aspect::Endpoint, |draft| Ok(network::set_access(draft, "public"))),
-        Self::new("public-and-private", Aspect::Endpoint, |draft| Ok(network::set_access(draft, "public-and-private"))),
-        Self::new("private", Aspect::Endpoint, |draft| Ok(network::set_access(draft, "private"))),
+        Self::new("public", Aspect::Endpoint, |draft| network::set_access(draft, "public")),
+        Self::new("public-and-private", Aspect::Endpoint, |draft| network::set_access(draft, "public-and-private")),
+        Self::new("private", Aspect::Endpoint, |draft| network::set_access(draft, "private")),
     ];
 
     const fn new(name: &'static str, aspect: Aspect, transform: Transformation) -> NamedArchitecture {
@@ -99,9 +98,9 @@ impl NamedArchitecture {
         Self::named(field.strip_prefix(Self::KEY)?.strip_prefix('.')?)
     }
 
-    /// Returns the architectures that were applied to a plan, each with the note on what it changed.
-    pub fn applied_to(plan: &Plan) -> impl Iterator<Item = (NamedArchitecture, &Note)> {
-        plan.notes.iter().filter_map(|note| Some((Self::of_field(&note.field)?, note)))
+    /// Returns the architectures that were applied to a plan.
+    pub fn applied_to(plan: &Plan) -> impl Iterator<Item = NamedArchitecture> {
+        plan.notes.iter().filter_map(|note| Self::of_field(&note.field))
     }
 
     fn field(self) -> String {
@@ -161,10 +160,12 @@ fn transform(cluster: &mut Translation, resolve: Resolver<'_>, line: Line, error
         Err(problem) => return errors.add(value.line, NamedArchitecture::KEY, problem),
     };
     for architecture in all {
-        let outcome = Draft::new(cluster.clone(), resolve, line, errors).and_then(|mut draft| {
-            let change = (architecture.transform)(&mut draft)?;
-            change.map(|text| Ok((draft.finish()?, text))).transpose()
-        });
+        let outcome = match Draft::new(cluster.clone(), resolve, line, errors) {
+            Ok(mut draft) => (architecture.transform)(&mut draft)
+                .and_then(|change| change.map(|text| Ok((draft.finish()?, text))).transpose()),
+            // The validation reports what is wrong with the input.
+            Err(_) => return errors.add(value.line, NamedArchitecture::KEY, "needs a cluster without errors"),
+        };
         let (kind, text) = match outcome {
             Ok(Some((changed, text))) => {
                 *cluster = changed;

@@ -171,7 +171,8 @@ pub(crate) fn attach_to_base_plan(model: &mut sim_eks::Model, base: &str, mut va
                 |known: &Note| (known.kind, &known.place, &known.field) == (note.kind, &note.place, &note.field);
             note.kind == NoteKind::Warning && !note.place.is_empty() && plan.notes.iter().any(is_same)
         };
-        let notes = std::mem::take(&mut variant.notes).into_iter();
+        // The note on its architecture is what defines a variant.
+        let notes = variant.notes.extract_if(.., |note| super::NamedArchitecture::of_field(&note.field).is_none());
         for note in Vec::from_iter(notes.filter(|note| !plan.notes.contains(note) && !is_reported(note))) {
             let (kind, text) =
                 (objects.note_kinds.of(&note), format!("{} (in the variant {})", note.text, quoted(name)));

@@ -1,9 +1,12 @@
 //! The architectures of NAT gateways and of the API endpoint.
 
 use super::draft::{Draft, list};
+use crate::resolve::scenario::own_cluster::clients::public_ranges;
+use crate::tables::set_overrides::has_entry_name;
 use crate::tables::tree::{Item, Node};
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::plan::ClientLocation;
+use sim_eks::{Model, Run};
+use std::sync::Arc;
 
 pub(super) fn share_nat_gateway(draft: &mut Draft<'_>) -> Result<Option<String>, String> {
     match draft.before.cluster.network.nat_gateways.len() {
@@ -16,46 +19,49 @@ pub(super) fn share_nat_gateway(draft: &mut Draft<'_>) -> Result<Option<String>,
     }
 }
 
-pub(super) fn set_access(draft: &mut Draft<'_>, mode: &str) -> Option<String> {
-    let access = draft.before.cluster.network.access.clone();
-    if (access.public, access.private) == (mode != "private", mode != "public") {
-        return None;
+pub(super) fn set_access(draft: &mut Draft<'_>, mode: &str) -> Result<Option<String>, String> {
+    let before = Arc::clone(&draft.before);
+    let network = &before.cluster.network;
+    if (network.access.public, network.access.private) == (mode != "private", mode != "public") {
+        return Ok(None);
     }
     set(draft, "access", mode);
     let mut text = format!("the API endpoint becomes {}", mode.replace('-', " "));
-    if let Some(clients) = clients_on_internet(draft).filter(|_| mode == "private") {
-        text += &format!(", which locks out {clients}");
-        // The scenario's own clients move to wherever the endpoint can be reached, so no run would show this.
+    let stated = stated_clients(draft);
+    let mut losers = if stated.is_empty() { Vec::new() } else { clients_without_access(draft.model()?) };
+    losers.retain(|name| stated.contains(name));
+    if mode == "private" {
+        losers.extend(public_ranges(network).iter().map(ToString::to_string));
+        losers.extend(
+            (stated.is_empty() && network.access.admits_all())
+                .then(|| "laptops and hosted CI on the internet".to_owned()),
+        );
+    }
+    if !losers.is_empty() {
+        text += &format!(", which locks out {}", list(&losers));
+        // No run shows this, because a client that never had access loses none.
         let doubt =
-            format!("a private endpoint locks out {clients}. List yours under [[clients]], on a VPN or a bastion host");
+            format!("{mode} access locks out {}. State in [[clients]] how they reach the endpoint", list(&losers));
         draft
             .cluster
             .notes
             .push(Diagnostic::new(DiagnosticKind::UnsimulatedHarm, "", "network.access", doubt).about("endpoint"));
     }
-    Some(text)
+    Ok(Some(text))
 }
 
-/// Describes who uses the public endpoint from outside the VPC, if anyone may.
-fn clients_on_internet(draft: &Draft<'_>) -> Option<String> {
-    let (model, network) = (&*draft.before, &draft.before.cluster.network);
-    let tables = draft.cluster.tables.list("clients").unwrap_or_default();
-    let is_located = |name: &str| {
-        tables.iter().any(|it| {
-            it.text("name").or(it.text("class")) == Some(name) && it.get("place").or(it.get("address")).is_some()
-        })
-    };
-    let stated =
-        model.clients.iter().filter(|it| is_located(&it.name) && !model.objects.assumed_clients.contains(&it.name));
-    let names: Vec<String> = if stated.count() > 0 {
-        let own = model.clients.iter().filter(|it| !model.objects.assumed_clients.contains(&it.name));
-        own.filter(|it| matches!(it.place, ClientLocation::Internet(_))).map(|it| it.name.clone()).collect()
-    } else if network.access.admits_all() {
-        return Some("laptops and hosted CI on the internet".to_owned());
-    } else {
-        crate::resolve::scenario::own_cluster::clients::public_ranges(network).iter().map(ToString::to_string).collect()
-    };
-    (!names.is_empty()).then(|| list(&names))
+/// Returns the names of the clients, if the input says where any of them is.
+fn stated_clients(draft: &Draft<'_>) -> Vec<String> {
+    let names = draft.before.clients.iter().map(|client| client.name.clone());
+    let names = Vec::from_iter(names.filter(|name| !draft.before.objects.assumed_clients.contains(name)));
+    let mut tables = draft.cluster.tables.list("clients").unwrap_or_default().iter();
+    let has_place = tables
+        .any(|it| it.get("place").or(it.get("address")).is_some() && names.iter().any(|name| has_entry_name(it, name)));
+    if has_place { names } else { Vec::new() }
+}
+
+fn clients_without_access(model: Model) -> Vec<String> {
+    Run::of_model(&Arc::new(model), 1, 0).finish_detailed().details.clients_without_access
 }
 
 pub(super) fn set(draft: &mut Draft<'_>, key: &str, value: &str) {

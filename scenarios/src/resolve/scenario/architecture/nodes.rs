@@ -6,6 +6,7 @@
 use super::draft::{
     Draft, NODE_GROUPS, NODE_POOLS, fitting_groups, is_node_autoscaler, list, list_of, set_texts, texts,
 };
+use crate::resolve::scenario::network::BUILT_IN_SECURITY_GROUPS;
 use crate::resolve::scenario::node_pools::declared_name;
 use crate::resolve::scenario::stand_in;
 use crate::tables::table_builder::Table;
@@ -33,7 +34,7 @@ fn autoscaler_kind(model: &Model) -> Option<&'static str> {
 /// `kind` is `karpenter` or `auto-mode`.
 pub(super) fn to_node_pools(draft: &mut Draft<'_>, kind: &str) -> Result<Option<String>, String> {
     let (before, line) = (Arc::clone(&draft.before), draft.line);
-    if autoscaler_kind(&before) == Some(kind) {
+    if autoscaler_kind(&before) == Some(kind) && has_general_pool(&before) {
         return Ok(None);
     }
     leave_fargate(draft);
@@ -96,6 +97,7 @@ pub(super) fn to_node_groups(draft: &mut Draft<'_>) -> Result<Option<String>, St
         return Ok(None);
     }
     leave_fargate(draft);
+    let mut uses_spot = false;
     // The workloads of each NodePool, and last those of Fargate.
     let mut workloads: Vec<Vec<Item>> = vec![Vec::new(); groups.len() + 1];
     for index in 0..before.deployments.len() {
@@ -106,6 +108,7 @@ pub(super) fn to_node_groups(draft: &mut Draft<'_>) -> Result<Option<String>, St
         home.into_iter().for_each(|it| workloads[it].extend(draft.workload(index).cloned()));
     }
     for (index, tables) in workloads.into_iter().enumerate().filter(|(_, it)| !it.is_empty()) {
+        uses_spot |= groups.get(index).is_some_and(has_spot);
         let group = group_like(draft, groups.get(index), tables);
         add_successor(draft, NODE_GROUPS, group, groups.get(index).as_slice());
     }
@@ -121,15 +124,15 @@ pub(super) fn to_node_groups(draft: &mut Draft<'_>) -> Result<Option<String>, St
     }
     forget_groups_of_autoscalers(draft);
     Ok(Some(format!(
-        "node groups with the Cluster Autoscaler replace {}{}",
+        "node groups with the Cluster Autoscaler replace {}{}{}",
         describe_compute(&before),
+        if uses_spot { ", with Spot Instances of one type and no fallback" } else { "" },
         describe_staying(&staying)
     )))
 }
 
 pub(super) fn to_spot(draft: &mut Draft<'_>) -> Result<Option<String>, String> {
     let before = Arc::clone(&draft.before);
-    let has_spot = |group: &NodeGroup| group.offerings.iter().any(|it| it.spot) && group.mix.is_none();
     let (mut changed, mut staying) = (Vec::new(), Vec::new());
     draft.detach_pods_from_nodes();
     for group in before.cluster.node_groups.iter().filter(|it| !has_spot(it)) {
@@ -143,7 +146,7 @@ pub(super) fn to_spot(draft: &mut Draft<'_>) -> Result<Option<String>, String> {
                 add_successor(&mut trial, NODE_POOLS, pool, &[group]);
                 trial.edit_list(NODE_POOLS, |all| all.last_mut().into_iter().for_each(allow_spot));
             }
-        } else if autoscaler_kind(&before) == Some("karpenter") {
+        } else if autoscaler_kind(&before) == Some("karpenter") && has_general_pool(&before) {
             // Karpenter itself must outlast the interruptions that it handles.
             continue;
         } else {
@@ -172,16 +175,26 @@ pub(super) fn to_spot(draft: &mut Draft<'_>) -> Result<Option<String>, String> {
     }
 }
 
+/// A group with a share of On-Demand nodes counts as On-Demand.
+fn has_spot(group: &NodeGroup) -> bool {
+    group.offerings.iter().any(|it| it.spot) && group.mix.is_none()
+}
+
+fn has_general_pool(model: &Model) -> bool {
+    model.cluster.node_groups.iter().any(|it| it.pool.is_some() && it.taints.is_empty())
+}
+
 fn allow_spot(pool: &mut Item) {
     let others = texts(pool, "requirements").into_iter().filter(|it| !it.starts_with(CAPACITY_TYPE));
     set_texts(pool, "requirements", others.chain([format!("{CAPACITY_TYPE} in spot,on-demand")]).collect());
 }
 
-pub(super) fn describe_compute(model: &Model) -> String {
+fn describe_compute(model: &Model) -> String {
     match autoscaler_kind(model) {
         Some("karpenter") => "Karpenter".to_owned(),
         Some("auto-mode") => "EKS Auto Mode".to_owned(),
-        _ if !model.cluster.fargate_profiles.is_empty() => "Fargate".to_owned(),
+        _ if model.cluster.node_groups.is_empty() => "Fargate".to_owned(),
+        _ if !model.cluster.fargate_profiles.is_empty() => "today's mix of nodes and Fargate".to_owned(),
         _ => counted(model.cluster.node_groups.len(), "node group"),
     }
 }
@@ -248,7 +261,7 @@ fn nodes_like(draft: &Draft<'_>, old: Option<&NodeGroup>) -> Table {
 /// The requirements are those of Karpenter's example NodePool. Nodes with GPUs keep their types.
 fn pool_like(draft: &Draft<'_>, old: Option<&NodeGroup>) -> Table {
     let offerings = old.map_or(&[][..], |it| &it.offerings);
-    let spot = if offerings.iter().any(|it| it.spot) { "spot," } else { "" };
+    let spot = if old.is_some_and(has_spot) { "spot," } else { "" };
     let mut requirements = vec![format!("{CAPACITY_TYPE} in {spot}on-demand")];
     if offerings.iter().any(|it| it.gpus > 0) {
         let types = Vec::from_iter(offerings.iter().map(|it| it.instance_type.as_str()));
@@ -295,19 +308,40 @@ fn add_successor(draft: &mut Draft<'_>, path: &[&str], mut table: Table, old: &[
     let mut table = Item::from(table);
     set_texts(&mut table, "zones", zones.map(|(_, zone)| zone.name.clone()).collect());
     draft.edit_list(path, |all| all.push(table));
-    old.iter().for_each(|group| inherit_network(draft, group, path[path.len() - 1], &name));
+    let before = Arc::clone(&draft.before);
+    for group in old.iter().copied().chain(before.cluster.node_groups.first().filter(|_| old.is_empty())) {
+        inherit_network(draft, group, path[path.len() - 1], &name);
+    }
 }
 
-/// Lists `name` under `key` in the subnets and security groups that list `old`.
+/// Lists `name` under `key` in the subnets and security groups of `old`.
 pub(super) fn inherit_network(draft: &mut Draft<'_>, old: &NodeGroup, key: &str, name: &str) {
     let add = |table: &mut Item, old_key: &str, key: &str| {
         if texts(table, old_key).iter().any(|it| it == declared_name(old)) {
             set_texts(table, key, [texts(table, key), vec![name.to_owned()]].concat());
         }
     };
-    for path in [["network", "subnets"], ["network", "security_groups"]] {
-        draft.edit_each(&path, |table| add(table, if old.pool.is_some() { "node_pools" } else { "node_groups" }, key));
-    }
+    draft.edit_each(&["network", "subnets"], |it| {
+        add(it, if old.pool.is_some() { "node_pools" } else { "node_groups" }, key)
+    });
+    let (before, line) = (Arc::clone(&draft.before), draft.line);
+    draft.edit_list(&["network", "security_groups"], |tables| {
+        for &index in &old.security_groups {
+            let group = before.cluster.network.security_groups[index].name.as_str();
+            // A group that is listed anywhere loses the built-in ones that do not list it.
+            if index < BUILT_IN_SECURITY_GROUPS.len()
+                && !tables.is_empty()
+                && tables.iter().all(|it| it.text("name") != Some(group))
+            {
+                let mut table = Table::new(line);
+                table.set_text("name", line, group);
+                tables.push(table.into());
+            }
+            if let Some(table) = tables.iter_mut().find(|it| it.text("name") == Some(group)) {
+                set_texts(table, key, [texts(table, key), vec![name.to_owned()]].concat());
+            }
+        }
+    });
     add(draft.table(&["network"]), "assumed_members", "assumed_members");
 }
 

@@ -21,10 +21,24 @@ pub(super) fn set_count(draft: &mut Draft<'_>, count: usize) -> Result<Option<St
     let [mut zones, unused] = [true, false].map(|is_used| {
         Vec::from_iter(model.cluster.zones.iter().filter(|it| it.in_cluster == is_used).map(|it| it.name.clone()))
     });
-    if zones.len() == count {
-        return Ok(None);
-    }
+    let groups_in = |zone: &str| {
+        model
+            .cluster
+            .node_groups
+            .iter()
+            .filter(|it| it.zones.iter().any(|id| Some(*id) == model.cluster.zone(zone)))
+            .count()
+    };
+    let (with_nodes, empty): (Vec<String>, Vec<String>) = zones.iter().cloned().partition(|it| groups_in(it) > 0);
     draft.detach_pods_from_nodes();
+    if zones.len() == count {
+        if with_nodes.is_empty() || empty.is_empty() {
+            return Ok(None);
+        }
+        add(draft, &with_nodes, &empty);
+        set_texts(draft.table(&["cluster"]), "zones", zones);
+        return Ok(Some(format!("the nodes also span {}", list(&empty))));
+    }
     draft.table(&["cluster"]).remove("control_plane_zones");
     if zones.len() < count {
         let added = unused.get(..count - zones.len()).ok_or("the Region has no further zone")?;
@@ -33,13 +47,13 @@ pub(super) fn set_count(draft: &mut Draft<'_>, count: usize) -> Result<Option<St
     }
     let (mut left, mut moved) = (Vec::new(), Vec::new());
     while zones.len() > count {
-        // The zone to leave is the last of those that the fewest pods and volumes need.
+        // The zone to leave is the last of those that the fewest pods, node groups and volumes need.
         let mut choices = Vec::new();
         for (index, zone) in zones.iter().enumerate().rev() {
             let mut changed = draft.clone();
             let data = remove(&mut changed, zone, &zones);
             choices.push((
-                (changed.unplaceable_workloads().map_or(usize::MAX, |it| it.len()), data.len()),
+                (changed.unplaceable_workloads().map_or(usize::MAX, |it| it.len()), groups_in(zone), data.len()),
                 index,
                 changed,
                 data,
@@ -71,19 +85,10 @@ fn remove(draft: &mut Draft<'_>, zone: &str, zones: &[String]) -> Vec<String> {
         });
     }
     let mut moved = Vec::new();
-    for (path, keys) in [
-        ("volume_claims", &["zone"][..]),
-        ("deployments", &["volume_zones"]),
-        ("dependencies", &["zone", "zones", "standby_zones"]),
-        ("clients", &["zone"]),
-    ] {
+    for path in ["volume_claims", "deployments", "dependencies", "clients"] {
         draft.edit_each(&[path], |table| {
-            if keys
-                .iter()
-                .any(|key| table.text(key).is_some_and(is_left) || texts(table, key).iter().any(|it| is_left(it)))
-            {
-                keys.iter().for_each(|key| table.remove(key));
-                moved.extend(table.text("name").filter(|_| path != "clients").map(str::to_owned));
+            if relocate(table, zone, &kept, &model.cluster) && path != "clients" {
+                moved.extend(table.text("name").map(str::to_owned));
             }
         });
     }
@@ -107,6 +112,34 @@ fn remove(draft: &mut Draft<'_>, zone: &str, zones: &[String]) -> Vec<String> {
         }
     });
     moved
+}
+
+/// Moves what a volume, a database or a client has in `zone` to one of the `kept` zones, preferably a new one for it. Returns
+/// whether it had anything there.
+fn relocate(table: &mut Item, zone: &str, kept: &[String], cluster: &Cluster) -> bool {
+    const LISTS: [&str; 3] = ["volume_zones", "zones", "standby_zones"];
+    let is_same = |one: &str, other: &str| cluster.zone(one) == cluster.zone(other);
+    let used = Vec::from_iter(
+        table.text("zone").map(str::to_owned).into_iter().chain(LISTS.iter().flat_map(|key| texts(table, key))),
+    );
+    if !used.iter().any(|it| is_same(it, zone)) {
+        return false;
+    }
+    let target = kept.iter().find(|it| !used.iter().any(|other| is_same(it, other))).unwrap_or(&kept[0]);
+    if table.text("zone").is_some_and(|it| is_same(it, zone)) {
+        table.set_node("zone", Node::Text(target.clone()));
+    }
+    for key in LISTS {
+        let mut moved: Vec<String> = Vec::new();
+        for old in texts(table, key) {
+            let new = if is_same(&old, zone) { target.clone() } else { old };
+            let is_repeated = moved.iter().any(|it| is_same(it, &new))
+                || key == "standby_zones" && table.text("zone").is_some_and(|it| is_same(it, &new));
+            moved.extend((key == "volume_zones" || !is_repeated).then_some(new));
+        }
+        set_texts(table, key, moved);
+    }
+    true
 }
 
 /// Extends whatever spans all `zones` to the `added` ones.
