@@ -83,7 +83,8 @@ pub struct Sizing<'a> {
     audit: Option<AuditFn>,
 }
 
-type AuditFn = fn(Source<'_>, &[String], &RunOptions<'_>) -> Result<Vec<DecidingWeakness>, StudyError>;
+type AuditResult = Result<Vec<DecidingWeakness>, StudyError>;
+type AuditFn = fn(Source<'_>, &[String], &RunOptions<'_>) -> AuditResult;
 
 /// Builds the candidate cluster configurations from the user's input and options.
 #[derive(Clone)]
@@ -223,7 +224,7 @@ impl<'a> Sizing<'a> {
         Ok(chosen.map(|sets| sets.into_iter().filter(|set| set != AT_PEAK).collect()))
     }
 
-    fn auditor(&self) -> Option<impl Fn(&[String], &RunOptions<'_>) -> Result<Vec<DecidingWeakness>, StudyError>> {
+    fn auditor(&self) -> Option<impl Fn(&[String], &RunOptions<'_>) -> AuditResult> {
         // An audit does not know the cluster or the workloads of a scenario.
         let is_own = self.source.extras.imported.is_some_and(|files| files.has_cluster() && files.has_workloads());
         let audit = self.audit.filter(|_| is_own || self.search.question == Question::Capacity)?;
