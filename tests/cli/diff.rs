@@ -91,6 +91,19 @@ fn assert_has_regression(result: &Value, parts: &[&str]) {
 }
 
 #[test]
+fn accepted_service_does_not_fail_through_the_count_of_services_over_their_limit() {
+    let edits = [("replicas = 3", "replicas = 1"), ("replicas = 6", "replicas = 1")];
+    for (edited, is_missed) in [(1, false), (2, true)] {
+        let dir = dir_with_old_and_new_config(CLUSTER, &edits[..edited]);
+        let faults = OUTAGE.split("[objectives]").next().unwrap_or_default();
+        dir.write("outage.toml", &format!("{faults}[service_limits]\nother = '2m'\n"));
+        let accept = "--accept regression:outage:default/cart";
+        let result = run_diff(&dir, &format!("old.toml new.toml --scenario outage.toml --replications 4 {accept}"));
+        assert_eq!(result["verdict"] == "missed", is_missed, "{}", result["notes"]);
+    }
+}
+
+#[test]
 fn common_regressions_are_found_and_named() {
     let with_laptop = format!("{CLUSTER}[[clients]]\nname = \"laptop\"\nclass = \"admin\"\n");
     let with_autoscaler = format!("{CLUSTER}{AUTOSCALER}");

@@ -7,13 +7,16 @@ use super::Diff;
 use super::classification::MetricFinding;
 use super::incident_comparison::IncidentResult;
 use super::incidents::Incident;
-use super::table_lines::TableLine;
+use super::table_lines::{ComparedMetric, TableLine};
+use super::transitions::is_about_limit;
 use crate::studies::shared::REGRESSION_PREFIX;
 use crate::studies::shared::cluster_incidents::Event;
 use reports::internal::answer::NextStep;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::objects::Severity;
+use sim_eks::record::SERVICES_OVER_LIMIT;
 use sim_kernel::internal::SortedSet;
+use sim_study::internal::FAILING_FRACTION_MAX;
 
 /// The maximum number of names that a note lists.
 const LISTED_NAMES_MAX: usize = 5;
@@ -36,6 +39,27 @@ impl Diff<'_> {
             line.finding = MetricFinding::Accepted;
         }
         accepted
+    }
+
+    /// Accepts that more runs have a service over its limit, if the accepted services account for that.
+    pub(super) fn accept_count_over_limit(&self, incident: &Incident, compared: &mut [ComparedMetric]) {
+        let (mut of_accepted, mut of_others) = (0.0, 0.0);
+        for service in compared.iter().filter(|it| is_about_limit(it)) {
+            let [before, after] = service.pairs.means();
+            if self.accepts_regression_of(incident, service.metric.subject()) {
+                of_accepted += (after - before).max(0.0);
+            } else {
+                of_others += (after - before).max(0.0);
+            }
+        }
+        if of_accepted <= of_others || of_others > FAILING_FRACTION_MAX {
+            return;
+        }
+        for total in compared.iter_mut().filter(|it| it.metric.name == SERVICES_OVER_LIMIT) {
+            if matches!(total.line.finding, MetricFinding::Worse | MetricFinding::Inconclusive) {
+                total.line.finding = MetricFinding::Accepted;
+            }
+        }
     }
 
     pub(super) fn accepts_regression_of(&self, incident: &Incident, service: &str) -> bool {

@@ -160,6 +160,7 @@ impl Diff<'_> {
             }
             let accept = |it: &mut ComparedMetric| self.name_and_accept(incident, it.metric.subject(), &mut it.line);
             let accepted_names: Vec<String> = compared.iter_mut().flat_map(accept).collect();
+            self.accept_count_over_limit(incident, &mut compared);
             let doubt = doubt_regressions_of_assumed_replicas(&mut compared, &sides[1], &cluster);
             let rests_on_unknown = doubt_regressions_of_unknown_settings(&mut compared, [&sides[0], &sides[1]]);
             if is_routine {

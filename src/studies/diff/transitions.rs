@@ -43,7 +43,7 @@ pub(super) fn show_exceeded_limit(compared: &mut [ComparedMetric]) {
     }
 }
 
-fn is_about_limit(compared: &ComparedMetric) -> bool {
+pub(super) fn is_about_limit(compared: &ComparedMetric) -> bool {
     matches!(compared.metric.value_source, ValueSource::PerWorkload(Impairment::OverLimit, _))
 }
 
