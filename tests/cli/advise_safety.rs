@@ -147,10 +147,24 @@ fn clients_in_the_public_access_cidrs_move_into_the_vpc() {
 }
 
 #[test]
-fn placeholder_client_gets_no_access_rule() {
-    let result = advise_on_endpoint_switch("");
+fn unknown_clients_of_an_open_endpoint_move_into_the_vpc_even_if_it_has_a_rule() {
+    for (vpc, settings) in [("", 2), (", extraCIDRs: [192.168.0.0/16]", 1)] {
+        let result = advise_on_endpoint_switch(vpc);
+        let change = result["remedies"][0].to_string();
+        assert!(change.contains("move administrators and CI"), "{}", result["answer"]);
+        assert_eq!(change.matches('=').count(), settings, "{change}");
+        assert_eq!(result["advised"]["verdict"], "met");
+    }
+}
+
+#[test]
+fn placeholder_client_in_an_unknown_subnet_gets_no_access_rule() {
+    let dir = TestDir::new();
+    dir.write("in.toml", &format!("{NODES}network.public_access_cidrs = ['nat-gateways']"));
+    let (_, out, err) = dir.run("advise private-endpoint-switch -f in.toml --replications 2 --format json");
+    let result: Value = serde_json::from_str(&out).expect(&err);
     assert_eq!(result["remedies"].as_array().map(Vec::len), Some(0), "{}", result["remedies"]);
-    assert!(result["answer"].to_string().contains("Check first who connects"), "{}", result["answer"]);
+    assert_eq!(result["answer"].to_string().matches("Check first who connects").count(), 1, "{}", result["answer"]);
 }
 
 #[test]

@@ -145,8 +145,10 @@ fn endpoint_switch_infers_its_clients_from_the_network_settings() {
     assert!(!Spec::of(&restricted).is_assumed_client(&restricted.clients[0]));
     assert_eq!(restricted.steps.len(), 1);
     assert_eq!(client_names(&switch("")), ["anyone on the internet"]);
+    let stated = switch("extra_cidrs = ['192.168.0.0/16']\n[[clients]]\nclass = 'admin'\nplace = 'vpc'");
+    assert!(!client_names(&stated).contains(&"anyone on the internet"));
     let prepared = switch("extra_cidrs = [\"10.8.0.0/16\", \"192.168.0.0/16\"]");
-    assert_eq!(client_names(&prepared), ["10.8.0.0/16", "192.168.0.0/16"]);
+    assert_eq!(client_names(&prepared), ["10.8.0.0/16", "192.168.0.0/16", "anyone on the internet"]);
     assert!(matches!(prepared.clients[0].place, ClientLocation::Connected { .. }));
     assert!(matches!(prepared.clients[1].place, ClientLocation::Subnet { .. }));
 }

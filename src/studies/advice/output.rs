@@ -249,6 +249,7 @@ fn describe_exposed_quorums(model: &Model) -> Option<Entry> {
 fn describe_remaining_misses(advice: &Advice) -> Vec<Entry> {
     let result = advice.result();
     let missed = judgements(result).into_iter().filter(|judgement| judgement.outcome == VerdictStatus::Missed);
+    let mut explained = Vec::new();
     let sentence = |judgement: Judgement| {
         let [name, target] = name_and_target(&judgement.objective);
         let mut text = format!("{name}: {}, target {target}", format_verdict_value(&judgement));
@@ -257,9 +258,11 @@ fn describe_remaining_misses(advice: &Advice) -> Vec<Entry> {
             text += &format!(", because {}", main.text());
             let name = RootCause::of(main.parts[0]).id.name();
             let has_patch = advice.patches.iter().any(|patch| patch.weaknesses.contains(&name));
-            text.extend(
-                Some(main.cause.info().obstacle).filter(|it| !it.is_empty() && !has_patch).map(|it| format!(". {it}")),
-            );
+            let obstacle = main.cause.info().obstacle;
+            if !obstacle.is_empty() && !has_patch && !explained.contains(&main.cause) {
+                text += &format!(". {obstacle}");
+                explained.push(main.cause);
+            }
         }
         Label::RemainingProblem.entry(text)
     };

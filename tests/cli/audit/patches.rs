@@ -174,7 +174,8 @@ fn group_that_cannot_scale_from_zero_gets_the_missing_tag() {
 fn miss_without_a_fix_gets_no_looser_target() {
     let dir = TestDir::new();
     dir.write("all.yaml", &[CLUSTER, NODES].concat());
-    let (_, screen, _) = dir.run(&format!("advise private-endpoint-switch {OPTIONS} --brief"));
+    let unknown_host = "--set network.public_access_cidrs=nat-gateways";
+    let (_, screen, _) = dir.run(&format!("advise private-endpoint-switch {unknown_host} {OPTIONS} --brief"));
     assert!(screen.starts_with("MISSED") && !screen.contains("objectives."), "{screen}");
 }
 

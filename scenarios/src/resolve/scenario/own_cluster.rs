@@ -111,7 +111,12 @@ impl Builder<'_> {
             scaling::apply_factor(&mut adapted, &baseline, &self.overrides.scenario_keys);
             scaling::remove_unmeasured_objectives(&mut adapted, &baseline);
             pinned_amis::select_new_amis(&mut adapted, &baseline);
-            clients::derive_from_network(&mut adapted, &baseline);
+            let places_clients = self
+                .overrides
+                .scenario_keys
+                .iter()
+                .any(|set| top_level_key(set) == "clients" && set.segments.get(2).is_none_or(|key| key == "place"));
+            clients::derive_from_network(&mut adapted, &baseline, places_clients);
         }
         let is_comparison = adapted.scenario.get("variants_in_details").is_some_and(|it| it.node == Node::Flag(false));
         let mut model = build_from_tree(self.source, adapted.scenario, self.overrides.clone(), self.hooks)?;

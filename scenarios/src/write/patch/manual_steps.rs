@@ -48,6 +48,9 @@ pub(super) fn manual_step(change: &str, setting: &SetArgument<'_>, model: &Model
         ["routes", name, key] => app_client_instruction(key, value)
             .map(|description| text_only_instructions(format!("In the proxy's route {name}, {description}."))),
         ["dependencies", name, key] => dependency_step(name, key, value, model),
+        ["clients", name, "place"] => Some(text_only_instructions(format!(
+            "Give the API client \"{name}\" a bastion host, a Client VPN endpoint or a CI runner in {value}, and check that kubectl works from there."
+        ))),
         ["clients", name, key] => api_client_instruction(key, value)
             .map(|description| text_only_instructions(format!("Make the API client {name} {description}."))),
         _ => add_on_instruction(&path, value).map(text_only_instructions),
@@ -469,7 +472,6 @@ fn load_balancer_step(name: &str, key: &str, setting: &SetArgument<'_>, model: &
 fn api_client_instruction(key: &str, value: &str) -> Option<String> {
     Some(match key {
         "own_node" => "list only the pods of its own node".to_owned(),
-        "place" => format!("connect from {value}"),
         "address" if value == "null" => "stop using its public address".to_owned(),
         "back_off" => "back off after failures".to_owned(),
         "qps" => format!("send at most {value} requests per second"),

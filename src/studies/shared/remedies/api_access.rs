@@ -1,7 +1,7 @@
 //! Remedies for clients and nodes that cannot reach the API server.
 //!
-//! No remedy enables the public endpoint, undoes a switch that the scenario rehearses, or admits a client that the
-//! scenario only assumes. An address appears in a remedy only if the user's input has that address.
+//! No remedy enables the public endpoint, undoes a switch that the scenario rehearses, or admits a client at a place
+//! that is only assumed. An address appears in a remedy only if the user's input has that address.
 
 use super::scenario_queries::endpoint_access_changes;
 use super::{Edit, Effort, RemedyKind, Target, Trait, format_names, quote_path_segment};
@@ -33,7 +33,7 @@ pub(super) const CLIENTS_IN_VPC: RemedyKind = RemedyKind {
     title: "move {} into the VPC, and allow port 443 from that subnet",
     traits: &[Trait::UnsimulatedCost],
     effort: Effort::Rework,
-    drawback: "This needs a bastion host, a VPN or CI runners in the VPC, and any host in the subnet can reach the API server",
+    drawback: "First set up a bastion host or a VPN there. The rule admits the whole subnet",
     compute_edits: |target| Vec::from_iter(move_clients_into_vpc(target.model)),
 };
 
@@ -81,11 +81,16 @@ fn allow_ranges(network: &Network, ranges: &[String]) -> Option<String> {
     Some(format!("network.extra_cidrs={}", all.join(",")))
 }
 
+/// Returns the rules of the control plane's security groups for the API server's port.
+fn api_rules(network: &Network) -> Vec<&Rule> {
+    let rules = network.control_plane_groups.iter().flat_map(|group| &network.security_groups[*group].inbound);
+    rules.filter(|rule| rule.has_port(Network::API_PORT)).collect()
+}
+
 /// Admits the clients in the VPC or in a connected network that the control plane's security groups block.
 fn add_inbound_rule(model: &Model) -> Option<Edit> {
     let network = &model.cluster.network;
-    let rules = network.control_plane_groups.iter().flat_map(|group| &network.security_groups[*group].inbound);
-    let rules: Vec<&Rule> = rules.filter(|rule| rule.has_port(Network::API_PORT)).collect();
+    let rules = api_rules(network);
     let (mut names, mut ranges) = (Vec::new(), Vec::new());
     for client in declared_clients(model) {
         let (range, groups) = match &client.place {
@@ -110,19 +115,27 @@ fn add_inbound_rule(model: &Model) -> Option<Edit> {
     Some(Edit::for_object(&format_names(&names), [set]).with_display_value(ranges.join(", ")))
 }
 
-/// Moves the clients on the internet to a subnet, if the endpoint is private or becomes private.
+/// Moves the clients on the internet to a subnet, if the endpoint is private or becomes private. That is where a bastion
+/// host, a CI runner or the interface of a Client VPN endpoint connects from. The placeholder for all of them moves too.
 fn move_clients_into_vpc(model: &Model) -> Option<Edit> {
     let network = &model.cluster.network;
     let is_private = !network.access.public || endpoint_access_changes(model).any(|(_, access)| !access.public);
     let subnet = network.subnets.iter().min_by_key(|subnet| subnet.public).filter(|_| is_private)?;
     let (mut names, mut sets) = (Vec::new(), Vec::new());
-    for client in declared_clients(model).filter(|client| matches!(client.place, ClientLocation::Internet(_))) {
+    let on_internet = model.clients.iter().filter(|client| matches!(client.place, ClientLocation::Internet(_)));
+    for client in on_internet.filter(|client| !Spec::of(model).is_assumed_client(client)) {
         let path = format!("clients.{}", quote_path_segment(&client.name));
         sets.extend((client.place != ClientLocation::default()).then(|| format!("{path}.address=null")));
         sets.push(format!("{path}.place={}", subnet.name));
-        names.push(client.name.clone());
+        names.push(if is_stand_in_client(client) { "administrators and CI" } else { &client.name }.to_owned());
     }
-    sets.push(allow_ranges(network, &[subnet.cidr.to_string()]).filter(|_| !names.is_empty())?);
+    if names.is_empty() {
+        return None;
+    }
+    let is_allowed = |rule: &Rule| matches!(&rule.peer, Peer::Cidr(cidr) if cidr.contains(&IpAddr::V4(subnet.cidr.network())) && cidr.prefix_len() <= subnet.cidr.prefix_len());
+    if !api_rules(network).into_iter().any(is_allowed) {
+        sets.push(allow_ranges(network, &[subnet.cidr.to_string()])?);
+    }
     Some(Edit::for_object(&format_names(&names), sets))
 }
 

@@ -84,8 +84,8 @@ fn allowed_location(network: &mut Network) -> ClientLocation {
 }
 
 /// Replaces the scenario's clients with those that `publicAccessCidrs` and the control plane's security groups imply,
-/// if the scenario sets `own_cluster.clients_from_network`.
-pub(super) fn derive_from_network(adapted: &mut AdaptedScenario, model: &Model) {
+/// if the scenario sets `own_cluster.clients_from_network`. `places_clients` is whether `--set` says where clients are.
+pub(super) fn derive_from_network(adapted: &mut AdaptedScenario, model: &Model, places_clients: bool) {
     if !adapted.is_enabled("clients_from_network") {
         return;
     }
@@ -100,7 +100,8 @@ pub(super) fn derive_from_network(adapted: &mut AdaptedScenario, model: &Model) 
     let known_peers = peers.iter().filter(has_known_path);
     clients.extend(known_peers.filter_map(|peer| private_client(peer, network, &mut connected)));
     let declared: Vec<&Client> = model.clients.iter().filter(|it| !Spec::of(model).is_assumed_client(it)).collect();
-    if clients.is_empty() && declared.is_empty() {
+    // A rule for a private peer does not show that nobody uses the open endpoint any more. Only the user can say so.
+    if (is_open || clients.is_empty()) && declared.is_empty() {
         clients.push(if is_open { admin(ANY_INTERNET_CLIENT) } else { host_behind_nat_gateway() });
     }
     let has_class = |class| declared.iter().any(|client| client.class == class);
@@ -119,7 +120,7 @@ pub(super) fn derive_from_network(adapted: &mut AdaptedScenario, model: &Model) 
         let merged = adapted.scenario.get("network").map_or_else(|| added.clone(), |old| old.overridden_by(&added));
         adapted.scenario.set("network", merged);
     }
-    adapted.subject.push(describe_access(network, &ranges, &peers));
+    adapted.subject.push(describe_access(network, &ranges, &peers, places_clients || !declared.is_empty()));
 }
 
 /// Returns the ranges of `publicAccessCidrs` that represent clients. This excludes the default range, which identifies
@@ -244,12 +245,15 @@ fn peer_name(peer: &Peer, network: &Network) -> String {
 }
 
 /// Describes which clients lose access to the public endpoint, and which can use the private one.
-fn describe_access(network: &Network, ranges: &[IpNet], peers: &[Peer]) -> String {
+fn describe_access(network: &Network, ranges: &[IpNet], peers: &[Peer], are_clients_stated: bool) -> String {
     let list = |names: Vec<String>| short_list(names.iter().map(String::as_str), LISTED_MAX, ListStyle::Commas);
     let losers = match (network.access.admits_all(), ranges.is_empty()) {
-        (true, _) => "Your public endpoint allows 0.0.0.0/0, so everyone who connects over the internet, such as \
-            laptops and hosted CI, loses access"
-            .to_owned(),
+        (true, _) if are_clients_stated => {
+            "Your clients connect from where you state, and any on the internet lose access".to_owned()
+        }
+        (true, _) => {
+            "Your endpoint allows 0.0.0.0/0, so laptops and CI may use it (or list your [[clients]])".to_owned()
+        }
         (false, true) => "Your publicAccessCidrs lists no client outside the VPC".to_owned(),
         (false, false) => format!(
             "The clients in publicAccessCidrs ({}) lose access",
