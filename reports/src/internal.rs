@@ -85,4 +85,4 @@ pub fn is_comparable_outage(downtime_s: f64, longest_s: f64) -> bool {
     blast_radius::is_comparable_outage(downtime_s, longest_s)
 }
 pub use crate::answer::headline::limits::until_repair;
-pub use crate::answer::requests::comparison::{RequestRows, add_request_tables};
+pub use crate::answer::requests::comparison::{RequestRows, with_sweep_tables};

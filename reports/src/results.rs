@@ -2,6 +2,7 @@
 
 pub(crate) mod audit;
 pub(crate) mod benchmark;
+pub(crate) mod comparison;
 pub(crate) mod diagram;
 pub(crate) mod numbers;
 pub(crate) mod question;

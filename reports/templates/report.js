@@ -66,7 +66,7 @@
     var first = chart.lines[0].window_s;
     return clock(Math.floor(seconds / first) * first) + (chart.lines[0].low ? " · all runs: " : " · ") + parts.join(", ");
   }
-  var charts = Array.from(document.querySelectorAll("svg.chart[data-x0]")).map(function (svg) {
+  var charts = Array.from(document.querySelectorAll("svg.chart[data-x0]:not(#overlays *)")).map(function (svg) {
     var d = svg.dataset;
     var values = all[Number(d.chart)];
     return { svg: svg, cursor: svg.querySelector(".cursor"), output: svg.closest("figure").querySelector("output"), values: values,

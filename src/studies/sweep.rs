@@ -11,7 +11,7 @@ use super::shared::plan_study::impl_study_definition;
 use super::shared::runner::Runner;
 use crate::trial::{MultipleTestCorrection, Task};
 use crate::{PlannedRuns, RunOptions};
-use reports::internal::{Judged, RequestRows, add_request_tables};
+use reports::internal::{Judged, RequestRows, with_sweep_tables};
 use reports::{Cell, Column, Row, RunWarning, StudyResult};
 use sim_eks::{Model, Plan};
 use sim_kernel::internal::SortedSet;
@@ -110,7 +110,7 @@ impl PlanStudy for Sweep {
         }
         let requests: Vec<&RequestRows> = points.iter().map(|point| &point.requests).collect();
         answer.add_open_rows(&result.rows, &judged, &study);
-        Ok(add_request_tables(result, answer, 1, &requests).with_reasons(&study, &warnings).with_scope_of_rows(&judged))
+        Ok(with_sweep_tables(result, answer, &requests).with_reasons(&study, &warnings).with_scope_of_rows(&judged))
     }
 }
 

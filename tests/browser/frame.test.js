@@ -36,7 +36,7 @@ const PAGES = [
     parts: ["picture", "findings", "actions", "incidents", "weaknesses", "matrix"],
   },
   { command: ["advise", ...OUTAGE, "--replications", "6"], check: pictures.alternatives, parts: ["picture", "actions", "incidents", "table-1"] },
-  { command: ["compare", ...OUTAGE, "--try", "network.nat=HighlyAvailable", "--replications", "4"], check: pictures.alternatives },
+  { command: ["compare", ...OUTAGE, "--try", "network.nat=HighlyAvailable", "--replications", "4"], check: pictures.comparison, parts: ["picture", "overlays", "cost-items", "table-1"] },
   { command: ["size", ...NO_CAPACITY, "--nodes", "6..9"], check: pictures.costSteps },
   { command: ["sweep", ...NO_CAPACITY, "nodes=5,9"], check: pictures.sweep },
   { command: ["headroom", ...SHOP, "--traffic-grows", "3x"], check: pictures.limits, parts: ["picture", "actions", "table-1"] },

@@ -83,6 +83,16 @@ export async function alternatives(page, { rows, columns, details }) {
 }
 
 /** @type {Check} */
+export async function comparison(page, { rows, recommended, comparison: { table } }) {
+  const lines = await readLines(page);
+  assert.deepEqual(lines.map((line) => line.marks), table.rows.map((/** @type {Row} */ row) => row.cells.map(markOf)));
+  assert.deepEqual(lines.map((line) => Boolean(line.tag)), rows.map((row) => row.name === recommended));
+  assert.match((await headings(page)).join(), /^lost,p99.*recovery.*monthly cost/);
+  assert.equal(await page.locator("#overlays .wide svg").count(), 4);
+  assert.match(await page.locator("#cost-items").innerText(), /NAT gateways.*\+ \d+ USD/s);
+}
+
+/** @type {Check} */
 export async function costSteps(page, { rows, current_usd_a_month: today }) {
   const lines = await readBars(page, today);
   /** @param {Row} row */

@@ -19,6 +19,7 @@ mod causes;
 mod check;
 mod client_assumptions;
 mod command_line;
+mod comparison;
 mod create;
 mod data_safety;
 mod defects;

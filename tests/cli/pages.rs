@@ -111,7 +111,7 @@ fn scorecard_of_compare_has_the_requests_instead_of_absent_harms() {
     let page = dir.read("out/report.html");
     let picture = section(&page, "picture");
     assert!(picture.matches(">never<").count() <= 2, "{picture}");
-    assert!(picture.contains(": served</th>"), "{picture}");
+    assert!(picture.contains(">lost</th>"), "{picture}");
 }
 
 #[test]

@@ -4,6 +4,8 @@
 mod choice;
 mod comparison;
 mod cost_charts;
+pub(crate) mod grid;
+mod side_by_side;
 
 pub(crate) use choice::SAME_HARM_FACTOR;
 pub use choice::{SAME_PRICE_FACTOR, gain_for_users, is_clearly_worse};
@@ -20,6 +22,8 @@ use sim_eks::Plan;
 use sim_study::{Estimate, Findings, Objective};
 
 const MONTHLY_COST_METRIC: &str = "cost.month.total";
+/// The most metrics that a comparison shows besides its usual figures and its objectives.
+pub(crate) const COMPARED_METRICS_MAX: usize = 2;
 
 impl Report {
     /// Returns a table of alternatives. The first row is the unmodified scenario, and the other rows are its variants.

@@ -57,6 +57,9 @@ impl Report {
         crate::diagnosis::scope::Scope::of_report(self).store_in(&mut result);
         self.sensitivity.iter().for_each(|sensitivity| result.add_sensitivity_details(sensitivity));
         result.details.extend(super::requests::service_table(self));
+        if let Some(comparison) = self.comparison_of_variants() {
+            comparison.attach_to(&mut result);
+        }
         result.with_answer(Answer { screen: self.short_answer(), account: self.headline() })
     }
 

@@ -2,14 +2,15 @@
 //! and after the incident.
 //!
 //! This file has the traffic sources and API clients. `row` gives them and the services their cells, `table` chooses the
-//! rows of a run, and `comparison` those of a study.
+//! rows of a run, `comparison` those of a study, and `audience` those that compare alternatives.
 
+pub(crate) mod audience;
 pub(crate) mod comparison;
 mod row;
 mod table;
 
 pub(crate) use row::service_table;
-pub(crate) use table::{describe_loss, has_row, public_services, table};
+pub(crate) use table::{describe_loss, has_one_harmed_party, has_row, public_services, table};
 
 use crate::diagnosis::Report;
 use crate::results::numbers::show;
@@ -57,6 +58,24 @@ pub fn requesters(plan: &Plan) -> Vec<Requester<'_>> {
     all.extend(plan.workloads.iter().map(|client| Requester::Client(&client.name)));
     all.extend([ClientClass::Kubelet, ClientClass::Controllers].map(Requester::Class));
     all
+}
+
+/// Returns the names of the time series of availability, p50 and p99. Each is also the name of a metric.
+pub(crate) fn request_series(requester: Requester<'_>) -> [String; 3] {
+    [requester.metric(RequestMetric::Served), requester.latency_of_served(50), requester.latency_of_served(99)]
+}
+
+/// Returns the group whose time series count these requests, if there is one.
+pub(crate) fn charted_group(plan: &Plan, requester: Requester<'_>) -> Option<Requester<'static>> {
+    match requester {
+        Requester::Traffic | Requester::Source(_) => Some(Requester::Traffic),
+        Requester::Class(class) => Some(Requester::Class(class)),
+        Requester::Client(name) => {
+            let external = plan.clients.iter().find(|client| client.name == name);
+            Some(Requester::Class(external.map_or(ClientClass::Workload, |client| client.class.into())))
+        }
+        _ => None,
+    }
 }
 
 impl<'a> Requests<'a> {
@@ -142,8 +161,8 @@ impl<'a> Requests<'a> {
 }
 
 /// Returns the most time that any source of stated traffic loses, in seconds.
-pub(super) fn most_lost_by_traffic_s(report: &Report) -> f64 {
-    let sources = Requests::all(&report.plan, &report.findings).into_iter().filter(|it| it.is_traffic());
+pub(super) fn most_lost_by_traffic_s(plan: &Plan, findings: &Findings) -> f64 {
+    let sources = Requests::all(plan, findings).into_iter().filter(|it| it.is_traffic());
     sources.filter_map(|it| Some(it.estimate(RequestMetric::TimeLost)?.range?[1])).fold(0.0, f64::max)
 }
 

@@ -13,6 +13,7 @@ use crate::diagnosis::blast_radius::BlastRadius;
 use crate::diagnosis::scope::uses_examples;
 use crate::diagnosis::verdict::verdict;
 use crate::diagnosis::{Report, RunWarning, Verdict};
+use crate::results::comparison::{Comparison, VARIANT_NOUN};
 use crate::results::sentence_format::capitalized;
 use crate::results::short_answer::{Action, Remark, ShortAnswer, Table, TableRow, Topic, Weight};
 use crate::results::study_result::label::Label;
@@ -57,7 +58,14 @@ impl Report {
         };
         let other_rows = if is_about_other && verdict.missed { Weight::Background } else { weight };
         answer.add_table(super::requests::table(report, other_rows, focus.subject == Subject::Api));
+        // The table of the variants then has the same requests.
+        let is_repeated = !report.variants.is_empty()
+            && focus.subject != Subject::Api
+            && super::requests::has_one_harmed_party(report);
         for row in answer.tables.iter_mut().flat_map(|table| &mut table.rows) {
+            if is_repeated {
+                row.weight = Weight::Background;
+            }
             row.is_required = row.weight == Weight::Essential;
         }
         paths::table(report).into_iter().for_each(|table| answer.add_table(table));
@@ -80,7 +88,7 @@ impl Report {
         answer.not_covered = not_covered(report, &focus);
         sentences[1..].iter().for_each(|it| answer.add(Topic::Also, Weight::Important, capitalized(it)));
         // Each variant has a verdict of its own.
-        for row in answer.tables.iter_mut().filter(|it| it.noun != tables::VARIANT_NOUN).flat_map(|it| &mut it.rows) {
+        for row in answer.tables.iter_mut().filter(|it| it.noun != VARIANT_NOUN).flat_map(|it| &mut it.rows) {
             row.verdict = row.verdict.map(|it| judged.on_objective(it));
             // The second problem and its remedy say more than another symptom.
             if answer.problems.len() > 1 && !row.is_required {
@@ -92,6 +100,14 @@ impl Report {
         answer.incidents = incident_table(report, answer.verdict);
         // What the runs show stays on the screen if a reason has taken the headline.
         answer.with_single_headline()
+    }
+
+    /// Returns the comparison with the variants, if the first screen has it.
+    pub(crate) fn comparison_of_variants(&self) -> Option<Comparison> {
+        if self.variants.is_empty() || self.spec().has_secondary_variants() {
+            return None;
+        }
+        Some(tables::compare_variants(self, &Focus::infer(self, &verdict(self))).0)
     }
 
     /// Adds the verdict of this run and its cause to the answer of a study that tried to improve on it.

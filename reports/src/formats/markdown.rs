@@ -1,5 +1,6 @@
 //! Renders a result as GitHub Flavored Markdown, for pull requests, wikis and job summaries.
 
+use crate::results::comparison::Comparison;
 use crate::results::short_answer::{ShortAnswer, Topic, Weight};
 use crate::results::study_result::BorrowedTable;
 use crate::results::text::harmless;
@@ -13,6 +14,14 @@ impl StudyResult {
         }
         let mut blocks = vec![format!("## {}", escape_markdown(&self.title))];
         blocks.extend(answer_blocks(&self.view().0));
+        if let Some(Comparison { table, note, .. }) = Comparison::of(self) {
+            blocks.push(render_table(BorrowedTable {
+                heading: &table.heading,
+                columns: &table.columns,
+                rows: &table.rows,
+            }));
+            blocks.push(escape_markdown(&note));
+        }
         blocks.push("### Details".to_owned());
         blocks.push(render_list(self.sentences.iter().skip(1).map(|sentence| sentence.told())));
         for table_ref in self.for_display().tables().filter(|table_ref| table_ref.summary_rows().next().is_some()) {

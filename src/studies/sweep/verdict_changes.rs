@@ -2,7 +2,7 @@
 //! verdict. `result.json` lists these verdict changes under `cliffs`.
 
 use super::{Series, SweepPoint};
-use reports::internal::answer::{Answer, Entry, Label, NextStep};
+use reports::internal::answer::{Answer, Entry, Label, NextStep, Weight, format_names};
 use reports::internal::{Judged, judge_study};
 use reports::{Cell, Column, Row};
 use serde_json::{Value, json};
@@ -23,14 +23,16 @@ pub(super) fn answer(all_series: &[Series<'_>], columns: &[Column], rows: &[Judg
     let is_mixed = first.is_some_and(|first| verdicts.iter().any(|it| *it != first));
     let study = judge_study(rows, if is_mixed { Some(VerdictStatus::Met) } else { first });
     let mut described = all_series.iter().take(DESCRIBED_SERIES_MAX).map(describe_verdicts);
-    let headline = study.headline(described.next().map(|(_, text)| text).unwrap_or_default());
+    let headline = study.headline(match all_series {
+        [_, _, ..] => describe_combinations(all_series, &verdicts),
+        _ => described.next().map(|(_, text)| text).unwrap_or_default(),
+    });
     let mut answer = Answer::new(if is_mixed { headline.without_target() } else { headline });
-    answer.extend(
-        described
-            .map(|(verdict, text)| Entry::also(text).stating(verdict.filter(|_| study.describe_reason().is_none()))),
-    );
+    answer.extend(described.map(|(verdict, text)| {
+        Entry::also(text).weighing(Weight::Background).stating(verdict.filter(|_| study.describe_reason().is_none()))
+    }));
     let more = all_series.len().saturating_sub(DESCRIBED_SERIES_MAX);
-    answer.extend((more > 0).then(|| Entry::also(format!("The table has {more} more combinations"))));
+    answer.extend((more > 0).then(|| Entry::also(format!("The table has {more} more combinations")).only_in_account()));
     match all_series.iter().find_map(|series| Some((series, *find_verdict_changes(&series.verdicts()).first()?))) {
         Some((series, verdict_change)) => answer.extend(describe_verdict_change(series, verdict_change)),
         None => {
@@ -92,6 +94,41 @@ fn find_verdict_changes(verdicts: &[VerdictStatus]) -> Vec<[usize; 2]> {
     let decided: Vec<usize> =
         (0..verdicts.len()).filter(|at| matches!(verdicts[*at], VerdictStatus::Met | VerdictStatus::Missed)).collect();
     decided.windows(2).map(|pair| [pair[0], pair[1]]).filter(|[a, b]| verdicts[*a] != verdicts[*b]).collect()
+}
+
+/// Sums up a sweep of several settings. `verdicts` are those of all its points.
+fn describe_combinations(all_series: &[Series<'_>], verdicts: &[VerdictStatus]) -> String {
+    let first = &all_series[0];
+    let mut others = Vec::new();
+    for setting @ (path, _) in &first.points[0].1.row.settings {
+        if path != first.swept_setting && all_series.iter().any(|it| !it.points[0].1.row.settings.contains(setting)) {
+            others.push(path.as_str());
+        }
+    }
+    let all =
+        format!("{} combinations of {}", verdicts.len(), format_names(&[&[first.swept_setting], &others[..]].concat()));
+    if verdicts.iter().all(|it| *it == verdicts[0]) {
+        return match verdicts[0] {
+            VerdictStatus::Unknown => format!("The sweep of {all} has no verdict, because no objective applies"),
+            verdict => format!("The objectives are {} for all {all}", verdict_label(verdict)),
+        };
+    }
+    if all_series.iter().all(|it| it.verdicts() == first.verdicts()) {
+        let any = Series {
+            fixed_settings: format!("any tested {}", format_names(&others)),
+            points: first.points.clone(),
+            ..*first
+        };
+        return describe_verdicts(&any).1;
+    }
+    let mut counts = Vec::new();
+    for verdict in [VerdictStatus::Met, VerdictStatus::Missed, VerdictStatus::Open] {
+        let count = verdicts.iter().filter(|it| **it == verdict).count();
+        if count > 0 {
+            counts.push(format!("{} for {count}", verdict_label(verdict)));
+        }
+    }
+    format!("The objectives are {} of the {all}", format_names(&counts))
 }
 
 fn describe_verdicts(series: &Series<'_>) -> (Option<VerdictStatus>, String) {

@@ -38,10 +38,12 @@ fn run_without_a_search_gives_the_cause_for_each_service() {
 }
 
 #[test]
-fn sweep_has_every_point_in_both_tables() {
+fn sweep_of_two_settings_is_a_grid_and_its_headline_names_both() {
     let screen = screen("sweep zone-outage deployments.thumbnails.cpu=101m,102m,103m nodes=3,4,5 --replications 1");
-    let tables = Vec::from_iter(screen.split("\n\n").filter(|it| it.starts_with("  ")));
-    assert_eq!(Vec::from_iter(tables.iter().map(|it| it.matches("nodes=").count())), [9, 9], "{screen}");
+    let (headline, grid) = (block(&screen, ""), block(&screen, "  "));
+    assert!(headline.contains("nodes") && headline.contains("thumbnails.cpu"), "{screen}");
+    assert!(grid.contains(" 3 4 5 101m "), "{screen}");
+    assert_eq!(grid.split(' ').filter(|it| ["met", "missed", "open"].contains(it)).count(), 9, "{screen}");
 }
 
 #[test]

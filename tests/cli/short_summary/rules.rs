@@ -196,6 +196,6 @@ fn chance_of_a_miss_counts_the_runs_after_the_objective_was_decided() {
 
 /// Counts the words of a screen, apart from the table of what was served.
 fn words_to_read(screen: &str) -> usize {
-    let is_figures = |block: &&str| block.starts_with("  ") && block.contains(" served") && block.contains("p99");
+    let is_figures = |block: &&str| block.starts_with("  ") && block.contains(" lost") && block.contains("p99");
     screen.split("\n\n").filter(|block| !is_figures(block)).flat_map(str::split_whitespace).count()
 }

@@ -1,9 +1,10 @@
 //! Builds the result of `ekssim compare`, which lists every metric that differs, the largest differences first.
 
 use super::choice::Choice;
-use super::{columns, metric_comparison_cells, row_with_differences};
+use super::{COMPARED_METRICS_MAX, columns, metric_comparison_cells, row_with_differences};
 use crate::answer::headline::limits::describe_first_over_limit;
-use crate::answer::requests::comparison::{RequestRows, add_request_tables};
+use crate::answer::requests::audience::Side;
+use crate::answer::requests::comparison::add_request_tables;
 use crate::answer::{Answer, Entry};
 use crate::diagnosis::blast_radius::BlastRadius;
 use crate::diagnosis::scope::base_scenario;
@@ -66,8 +67,8 @@ impl Report {
         let findings =
             Vec::from_iter(std::iter::once(&self.findings).chain(order.iter().map(|it| &self.variants[*it].findings)));
         let choice = Choice::among(&self.plan, &result.rows, &judged, &findings);
-        let recommended = choice.best.filter(|best| judged[*best].passes()).map(|best| &result.rows[best].name);
-        result.named.insert("recommended".to_owned(), serde_json::json!(recommended));
+        let recommended = choice.best.filter(|best| judged[*best].passes());
+        result.named.insert("recommended".to_owned(), serde_json::json!(recommended.map(|at| &result.rows[at].name)));
         let mut answer = conclude(&result.rows, &choice, &others, unchanged);
         answer.add_open_rows(&result.rows, &judged, &choice.study);
         answer.extend(self.exceeded_limits(&order));
@@ -87,16 +88,17 @@ impl Report {
         if !minor.is_empty() {
             result.notes.insert(0, format!("These metrics differ too (see report.html): {}.", minor.join(", ")));
         }
+        // If the runs have no objectives in common, only other metrics show how they differ.
+        let differing = others.rows.iter().filter(|_| answer.screen.verdict.is_none()).take(COMPARED_METRICS_MAX);
+        let metrics = Vec::from_iter(differing.filter_map(|row| row.cells.iter().find_map(|it| it.measure.as_deref())));
+        let (comparison, table) = self.side_by_side(&order, &result, recommended, &metrics);
+        comparison.attach_to(&mut result);
+        answer.screen.add_table(table);
         result.details.push(others);
-        // If the runs have no objectives in common, only the second table shows how they differ.
-        let tables = if answer.screen.verdict.is_none() { 2 } else { 1 };
-        let mut requests = vec![RequestRows::of(&self.plan, &self.findings, &self.blast_radius)];
-        for index in order {
-            let plan = self.plan.variants.get(index).map_or(&self.plan, |variant| &variant.plan);
-            let radius = self.variant_blast_radii.get(index).cloned().unwrap_or_default();
-            requests.push(RequestRows::of(plan, &self.variants[index].findings, &radius));
-        }
-        add_request_tables(result, answer, tables, &Vec::from_iter(&requests))
+        let requests = Vec::from_iter(self.sides(&order, &BlastRadius::default()).iter().map(Side::request_rows));
+        add_request_tables(&mut result, &Vec::from_iter(&requests));
+        result
+            .with_answer(answer)
             .with_reasons(&choice.study, &self.run_warnings_by_row())
             .with_input_warnings(&Vec::from_iter(std::iter::once(self.spec()).chain(self.variant_specs())))
             .with_scope_of_rows(&judged)

@@ -36,7 +36,9 @@ fn describe_time_lost(report: &Report) -> Option<String> {
         .iter()
         .any(|it| is_about_service_graph(&it.measure) || it.measure.ends_with(".downtime"));
     let service = report.blast_radius.users.first().filter(|it| it.is_public && !is_judged)?;
-    let lost_s = service.time_lost_s.filter(|it| *it > NOTABLE_HARM_S + 2.0 * most_lost_by_traffic_s(report))?;
+    let lost_s = service
+        .time_lost_s
+        .filter(|it| *it > NOTABLE_HARM_S + 2.0 * most_lost_by_traffic_s(&report.plan, &report.findings))?;
     Some(format!("service {} can lose {} of requests", service.name, show(Unit::Seconds, lost_s)))
 }
 

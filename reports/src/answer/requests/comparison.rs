@@ -4,12 +4,14 @@ use super::Requests;
 use super::row::{RequestRow, detail};
 use super::table::{has_users, screen_table};
 use crate::answer::Answer;
-use crate::answer::alternatives::month;
+use crate::answer::alternatives::grid::SweepGrid;
+use crate::answer::alternatives::{SAME_HARM_FACTOR, month};
 use crate::diagnosis::blast_radius::BlastRadius;
+use crate::diagnosis::verdict::limits::RECOVERY;
 use crate::results::short_answer::Weight;
 use crate::results::{Cell, Column, Row, StudyResult};
 use sim_eks::Plan;
-use sim_eks::measures::requests::Requester;
+use sim_eks::measures::requests::{RequestMetric, Requester};
 use sim_kernel::internal::CompactSort;
 use sim_study::Findings;
 
@@ -24,8 +26,8 @@ type RankedRows = Vec<((bool, bool, u64), RequestRow)>;
 pub struct RequestRows {
     services: RankedRows,
     clients: RankedRows,
-    /// Whether an objective is on API clients, and no service with users is harmed.
-    is_about_api: bool,
+    /// Whether an objective is on API clients, none is on the recovery of services with users, and none of those is harmed.
+    pub(super) is_about_api: bool,
     /// The monthly cost after the change, and whether it differs from that before.
     cost_after: (Cell, bool),
 }
@@ -43,17 +45,46 @@ impl RequestRows {
             services.push((relevance, RequestRow::of_service(service, findings)));
         }
         let mut judged = plan.objectives.iter().filter_map(|it| Requester::parse(findings.pooled_or_same(&it.measure)));
-        let is_about_api =
-            !is_any_harmed && judged.any(|it| matches!(it.0, Requester::Class(_) | Requester::Client(_)));
-        let mut cost = Cell::measured(findings, "cost.month.end");
-        cost.text = cost.value.map_or(cost.text, |usd| Cell::usd(usd).text);
-        let differs = cost.value.zip(month(findings)).is_some_and(|(after, before)| (after - before).abs() >= 1.0);
-        RequestRows { services, clients: clients.collect(), is_about_api, cost_after: (cost, differs) }
+        let judges_services = !services.is_empty() && plan.objectives.iter().any(|it| it.measure == RECOVERY);
+        let is_about_api = !is_any_harmed
+            && !judges_services
+            && judged.any(|it| matches!(it.0, Requester::Class(_) | Requester::Client(_)));
+        RequestRows { services, clients: clients.collect(), is_about_api, cost_after: cost_after(findings) }
     }
 
     fn row(&self, name: &str) -> Option<&RequestRow> {
         self.services.iter().chain(&self.clients).map(|(_, row)| row).find(|row| row.name == name)
     }
+
+    pub(super) fn row_or_blank(&self, name: &str) -> RequestRow {
+        self.row(name).cloned().unwrap_or(RequestRow {
+            name: name.to_owned(),
+            share_of_runs: 1.0,
+            ..RequestRow::default()
+        })
+    }
+
+    /// Returns the row called `name`, unless another service loses clearly more.
+    pub(super) fn most_harmed_beside(&self, name: &str) -> RequestRow {
+        let own = self.row_or_blank(name);
+        let worst =
+            self.services.iter().map(|it| &it.1).max_by(|a, b| a.expected_loss_s().total_cmp(&b.expected_loss_s()));
+        worst.filter(|it| it.expected_loss_s() > SAME_HARM_FACTOR * own.expected_loss_s() + 1.0).cloned().unwrap_or(own)
+    }
+}
+
+/// Returns the monthly cost after the change, and whether it differs from that before.
+pub(crate) fn cost_after(findings: &Findings) -> (Cell, bool) {
+    let mut cost = Cell::measured(findings, "cost.month.end");
+    cost.text = cost.value.map_or(cost.text, |usd| Cell::usd(usd).text);
+    let differs = cost.value.zip(month(findings)).is_some_and(|(after, before)| (after - before).abs() >= 1.0);
+    (cost, differs)
+}
+
+/// Returns the service or client whose figures a first screen has.
+pub(super) fn leading_name<'r>(all: &[&'r RequestRows]) -> Option<&'r str> {
+    let (services, clients) = (most_relevant_names(all, |it| &it.services), most_relevant_names(all, |it| &it.clients));
+    services.first().filter(|_| !all.iter().all(|it| it.is_about_api)).or(clients.first()).copied()
 }
 
 fn most_relevant_names<'r>(all: &[&'r RequestRows], rows: fn(&RequestRows) -> &RankedRows) -> Vec<&'r str> {
@@ -67,34 +98,42 @@ fn most_relevant_names<'r>(all: &[&'r RequestRows], rows: fn(&RequestRows) -> &R
     names
 }
 
-/// Stores the answer of a study that has one row for each of `all`, and shows its first `tables` tables. The main table
-/// gains the cost after the change, and the most relevant services and clients get a table each. The first of those is shown too.
-pub fn add_request_tables(
-    mut result: StudyResult,
-    mut answer: Answer,
-    tables: usize,
-    all: &[&RequestRows],
-) -> StudyResult {
+/// Stores the answer of a sweep that has one row for each of `all`. Its first screen has grids or, for one setting, the
+/// main table and that of the most relevant requests.
+pub fn with_sweep_tables(mut result: StudyResult, mut answer: Answer, all: &[&RequestRows]) -> StudyResult {
+    add_request_tables(&mut result, all);
+    let name = leading_name(all);
+    if let Some(grid) = SweepGrid::of(&result.rows) {
+        let lost = name.map(|name| {
+            let cells = all.iter().map(|it| it.row_or_blank(name).standalone_cell(RequestMetric::TimeLost));
+            (format!("time lost, {name}"), cells.collect())
+        });
+        answer.screen.tables = grid.screen_tables(&result.for_display(), lost);
+        return result.with_answer(answer);
+    }
+    result.add_tables(&mut answer.screen, 1);
+    if let (Some(name), Some(main)) = (name, answer.screen.tables.first()) {
+        let mut rows = Vec::new();
+        for (row, figures) in main.rows.iter().zip(all) {
+            let figures = RequestRow { name: row.cells[0].clone(), ..figures.row_or_blank(name) };
+            rows.push((figures, row.weight.max(Weight::Important)));
+        }
+        answer.screen.add_table(screen_table(name, &rows, Vec::new()));
+    }
+    result.with_answer(answer)
+}
+
+/// Adds the cost after the change to the main table, which has one row for each of `all`. The most relevant services
+/// and clients get a table each.
+pub(crate) fn add_request_tables(result: &mut StudyResult, all: &[&RequestRows]) {
     if all.iter().any(|it| it.cost_after.1) {
         result.columns.push(Column::new("usd_a_month_after", "monthly cost after"));
         result.rows.iter_mut().zip(all).for_each(|(row, it)| row.cells.push(it.cost_after.0.clone()));
     }
-    result.add_tables(&mut answer.screen, tables);
     let (services, clients) = (most_relevant_names(all, |it| &it.services), most_relevant_names(all, |it| &it.clients));
-    let first = services.first().filter(|_| !all.iter().all(|it| it.is_about_api)).or(clients.first());
-    if let (Some(name), Some(main)) = (first, answer.screen.tables.first()) {
-        let mut rows = Vec::new();
-        for (row, figures) in main.rows.iter().zip(all) {
-            let figures =
-                figures.row(name).cloned().unwrap_or(RequestRow { share_of_runs: 1.0, ..RequestRow::default() });
-            rows.push((RequestRow { name: row.cells[0].clone(), ..figures }, row.weight.max(Weight::Important)));
-        }
-        answer.screen.tables.splice(1..1, screen_table(name, &rows, Vec::new()).without_empty_columns());
-    }
     for name in clients.into_iter().chain(services) {
         let rows =
             result.rows.iter().map(|it| Row { name: it.name.clone(), settings: it.settings.clone(), ..Row::default() });
         result.details.push(detail(name, rows.zip(all.iter().map(|it| it.row(name))).collect()));
     }
-    result.with_answer(answer)
 }

@@ -82,8 +82,29 @@ impl RequestRow {
 
     /// Returns the text of a column. It is empty if the row has no such figure.
     pub fn text(&self, metric: RequestMetric) -> &str {
-        let column = COLUMNS.iter().position(|(it, ..)| *it == metric);
-        column.and_then(|at| self.cells[at].as_ref()).map_or("", |(_, text)| text)
+        self.cell(metric).map_or("", |(_, text)| text)
+    }
+
+    fn cell(&self, metric: RequestMetric) -> Option<&(Cell, String)> {
+        self.cells[COLUMNS.iter().position(|(it, ..)| *it == metric)?].as_ref()
+    }
+
+    /// Returns the time that a service loses in an average run, in seconds.
+    pub fn expected_loss_s(&self) -> f64 {
+        self.cell(TimeLost).and_then(|(cell, _)| cell.value).unwrap_or(0.0) * self.share_of_runs
+    }
+
+    /// Returns a figure for use outside its row. The time lost carries the row's marks.
+    pub fn standalone_cell(&self, metric: RequestMetric) -> Cell {
+        let Some((cell, mut text)) = self.cell(metric).cloned() else { return Cell::words(MISSING_VALUE) };
+        if metric == TimeLost && self.has_guessed_calls {
+            text += "*";
+        }
+        if metric == TimeLost && self.share_of_runs < 1.0 {
+            text += &format!(" ({})", format_chance(self.share_of_runs));
+        }
+        // With a unit, the parentheses would pass for an interval.
+        Cell { value: cell.value, ..Cell::words(text) }
     }
 
     /// Returns the row as a sentence of the detailed account.

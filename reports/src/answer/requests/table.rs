@@ -7,10 +7,11 @@ use crate::diagnosis::{Diagnosis, Report};
 use crate::results::numbers::{MISSING_VALUE, format_chance, show};
 use crate::results::short_answer::{Table, TableRow, Weight};
 use crate::results::summary::count_with_noun;
+use sim_eks::Plan;
 use sim_eks::measures::requests::RequestMetric::{TimeDown, TimeLost, TimeSlow};
 use sim_eks::record::PUBLIC_TIME_LOST;
 use sim_kernel::internal::CompactSort;
-use sim_study::Unit;
+use sim_study::{Findings, Unit};
 
 /// The most rows of one kind that a terminal prefers. It shows all public services if they are at most twice as many.
 const MAIN_ROWS_MAX: usize = 4;
@@ -25,7 +26,7 @@ pub(crate) fn table(report: &Report, weight: Weight, is_about_api: bool) -> Tabl
     let heading = strip_shared_namespace(&mut rows).map(|it| format!("in {it}")).unwrap_or_default();
     let (sources, clients): (Vec<_>, Vec<_>) =
         Requests::all(&report.plan, &report.findings).into_iter().partition(|it| it.is_traffic());
-    let stricter = describe_stricter_graph(report);
+    let stricter = describe_stricter_graph(&report.plan, &report.findings, &report.blast_radius);
     // A service's row sums its sources, so they need rows of their own only if they share one.
     let traffic = &report.plan.traffic.sources;
     let has_shared_service =
@@ -73,6 +74,14 @@ pub(crate) fn table(report: &Report, weight: Weight, is_about_api: bool) -> Tabl
     }
     rows.iter_mut().take(1).for_each(|(_, weight)| *weight = Weight::Essential);
     screen_table(&heading, &rows, notes.into_iter().chain(stricter).collect())
+}
+
+/// Returns whether the table has at most one service, which has users, and no API client is down for long.
+pub(crate) fn has_one_harmed_party(report: &Report) -> bool {
+    let services = Vec::from_iter(report.blast_radius.users.iter().filter(|it| has_row(it)));
+    services.len() <= 1
+        && services.iter().all(|it| has_users(it))
+        && Requests::all(&report.plan, &report.findings).iter().all(|it| it.is_traffic() || !it.is_down_for_long())
 }
 
 /// Returns the rows of the public services alone.
@@ -155,9 +164,10 @@ fn strip_shared_namespace(rows: &mut [(RequestRow, Weight)]) -> Option<String> {
 }
 
 /// Says so if the stated requests get through most of what the service graph counts as an outage.
-fn describe_stricter_graph(report: &Report) -> Option<String> {
-    let services = report.blast_radius.users.iter().filter(|it| it.time_slow_s.is_some() && report.plan.has_traffic());
-    let (least_s, lost_s) = (services.map(|it| it.time_down_s).reduce(f64::min)?, most_lost_by_traffic_s(report));
+pub(super) fn describe_stricter_graph(plan: &Plan, findings: &Findings, radius: &BlastRadius) -> Option<String> {
+    let services = radius.users.iter().filter(|it| it.time_slow_s.is_some() && plan.has_traffic());
+    let (least_s, lost_s) =
+        (services.map(|it| it.time_down_s).reduce(f64::min)?, most_lost_by_traffic_s(plan, findings));
     (least_s > BlastRadius::BRIEF_S + 2.0 * lost_s).then(|| {
         format!(
             "All requests are assumed to need DNS and every callee; the traffic.* metrics lose up to {}.",

@@ -3,7 +3,7 @@
 //!
 //! All lengths are in image pixels, [`PIXELS_PER_CSS_PIXEL`] per CSS pixel.
 
-use super::paint::PaintRole;
+use super::paint::{LINE_STYLE_COUNT, PaintRole};
 use super::scale::{AxisScale, time_scale, value_scale};
 use super::{Chart, Figure, Line, Mark, MarkKind, font};
 use crate::results::text::harmless;
@@ -134,7 +134,7 @@ pub fn draw_chart<B: DrawingBackend>(
     for (n, line) in chart.lines.iter().enumerate() {
         for run in finite_value_ranges(&line.values) {
             let points = step_line_points(line.window_s, run.start, line.values[run].iter().flatten().copied());
-            plot.draw_series(LineSeries::new(points, PaintRole::Series(n).line_style(SERIES_STROKE_WIDTH)))?;
+            plot.draw_series(LineSeries::new(points, line_paint(n).line_style(SERIES_STROKE_WIDTH)))?;
         }
     }
     draw_mark_labels(chart, &rows, x_range, area)?;
@@ -146,6 +146,10 @@ pub fn draw_chart<B: DrawingBackend>(
         (0, 6),
     )?;
     Ok(plot.plotting_area().get_pixel_range())
+}
+
+fn line_paint(index: usize) -> PaintRole {
+    if index == LINE_STYLE_COUNT { PaintRole::FaultEdge } else { PaintRole::Series(index) }
 }
 
 /// Returns a chart's alternative text, for screen readers.
@@ -296,7 +300,7 @@ fn draw_line_labels<B: DrawingBackend>(
     }
     let overflow = (lowest - to_y(low)).max(0.0);
     for (y, n) in names {
-        let style = PaintRole::Series(n).text_style(SMALL_FONT_SIZE, true, HPos::Left, VPos::Center);
+        let style = line_paint(n).text_style(SMALL_FONT_SIZE, true, HPos::Left, VPos::Center);
         area.draw_text(
             &harmless(&lines[n].label),
             &style,

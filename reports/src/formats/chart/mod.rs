@@ -70,7 +70,7 @@ pub struct Chart {
     pub log: bool,
     /// The end of the time axis, in seconds. It starts at zero.
     pub end_s: f64,
-    /// The lines. There are five line styles, so a sixth line looks like the first.
+    /// The lines. There are six line styles, so further lines look like earlier ones.
     pub lines: Vec<Line>,
     /// The highlighted time spans and instants.
     pub marks: Vec<Mark>,

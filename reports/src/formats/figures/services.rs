@@ -1,8 +1,9 @@
 //! The charts of availability and latency of each public service. There can be dozens, so only the page has them, and
 //! only for all replications together.
 
-use super::targets::{objective_on, request_series, target_line};
+use super::targets::{objective_on, target_line};
 use super::{mean_line, warm_up_and_fault_marks};
+use crate::answer::requests::request_series;
 use crate::diagnosis::Report;
 use crate::formats::chart::{Chart, Line};
 use crate::results::numbers::show;

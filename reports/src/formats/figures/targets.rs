@@ -1,28 +1,10 @@
 //! Finds the objective that a chart of availability or latency shows as its target.
 
+use crate::answer::requests::{charted_group, request_series};
 use crate::formats::chart::Line;
 use sim_eks::Plan;
-use sim_eks::api_op::ClientClass;
-use sim_eks::measures::requests::{RequestMetric, Requester};
+use sim_eks::measures::requests::Requester;
 use sim_study::Objective;
-
-/// Returns the names of the time series of availability, p50 and p99. Each is also the name of a metric.
-pub(crate) fn request_series(requester: Requester<'_>) -> [String; 3] {
-    [requester.metric(RequestMetric::Served), requester.latency_of_served(50), requester.latency_of_served(99)]
-}
-
-/// Returns the group whose time series count these requests, if there is one.
-pub(crate) fn charted_group(plan: &Plan, requester: Requester<'_>) -> Option<Requester<'static>> {
-    match requester {
-        Requester::Traffic | Requester::Source(_) => Some(Requester::Traffic),
-        Requester::Class(class) => Some(Requester::Class(class)),
-        Requester::Client(name) => {
-            let external = plan.clients.iter().find(|client| client.name == name);
-            Some(Requester::Class(external.map_or(ClientClass::Workload, |client| client.class.into())))
-        }
-        _ => None,
-    }
-}
 
 /// Returns the objective on a time series of requests, in the whole run or else during the incident. A group with one
 /// member also has that member's objective.

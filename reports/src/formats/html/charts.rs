@@ -2,12 +2,11 @@
 //! further tab shows one run for one initial placement of the control plane.
 
 use super::placement_label;
-use crate::answer::requests::Requests;
+use crate::answer::requests::{Requests, charted_group, request_series};
 use crate::diagnosis::Report;
 use crate::formats::chart::{Chart, Figure, Gantt, inline_svg, render_inline_gantt};
 use crate::formats::figures;
 use crate::formats::figures::services::{is_service_series, service_charts};
-use crate::formats::figures::targets::{charted_group, request_series};
 use crate::results::numbers::significant;
 use crate::results::text::harmless;
 use serde::Serialize;

@@ -72,6 +72,8 @@ fn answer_parts(answer: &ShortAnswer, fixes: Option<Table>) -> Value {
     let is_finding = |it: &Remark| !(is_method(it) || it.topic.is_caveat() || it.topic.is_about_actions());
     let problems =
         answer.problems.iter().zip(1..).map(|(problem, number)| (Weight::Important, json!([number, problem])));
+    let changes =
+        answer.remarks.iter().filter(|it| (it.topic, it.weight) == (Topic::Change, Weight::Essential)).count();
     let mut tables = answer.tables.iter().peekable();
     let opening = tables.next_if(|it| it.noun == crate::answer::requests::ROW_NOUN);
     json!({
@@ -87,7 +89,7 @@ fn answer_parts(answer: &ShortAnswer, fixes: Option<Table>) -> Value {
         "caveats": remarks(&|remark| remark.topic.is_caveat(), CAVEATS_SHOWN),
         "scope": answer.scope_text(),
         "actions": fixes.map(|it| table(&it, PROBLEMS_SHOWN)).or_else(|| Some(table(&actions_table(&answer.actions)?, ROWS_SHOWN))),
-        "remainder": remarks(&|remark| remark.topic.is_about_actions(), REMARKS_SHOWN),
+        "remainder": remarks(&|remark| remark.topic.is_about_actions(), REMARKS_SHOWN + changes),
         "next_command": answer.next_command,
         "next_note": answer.next_note,
         "incidents": answer.incidents.as_ref().map(|it| table(it, usize::MAX)),

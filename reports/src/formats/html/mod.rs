@@ -7,6 +7,7 @@ mod api_requests;
 mod assumptions;
 mod audit;
 mod charts;
+mod comparison;
 mod control_plane_placements;
 mod costs;
 mod frame;
@@ -27,6 +28,8 @@ pub use study::USER_CHARTS;
 use crate::diagnosis::Report;
 use crate::diagnosis::fit::{Fit, FitTable};
 use crate::results::RunResults;
+use crate::results::comparison::VARIANT_NOUN;
+use crate::results::short_answer::Weight;
 use crate::results::text::harmless;
 use minijinja::Environment;
 use minijinja::syntax::SyntaxConfig;
@@ -71,7 +74,15 @@ impl Report {
         let evidence = render_template("report.html", include_str!("../../../templates/report.html"), &evidence);
         let digests =
             self.records.iter().map(|record| format!("replication {}: {}", record.replication, record.digest));
-        let answer = self.short_answer();
+        let mut answer = self.short_answer();
+        let mut opening = String::new();
+        if let Some(comparison) = self.comparison_of_variants() {
+            opening = comparison::render(&comparison, answer.verdict);
+            // The picture has the variants, and takes the place of a table that only repeats it.
+            answer
+                .tables
+                .retain(|it| it.noun != VARIANT_NOUN && it.rows.iter().any(|row| row.weight != Weight::Background));
+        }
         let page = frame::Page {
             title: self.plan.title.clone(),
             subject: self.plan.scenario.clone(),
@@ -84,7 +95,7 @@ impl Report {
             command: self.command.clone(),
             ..frame::Page::default()
         };
-        let replay = replay::render_replay_section(self) + &requests;
+        let replay = opening + &replay::render_replay_section(self) + &requests;
         frame::render(&page, &answer, &replay, &evidence, include_str!("../../../templates/report.js"))
     }
 }

@@ -4,7 +4,7 @@
 //! | Command | Picture |
 //! | --- | --- |
 //! | `audit` | the longest downtimes by service and incident; a finding opens its cause and fix |
-//! | `run` | the replay |
+//! | `run` | the replay, after the scorecard of its variants |
 //! | `headroom` | the growth that each limit allows |
 //! | `size` | each size's cost, and why it is rejected |
 //! | `benchmark` | cost against downtime, and then the scorecard; for the tiers, the load that each serves |
@@ -22,6 +22,7 @@ mod sweep;
 
 use super::{frame, render_template};
 use crate::results::benchmark::Figures;
+use crate::results::comparison::Comparison;
 use crate::results::summary::count_with_noun;
 use crate::results::{Cell, Row, StudyResult, VerdictStatus};
 use serde::Serialize;
@@ -85,15 +86,19 @@ pub(super) fn render(result: &StudyResult) -> Option<String> {
         "sweep" => sweep::picture(result)?,
         _ => return None,
     };
-    render_section(result, picture, "picture")
+    render_section(result.short_answer().verdict, picture, "picture")
 }
 
 /// Renders the figures of a benchmark, which follow its opening chart.
 pub(super) fn render_figures(result: &StudyResult, figures: &Figures) -> Option<String> {
-    render_section(result, benchmark::figures(result, figures), "scorecard")
+    render_section(result.short_answer().verdict, benchmark::figures(result, figures), "scorecard")
 }
 
-fn render_section(result: &StudyResult, mut picture: Picture, id: &str) -> Option<String> {
+pub(super) fn render_comparison(comparison: &Comparison, verdict: Option<VerdictStatus>) -> Option<String> {
+    render_section(verdict, alternatives::side_by_side_tiles(comparison), "picture")
+}
+
+fn render_section(verdict: Option<VerdictStatus>, mut picture: Picture, id: &str) -> Option<String> {
     if picture.lines.is_empty() {
         return None;
     }
@@ -105,7 +110,7 @@ fn render_section(result: &StudyResult, mut picture: Picture, id: &str) -> Optio
         "id": id,
     "picture": picture,
         "verdicts": Vec::from_iter(verdicts),
-        "unexplained": result.short_answer().verdict.filter(|verdict| picture.looks_better_than(*verdict)),
+        "unexplained": verdict.filter(|verdict| picture.looks_better_than(*verdict)),
     });
     Some(render_template("picture.html", include_str!("../../../templates/picture.html"), &frame::sanitized(data)))
 }

@@ -1,11 +1,12 @@
 //! The HTML report of a study, such as a parameter sweep. Its evidence is the full tables, and any further charts.
 
 use super::charts::NARROW_CHART_SIZE;
-use super::{audit, frame, picture, render_template};
+use super::{audit, comparison, frame, picture, render_template};
 use crate::formats::chart::{Gantt, render_inline_gantt};
 use crate::formats::drill_timeline;
 use crate::results::audit::AuditData;
 use crate::results::benchmark::Figures;
+use crate::results::comparison::Comparison;
 use crate::results::diagram::Diagram;
 use crate::results::study_result::BorrowedTable;
 use crate::results::text::harmless;
@@ -60,7 +61,9 @@ impl StudyResult {
             Some(audit) => audit::render_audit(audit, answer.verdict),
             None if self.is_scorecard() => render_benchmark(self),
             None => {
-                (picture::render(self).or_else(|| render_drill(self)).unwrap_or_default(), StudyPage::of(self).render())
+                let compared = Comparison::of(self).map(|it| comparison::render(&it, answer.verdict));
+                let picture = compared.or_else(|| picture::render(self));
+                (picture.or_else(|| render_drill(self)).unwrap_or_default(), StudyPage::of(self).render())
             }
         };
         if audit.is_none() && !picture.is_empty() {

@@ -3,8 +3,8 @@
 //! An answer is meant to fit. If it does not, whole entries are left out and counted, the least important first. The
 //! entries are chosen at 80 columns, so that a wider terminal shows the same answer.
 //!
-//! What was asked for is never left out: the required rows, with the first two problems, their remedies, and the first
-//! caveats on a pass. Only these can make a screen longer.
+//! What was asked for is never left out: the required rows and what each changes, the first two problems, their remedies,
+//! and the first caveats on a pass. Only these can make a screen longer.
 
 pub(super) mod table;
 
@@ -187,7 +187,10 @@ impl Screen<'_> {
                 Entry::Remark(at) => (answer.remarks[at].topic, answer.remarks[at].problem),
                 _ => continue,
             };
-            if topic.is_caveat() && weight <= Weight::Important && caveats_left > 0 {
+            // A row means little without what its alternative changes.
+            if (topic, weight) == (Topic::Change, Weight::Essential) {
+                required.insert(entry);
+            } else if topic.is_caveat() && weight <= Weight::Important && caveats_left > 0 {
                 caveats_left -= 1;
                 required.insert(entry);
             } else if weight == Weight::Essential && problem.is_none() && topics.contains(&topic) {
@@ -247,8 +250,7 @@ impl Screen<'_> {
             command.map(|it| wrap_command(&harmless(it), self.style.width - HEADING_WIDTH)).unwrap_or_default();
         let (lines, free) = (self.lines(), command.get(COUNTED_COMMAND_LINES_MAX..).unwrap_or_default());
         // A table of figures is scanned, not read, so only its lines count.
-        let tables = (0..self.answer.tables.len())
-            .filter(|at| self.answer.tables[*at].noun == crate::answer::requests::ROW_NOUN);
+        let tables = (0..self.answer.tables.len()).filter(|at| table::has_figures(&self.answer.tables[*at]));
         let figures: usize = tables.map(|index| words(&self.table_lines(index))).sum();
         lines.len() <= LINES_MAX + free.len() && words(&lines) <= WORDS_MAX + words(free) + figures
     }
@@ -413,8 +415,10 @@ mod tests {
         answer.tables[0].require_rows();
         answer.add(Topic::Also, Weight::Important, "a further finding");
         answer.add(Topic::Check, Weight::Essential, "the startup time decides");
+        (0..3).for_each(|_| answer.add(Topic::Change, Weight::Essential, "it has other nodes"));
         let screen = render(&answer, Style { colour: false, width: 80 }, None, true);
         assert_eq!(screen.matches("nodes=").count(), 30);
+        assert_eq!(screen.matches("has other nodes").count(), 3);
         assert!(screen.contains("startup time decides"), "{screen}");
         assert!(screen.contains("(not shown: 1 note)"), "{screen}");
     }

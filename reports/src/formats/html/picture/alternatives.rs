@@ -1,6 +1,7 @@
 //! The scorecards of `compare` and `advise`: each alternative against each objective, with its cost.
 
 use super::{Line, Mark, Picture, field, headings, keep_foremost, monthly_cost};
+use crate::results::comparison::Comparison;
 use crate::results::sentence_format::capitalized;
 use crate::results::{Cell, Row, StudyResult, VerdictStatus};
 
@@ -16,6 +17,37 @@ const REQUEST_COLUMNS: [(&str, &str); 5] = [
     ("p99_before", "p99 before"),
 ];
 
+/// Returns the scorecard of a comparison. It has every alternative, with the reason why one does not pass.
+pub(super) fn side_by_side_tiles(Comparison { table, note, .. }: &Comparison) -> Picture {
+    let mut lines = Vec::new();
+    for row in &table.rows {
+        let mut detail = row.outcome.map(|it| it.word().to_uppercase()).unwrap_or_default();
+        if let Some(why) = row.why.as_ref().filter(|_| row.outcome == Some(VerdictStatus::Missed)) {
+            detail +=
+                &match table.rows[..lines.len()].iter().find(|it| (it.outcome, &it.why) == (row.outcome, &row.why)) {
+                    Some(earlier) => format!(", like {}", earlier.name),
+                    None => format!(": {why}"),
+                };
+        }
+        let tag = if row.is_chosen { "best choice" } else { "" };
+        lines.push(Line { tag, detail, ..Line::new(&row.name, row.cells.iter().map(Mark::of)) });
+    }
+    // On a phone, only two lines are on the first screen.
+    if let Some(chosen @ 2..) = table.rows.iter().position(|row| row.is_chosen) {
+        lines[1..=chosen].rotate_right(1);
+    }
+    let legend =
+        "Lost is the failed share of requests, summed over time. Small figures are differences from the first row.";
+    Picture {
+        title: "How do the alternatives compare?".to_owned(),
+        columns: table.columns.iter().map(|column| column.heading.clone()).collect(),
+        lines,
+        notes: vec![format!("{note} {legend}")],
+        ..Picture::default()
+    }
+}
+
+/// Returns the scorecard of a result that stores no [`Comparison`].
 pub(super) fn scorecard(result: &StudyResult) -> Picture {
     let passing = result.rows.iter().enumerate().filter(|(_, row)| row.outcome == Some(VerdictStatus::Met));
     let cheapest = passing.min_by_key(|(_, row)| monthly_cost(result, row).map(|usd| usd as i64)).map(|(at, _)| at);

@@ -2,10 +2,10 @@
 
 use super::{Line, Mark, Picture, ROWS_MAX, cell_text, keep_foremost, unmet_objectives};
 use crate::answer::alternatives::by_interest;
+use crate::answer::alternatives::grid::SweepGrid;
 use crate::results::diagram::Diagram;
 use crate::results::sentence_format::capitalized;
 use crate::results::{Row, StudyResult};
-use std::collections::BTreeSet;
 
 pub(super) fn picture(result: &StudyResult) -> Option<Picture> {
     let columns = result.rows.iter().map(|row| row.cells.len()).fold(result.columns.len(), usize::min);
@@ -46,23 +46,14 @@ fn bars(result: &StudyResult, column: usize) -> Picture {
     picture
 }
 
-/// The setting with the most values gives the lines. Returns `None` for a single setting, or if the grid is too large.
+/// Returns `None` for a single setting.
 fn grid(result: &StudyResult, column: usize) -> Option<Picture> {
-    let values = |at: &usize| BTreeSet::from_iter(result.rows.iter().map(|row| row.settings.get(*at))).len();
-    let main = (0..result.rows.first()?.settings.len()).rev().max_by_key(values)?;
+    let SweepGrid { paths: [down, across], columns, lines } = SweepGrid::of(&result.rows)?;
     let mut picture = Picture::default();
-    for row in &result.rows {
-        let mut settings = Vec::from_iter(row.settings.iter().map(|(path, value)| format!("{path}={value}")));
-        let name = (main < settings.len()).then(|| settings.remove(main))?;
-        let heading = settings.join(" ");
-        if !picture.columns.contains(&heading) {
-            picture.columns.push(heading);
-        }
-        match picture.lines.iter_mut().find(|line| line.name == name) {
-            Some(line) => line.marks.push(mark(result, row, column)),
-            None => picture.lines.push(Line::new(name, [mark(result, row, column)])),
-        }
+    picture.columns.extend(columns.iter().map(|value| format!("{across}={value}")));
+    for (value, rows) in lines {
+        let marks = rows.iter().map(|at| mark(result, &result.rows[*at], column));
+        picture.lines.push(Line::new(format!("{down}={value}"), marks));
     }
-    let is_full = picture.lines.iter().all(|line| line.marks.len() == picture.columns.len());
-    (is_full && (2..ROWS_MAX).contains(&picture.columns.len()) && picture.lines.len() <= ROWS_MAX).then_some(picture)
+    Some(picture)
 }

@@ -7,6 +7,8 @@ use crate::results::text::{harmless, width, wrap_breaking_words};
 
 /// The indent of the values in a list, in characters.
 const LIST_INDENT: usize = 4;
+/// The width to which a name of several words wraps.
+const WRAPPED_NAME_WIDTH: usize = 16;
 
 pub(in crate::formats::terminal) fn lines(table: &Table, rows: &[&TableRow], style: Style) -> Vec<String> {
     if rows.is_empty() {
@@ -17,10 +19,8 @@ pub(in crate::formats::terminal) fn lines(table: &Table, rows: &[&TableRow], sty
         columns: table.columns.clone(),
         ..Table::default()
     };
-    let aligned = match table.noun.as_str() {
-        crate::answer::requests::ROW_NOUN => request_lines(shown, style),
-        _ => grid(&shown, style).map(|grid| grid.lines(style)),
-    };
+    let aligned =
+        if has_figures(table) { figure_lines(shown, style) } else { grid(&shown, style).map(|it| it.lines(style)) };
     let mut lines = aligned.unwrap_or_else(|| rows.iter().flat_map(|row| list_lines(table, row, style)).collect());
     if !table.note.is_empty() {
         let note = wrap_breaking_words(&harmless(&table.note), style.width.saturating_sub(LIST_INDENT / 2));
@@ -29,8 +29,13 @@ pub(in crate::formats::terminal) fn lines(table: &Table, rows: &[&TableRow], sty
     lines
 }
 
-/// Lays out the opening table. The names that leave too little room for the figures get a line of their own.
-fn request_lines(table: Table, style: Style) -> Option<Vec<String>> {
+/// Returns whether a table has the figures of requests or of alternatives.
+pub(super) fn has_figures(table: &Table) -> bool {
+    [crate::answer::requests::ROW_NOUN, crate::results::comparison::VARIANT_NOUN].contains(&table.noun.as_str())
+}
+
+/// Lays out a table of figures. The names that leave too little room for the figures get a line of their own.
+fn figure_lines(table: Table, style: Style) -> Option<Vec<String>> {
     let mut table = table.without_empty_columns()?;
     let mut moved = vec![String::new(); table.rows.len() + 1];
     let grid = loop {
@@ -38,7 +43,9 @@ fn request_lines(table: Table, style: Style) -> Option<Vec<String>> {
             break grid;
         }
         let names = [&mut table.columns[0].0].into_iter().chain(table.rows.iter_mut().map(|row| &mut row.cells[0]));
-        let (index, longest) = names.enumerate().filter(|(_, it)| !it.is_empty()).max_by_key(|(_, it)| width(it))?;
+        let names = names.enumerate().filter(|(_, it)| !it.is_empty());
+        let (index, longest) =
+            names.max_by_key(|(_, it)| it.split(' ').map(width).max().max(Some(width(it).min(WRAPPED_NAME_WIDTH))))?;
         moved[index] = harmless(&std::mem::take(longest));
     };
     let mut lines = Vec::new();
