@@ -5,6 +5,7 @@ mod common;
 mod diff;
 mod environment;
 mod help;
+mod init;
 mod inputs;
 mod output_options;
 mod paths;
@@ -16,6 +17,7 @@ mod terraform_variables;
 pub use common::{CommonArgs, Format, MergedShards};
 pub use diff::Diff;
 pub use environment::with_environment_option;
+pub use init::Init;
 pub use inputs::{EXACT_OVERRIDE, InputFiles, Inputs, ScenarioArgs};
 pub use output_options::OutputOptions;
 pub use paths::{InputPaths, ScenarioOrPaths, is_input_path};
@@ -96,6 +98,9 @@ pub enum Command {
     /// Run a scenario and report what happened
     #[command(after_help = help::RUN_EXAMPLES)]
     Run(Run),
+    /// Write a design file for a cluster that is only an idea
+    #[command(after_help = help::INIT_HELP)]
+    Init(Init),
     /// Validate your files, and list warnings, defaults and omissions
     #[command(after_help = help::CHECK_HELP)]
     Check(Check),
@@ -116,7 +121,7 @@ pub enum Command {
     Show(Show),
     /// List the built-in scenarios, or print one
     Scenarios(Scenarios),
-    /// Explain a term, a weakness, an incident, a parameter or a metric
+    /// Explain a term, weakness, incident, key, parameter or metric
     Explain(Explain),
     /// Render the report of an earlier run without simulating again
     Report(Report),
@@ -487,7 +492,7 @@ pub struct Scenarios {
 /// `ekssim explain`.
 #[derive(Args, Debug)]
 pub struct Explain {
-    /// A term (OPEN), a weakness (single-replica:shop/payments), an incident (subnet-cut), a parameter
+    /// A term (OPEN), a weakness (single-replica:shop/payments), an incident (subnet-cut), a key (nodes), a parameter
     /// (etcd.election_timeout) or a metric (workload.recovery). `terms`, `weaknesses`, `incidents` or a group (etcd)
     /// gives a list [default: list the groups]
     #[arg(value_name = "NAME")]
@@ -518,7 +523,8 @@ pub struct Compare {
     #[arg(value_name = "DIR|SCENARIO", value_hint = ValueHint::AnyPath)]
     pub first: PathBuf,
 
-    /// The alternatives: output directories, scenarios, or eksctl files to run the first scenario on
+    /// The alternatives: output directories, scenarios, or eksctl files to run the first scenario on. A design, manifests
+    /// or their directory are your cluster
     #[arg(value_name = "DIR|SCENARIO", value_hint = ValueHint::AnyPath)]
     pub others: Vec<PathBuf>,
 

@@ -54,6 +54,7 @@ fn dispatch(command: &Command) -> Result<Completion, Failure> {
         Command::Advise(advise) => commands::advise(advise),
         Command::Audit(audit) => commands::audit(audit),
         Command::Check(check) => commands::check(check),
+        Command::Init(init) => commands::init(init),
         Command::Import(import) => commands::import(import),
         Command::Snapshot(snapshot) => commands::snapshot(snapshot),
         Command::Paths(paths) => commands::paths(paths),

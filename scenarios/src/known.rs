@@ -5,6 +5,7 @@ pub(crate) mod audience;
 pub(crate) mod aws_hosts;
 pub mod catalogue;
 pub(crate) mod heap;
+pub(crate) mod hints;
 pub(crate) mod known_software;
 pub(crate) mod library;
 pub(crate) mod platform_limits;

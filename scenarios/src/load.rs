@@ -9,7 +9,8 @@ pub(crate) mod experiment;
 pub(crate) mod import;
 
 use crate::checks::{self, LintDepth};
-use crate::known::library::{find_built_in, library};
+use crate::known::hints::scenario_hint;
+use crate::known::library::find_built_in;
 use crate::read::eksctl::{self, ClusterFile};
 use crate::read::fis;
 use crate::resolve::scenario::eksctl_tables::Translation;
@@ -20,10 +21,10 @@ use crate::resolve::scenario::{
 use crate::tables::imported::Imported;
 use crate::tables::set_overrides::{self, KeyOverride};
 use crate::text::environment::Variables;
-use crate::text::problem::{InputError, InputErrors, did_you_mean};
+use crate::text::problem::{InputError, InputErrors};
 use crate::text::source;
 pub(crate) use check::validate_at_rest;
-pub use check::{check_at_rest, check_scenario};
+pub use check::{check_at_rest, check_scenario, load_design};
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::Note;
 use sim_eks::{Model, Parameters, Plan};
@@ -290,7 +291,7 @@ fn find_scenario(request: &Request<'_>, extras: Extras<'_>) -> Result<ScenarioSo
         return Err(InputError::new(path, 0, "", problem).into());
     }
     if !has_extension("toml") {
-        let hint = did_you_mean(scenario, library().iter().map(|built_in| built_in.name).chain(["zone-outage"]));
+        let hint = scenario_hint(scenario, &["node-failure"]);
         let problem = match path.is_dir() {
             true => format!("expected a scenario, found a directory; to read its files, use -f {scenario}"),
             false => {

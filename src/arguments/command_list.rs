@@ -8,15 +8,15 @@ const NAME_COLUMNS: usize = 14;
 
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Find and fix weaknesses", &["audit", "run", "advise", "diff"]),
-    ("Describe your cluster", &["snapshot", "check", "import", "show", "paths"]),
+    ("Describe your cluster", &["init", "snapshot", "check", "import", "show", "paths"]),
     ("Plan capacity", &["headroom", "size", "sweep", "create"]),
     ("Compare and measure", &["compare", "benchmark", "availability", "calibrate"]),
     ("Work with results", &["report", "merge"]),
     ("Look things up", &["explain", "scenarios", "reference", "schema", "completions", "help"]),
 ];
 
-const MAIN_COMMANDS: [&str; 9] =
-    ["audit", "diff", "run", "headroom", "size", "compare", "snapshot", "check", "explain"];
+const MAIN_COMMANDS: [&str; 10] =
+    ["audit", "diff", "run", "headroom", "size", "compare", "init", "snapshot", "check", "explain"];
 
 /// Makes the help of `program` list all its subcommands, in groups.
 pub(super) fn with_all_commands(program: Command) -> Command {

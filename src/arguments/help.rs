@@ -35,6 +35,14 @@ pub const FIRST_EXAMPLES: &str = concat!(
 `ekssim COMMAND -h` has the main options, and `ekssim --help` all commands."
 );
 
+pub const INIT_HELP: &str = concat!(
+    heading!("Examples:"),
+    "  ekssim init
+  ekssim init api.toml --zones 2 --replicas 12 --rate 300/s --p99 200ms
+
+Every study takes the file, or its directory, as your cluster. An existing file is never overwritten."
+);
+
 pub const SHOW_HELP: &str = concat!(
     heading!("Examples:"),
     "  ekssim show .                in the scenario steady-state

@@ -1,13 +1,16 @@
 //! Input paths without `-f`, as in `ekssim audit .`, and how they differ from the name of a scenario.
 
 use super::{
-    Advise, Audit, Availability, Check, Command, Compare, Headroom, Import, InputFiles, Paths, Run, Show, Size, Sweep,
-    help,
+    Advise, Audit, Availability, Benchmark, Check, Command, Compare, Headroom, Import, InputFiles, Inputs, Paths, Run,
+    Show, Size, Sweep, help,
 };
 use crate::exit::Failure;
 use clap::{Args, ValueHint};
-use scenarios::internal::{find_built_in, is_experiment_file};
+use scenarios::internal::{TomlKind, find_built_in, is_experiment_file};
 use std::path::{Path, PathBuf};
+
+/// The scenario of a study whose command line names only a cluster.
+const DEFAULT_SCENARIO: &str = "zone-outage";
 
 /// The input paths that follow a command or its scenario. [`Command::resolve_paths`] moves them to the input files.
 #[derive(Args, Debug)]
@@ -29,8 +32,8 @@ pub struct ScenarioOrPaths {
 }
 
 impl ScenarioOrPaths {
-    fn take_paths(&mut self) -> Vec<PathBuf> {
-        let first = self.scenario.take_if(|word| is_input_path(word)).map(PathBuf::from);
+    fn take_paths(&mut self, is_input: impl Fn(&str) -> bool) -> Vec<PathBuf> {
+        let first = self.scenario.take_if(|word| is_input(word)).map(PathBuf::from);
         first.into_iter().chain(self.paths.input_paths.drain(..)).collect()
     }
 }
@@ -43,6 +46,59 @@ pub fn is_input_path(word: &str) -> bool {
     find_built_in(word).is_none() && !is_toml && is_input()
 }
 
+fn is_design(path: impl AsRef<Path>) -> bool {
+    TomlKind::of_file(path.as_ref()) == Some(TomlKind::Design)
+}
+
+impl Compare {
+    /// Removes the arguments that describe the user's cluster. Scenarios, eksctl files and results are alternatives.
+    fn take_paths(&mut self, has_duration: bool) -> Result<Vec<PathBuf>, Failure> {
+        let is_input = |path: &Path| {
+            let mut names = ["record.json", "result.json"].iter();
+            path.to_str().is_some_and(is_input_path)
+                && !names.any(|name| path.ends_with(name) || path.join(name).exists())
+        };
+        let has_tries = !self.alternative_settings.is_empty();
+        if has_tries && is_input(&self.first) || is_design(&self.first) && !has_duration {
+            self.others.insert(0, std::mem::replace(&mut self.first, DEFAULT_SCENARIO.into()));
+        }
+        let first = self.first.to_string_lossy();
+        if self.first.is_dir() || is_input_path(&first) {
+            return Ok(Vec::new());
+        }
+        // A file with both a cluster and workloads can be either. It is the input if nothing else is, for an incident.
+        let lacks_input = has_tries
+            && self.common.inputs.input_files.filenames.is_empty()
+            && self.others.len() == 1
+            && find_built_in(&first).is_some_and(|it| it.name != "steady-state");
+        let paths = Vec::from_iter(self.others.extract_if(.., |path| match TomlKind::of_file(path) {
+            Some(TomlKind::Design | TomlKind::Settings) => !has_duration || lacks_input,
+            Some(TomlKind::IdleScenario) => lacks_input,
+            Some(TomlKind::Scenario) => false,
+            None if is_input(path) && path.is_file() => {
+                let files = InputFiles { filenames: vec![path.clone()], ..InputFiles::default() };
+                // The errors of a file that cannot be imported are reported as those of an input.
+                files
+                    .import(None)
+                    .ok()
+                    .flatten()
+                    .is_none_or(|it| it.eksctl_path().is_none() || lacks_input && it.has_workloads())
+            }
+            None => is_input(path),
+        }));
+        let all = paths.iter().chain(&self.common.inputs.input_files.filenames);
+        if let [one, other, ..] = Vec::from_iter(all.filter(|path| is_design(path)))[..]
+            && paths.contains(one)
+        {
+            let both = crate::shell::join_quoted([&*one.to_string_lossy(), &*other.to_string_lossy()]);
+            return Err(Failure::Usage(format!(
+                "compare takes one design, and --try changes it. For two, use: ekssim benchmark {both}"
+            )));
+        }
+        Ok(paths)
+    }
+}
+
 impl Command {
     /// Adds the positional paths to the input files.
     ///
@@ -50,36 +106,50 @@ impl Command {
     /// If a directory of `-f` would be read recursively with them.
     pub fn resolve_paths(&mut self) -> Result<(), Failure> {
         self.note_cluster_option();
+        // A file that gets a duration from the command line is a scenario.
+        let has_duration = self.inputs_mut().is_some_and(|it| it.sets.iter().any(|set| sets_duration(set)))
+            || matches!(self, Command::Sweep(sweep) if sweep.paths.iter().any(|axis| sets_duration(axis)));
+        let is_input = |word: &str| is_input_path(word) || is_design(word) && !has_duration;
         let (paths, inputs) = match self {
-            Command::Run(Run { scenario, .. }) if is_input_path(scenario) && Path::new(scenario).is_dir() => {
+            Command::Run(Run { scenario, .. })
+                if is_input(scenario) && (Path::new(scenario).is_dir() || is_design(&*scenario)) =>
+            {
                 let path = crate::shell::join_quoted([scenario.as_str()]);
+                let found = if is_design(&*scenario) { "a design, which has no duration" } else { "a directory" };
                 return Err(Failure::Usage(format!(
-                    "{scenario}: expected a scenario, found a directory; name one first, as in: ekssim run zone-outage {path}"
+                    "{scenario}: expected a scenario, found {found}; name one first, as in: ekssim run zone-outage {path}"
                 )));
             }
             Command::Import(Import { experiment, input_files, sets, .. }) if sets.is_empty() => {
                 let directory = experiment.take_if(|word| Path::new(word).is_dir());
                 return input_files.prepend(Vec::from_iter(directory.map(PathBuf::from)));
             }
-            Command::Sweep(Sweep { paths: words, common, .. }) if words.iter().any(|word| word.contains('=')) => {
-                let paths = words.extract_if(.., |word| !word.contains('=') && is_input_path(word));
+            Command::Sweep(Sweep { scenario, paths: words, common, .. })
+                if words.iter().any(|word| word.contains('=')) =>
+            {
+                if is_input(scenario) {
+                    words.insert(0, std::mem::replace(scenario, DEFAULT_SCENARIO.to_owned()));
+                }
+                let paths =
+                    words.extract_if(.., |word| !word.contains('=') && (is_input(word) || Path::new(word).is_file()));
                 (paths.map(PathBuf::from).collect(), &mut common.inputs)
             }
-            Command::Compare(Compare { first, others, common, .. }) if !first.is_dir() => {
-                let is_input = |path: &mut PathBuf| {
-                    let is_result = ["record.json", "result.json"].iter().any(|name| path.join(name).exists());
-                    path.is_dir() && !is_result && path.to_str().is_some_and(is_input_path)
-                };
-                (others.extract_if(.., is_input).collect(), &mut common.inputs)
+            Command::Compare(compare) => (compare.take_paths(has_duration)?, &mut compare.common.inputs),
+            Command::Benchmark(Benchmark { architectures, common, .. }) => {
+                let files = &mut common.inputs.input_files;
+                files.recursive |= architectures.iter().any(|path| path.is_dir())
+                    && !files.filenames.iter().any(|path| has_subdirectories(path));
+                return Ok(());
             }
             Command::Audit(Audit { paths, common, .. })
             | Command::Availability(Availability { paths, common, .. })
             | Command::Headroom(Headroom { paths, common, .. })
             | Command::Run(Run { paths, common, .. }) => (std::mem::take(&mut paths.input_paths), &mut common.inputs),
-            Command::Advise(Advise { subject, common, .. }) => (subject.take_paths(), &mut common.inputs),
+            Command::Advise(Advise { subject, common, .. }) => (subject.take_paths(is_input), &mut common.inputs),
             // `check` also has a mode for a file with nothing but an eksctl ClusterConfig.
             Command::Check(Check { subject: ScenarioOrPaths { scenario: Some(only), paths }, inputs, .. })
                 if Path::new(only).is_file()
+                    && !is_design(&*only)
                     && paths.input_paths.is_empty()
                     && inputs.input_files.filenames.is_empty() =>
             {
@@ -87,10 +157,10 @@ impl Command {
             }
             Command::Check(Check { subject, inputs, .. })
             | Command::Paths(Paths { subject, inputs, .. })
-            | Command::Show(Show { subject, inputs }) => (subject.take_paths(), inputs),
+            | Command::Show(Show { subject, inputs }) => (subject.take_paths(is_input), inputs),
             Command::Size(Size { scenario, paths: words, common, .. }) => {
                 let is_setting = |word: &str| word.contains('=') && !Path::new(word).exists();
-                words.splice(..0, scenario.take_if(|word| is_input_path(word) || is_setting(word)));
+                words.splice(..0, scenario.take_if(|word| is_input(word) || is_setting(word)));
                 let paths = words.extract_if(.., |word| *word == "-" || Path::new(word).exists());
                 (paths.map(PathBuf::from).collect(), &mut common.inputs)
             }
@@ -100,18 +170,25 @@ impl Command {
     }
 
     fn note_cluster_option(&mut self) {
-        let (cluster, files) = match self {
-            Command::Create(create) => (&create.cluster, &mut create.input_files),
+        if let Command::Create(create) = self {
+            create.input_files.has_cluster = create.cluster.is_some();
+        } else if let Some(inputs) = self.inputs_mut() {
+            inputs.input_files.has_cluster = inputs.cluster.is_some();
+        }
+    }
+
+    fn inputs_mut(&mut self) -> Option<&mut Inputs> {
+        match self {
             Command::Check(Check { inputs, .. })
             | Command::Paths(Paths { inputs, .. })
-            | Command::Show(Show { inputs, .. }) => (&inputs.cluster, &mut inputs.input_files),
-            study => {
-                let Some(common) = study.common_args_mut() else { return };
-                (&common.inputs.cluster, &mut common.inputs.input_files)
-            }
-        };
-        files.has_cluster = cluster.is_some();
+            | Command::Show(Show { inputs, .. }) => Some(inputs),
+            study => study.common_args_mut().map(|common| &mut common.inputs),
+        }
     }
+}
+
+fn sets_duration(setting: &str) -> bool {
+    setting.split_once('=').is_some_and(|(key, _)| key.trim() == "duration")
 }
 
 impl InputFiles {

@@ -6,7 +6,7 @@ use clap::{Arg, Command};
 const EXAMPLES_MAX: usize = 2;
 
 /// The options that `-h` shows. A command that is not listed has few, and shows all.
-const MAIN_OPTIONS: [(&str, &[&str]); 17] = [
+const MAIN_OPTIONS: [(&str, &[&str]); 18] = [
     ("advise", &["filename", "patch", "objective", "out"]),
     ("audit", &["filename", "patch", "accept-all", "no-fixes", "out", "format"]),
     ("availability", &["filename", "target", "rollouts", "rate", "out"]),
@@ -18,6 +18,7 @@ const MAIN_OPTIONS: [(&str, &[&str]); 17] = [
     ("diff", &["filename", "accept", "format"]),
     ("headroom", &["filename", "traffic-grows", "set", "out", "format"]),
     ("import", &["filename", "recursive", "namespace"]),
+    ("init", &["zones", "nodes", "instance-type", "replicas", "cpu", "memory", "rate", "p99"]),
     ("paths", &["filename", "at", "closed"]),
     ("run", &["filename", "set", "traffic", "out"]),
     ("show", &["filename", "set"]),

@@ -1,4 +1,4 @@
-//! `ekssim explain [NAME]`: describes a term, a weakness, an incident, a parameter or a metric.
+//! `ekssim explain [NAME]`: describes a term, a weakness, an incident, a scenario key, a parameter or a metric.
 
 mod entry;
 mod incidents;
@@ -9,6 +9,7 @@ pub(super) use entry::Topic;
 use crate::arguments::Explain;
 use crate::exit::{Completion, Failure};
 use crate::terminal;
+use scenarios::internal::{explain_key, explain_nested_keys, nearest_key};
 use scenarios::problem::nearest;
 use sim_eks::DECLARATIONS;
 use sim_eks::measures::{self, MetricDefinition, Unit};
@@ -22,18 +23,22 @@ use sim_study::Better;
 pub fn explain(arguments: &Explain) -> Result<Completion, Failure> {
     let words = arguments.words.join(" ");
     let name = words.trim();
-    let text = match (scenarios::explain(name, None), measures::find(name)) {
-        (Ok(groups), _) if name.is_empty() => {
-            format!(
-                "{groups}\nSee also `ekssim explain terms`, `ekssim explain weaknesses` and `ekssim explain incidents`.\n"
-            )
-        }
+    let parameters = scenarios::explain(name, None);
+    let mut texts = Vec::new();
+    match (&parameters, measures::find(name)) {
+        (Ok(groups), _) if name.is_empty() => texts.push(format!(
+            "{groups}\nSee also `ekssim explain terms`, `ekssim explain weaknesses` and `ekssim explain incidents`.\n"
+        )),
         // `placement` is both a group of parameters and a term.
-        (Ok(text), _) => text + &terms::describe(name).map_or_else(String::new, |term| format!("\n{term}")),
-        (Err(_), Some(metric)) => describe_metric(name, metric),
-        (Err(error), None) => describe_entries(name).ok_or_else(|| unknown_entry(name).unwrap_or(error.into()))?,
-    };
-    terminal::print(&text)?;
+        (Ok(text), _) => texts.extend([text.clone()].into_iter().chain(terms::describe(name))),
+        (Err(_), Some(metric)) => texts.push(describe_metric(name, metric)),
+        (Err(_), None) => texts.extend(describe_entries(name)),
+    }
+    texts.extend(explain_key(name).or_else(|| explain_nested_keys(name)));
+    if let (Err(error), true) = (parameters, texts.is_empty()) {
+        return Err(unknown_entry(name).unwrap_or(error.into()));
+    }
+    terminal::print(&texts.join("\n"))?;
     Ok(Completion::Success)
 }
 
@@ -65,7 +70,12 @@ fn unknown_entry(name: &str) -> Option<Failure> {
     let groups = DECLARATIONS.iter().filter_map(|declared| declared.path.split('.').next());
     let names = Topic::ALL.into_iter().flat_map(Topic::names_and_aliases).chain(terms::names()).chain(groups);
     let is_parameter = DECLARATIONS.iter().any(|declared| declared.path.rsplit('.').next() == Some(kind));
-    let hint = match nearest(kind, names) {
+    let names = Vec::from_iter(names);
+    let others = Vec::from_iter(names.iter().copied().chain(DECLARATIONS.iter().map(|declared| declared.path)));
+    if let Some(key) = nearest_key(kind, &others) {
+        return Some(Failure::Usage(format!("explain: {name}: unknown name; did you mean {key}")));
+    }
+    let hint = match nearest(kind, names.into_iter()) {
         _ if is_parameter || kind.contains(['.', '_']) => return None,
         Some(known) => format!("did you mean {known}"),
         None => "`ekssim explain terms`, `weaknesses` and `incidents` list the known ones".to_owned(),

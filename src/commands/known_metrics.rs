@@ -1,7 +1,7 @@
 //! Validates metric names from the command line against the metrics that a model produces.
 
 use crate::exit::Failure;
-use scenarios::problem::did_you_mean;
+use scenarios::internal::metric_hint;
 use sim_eks::{Model, Plan, Run};
 use sim_kernel::SimDuration;
 use sim_study::{Metric, ReplicableModel};
@@ -23,10 +23,8 @@ impl KnownMetrics {
     /// Returns the metric with this name, or an error that suggests the closest match.
     pub fn find(&self, name: &str) -> Result<&Metric, Failure> {
         self.0.iter().find(|metric| metric.name == name).ok_or_else(|| {
-            let hint = did_you_mean(name, self.0.iter().map(|metric| &*metric.name));
-            Failure::Usage(format!(
-                "{name}: this run has no such metric{hint}. Run `ekssim reference metrics` to list them"
-            ))
+            let hint = metric_hint(name, &Vec::from_iter(self.0.iter().map(|metric| &*metric.name)));
+            Failure::Usage(format!("{name}: this run has no such metric{hint}"))
         })
     }
 }

@@ -3,8 +3,7 @@
 use crate::arguments::Scenarios;
 use crate::exit::{Completion, Failure};
 use crate::terminal;
-use ::scenarios::internal::find_built_in;
-use ::scenarios::problem::did_you_mean;
+use ::scenarios::internal::{find_built_in, scenario_hint};
 
 /// The headings of the list, each with the names of its scenarios.
 const GROUPS: [(&str, &str); 9] = [
@@ -76,7 +75,7 @@ fn format_scenario_list() -> String {
 
 fn text_of(name: &str) -> Result<&'static str, Failure> {
     find_built_in(name).map(|scenario| scenario.text).ok_or_else(|| {
-        let hint = did_you_mean(name, listed_names());
+        let hint = scenario_hint(name, &[]);
         Failure::Usage(format!("{name}: no such built-in scenario{hint}. Run `ekssim scenarios` to list them"))
     })
 }

@@ -52,6 +52,7 @@ mod scarcity;
 mod sensitivity;
 pub(crate) mod settings;
 pub(crate) mod source;
+pub(crate) mod tested;
 
 pub use combination::Combination;
 pub use fit::FitCheck;

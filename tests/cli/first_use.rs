@@ -150,7 +150,7 @@ fn short_help_fits_on_a_screen() {
         let names = help.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
         names.filter(|name| !name.is_empty() && dir.run(&format!("{name} -h")).0 == 0).map(str::to_owned).collect()
     };
-    assert_eq!(commands("-h").len(), 9);
+    assert_eq!(commands("-h").len(), 10);
     for command in commands("--help") {
         let output = dir.ekssim(&format!("{command} -h")).env("COLUMNS", "80").output().expect("the program starts");
         let help = String::from_utf8_lossy(&output.stdout);

@@ -23,6 +23,7 @@ mod comparison;
 mod create;
 mod data_safety;
 mod defects;
+mod design;
 mod determinism;
 mod diagnosis;
 mod diff;

@@ -91,7 +91,7 @@ def check(program: Path, seed: int) -> list[str]:
                 "the verdict in compare": (rows[name]["verdict"], run["verdict"]),
             }
             prices = {
-                "compare": rows[name]["cells"][-1]["value"],
+                "compare": next(it["value"] for it in rows[name]["cells"] if it.get("measure") == "cost.month.total"),
                 "benchmark": benchmark["rows"][-1]["cells"][columns.index(name)]["value"],
             }
             if size:

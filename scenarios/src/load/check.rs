@@ -38,6 +38,17 @@ pub fn check_at_rest(request: &Request<'_>, extras: Extras<'_>) -> Result<Model,
     load_at_rest_with_depth(request, extras, LintDepth::Full)
 }
 
+/// Loads the text of a design file, in a zone outage. Errors have the lines of that text.
+///
+/// # Errors
+/// Same as [`crate::load_model`].
+pub fn load_design(text: &str) -> Result<Model, InputErrors> {
+    let sets = ["duration=1h", "faults=[{ kind = 'zone.power_loss', zone = 'first', at = '10m', duration = '30m' }]"]
+        .map(str::to_owned);
+    let request = Request { scenario: "design", cluster: None, sets: &sets, still: false };
+    load_source(&ScenarioSource::internal(request.scenario, text), &request, Extras::default(), LintDepth::Quick)
+}
+
 /// Returns the errors that [`check_at_rest`] would find, without its slow checks for warnings. If the input has
 /// no traffic, one workload gets some, because calls and load balancers are only checked with traffic.
 pub(crate) fn validate_at_rest(imported: &Imported) -> Result<(), InputErrors> {

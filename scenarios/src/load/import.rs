@@ -27,6 +27,7 @@ use crate::read::missing_workloads::WorkloadHint;
 use crate::read::mutating_policies;
 use crate::read::references;
 use crate::read::releases;
+use crate::read::repository::settings_files;
 use crate::read::telemetry::Telemetry;
 use crate::read::terraform;
 use crate::read::workloads;
@@ -371,6 +372,7 @@ fn merge_scenario_files(
         let path = &files[*file as usize - 1];
         let read = tree::parse_file(text, *file)
             .map_err(|error| InputError::new(path, error.line, "", format!("invalid TOML: {}", error.message)))?;
+        settings_files::check_spelling(path, &read)?;
         let (mut scenario, ignored) = user_input::extract_user_keys(read);
         for (subject, line, text) in ignored {
             diagnostics.warn(DiagnosticKind::IgnoredInput, line, subject, text);

@@ -31,7 +31,7 @@ mod listing;
 mod render;
 mod roots;
 mod selection;
-mod settings_files;
+pub(crate) mod settings_files;
 mod shape;
 mod terraform_roots;
 mod tfvars_files;
@@ -128,6 +128,7 @@ impl<'a> Repository<'a> {
             let folder = Folder::new(index, path, arguments.is_recursive);
             let folder = folder.map_err(|error| InputError::new(path, 0, "", describe_io_error(&error)))?;
             listing.add(folder, arguments.options.excluded, &others)?;
+            settings_files::adopt_design(&mut listing, arguments.paths.len() == 1)?;
         }
         let mut terraform = terraform_roots::find(&listing, &arguments)?;
         let roots = std::mem::take(&mut terraform.units);

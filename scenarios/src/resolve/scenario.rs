@@ -60,7 +60,7 @@ mod variants;
 mod wall_clock;
 mod warm_up;
 mod webhooks;
-mod workload;
+pub(crate) mod workload;
 
 #[doc(hidden)]
 pub use crate::compat::scenario::*;
@@ -141,7 +141,7 @@ fn build_from_tree(
         traffic::measured_traffic::without_overridden_measurements(it.tables, &scenario_tree, &overrides.scenario_keys)
     });
     if let Some(tables) = user_tables.as_mut().filter(|tables| tables.get("service_limits").is_some())
-        && !source.accepts_service_limits(&scenario_tree, &overrides.scenario_keys)
+        && !source.accepts_service_limits(&scenario_tree, tables, &overrides.scenario_keys)
     {
         user_input::remove_service_limits(tables.to_mut());
         let text = "not applied, because the scenario has no service_limits; add service_limits = true".to_owned();
@@ -381,9 +381,12 @@ impl ScenarioSource {
     }
 
     /// Whether the service limits in the user's files apply. They apply to the scenarios of the library, and to any
-    /// other scenario that has the key `service_limits`.
-    fn accepts_service_limits(&self, tree: &Item, sets: &[KeyOverride]) -> bool {
+    /// other scenario that has the key `service_limits`. Files with targets for normal operation leave incidents to
+    /// their limits, also in a scenario file and in those of `size`.
+    fn accepts_service_limits(&self, tree: &Item, user: &Item, sets: &[KeyOverride]) -> bool {
+        let has_fixed_targets = self.is_built_in() && !self.name.starts_with("incidents/capacity");
         tree.get("service_limits").is_some()
+            || user.get(format::NORMAL_OPERATION).is_some() && !has_fixed_targets
             || sets.iter().any(|set| set.segments[0] == "service_limits")
             || crate::known::library::library().iter().any(|known| known.text == self.text)
     }

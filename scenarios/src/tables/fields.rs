@@ -403,7 +403,12 @@ fn unknown_key_message(suggestion: Option<&str>, schema: &TableSchema) -> String
 /// Converts a TOML value to the type that `key` declares. Reports an error and returns `None` if the value is invalid.
 fn read_value(item: &Item, key: &Key, field: &str, errors: &mut Errors) -> Option<Value> {
     match (&key.kind, &item.node) {
-        (ValueType::Texts, Node::List(items)) => read_string_list(items, field, errors).map(Value::Texts),
+        (ValueType::Zones, Node::Integer(_)) => {
+            read_value(item, &Key { kind: ValueType::Count(2, 6), ..*key }, field, errors)
+        }
+        (ValueType::Texts | ValueType::Zones, Node::List(items)) => {
+            read_string_list(items, field, errors).map(Value::Texts)
+        }
         (ValueType::TextMap, Node::Table(entries)) => {
             read_string_map(entries, field, errors).map(Value::FlattenedEntries)
         }
@@ -516,7 +521,7 @@ fn quoting_hint(kind: &ValueType, node: &Node) -> &'static str {
     }
 }
 
-fn type_name(kind: &ValueType) -> &'static str {
+pub(crate) fn type_name(kind: &ValueType) -> &'static str {
     match kind {
         ValueType::Text | ValueType::OneOf(_) => "a string",
         ValueType::Count(..) => "an integer",
@@ -526,6 +531,7 @@ fn type_name(kind: &ValueType) -> &'static str {
         ValueType::Cpu => "a CPU quantity such as \"250m\" or 0.5",
         ValueType::Memory => "a memory quantity such as \"256Mi\" or \"2Gi\"",
         ValueType::Texts => "a list of strings such as [\"a\", \"b\"]",
+        ValueType::Zones => "a list of strings such as [\"a\", \"b\"], or a number of zones",
         ValueType::TextMap => "a table of strings such as { role = \"web\" }",
         ValueType::IntegerMap => "a table of integers such as { private-eu-west-1a = 10 }",
         ValueType::Table(_) | ValueType::Parameters | ValueType::Objectives => "a table",

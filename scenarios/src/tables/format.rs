@@ -39,6 +39,7 @@ mod workload;
 pub(crate) use aliases::alternative_name;
 use network::NETWORK;
 use node_autoscaling::{AUTOSCALER, CAPACITY_BUFFER, NODE_POOL};
+pub(crate) use service_limits::NORMAL_OPERATION;
 use steps::STOP_CONDITION;
 pub(crate) use steps::{CHANGE_KINDS, COMMON_STEP_KEYS, FAULT_KINDS, TIMING_KEYS};
 use traffic::{CALL, LOAD_BALANCER, SERVICE, TRAFFIC};
@@ -97,6 +98,8 @@ pub(crate) enum ValueType {
     Memory,
     /// A list of strings.
     Texts,
+    /// A list of zones, or their number.
+    Zones,
     /// A table of strings.
     TextMap,
     /// A table of integers.
@@ -472,17 +475,19 @@ static NOTE: TableSchema = TableSchema {
     ],
 };
 
+pub(crate) const DEFAULT_REGION: &str = "eu-west-1";
+
 static CLUSTER: TableSchema = TableSchema {
     description: "The EKS cluster.",
     keys: &[
         key("name", Text, Default("cluster"), "The cluster name."),
-        key("region", Text, Default("eu-west-1"), "The AWS Region."),
+        key("region", Text, Default(DEFAULT_REGION), "The AWS Region."),
         key("version", Text, Default("1.35"), "The Kubernetes version."),
         key(
             "zones",
-            Texts,
+            ValueType::Zones,
             Derived("the first three zones of the Region"),
-            "The Availability Zones of the cluster's subnets, as letters or as names such as eu-west-1a.",
+            "The Availability Zones of the cluster's subnets, as letters or as names such as eu-west-1a. A number selects the first zones of the Region. With --set, the cluster's present zones come first.",
         ),
         key(
             "zonal_shift",

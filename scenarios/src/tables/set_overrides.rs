@@ -9,8 +9,9 @@ pub(super) mod derived_keys;
 pub(crate) mod implicit_entries;
 mod path;
 
-use super::format::{Key, SCENARIO, TableSchema, ValueType};
+use super::format::{DEFAULT_REGION, Key, NORMAL_OPERATION, SCENARIO, TableSchema, ValueType};
 use super::tree::{self, Entry, Item, Line, Node};
+use crate::known::catalogue;
 use crate::text::problem::{did_you_mean, nearest, quoted};
 pub(crate) use path::split_key_path;
 use sim_eks::internal::{ListStyle, short_list};
@@ -86,6 +87,7 @@ pub fn is_setting(text: &str) -> bool {
 fn parse_key_override(set: &str) -> Option<KeyOverride> {
     let (path, value) = set.split_once('=')?;
     let (path, value) = (path.trim(), value.trim().to_owned());
+    let path = if path == "zones" { "cluster.zones" } else { path };
     let segments = split_key_path(path);
     let first = segments.first()?.as_str();
     let is_key = additions::key_appended_to(&segments).is_some()
@@ -116,6 +118,10 @@ pub(crate) fn known_key_paths() -> Vec<String> {
 /// Returns each override that failed, with its error message.
 pub(crate) fn apply<'s>(tree: &mut Item, overrides: &'s [KeyOverride], line: Line) -> Vec<(&'s KeyOverride, String)> {
     let apply = |set: &'s KeyOverride| {
+        // What replaces all objectives, as a benchmark does, replaces these too.
+        if set.segments == ["objectives"] {
+            tree.remove(NORMAL_OPERATION);
+        }
         let added = set.addition_context.and_then(|addition| additions::apply(tree, set, addition));
         let result = added.unwrap_or_else(|| match set.segments[0].as_str() {
             NODES_KEY => set_node_count(tree, set, line),
@@ -196,6 +202,15 @@ fn set_in_table(
         let is_table = table.get(name).is_some_and(|item| matches!(item.node, Node::Table(_)));
         if matches!(key.kind, ValueType::FlagOrTable(_)) && value == "true" && is_table {
             return Ok(());
+        }
+        // A number of zones must not move the cluster out of those that it has.
+        if let (ValueType::Zones, Ok(count @ 2..), Some(present)) = (key.kind, value.parse::<usize>(), table.list(name))
+            && let Some(region) = catalogue::region(table.text("region").unwrap_or(DEFAULT_REGION))
+        {
+            let present =
+                present.iter().filter_map(|it| if let Node::Text(zone) = &it.node { Some(&**zone) } else { None });
+            let zones = region.first_zones(count, &Vec::from_iter(present))?;
+            return set_key(table, name, key, &zones.join(","), line);
         }
         return set_key(table, name, key, value, line);
     }
@@ -321,7 +336,8 @@ fn set_source_line_recursively(item: &mut Item, line: Line) {
 fn parse_typed_value(kind: &ValueType, value: &str) -> Result<Node, String> {
     let is_list = value.starts_with('[');
     match kind {
-        ValueType::Texts if !is_list => {
+        ValueType::Zones if value.parse::<u32>().is_ok() => Ok(Node::Integer(value.to_owned())),
+        ValueType::Texts | ValueType::Zones if !is_list => {
             let inner = value.strip_prefix('{').and_then(|inner| inner.strip_suffix('}')).unwrap_or(value);
             let texts = inner.split(',').map(str::trim).filter(|text| !text.is_empty());
             let items = texts.map(|text| Item { line: Line::default(), node: Node::Text(text.to_owned()) });
@@ -329,6 +345,7 @@ fn parse_typed_value(kind: &ValueType, value: &str) -> Result<Node, String> {
         }
         ValueType::PathOrTable(_) if !value.starts_with('{') => Ok(Node::Text(value.to_owned())),
         ValueType::Texts
+        | ValueType::Zones
         | ValueType::TextMap
         | ValueType::IntegerMap
         | ValueType::Table(_)

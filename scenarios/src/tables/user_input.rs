@@ -1,7 +1,7 @@
 //! Merges the user's files (`-f`) into a scenario. The user's files provide the cluster and its workloads. The scenario
 //! provides the faults, changes and timing.
 
-use super::format::{KUBERNETES_OBJECT_KEYS, SCENARIO};
+use super::format::{KUBERNETES_OBJECT_KEYS, NORMAL_OPERATION, SCENARIO};
 use super::tree::{Entry, Item, Line, Node};
 use super::variant_lists::merge_tables_by_name;
 use crate::text::problem::did_you_mean;
@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 /// The top-level keys that the user's files may provide, in addition to [`KUBERNETES_OBJECT_KEYS`]. Only the scenario
 /// can set other keys.
-pub(crate) const USER_PROVIDED_KEYS: [&str; 36] = [
+pub(crate) const USER_PROVIDED_KEYS: [&str; 37] = [
     "architecture",
     "cluster",
     "observed_cluster",
@@ -30,6 +30,7 @@ pub(crate) const USER_PROVIDED_KEYS: [&str; 36] = [
     "dependencies",
     "objectives",
     "service_limits",
+    NORMAL_OPERATION,
     "parameters",
     "notes",
     "defects",
@@ -54,8 +55,7 @@ pub(crate) fn can_user_provide_key(key: &str) -> bool {
 
 /// The lists in which the user's entries are merged with the scenario's entries instead of replacing them. The
 /// scenario's entries are kept because its faults may target them.
-const MERGED_LISTS: [&str; 11] = [
-    "clients",
+const MERGED_LISTS: [&str; 10] = [
     "webhooks",
     "capacity_buffers",
     "traffic",
@@ -80,6 +80,9 @@ const WORKLOAD_LISTS: [&str; 3] = ["deployments", "jobs", "daemon_sets"];
 /// these lists are removed from such a scenario, even if its other keys refer to their entries.
 const EXAMPLE_WORKLOAD_LISTS: [&str; 4] = ["deployments", "services", "load_balancers", "calls"];
 
+/// The keys of `[workload]` that generate pods.
+const GENERATING_KEYS: [&str; 4] = ["pods_per_node", "deployments", "cpu", "memory"];
+
 /// Merges the user's tables into the scenario.
 pub(crate) fn merge_into(scenario: &Item, user: &Item) -> Item {
     let (Node::Table(base), Node::Table(user_entries)) = (&scenario.node, &user.node) else { return scenario.clone() };
@@ -98,7 +101,9 @@ pub(crate) fn merge_into(scenario: &Item, user: &Item) -> Item {
             (key, Some(user)) if TABLES_WITH_SCENARIO_PRECEDENCE.contains(&key) => {
                 Some(user.item.overridden_by(&entry.item))
             }
+            ("clients", Some(user)) => Some(merge_clients(&entry.item, &user.item)),
             (key, Some(user)) if MERGED_LISTS.contains(&key) => Some(merge_by_name(&entry.item, &user.item)),
+            (NORMAL_OPERATION, Some(user)) => Some(entry.item.overridden_by(&user.item)),
             ("load_balancers", Some(user)) => Some(append_missing(&entry.item, &user.item)),
             ("daemon_sets", Some(user)) if scenario.get("own_cluster").is_some() => {
                 Some(append_missing(&user.item, &entry.item))
@@ -119,7 +124,31 @@ pub(crate) fn merge_into(scenario: &Item, user: &Item) -> Item {
         let item = Item { line: user.line, node: Node::List(Vec::new()) };
         merged.push(Entry { key: "deployments".to_owned(), line: user.line, item });
     }
-    Item { line: scenario.line, node: Node::Table(merged) }
+    let mut merged = Item { line: scenario.line, node: Node::Table(merged) };
+    // Generated pods replace the scenario's Deployments too. They cannot join those that the scenario acts on.
+    if let (Some(workload), Some(examples), false) =
+        (user.get("workload"), scenario.get("deployments"), has_user_workloads)
+        && GENERATING_KEYS.iter().any(|key| workload.get(key).is_some())
+    {
+        if merge_deployments(scenario, examples, None).items().is_empty() {
+            merged.remove("deployments");
+        } else {
+            merged.set("workload", without_generated_pods(workload));
+        }
+    }
+    merged
+}
+
+/// Merges API clients by name. One without a name is called after its class.
+fn merge_clients(base: &Item, user: &Item) -> Item {
+    fn name(client: &Item) -> Option<&str> {
+        client.text("name").or(client.text("class"))
+    }
+    let mut kept = base.items().to_vec();
+    for own in user.items() {
+        kept.retain(|it| name(it) != name(own) || it.get("name").and(own.get("name")).is_some());
+    }
+    Item { line: base.line, node: Node::List(merge_tables_by_name(&kept, user.items())) }
 }
 
 /// Merges the user's service limits with the scenario's. The values that the scenario sets take precedence.
@@ -169,8 +198,7 @@ fn collect_strings<'i>(item: &'i Item, found: &mut Vec<&'i str>) {
 /// Returns the `[workload]` table without the keys that generate pods. The keys for pod traces and load tests are kept.
 fn without_generated_pods(workload: &Item) -> Item {
     let Node::Table(entries) = &workload.node else { return workload.clone() };
-    let pod_keys = ["pods_per_node", "deployments", "cpu", "memory"];
-    let kept = entries.iter().filter(|entry| !pod_keys.contains(&entry.key.as_str())).cloned();
+    let kept = entries.iter().filter(|entry| !GENERATING_KEYS.contains(&entry.key.as_str())).cloned();
     Item { line: workload.line, node: Node::Table(kept.collect()) }
 }
 

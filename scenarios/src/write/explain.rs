@@ -1,5 +1,7 @@
 //! `ekssim explain NAME`: the description of a parameter.
 
+pub(crate) mod keys;
+
 use crate::load::assumptions::{self, Assumption};
 use crate::resolve::scenario::parameter_values::{group_of, parameter_groups, unknown_parameter_error};
 use crate::text::problem::InputError;

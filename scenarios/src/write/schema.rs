@@ -89,6 +89,9 @@ fn value_schema(kind: &ValueType) -> Value {
         }
         ValueType::Memory => json!({ "type": "string", "pattern": MEMORY_PATTERN }),
         ValueType::Texts => json!({ "type": "array", "items": { "type": "string", "pattern": r"\S" } }),
+        ValueType::Zones => {
+            json!({ "anyOf": [value_schema(&ValueType::Texts), value_schema(&ValueType::Count(2, 6))] })
+        }
         ValueType::TextMap => json!({ "type": "object", "additionalProperties": { "type": "string" } }),
         ValueType::OneOf(words) => json!({ "type": "string", "enum": words }),
         ValueType::IntegerMap => {

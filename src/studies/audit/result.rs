@@ -14,6 +14,7 @@ use crate::studies::shared::REGRESSION_PREFIX;
 use crate::studies::shared::fixes::patch::{WeaknessPatch, step_to_choose};
 use crate::studies::shared::margins::{not_judged, thinnest_passing};
 use crate::studies::shared::source::without_notes;
+use crate::studies::shared::tested::tested_incidents;
 use reports::internal::answer::{Answer, Entry, Label, NextStep, Topic, Weight};
 use reports::internal::audit::{
     self as data, AuditData, AuditFinding, AuditedIncident, AuditedService, FixEffect, Harm, OutageWithinLimit,
@@ -212,6 +213,10 @@ fn add_remarks(answer: &mut Answer, weaknesses: &[Weakness], survey: &Survey, fi
     };
     answer.screen.input_hash = model.hash().to_string();
     answer.screen.incidents = Some(incident_table::build(survey));
+    if !weaknesses.iter().any(|weakness| weakness.decides) {
+        let cases = survey.cluster.cases.iter().enumerate().filter(|(at, _)| !survey.impossible.contains_key(at));
+        answer.extend(tested_incidents(cases.map(|(_, case)| case.first.event.title())));
+    }
     answer.screen.not_covered = wording::main_gaps(&survey.cluster);
     model.objects.service_limits.iter().for_each(|limits| answer.screen.add_limits(limits));
     answer.extend(lesser_harm::entries(survey, weaknesses, urgent));

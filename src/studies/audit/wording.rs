@@ -189,6 +189,8 @@ pub(super) fn main_gaps(Cluster { model, margins, .. }: &Cluster) -> Vec<String>
     let overload = (!model.has_traffic()).then(|| "overload (no traffic is stated)".to_owned());
     let margins =
         unjudged_resources(model, margins).map(|it| format!("margins of {it} (ekssim snapshot measures them)"));
+    let has_latency_target = model.objectives.iter().any(|it| it.measure.starts_with("traffic.latency."));
+    let overload = overload.or(has_latency_target.then(|| "latency targets (ekssim run judges them)".to_owned()));
     let others = ["slow or partial failures", "invalid or bad releases"];
     reports::internal::unevaluated_policies(&model.objects)
         .into_iter()

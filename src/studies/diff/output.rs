@@ -10,6 +10,7 @@ use super::incidents::Incident;
 use super::limits::format_percent;
 use super::table_lines::TableLine;
 use crate::RunOptions;
+use crate::studies::shared::tested::tested_incidents;
 use reports::internal::answer::{Answer, Entry, Label};
 use reports::internal::{Evidence, Gap, Judged, judge};
 use reports::{Cell, Column, Detail, RunWarning, StudyResult};
@@ -65,6 +66,11 @@ impl Diff<'_> {
         answer.extend(regression_causes(rows));
         answer.extend(rows.iter().filter_map(|row| Some(Label::Fix.entry(row.safer_update_advice.as_ref()?))));
         answer.extend(self.caveats(rows));
+        if result.rows.iter().all(|row| row.is_minor) {
+            let simulated = self.incidents.iter().zip(rows).filter(|(_, row)| row.total_runs > 0);
+            answer
+                .extend(tested_incidents(simulated.map(|(it, _)| it.event.map_or(&*it.title, |event| event.title()))));
+        }
         if !self.unsimulated_changes().is_empty() {
             answer.screen.decide_by("review by hand what cannot be simulated");
         } else if rows.iter().any(IncidentResult::is_mostly_down_before) {

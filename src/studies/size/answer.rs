@@ -3,6 +3,7 @@
 
 use super::output::format_usd;
 use super::search::{CandidateState, SearchState};
+use crate::studies::shared::tested::describe_scenario;
 use reports::internal::answer::{Answer, Entry, Table, TableRow, Topic, Weight};
 use reports::{Cell, Column, Row, StudyResult, VerdictStatus};
 use sim_study::Unit;
@@ -41,7 +42,10 @@ pub(super) fn add_sizes(answer: &mut Answer, result: &StudyResult, searcher: &Se
         answer.screen.figures.push(("chosen size".to_owned(), state.candidate.name.clone()));
         answer.screen.figures.push(("monthly cost".to_owned(), format_usd(state.monthly_cost_usd)));
     }
-    answer.add(Entry::context(Topic::Tested, Weight::Important, &result.title));
+    let is_missed = rows.iter().all(|row| row.outcome == Some(VerdictStatus::Missed));
+    let tested =
+        searcher.candidate_states.first().map(|it| describe_scenario(&result.title, &it.candidate.model, is_missed));
+    answer.add(Entry::context(Topic::Tested, Weight::Important, tested.as_ref().unwrap_or(&result.title)));
     answer.screen.not_covered.push("other incidents and loads".to_owned());
 }
 

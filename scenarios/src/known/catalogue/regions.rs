@@ -83,6 +83,22 @@ pub fn region_names() -> impl Iterator<Item = &'static str> {
 }
 
 impl Region {
+    /// Returns `count` zones: those in `present`, which may be letters, and then the first others.
+    pub(crate) fn first_zones(&self, count: usize, present: &[&str]) -> Result<Vec<String>, String> {
+        let full_name = |zone: &&str| format!("{}{zone}", if zone.len() == 1 { self.name } else { "" }).to_lowercase();
+        let mut zones = Vec::from_iter(present.iter().map(full_name));
+        for zone in self.eligible_zones() {
+            if !zones.contains(&zone) {
+                zones.push(zone);
+            }
+        }
+        if count > zones.len() {
+            return Err(format!("expected at most the {} usable zones of {}, found {count}", zones.len(), self.name));
+        }
+        zones.truncate(count);
+        Ok(zones)
+    }
+
     /// Returns the sorted names of all zones.
     pub fn zones(&self) -> Vec<String> {
         self.letters.chars().map(|letter| format!("{}{letter}", self.name)).collect()

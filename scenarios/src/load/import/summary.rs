@@ -85,7 +85,11 @@ fn summarize_nodes(tables: &Item) -> Option<String> {
         1..=3 => format!(" of {}", types.into_iter().collect::<Vec<_>>().join(", ")),
         more => format!(" of {more} types"),
     };
-    let within = if zones.is_empty() { String::new() } else { format!(" in {}", counted(zones.len(), "zone")) };
+    let within = match cluster.get("zones").map(|item| &item.node) {
+        Some(Node::Integer(count)) => format!(" in {count} zones"),
+        _ if zones.is_empty() => String::new(),
+        _ => format!(" in {}", counted(zones.len(), "zone")),
+    };
     Some(format!("{}{type_names}{within}", counted(nodes, "node")))
 }
 

@@ -1,15 +1,103 @@
 //! Tells ekssim's TOML files from those of other tools. One of ours is always read, so that a mistake in it is an error.
 
 use super::file_role::{Role, start_of};
-use crate::tables::format::{SCENARIO, TableSchema, ValueType};
+use super::listing::Listing;
+use crate::tables::format::{NORMAL_OPERATION, SCENARIO, TableSchema, ValueType};
 use crate::tables::tree::{self, Entry, Item, Node};
 use crate::tables::user_input::can_user_provide_key;
-use crate::text::problem::nearest;
+use crate::text::problem::{InputError, did_you_mean, nearest};
 use crate::text::source;
+use sim_eks::internal::{ListStyle, short_list};
 use std::path::Path;
 
 /// The size above which a TOML file is not ours.
 const SIZE_MAX_MIB: u64 = 4;
+
+/// What a TOML file of ours is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TomlKind {
+    /// A cluster with its workloads and targets, as `ekssim init` writes it. It has no duration.
+    Design,
+    /// Other settings without a duration, such as limits.
+    Settings,
+    /// A scenario with a cluster to which nothing happens.
+    IdleScenario,
+    /// Any other scenario, which may be invalid.
+    Scenario,
+}
+
+impl TomlKind {
+    /// Returns `None` unless `path` is a regular file with valid TOML and that extension.
+    pub fn of_file(path: &Path) -> Option<TomlKind> {
+        read(path).map(|(tables, _)| TomlKind::of(&tables))
+    }
+
+    fn of(tables: &Item) -> TomlKind {
+        let has = |key: &str| tables.get(key).is_some();
+        if ["faults", "changes", "variants", "created"].into_iter().any(has) {
+            return TomlKind::Scenario;
+        }
+        let is_input =
+            tables.entries().iter().all(|it| it.key == "title" || can_user_provide_key(&it.key) || is_own(it));
+        match (has("duration"), has("cluster")) {
+            (true, true) => TomlKind::IdleScenario,
+            (false, true) if is_input || has(NORMAL_OPERATION) => TomlKind::Design,
+            (false, false) if is_input => TomlKind::Settings,
+            _ => TomlKind::Scenario,
+        }
+    }
+}
+
+fn read(path: &Path) -> Option<(Item, String)> {
+    if !path.extension()?.eq_ignore_ascii_case("toml") || !path.is_file() {
+        return None;
+    }
+    let text = source::read(path, SIZE_MAX_MIB, "TOML").ok()?;
+    Some((tree::parse(&text).ok()?, text))
+}
+
+/// Lets the last directory of `listing` stand for its design, unless it has a real cluster or manifests. Any other file
+/// with a cluster is taken only if the directory `is_alone` on the command line.
+pub(super) fn adopt_design(listing: &mut Listing, is_alone: bool) -> Result<(), InputError> {
+    let (folder, mut designs, mut scenarios) = (listing.folders.len() - 1, Vec::new(), Vec::new());
+    for file in listing.files.iter_mut().filter(|file| file.folder == folder) {
+        match file.role {
+            Role::Objects | Role::Infrastructure | Role::Kustomization | Role::Chart | Role::Helmfile => return Ok(()),
+            Role::TerraformSource { .. } => return Ok(()),
+            Role::Skipped(..) => {}
+            _ => continue,
+        }
+        let Some((tables, text)) = read(&file.path) else { continue };
+        match TomlKind::of(&tables) {
+            _ if !is_alone && tables.get(NORMAL_OPERATION).is_none() => {}
+            TomlKind::Design => designs.push((file, text)),
+            TomlKind::IdleScenario => scenarios.push((file, text)),
+            _ => {}
+        }
+    }
+    let folder = &listing.folders[folder];
+    match (&mut designs[..], &mut scenarios[..]) {
+        ([(file, text)], _) | ([], [(file, text)]) => file.role = Role::Settings(text.clone()),
+        ([], _) => {}
+        (several, _) => {
+            let names = short_list(several.iter().map(|(file, _)| folder.name(&file.path)), 3, ListStyle::And);
+            return Err(InputError::new(&folder.given, 0, "", format!("has several designs, {names}; name one")));
+        }
+    }
+    Ok(())
+}
+
+/// Rejects a misspelled table of ours, without which a run would pass on the defaults. A design has no foreign key at all.
+pub(crate) fn check_spelling(path: &Path, tables: &Item) -> Result<(), InputError> {
+    for entry in tables.entries().iter().filter(|entry| SCENARIO.key(&entry.key).is_none()) {
+        let has_content = !entry.item.entries().is_empty() || !entry.item.items().is_empty();
+        if has_content && is_own(entry) || tables.get(NORMAL_OPERATION).is_some() {
+            let problem = format!("unknown key{}", did_you_mean(&entry.key, SCENARIO.key_names()));
+            return Err(InputError::new(path, entry.line.number as usize, &entry.key, problem));
+        }
+    }
+    Ok(())
+}
 
 pub(super) fn role_of(path: &Path) -> Role {
     let read = source::read(path, SIZE_MAX_MIB, "TOML").ok();
@@ -20,7 +108,9 @@ pub(super) fn role_of(path: &Path) -> Role {
     let foreign = tables.entries().iter().filter(|entry| !is_own(entry) && SCENARIO.key(&entry.key).is_none()).count();
     if tables.get("duration").is_some() && foreign <= own {
         Role::scenario()
-    } else if tables.get("service_limits").is_some() {
+    } else if tables.get("service_limits").is_some()
+        && tables.get("cluster").and(tables.get(NORMAL_OPERATION)).is_none()
+    {
         Role::Limits
     } else if own == 0 || foreign > own {
         Role::Other
@@ -37,7 +127,7 @@ pub(super) fn role_of(path: &Path) -> Role {
 fn role_of_invalid(text: &str) -> Role {
     let mut headers =
         text.lines().filter_map(|line| line.trim().strip_prefix("[[")).map(|it| it.trim_end_matches(']').trim());
-    if text.contains("service_limits") {
+    if ["service_limits", "[service-limits", "[normal_operation]"].iter().any(|it| text.contains(it)) {
         Role::Limits
     } else if headers
         .any(|key| can_user_provide_key(key) && !["services", "routes", "jobs", "dependencies"].contains(&key))
@@ -59,14 +149,25 @@ fn is_own(entry: &Entry) -> bool {
         (ValueType::Tables(schema) | ValueType::Table(schema) | ValueType::PathOrTable(schema), Node::Table(_)) => {
             has_keys_of(schema, &entry.item)
         }
+        (ValueType::FlagOrTable(schema), _) => is_exact || has_keys_of(schema, &entry.item),
         (ValueType::PathOrTable(_), Node::Text(path)) => [".yaml", ".yml", ".json"].iter().any(|it| path.ends_with(it)),
         (ValueType::Tables(_) | ValueType::Table(_) | ValueType::PathOrTable(_), _) => false,
+        (ValueType::Parameters | ValueType::Objectives, _) if !is_exact => names_parameter_or_metric("", &entry.item),
         // The name of a parameter or a metric has a group.
         (ValueType::Parameters | ValueType::Objectives, _) => {
-            is_exact && entry.item.entries().iter().any(|it| it.key.contains('.') || !it.item.entries().is_empty())
+            entry.item.entries().iter().any(|it| it.key.contains('.') || !it.item.entries().is_empty())
         }
         _ => is_exact,
     }
+}
+
+fn names_parameter_or_metric(prefix: &str, table: &Item) -> bool {
+    table.entries().iter().any(|entry| {
+        let name = format!("{prefix}{}", entry.key);
+        sim_eks::parameters::declaration(&name).is_some()
+            || sim_eks::measures::find(&name).is_some()
+            || names_parameter_or_metric(&format!("{name}."), &entry.item)
+    })
 }
 
 fn has_keys_of(schema: &TableSchema, table: &Item) -> bool {

@@ -160,6 +160,10 @@ fn read_cluster_zones(
     defaults: &mut DefaultValueRecorder<'_>,
     errors: &mut Errors,
 ) -> Option<Vec<String>> {
+    if let Some(&count) = fields.count("zones") {
+        let names = region.first_zones(count as usize, &[]);
+        return names.map_err(|problem| errors.add(fields.line_of("zones"), fields.key_path("zones"), problem)).ok();
+    }
     let Some(texts) = fields.texts("zones") else {
         if fields.is_invalid("zones") {
             return None;

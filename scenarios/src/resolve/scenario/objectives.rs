@@ -1,5 +1,6 @@
 //! Reads objectives, such as `"api.availability" = ">= 99.95%"`.
 
+use crate::known::hints::metric_hint;
 use crate::tables::fields::{Errors, FlattenedEntry};
 use crate::tables::tree::{Item, Node};
 use crate::text::problem::{did_you_mean, quoted, truncated_input};
@@ -127,11 +128,7 @@ fn check_metric_exists(name: &str, metrics: &[&str]) -> Result<(), String> {
     if metrics.contains(&name) {
         return Ok(());
     }
-    let hint = did_you_mean(name, metrics.iter().copied());
-    let is_same_family = |metric: &&&str| metric.starts_with("client.") == name.starts_with("client.");
-    let candidates: Vec<&str> = metrics.iter().filter(is_same_family).copied().collect();
-    let hint = if hint.is_empty() { format!("; expected one of {}", candidates.join(", ")) } else { hint };
-    Err(format!("unknown metric{hint}"))
+    Err(format!("unknown metric{}", metric_hint(name, metrics)))
 }
 
 /// Parses an objective's value: `<= 10m`, or `<= 10m in 95% of runs`.
@@ -204,13 +201,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn unknown_metric_suggests_the_nearest_or_lists_all() {
+    fn unknown_metric_suggests_the_nearest_or_the_reference() {
         let check = |name: &str| super::check_metric_exists(name, MEASURES);
         assert_eq!(check("workload.recovery"), Ok(()));
         let error = |name: &str| check(name).expect_err("an unknown metric");
         assert_eq!(error("api.availabilty"), "unknown metric; did you mean api.availability");
         assert_eq!(error("API.outage.admn"), "unknown metric; did you mean api.outage.admin");
-        assert!(error("cost").contains("expected one of api.availability, api.availability.kubelet, "));
+        assert_eq!(error("happiness"), "unknown metric; `ekssim reference metrics` lists them");
     }
 
     #[test]

@@ -349,6 +349,9 @@ pub(crate) fn group_of(path: &str) -> &str {
 
 /// Returns the error for a path that is neither a parameter nor a scenario key, with a suggestion.
 fn unknown_path_error(path: &str) -> String {
+    if let Some(meant) = crate::known::hints::setting_meant_by(path) {
+        return format!("unknown key; did you mean {meant}");
+    }
     let keys = set_overrides::known_key_paths();
     let known = DECLARATIONS.iter().map(|declared| declared.path).chain(keys.iter().map(String::as_str));
     match nearest(path, known) {

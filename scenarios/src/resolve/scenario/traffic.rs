@@ -33,6 +33,7 @@ pub(super) mod faults;
 mod load_balancer_zones;
 mod load_balancers;
 pub(super) mod measured_traffic;
+mod normal_operation;
 mod operations;
 mod proxies;
 mod rates_file;
@@ -46,8 +47,9 @@ pub(super) mod target_workload;
 pub(super) mod values;
 
 use super::deployment_index::tables_by_deployment;
+use crate::known::hints::metric_hint;
 use crate::tables::fields::{Errors, Fields, FlattenedEntry};
-use crate::text::problem::{did_you_mean, quoted, truncated_input};
+use crate::text::problem::{quoted, truncated_input};
 use calls::DeclaredCall;
 use operations::Operations;
 use proxies::{PathResolver, Proxies};
@@ -57,7 +59,7 @@ use sim_eks::measures::requests::Requester;
 use sim_eks::objects::ClientDial;
 use sim_eks::plan::traffic::{Demand, Source};
 use sim_eks::plan::{Change, ChaosFault};
-use sim_eks::record::{is_about_requests, is_about_service_time_lost, request_measures, traffic_measures};
+use sim_eks::record::{is_about_requests, is_about_service_time_lost, traffic_measures};
 use sim_eks::spec::{ServiceGraph, Spec, StepSpec};
 use sim_kernel::internal::SortedMap;
 use std::path::Path;
@@ -101,9 +103,13 @@ pub(super) fn resolve(file: &Fields, folder: &Path, has_built_in_limits: bool, p
     }
     if plan.has_traffic() && errors.is_empty() {
         // A share of the requests of an incident depends on the length of the run, which its user did not choose.
-        if !has_built_in_limits || Spec::of(plan).steps().next().is_none() {
+        let is_left_to_limits = has_built_in_limits && Spec::of(plan).steps().next().is_some();
+        if !is_left_to_limits && !normal_operation::replaces_default_objective(file, plan) {
             add_default_objective(plan, errors);
         }
+    }
+    normal_operation::add_objectives(file, plan, errors);
+    if plan.has_traffic() && errors.is_empty() {
         check_simulator_limits(file, plan, errors);
         tail_latency::warn_about_constant_or_default_service_times(plan);
     }
@@ -265,7 +271,7 @@ fn memory_limit_error(plan: &Model) -> Option<String> {
 fn check_traffic_objectives(file: &Fields, plan: &Model, errors: &mut Errors) {
     let metrics = traffic_measures(&plan.full_traffic());
     for leaf in file.leaves("objectives").into_iter().flatten().filter(|leaf| is_about_requests(&leaf.path)) {
-        let problem = match did_you_mean(&leaf.path, metrics.iter().map(String::as_str)) {
+        let problem = match () {
             _ if matches!(Requester::parse(&leaf.path), Some((Requester::Service(_), _))) => {
                 "this metric cannot be an objective; use service.NAME.time_lost, or a metric of traffic.NAME".to_owned()
             }
@@ -273,13 +279,10 @@ fn check_traffic_objectives(file: &Fields, plan: &Model, errors: &mut Errors) {
                 "this metric requires traffic; add [[traffic]] or use --traffic NAME=200/s".to_owned()
             }
             _ if metrics.contains(&leaf.path) => continue,
-            hint if !hint.is_empty() => format!("unknown metric{hint}"),
-            _ => {
-                let suffixes = request_measures().collect::<Vec<_>>().join(", ");
-                format!(
-                    "unknown metric; the metrics of traffic, traffic.NAME, service.NAME and call.NAME are {suffixes}"
-                )
-            }
+            _ => format!(
+                "unknown metric{}",
+                metric_hint(&leaf.path, &Vec::from_iter(metrics.iter().map(String::as_str)))
+            ),
         };
         errors.add(leaf.line, format!("objectives.{}", truncated_input(&leaf.path)), problem);
     }

@@ -410,7 +410,7 @@ fn can_provision(cluster: &Cluster, requests: Resources) -> bool {
 
 /// Returns how many pods with these requests fit on a node that runs only its DaemonSets. Returns 0 for a Windows node,
 /// and for a node with a `NoSchedule` or `NoExecute` taint.
-pub(super) fn pods_fitting_on_node(group: &NodeGroup, cluster: &Cluster, requests: Resources) -> u64 {
+pub fn pods_fitting_on_node(group: &NodeGroup, cluster: &Cluster, requests: Resources) -> u64 {
     if group.is_windows() || group.taints.iter().any(|taint| taint.effect != TaintEffect::PreferNoSchedule) {
         return 0;
     }

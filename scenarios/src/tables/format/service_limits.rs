@@ -1,16 +1,36 @@
-//! The keys of the table `[service_limits]`.
+//! The keys of the tables `[service_limits]` and `[normal_operation]`.
 
 use super::IfAbsent::Derived;
 use super::ValueType::{FlagOrTable, Table, Text, TextMap, Texts};
 use super::{Key, TableSchema, key};
 
+pub(crate) const NORMAL_OPERATION: &str = "normal_operation";
+
 /// The keys that this module adds to the top level of a scenario.
-pub(super) const TOP_LEVEL_KEYS: &[Key] = &[key(
-    "service_limits",
-    FlagOrTable(&SERVICE_LIMITS),
-    Derived("no limits"),
-    "The downtime that each service may have, in addition to the objectives. true or an empty table selects the default limits.",
-)];
+pub(super) const TOP_LEVEL_KEYS: &[Key] = &[
+    key(
+        "service_limits",
+        FlagOrTable(&SERVICE_LIMITS),
+        Derived("no limits"),
+        "The downtime that each service may have, in addition to the objectives. true or an empty table selects the default limits.",
+    ),
+    key(
+        NORMAL_OPERATION,
+        Table(&NORMAL_TARGETS),
+        Derived("none"),
+        "The targets of the traffic while nothing fails. Unlike objectives, they leave incidents to service_limits.",
+    ),
+];
+
+static NORMAL_TARGETS: TableSchema = TableSchema {
+    description: "The targets that each traffic source must meet until the first fault or change, or in a whole run without one. Benchmark suites keep their own targets.",
+    keys: &[
+        key("availability", Text, Derived("none"), "The least share of requests that succeed, such as \"99.9%\"."),
+        key("p50", Text, Derived("none"), "The highest median latency, such as \"80ms\"."),
+        key("p95", Text, Derived("none"), "The highest 95th percentile of latency."),
+        key("p99", Text, Derived("none"), "The highest 99th percentile of latency, such as \"250ms\"."),
+    ],
+};
 
 static SERVICE_LIMITS: TableSchema = TableSchema {
     description: "The total time for which a service may be down in one run. Each limit is a duration, or \"none\". The most specific limit applies.",

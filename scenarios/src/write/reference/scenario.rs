@@ -138,6 +138,7 @@ impl Sections {
             ValueType::Cpu => "CPU, such as `250m`".to_owned(),
             ValueType::Memory => "memory, such as `256Mi`".to_owned(),
             ValueType::Texts => "list of strings".to_owned(),
+            ValueType::Zones => "list of strings, or integer".to_owned(),
             ValueType::TextMap => "table of strings".to_owned(),
             ValueType::IntegerMap => "table of integers".to_owned(),
             ValueType::OneOf(words) => words.iter().map(|word| format!("`{word}`")).collect::<Vec<_>>().join(", "),

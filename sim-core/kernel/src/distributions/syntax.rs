@@ -4,6 +4,7 @@
 //!   0.3ms                                        a constant; only 0 needs no unit
 //!   uniform(0.05ms, 0.3ms)                       positional arguments
 //!   lognormal(median 38s, p95 75s, floor 24s)    named arguments
+//!   lognormal(p50=40ms, p99=150ms)               another percentile, which is converted to the p95
 //!   empirical(1ms: 92.6%, 2ms: 100%)             upper bucket bound: cumulative probability
 //!   mixture(0.9: uniform(1ms, 2ms), 0.1: 5s)     probability: distribution
 //! ```
@@ -17,7 +18,8 @@ use std::str::FromStr;
 use serde::de::{self, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Distribution, DistributionError, DistributionKind, lognormal_kind};
+use super::{Distribution, DistributionError, DistributionKind, STANDARD_NORMAL_P95, lognormal_kind};
+use crate::random::standard_normal_quantile;
 
 /// The name, syntax and arguments of a kind of distribution.
 struct DistributionSignature {
@@ -67,7 +69,7 @@ const SIGNATURES: [DistributionSignature; 10] = [
     },
     DistributionSignature {
         name: "lognormal",
-        syntax: "lognormal(median, p95) or lognormal(median, p95, floor)",
+        syntax: "lognormal(median, p95) or lognormal(median, p95, floor), or names as in lognormal(median 40ms, p99 150ms)",
         arguments: &[
             time_argument("median"),
             time_argument("p95"),
@@ -92,6 +94,10 @@ const SIGNATURES: [DistributionSignature; 10] = [
     DistributionSignature { name: "empirical", syntax: "empirical(1ms: 92.6%, 2ms: 100%)", arguments: &[] },
     DistributionSignature { name: "mixture", syntax: "mixture(0.9: 1ms, 0.1: 5s)", arguments: &[] },
 ];
+
+/// The percentiles that can take the place of a log-normal distribution's p95.
+const OTHER_PERCENTILES: [(&str, f64); 7] =
+    [("p75", 0.75), ("p90", 0.9), ("p98", 0.98), ("p99", 0.99), ("p99.9", 0.999), ("p999", 0.999), ("p99.99", 0.9999)];
 
 /// Returns the names of all distributions, for error messages.
 pub(super) fn distribution_names() -> String {
@@ -153,9 +159,16 @@ fn parse_arguments(
     argument_list: &str,
 ) -> Result<[f64; 3], DistributionError> {
     let mut values = [None; 3];
+    let mut percentile = None;
+    let is_separator = |c: char| c.is_whitespace() || c == '=' || c == ':';
     for item in split_at_top_level_commas(argument_list) {
-        let (name, number) = match item.split_once(char::is_whitespace) {
-            Some((name, number)) if is_word(name) => (Some(name), number.trim()),
+        let (name, number) = match item.split_once(is_separator) {
+            Some((mut name, number)) if name.starts_with(char::is_alphabetic) => {
+                if let Some(other) = OTHER_PERCENTILES.iter().find(|(known, _)| *known == name) {
+                    (name, percentile) = ("p95", Some(*other));
+                }
+                (Some(if name == "p50" { "median" } else { name }), number.trim_start_matches(is_separator))
+            }
             _ => (None, item),
         };
         let index = signature.arguments.iter().enumerate().position(|(i, argument)| match name {
@@ -178,7 +191,21 @@ fn parse_arguments(
             form: signature.syntax,
         })?;
     }
+    if let Some(percentile) = percentile {
+        filled[1] = lognormal_p95(filled[0], percentile, filled[1])?;
+    }
     Ok(filled)
+}
+
+/// Returns the p95 of the log-normal distribution that has the value `found` at another percentile.
+fn lognormal_p95(median: f64, (argument, p): (&'static str, f64), found: f64) -> Result<f64, DistributionError> {
+    if found < median {
+        let allowed = format!("at least the median ({median})");
+        return Err(DistributionError::OutOfRange { law: "lognormal", argument, found, allowed });
+    }
+    let p95 = median * libm::pow(found / median, STANDARD_NORMAL_P95 / standard_normal_quantile(p));
+    // Reports print this value, so it gets five digits.
+    Ok(format!("{p95:.4e}").parse().unwrap_or(p95).max(median))
 }
 
 fn parse_histogram_points(

@@ -1,0 +1,176 @@
+//! `ekssim init`: writes a design file, which describes a cluster with one public service and its targets.
+
+use crate::arguments::Init;
+use crate::exit::{Completion, Failure};
+use crate::{shell, terminal};
+use scenarios::internal::{load_design, pods_fitting_on_node};
+use scenarios::{InputError, InputErrors, catalogue};
+use sim_eks::Model;
+use sim_eks::quantity::counted;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::Path;
+
+/// The design. A line has at most one placeholder, which is named after its option.
+const TEMPLATE: &str = include_str!("init/design.template");
+const INSTANCE_SIZES: [&str; 7] = ["large", "xlarge", "2xlarge", "4xlarge", "8xlarge", "16xlarge", "32xlarge"];
+/// The fewest replicas that a node of the default type holds.
+const REPLICAS_PER_NODE_MIN: u64 = 3;
+/// How busy the default number of replicas may be with a zone lost.
+const UTILIZATION_MAX: f64 = 0.6;
+/// The assumed cost of a request. It must not follow from the latency target, which would then always be met.
+const SERVICE_TIME: &str = "lognormal(median 10ms, p99 50ms)";
+const CPU_PER_REQUEST: &str = "2ms";
+
+/// Writes a design file, and prints the commands that study it.
+///
+/// # Errors
+/// If an option is invalid, the file exists, or I/O fails.
+pub fn init(arguments: &Init) -> Result<Completion, Failure> {
+    let path = match arguments.path.extension().filter(|_| !arguments.path.is_dir()) {
+        None => arguments.path.join(Init::FILE),
+        Some(extension) if extension.eq_ignore_ascii_case("toml") => arguments.path.clone(),
+        Some(_) => {
+            return Err(Failure::Usage(format!("{}: expected a .toml file or a directory", arguments.path.display())));
+        }
+    };
+    let mut design = arguments.clone();
+    let usable = catalogue::region(&design.region).map_or(3, |region| region.eligible_zones().len().min(3));
+    let zones = *design.zones.get_or_insert(usable as u64);
+    let model = choose_instance_type(&mut design)?;
+    let with_spare_zone = |needed: u64| needed.div_ceil(zones - 1) * zones;
+    let replicas = *design.replicas.get_or_insert(with_spare_zone(replicas_for_load(&model)).max(2 * zones));
+    let nodes = *design.nodes.get_or_insert(with_spare_zone(nodes_for(replicas, &model)));
+    load(&design)?;
+    write_new(&path, &render(&design)).map_err(|error| match path.symlink_metadata() {
+        Ok(_) => Failure::Usage(format!(
+            "{}: exists already; name another file, as in: ekssim init NAME.toml",
+            path.display()
+        )),
+        Err(_) => Failure::System(format!("{}: cannot be written: {error}", path.display())),
+    })?;
+
+    let file = shell::join_quoted([&*path.to_string_lossy()]);
+    let (pods, instance_type) = (counted(replicas as usize, "replica"), design.instance_type.unwrap_or_default());
+    let (name, region) = (design.name, design.region);
+    let mut text =
+        format!("Wrote {file}: {pods} of {name} on {nodes} × {instance_type}, in {zones} zones of {region}.\n");
+    if design.service_time.is_none() || design.cpu_per_request.is_none() {
+        text += "What a request costs is assumed. Check service_time and cpu_per_request in the file.\n";
+    }
+    if nodes * replicas_per_node(&model) < replicas {
+        text += &format!("These nodes hold at most {} of the replicas.\n", nodes * replicas_per_node(&model));
+    }
+    terminal::print(&format!(
+        "{text}\nNext     ekssim run zone-outage {file}\n         ekssim size {file}\n         \
+         ekssim compare zone-outage {file} --try fargate --try karpenter\n"
+    ))?;
+    Ok(Completion::Success)
+}
+
+/// Sets the instance type unless it is stated, and returns a model with that type.
+fn choose_instance_type(design: &mut Init) -> Result<Model, Failure> {
+    let stated = design.instance_type.take();
+    let mut fitting = None;
+    for name in stated.map_or_else(|| INSTANCE_SIZES.map(|size| format!("m6i.{size}")).to_vec(), |name| vec![name]) {
+        design.instance_type = Some(name);
+        let model = load(design)?;
+        match replicas_per_node(&model) {
+            0 => {}
+            REPLICAS_PER_NODE_MIN.. => return Ok(model),
+            _ => fitting = Some(model),
+        }
+    }
+    let (cpu, memory, name) = (&design.cpu, &design.memory, design.instance_type.as_deref().unwrap_or_default());
+    fitting.ok_or_else(|| {
+        Failure::Usage(format!(
+            "a pod with --cpu {cpu} and --memory {memory} does not fit on {name}; choose a larger --instance-type"
+        ))
+    })
+}
+
+fn replicas_per_node(model: &Model) -> u64 {
+    pods_fitting_on_node(&model.cluster.node_groups[0], &model.cluster, model.deployments[0].requests)
+}
+
+/// Returns the nodes that hold `replicas` and the add-ons, each pod of which displaces whole replicas.
+fn nodes_for(replicas: u64, model: &Model) -> u64 {
+    let (own, mut places) = (model.deployments[0].requests, replicas);
+    for add_on in &model.deployments[1..] {
+        let by_cpu = add_on.requests.milli_cpu.div_ceil(own.milli_cpu.max(1));
+        let by_memory = add_on.requests.memory_mib.div_ceil(own.memory_mib.max(1));
+        places += u64::from(add_on.replicas) * by_cpu.max(by_memory).min(replicas_per_node(model));
+    }
+    places.div_ceil(replicas_per_node(model))
+}
+
+/// Returns the replicas whose workers and CPU requests suffice for the rate.
+fn replicas_for_load(model: &Model) -> u64 {
+    let (Some(source), Some(server)) = (model.traffic.sources.first(), model.traffic.servers.first()) else { return 0 };
+    let service_s = server.service_time.as_ref().map_or(0.0, |time| time.mean());
+    let of_workers = service_s / model.parameters.server.workers as f64;
+    let cores = model.deployments[0].requests.milli_cpu.max(100) as f64 / 1000.0;
+    let of_cpu = server.cpu_per_request.map_or(0.0, |time| time.as_secs_f64()) / cores;
+    (source.demand.rates(service_s)[1] * of_workers.max(of_cpu) / UTILIZATION_MAX).ceil() as u64
+}
+
+/// Loads the design, and attributes each error to the option that filled in its line.
+fn load(design: &Init) -> Result<Model, InputErrors> {
+    load_design(&render(design)).map_err(|errors| {
+        let attributed = errors.0.into_iter().map(|error| {
+            match TEMPLATE.lines().nth(error.line.saturating_sub(1)).and_then(placeholder) {
+                Some(option) => InputError::new(Path::new(&format!("--{option}")), 0, "", error.problem),
+                None => InputError::new(Path::new("init"), 0, error.field, error.problem),
+            }
+        });
+        InputErrors::new(attributed.collect())
+    })
+}
+
+fn placeholder(line: &str) -> Option<&str> {
+    line.split_once('$')?.1.split(' ').next()
+}
+
+fn render(design: &Init) -> String {
+    let mut text = String::new();
+    for line in TEMPLATE.lines() {
+        match placeholder(line) {
+            Some(option) => text += &line.replace(&format!("${option}"), &value_of(option, design).to_string()),
+            None => text += line,
+        }
+        text.push('\n');
+    }
+    text
+}
+
+/// Returns an option's value as JSON, whose strings and integers are TOML too. A count that is not chosen yet is 1.
+fn value_of(option: &str, design: &Init) -> serde_json::Value {
+    match option {
+        "region" => design.region.as_str().into(),
+        "zones" => design.zones.into(),
+        "instance-type" => design.instance_type.as_deref().into(),
+        "nodes" => design.nodes.unwrap_or(1).into(),
+        "name" => design.name.as_str().into(),
+        "replicas" => design.replicas.unwrap_or(1).into(),
+        "cpu" => design.cpu.as_str().into(),
+        "memory" => design.memory.as_str().into(),
+        "service-time" => design.service_time.as_deref().unwrap_or(SERVICE_TIME).into(),
+        "cpu-per-request" => design.cpu_per_request.as_deref().unwrap_or(CPU_PER_REQUEST).into(),
+        "rate" if design.rate.parse::<f64>().is_ok() => format!("{}/s", design.rate).into(),
+        "rate" => design.rate.as_str().into(),
+        "p99" => design.p99.as_str().into(),
+        "availability" if design.availability.parse().is_ok_and(|it: f64| it > 1.0) => {
+            format!("{}%", design.availability).into()
+        }
+        "availability" => design.availability.as_str().into(),
+        "downtime" => design.downtime.as_str().into(),
+        "time-lost" => design.time_lost.as_deref().unwrap_or(&design.downtime).into(),
+        _ => unreachable!("each placeholder is an option"),
+    }
+}
+
+fn write_new(path: &Path, text: &str) -> io::Result<()> {
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    // Half a design could be valid, and lack its targets.
+    File::create_new(path)?.write_all(text.as_bytes()).inspect_err(|_| drop(fs::remove_file(path)))
+}

@@ -1,0 +1,31 @@
+//! The line of a first screen that says which incidents a study has simulated.
+
+use reports::internal::answer::{Entry, Topic, Weight};
+use sim_eks::Model;
+use sim_eks::internal::{ListStyle, short_list};
+use sim_eks::spec::Spec;
+
+const LISTED_MAX: usize = 6;
+
+/// Lists the distinct `titles`, for a screen whose table does not.
+pub(crate) fn tested_incidents<'t>(titles: impl IntoIterator<Item = &'t str>) -> Option<Entry> {
+    let mut distinct = Vec::new();
+    for title in titles {
+        if !distinct.contains(&title) {
+            distinct.push(title);
+        }
+    }
+    (!distinct.is_empty())
+        .then(|| Entry::context(Topic::Tested, Weight::Useful, short_list(distinct, LISTED_MAX, ListStyle::And)))
+}
+
+/// Adds to the title of a scenario what it may hide: that nothing fails, or that a share of requests includes the failure.
+pub(crate) fn describe_scenario(title: &str, model: &Model, is_missed: bool) -> String {
+    if Spec::of(model).steps().next().is_none() {
+        format!("{title}, without any incident: no zone or node is lost")
+    } else if is_missed && model.objectives.iter().any(|it| it.measure == "traffic.availability") {
+        format!("{title}. The target for requests includes it; see `ekssim explain normal_operation`")
+    } else {
+        title.to_owned()
+    }
+}
