@@ -21,7 +21,7 @@ pub(crate) mod judged;
 pub(crate) mod leading_outage;
 mod question;
 pub(crate) mod requests;
-mod run;
+pub(crate) mod run;
 mod sensitivity;
 pub(crate) mod study;
 pub(crate) mod traffic;

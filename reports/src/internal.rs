@@ -6,6 +6,7 @@ pub use crate::answer::alternatives::{
 };
 pub use crate::answer::leading_outage::leading_outage;
 pub use crate::answer::requests::requesters;
+pub use crate::answer::run::VARIANT_CHANGE_FIELD;
 pub use crate::diagnosis::autoscaler_tags::{MissingTag, missing_tags};
 pub use crate::diagnosis::egress::zone_of_shared_nat_gateway;
 pub use crate::diagnosis::judge::{Blame, Evidence, Judged, Miss, added_defect, judge, judge_study};

@@ -307,7 +307,8 @@ pub fn size_variants(
                 sized.plan.objectives.clone_from(&model.variants[index].plan.objectives);
                 sized.plan.notes.clear();
                 (model.plan.variants[index].plan, model.variant_objects[index]) = (sized.plan, sized.objects);
-                format!("with {name}, {} ({})", changes.join("; "), reports::set_flags(&sets))
+                add_note(model, "variants", format!("{name} is {}", reports::set_flags(&sets)));
+                format!("with {name}: {}", changes.join("; "))
             }
             Err(reason) => {
                 model.plan.variants.remove(index);
@@ -315,10 +316,14 @@ pub fn size_variants(
                 format!("{name} cannot be compared: {reason}")
             }
         };
-        let note = model.objects.note_kinds.add(&Diagnostic::new(DiagnosticKind::RunSetup, "", "variants", text));
-        model.plan.notes.insert(0, note);
+        add_note(model, reports::internal::VARIANT_CHANGE_FIELD, text);
     }
     Ok(())
+}
+
+fn add_note(model: &mut Model, field: &str, text: String) {
+    let note = model.objects.note_kinds.add(&Diagnostic::new(DiagnosticKind::AppliedDefault, "", field, text));
+    model.plan.notes.insert(0, note);
 }
 
 #[cfg(test)]

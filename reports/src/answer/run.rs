@@ -23,6 +23,9 @@ use sim_eks::record::{LimitStatus, SERVICES_OVER_LIMIT};
 use sim_eks::spec::Spec;
 use std::borrow::Cow;
 
+/// The field of the notes that say what a variant's architecture changes, or why it has no row. It is the scenario key.
+pub const VARIANT_CHANGE_FIELD: &str = "architecture";
+
 impl Report {
     /// Returns the key results of this run, for the short summary and the top of the HTML report.
     pub fn view(&self) -> View {
@@ -74,6 +77,9 @@ impl Report {
             super::requests::describe_loss(report).into_iter().for_each(|it| answer.add(Topic::Requests, weight, it));
         }
         tables::add_tables(&mut answer, report, &verdict, &focus);
+        for note in report.plan.notes.iter().filter(|it| it.field == VARIANT_CHANGE_FIELD) {
+            answer.add(Topic::Change, Weight::Essential, &note.text);
+        }
         let is_caveat =
             |entry: &Entry| matches!(entry.label, Some(Label::Warning | Label::InputToVerify | Label::Input));
         let (caveats, explanations): (Vec<Entry>, _) = report.explanations().into_iter().partition(is_caveat);

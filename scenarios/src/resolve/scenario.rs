@@ -212,7 +212,7 @@ fn build_from_tree(
             errors.first().filter(|_| source.is_built_in() && variant.tree.get(NamedArchitecture::KEY).is_some())
         {
             let text = format!("{} cannot be compared: {}", variant.name, error.problem);
-            notes.push(Diagnostic::new(DiagnosticKind::RunSetup, "", "variants", text));
+            notes.push(Diagnostic::new(DiagnosticKind::AppliedDefault, "", NamedArchitecture::KEY, text));
             continue;
         }
         if let Some(Model { plan, objects, .. }) = plan {
