@@ -121,7 +121,9 @@ impl<'a> ZoneSampler<'a> {
         let objectives = self.objectives.iter();
         let latest = objectives.map(|objective| {
             let analysis = InterimAnalysis {
-                is_last: analysis.is_last || is_far_from_saturation(objective, &self.findings),
+                is_last: analysis.is_last
+                    || is_far_from_saturation(objective, &self.findings)
+                    || is_flawless_beforehand(objective, &self.findings),
                 ..analysis
             };
             let latest = Decision::among(
@@ -218,4 +220,11 @@ fn is_far_from_saturation(objective: &Objective, findings: &Findings) -> bool {
         && findings.replications >= StoppingRule::FIRST
         && highest(&objective.measure) == Some(0.0)
         && highest("cpu.node.peak").is_some_and(|peak| peak <= SAFE_PEAK_CPU_UTILIZATION)
+}
+
+/// Returns whether no request has failed before the incident. Identical runs usually go on, to find a rare outcome of
+/// the incident, which cannot affect that time.
+fn is_flawless_beforehand(objective: &Objective, findings: &Findings) -> bool {
+    objective.measure.ends_with(".availability.before")
+        && findings.total.iter().any(|it| it.name == objective.measure && it.range == Some([1.0; 2]))
 }

@@ -38,6 +38,18 @@ fn default_design_meets_its_targets_and_misses_a_lower_latency() {
 }
 
 #[test]
+fn met_targets_of_normal_operation_neither_lead_the_answer_nor_add_runs() {
+    let dir = with_design("--rate 5");
+    dir.write(
+        "quick.toml",
+        "duration = '2m'\nreplications = 18\nfaults = [{ kind = 'capacity.shortage', at = '1m' }]\n",
+    );
+    let (_, out, err) = dir.run("run quick.toml design.toml --max-replications 72 --sensitivity off --brief --out out");
+    assert!(out.lines().next().is_some_and(|it| it.starts_with("MET") && !it.contains("before")), "{out}{err}");
+    assert!(dir.read("out/summary.txt").contains("18 replications"));
+}
+
+#[test]
 fn init_never_overwrites_and_names_an_invalid_option() {
     let dir = TestDir::new();
     for option in
@@ -78,7 +90,7 @@ fn targets_of_normal_operation_judge_no_incident() {
         );
         assert!(load(&dir, scenario, &[]).objects.service_limits.is_some());
     }
-    assert_eq!(targets("suite-1/zone-lost", &["objectives={ 'traffic.failed' = '<= 1' }"]), ["traffic.failed <= 1"]);
+    assert!(targets("suite-1/zone-lost", &["objectives={ 'workload.recovery' = '<= 10m' }"]).is_empty());
 }
 
 #[test]

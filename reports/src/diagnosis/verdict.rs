@@ -181,7 +181,11 @@ impl Judgement {
         let never_ends =
             self.estimate.as_ref().is_some_and(|estimate| estimate.unfinished > 0 && estimate.unfinished >= estimate.n);
         let kind = match metric.split('.').next() {
-            _ if is_limit(&self.objective) && self.outcome == VerdictStatus::Met => return (true, true, u8::MAX),
+            _ if is_limit(&self.objective) && self.outcome == VerdictStatus::Met => return (true, true, u8::MAX - 1),
+            // A target that is met beforehand says nothing about the incident.
+            _ if limits::is_before_incident(metric) && self.outcome == VerdictStatus::Met => {
+                return (true, true, u8::MAX);
+            }
             _ if is_limit(&self.objective) => 0,
             Some("traffic") => 1,
             Some("deployments" | "node_groups" | "control_plane") if never_ends => 2,

@@ -119,8 +119,8 @@ pub(crate) fn known_key_paths() -> Vec<String> {
 pub(crate) fn apply<'s>(tree: &mut Item, overrides: &'s [KeyOverride], line: Line) -> Vec<(&'s KeyOverride, String)> {
     let apply = |set: &'s KeyOverride| {
         // What replaces all objectives, as a benchmark does, replaces these too.
-        if set.segments == ["objectives"] {
-            tree.remove(NORMAL_OPERATION);
+        if set.segments == ["objectives"] && tree.get(NORMAL_OPERATION).is_some() {
+            insert_value(tree, NORMAL_OPERATION, Item { line, node: Node::Table(Vec::new()) });
         }
         let added = set.addition_context.and_then(|addition| additions::apply(tree, set, addition));
         let result = added.unwrap_or_else(|| match set.segments[0].as_str() {

@@ -8,7 +8,6 @@ use crate::studies::shared::fixes::patch::step_to_choose;
 use crate::studies::shared::fixes::{Assessment, Recommendation, WeaknessPatch};
 use crate::studies::shared::remedies::{format_names, quorums_in_too_few_zones};
 use crate::studies::shared::root_cause::RootCause;
-use crate::studies::shared::tested::tested_incidents;
 use crate::{PROGRAM, Report};
 use reports::diagnosis::{Cause, Diagnosis, Subject};
 use reports::internal::answer::{
@@ -87,7 +86,6 @@ fn answer(advice: &Advice, judged: &Judged, result: &StudyResult) -> Answer {
         if advice.result().verdict == Some(VerdictStatus::Missed) { Weight::Essential } else { Weight::Important };
     answer.extend(advice.questions.iter().map(|question| question.entry().weighing(weight)));
     answer.extend(describe_exposed_quorums(&advice.result().model));
-    answer.extend(tested_incidents([&*advice.result().model.title]));
     answer.extend(describe_remaining_misses(advice));
     let weights = std::iter::once(Weight::Important).chain(std::iter::repeat(Weight::Useful));
     answer.extend(describe_remaining_outages(advice).into_iter().zip(weights).map(|(it, weight)| it.weighing(weight)));

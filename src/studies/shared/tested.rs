@@ -1,6 +1,6 @@
 //! The line of a first screen that says which incidents a study has simulated.
 
-use reports::internal::answer::{Entry, Topic, Weight};
+use reports::internal::answer::{Entry, Topic, Weight, capitalized};
 use sim_eks::Model;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::spec::Spec;
@@ -15,8 +15,9 @@ pub(crate) fn tested_incidents<'t>(titles: impl IntoIterator<Item = &'t str>) ->
             distinct.push(title);
         }
     }
-    (!distinct.is_empty())
-        .then(|| Entry::context(Topic::Tested, Weight::Useful, short_list(distinct, LISTED_MAX, ListStyle::And)))
+    (!distinct.is_empty()).then(|| {
+        Entry::context(Topic::Tested, Weight::Useful, capitalized(&short_list(distinct, LISTED_MAX, ListStyle::And)))
+    })
 }
 
 /// Adds to the title of a scenario what it may hide: that nothing fails, or that a share of requests includes the failure.

@@ -3,6 +3,7 @@
 
 use crate::answer::headline::{self, clause};
 use crate::diagnosis::variants::survivor_bias;
+use crate::diagnosis::verdict::limits::is_before_incident;
 use crate::diagnosis::{Judgement, Report, Verdict};
 use crate::results::numbers::without_interval;
 use crate::results::{VerdictStatus, summary};
@@ -60,6 +61,7 @@ impl<'r> Focus<'r> {
             is_met
                 && entry.objective.variant.is_none()
                 && !crate::diagnosis::verdict::limits::is_limit(&entry.objective)
+                && !(report.blast_radius.limits.is_some() && is_before_incident(&entry.objective.measure))
         });
         let met: Vec<&Judgement> = met.collect();
         let on_effect = met.iter().find(|entry| Some(entry.objective.measure.as_str()) == effect_metric);
@@ -82,7 +84,11 @@ impl<'r> Focus<'r> {
 
     /// Returns whether the conclusion starts with the services and their limits, because nothing is unmet.
     pub fn leads_with_services(&self, report: &Report) -> bool {
-        self.unmet_objective().is_none() && report.blast_radius.limits.is_some() && self.subject == Subject::Services
+        let is_left_to_limits = self.main_met_objective.is_none()
+            && report.plan.objectives.iter().any(|it| is_before_incident(&it.measure));
+        self.unmet_objective().is_none()
+            && report.blast_radius.limits.is_some()
+            && (self.subject == Subject::Services || is_left_to_limits)
     }
 
     /// Returns the objective that the conclusion states.

@@ -8,6 +8,11 @@ use sim_study::{Better, Decision, Findings, InterimAnalysis, Objective};
 /// The metric that [`SERVICE_RECOVERY`] replaces in a scenario with service limits.
 pub(crate) const RECOVERY: &str = "workload.recovery";
 
+/// Returns whether a metric counts only the requests before the incident.
+pub(crate) fn is_before_incident(metric: &str) -> bool {
+    metric.ends_with(".before")
+}
+
 /// Returns whether an objective was derived from the service limits.
 pub fn is_limit(objective: &Objective) -> bool {
     objective.share_of_runs.is_some_and(|share| share < 1.0) && HarmKind::of_metric(&objective.measure).is_some()

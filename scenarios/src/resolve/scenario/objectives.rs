@@ -87,6 +87,8 @@ pub(crate) fn resolve(
         };
         match is_known.and_then(|()| parse_objective(&leaf.path, &leaf.text)) {
             Ok(objective) => objectives.push(objective),
+            // An unknown metric has no unit. The traffic's reader reports it, with the names that exist.
+            Err(_) if is_about_requests(&leaf.path) && sim_eks::measures::find(&leaf.path).is_none() => {}
             Err(problem) => errors.add(leaf.line, format!("objectives.{}", truncated_input(&leaf.path)), problem),
         }
     }

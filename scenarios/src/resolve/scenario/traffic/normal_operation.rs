@@ -20,11 +20,15 @@ const TARGETS: [(&str, &str, char, &str); 4] = [
 /// Returns whether these targets, with the service limits, take the place of the default objective on requests.
 pub(super) fn replaces_default_objective(file: &Fields, model: &Model) -> bool {
     let Some(targets) = file.table(NORMAL_OPERATION) else { return false };
+    // Only `--set` has no line. It empties the table when it states all objectives.
+    if targets.line.number == 0 && !has_any(targets) {
+        return true;
+    }
     if has_incident(file, model) { super::service_limits::are_enabled(file) } else { targets.has("availability") }
 }
 
 pub(super) fn add_objectives(file: &Fields, model: &mut Model, errors: &mut Errors) {
-    let Some(targets) = file.table(NORMAL_OPERATION) else { return };
+    let Some(targets) = file.table(NORMAL_OPERATION).filter(|it| has_any(it)) else { return };
     if !model.has_traffic() {
         let text = "not judged, because no traffic is stated; add [[traffic]] or use --traffic NAME=200/s";
         let place = errors.format_position(targets.line);
@@ -57,6 +61,10 @@ pub(super) fn add_objectives(file: &Fields, model: &mut Model, errors: &mut Erro
             }
         }
     }
+}
+
+fn has_any(targets: &Fields) -> bool {
+    TARGETS.iter().any(|(key, ..)| targets.has(key))
 }
 
 /// A spike is an incident if the scenario adds it to the user's files. Their own is part of normal operation.
