@@ -1,7 +1,7 @@
 //! The conclusion of a run: up to two sentences, each from one source of data. The first one is the headline of
 //! every output format.
 
-use super::focus::{Focus, Subject, is_client_outage_metric, longest_outage_per_client};
+use super::focus::{Focus, is_client_outage_metric, longest_outage_per_client};
 use super::{clause, describe_unmet_limit, effect_estimates, limits, metric_display_name, zones};
 use crate::answer::warnings;
 use crate::diagnosis::blast_radius::BlastRadius;
@@ -177,7 +177,7 @@ fn describe_services(report: &Report, focus: &Focus<'_>) -> Option<String> {
     let verdict = crate::diagnosis::verdict::verdict(report);
     let judgement = verdict.objectives.iter().find(|it| it.objective.measure == SERVICES_OVER_LIMIT);
     if results.services.iter().all(|it| it.is_brief()) && unmet.is_some()
-        || results.services.is_empty() && focus.subject != Subject::Services
+        || results.services.is_empty() && !focus.leads_with_services(report)
     {
         return None;
     }
