@@ -201,3 +201,13 @@ fn misspelled_table_is_an_error() {
         }
     }
 }
+
+#[test]
+fn latency_target_limits_the_growth() {
+    for (p99, expected) in [("10ms", 99), ("1s", 0)] {
+        let dir = TestDir::new();
+        dir.run(&format!("init --rate 5/s --p99 {p99}"));
+        let (code, screen, _) = dir.run("headroom design.toml --brief");
+        assert_eq!((code, screen.contains("latency target")), (expected, expected == 99), "{screen}");
+    }
+}

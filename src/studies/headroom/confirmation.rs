@@ -69,7 +69,7 @@ pub(super) fn leave_out_other_limits(model: &mut Model) {
     if !model.is_stated("coredns.names_per_second") {
         model.plan.parameters.coredns.names_per_second = 0.0;
     }
-    model.plan.objectives.retain(|objective| harm::METRICS.contains(&objective.measure.as_str()));
+    model.plan.objectives.retain(|objective| harm::is_judged(&objective.measure));
 }
 
 pub(super) fn default_runs(cluster: &GrowingCluster, pods: u64) -> u32 {

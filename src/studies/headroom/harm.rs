@@ -8,7 +8,7 @@ use sim_eks::internal::workloads_with_full_name;
 use sim_eks::record::{DecidingFilter, SchedulingFailure};
 
 /// The metrics of `incidents/growth` that these runs judge, with causes before their effects.
-pub(super) const METRICS: [&str; 6] = [PENDING, OVER_QUOTA, LOOKUPS, REQUESTS, EVICTIONS, SATURATION];
+const METRICS: [&str; 6] = [PENDING, OVER_QUOTA, LOOKUPS, REQUESTS, EVICTIONS, SATURATION];
 const PENDING: &str = "pods.pending.end";
 const OVER_QUOTA: &str = "pods.over_quota";
 const LOOKUPS: &str = "dns.names.failed";
@@ -18,6 +18,16 @@ const SATURATION: &str = "cpu.saturated";
 
 /// The most addresses that the CNI requests at once. With more of them free, pods lack addresses of their node.
 const INTERFACE_ADDRESSES_MAX: f64 = 64.0;
+
+/// Returns whether an objective on `metric` limits the growth.
+pub(super) fn is_judged(metric: &str) -> bool {
+    METRICS.contains(&metric) || is_latency(metric)
+}
+
+/// Returns whether a metric is a latency of the stated traffic, over a whole run.
+fn is_latency(metric: &str) -> bool {
+    metric.starts_with("traffic.") && metric.rsplit('.').nth(1) == Some("latency")
+}
 
 pub(super) struct Harm {
     reason: Reason,
@@ -47,7 +57,7 @@ enum Reason {
 impl Harm {
     /// Returns the harm that any run of a trial shows.
     pub fn of(trial: &Trial) -> Option<Harm> {
-        let missed = |metric: &'static str| {
+        let missed = |metric: &str| {
             let objective = trial.model.objectives.iter().find(|objective| objective.measure == metric)?;
             let runs = Some(replications_that_miss(objective, &trial.findings).len()).filter(|runs| *runs > 0)?;
             let parts = Diagnosis::find(&trial.diagnoses, metric).map_or(&[][..], |diagnosis| &diagnosis.parts);
@@ -58,9 +68,11 @@ impl Harm {
             let lasting = parts.iter().filter(|part| !part.is_ordinary && part.cause != Cause::VolumeAttachment);
             let main = lasting.max_by(|a, b| a.amount.total_cmp(&b.amount));
             // A pod that waits for a node which is launching, or for its volume to follow it, has met no limit.
-            (metric != PENDING || main.is_some() || parts.is_empty()).then_some((metric, main, runs))
+            (metric != PENDING || main.is_some() || parts.is_empty()).then_some((objective, main, runs))
         };
-        let (metric, part, runs) = METRICS.into_iter().find_map(missed)?;
+        let latencies = trial.model.objectives.iter().map(|it| it.measure.as_str()).filter(|it| is_latency(it));
+        let (objective, part, runs) = METRICS.into_iter().chain(latencies).find_map(missed)?;
+        let metric = objective.measure.as_str();
         let name = part.and_then(|part| match &part.subject {
             Subject::Workload(name) => Some(name),
             _ => part.workload.as_ref(),
@@ -89,6 +101,11 @@ impl Harm {
             LOOKUPS => (Reason::Dns, limit(Kind::Requests, "DNS", "lookups time out").assumed_if(true)),
             REQUESTS => {
                 (overload, limit(Kind::Requests, &format!("requests to {who}"), "requests fail").assumed_if(!has_costs))
+            }
+            _ if is_latency(metric) => {
+                let name =
+                    format!("latency target, {} {}", metric.rsplit('.').next().unwrap_or_default(), objective.text);
+                (Reason::Other, limit(Kind::Requests, &name, "requests are too slow").assumed_if(!has_costs))
             }
             EVICTIONS => (
                 Reason::Other,

@@ -12,10 +12,16 @@ use sim_study::internal::pooled_metric;
 /// The weight of a run whose percentile is not served, beside the latencies of other runs: the API's request timeout.
 pub(super) const NOT_SERVED_LOSS_S: f64 = 60.0;
 
-/// Returns the causes of a latency percentile that falls among the unserved requests, or `None` for any other metric.
+/// Returns the causes of a latency percentile that falls among the unserved requests, or misses its target only
+/// with them. Returns `None` for any other metric.
 pub(super) fn diagnose_unserved(model: &Model, record: &DetailedRecord, metric: &str) -> Option<Vec<Part>> {
     let availability = success_rate_metric_of(metric.rsplit_once(".pooled").map_or(metric, |(plain, _)| plain))?;
-    if metric_value(record, &pooled_metric(metric)) != Some(NOT_SERVED_S) {
+    let (of_served, of_all) = (metric_value(record, metric), metric_value(record, &pooled_metric(metric))?);
+    let mut targets = model.objectives.iter().filter(|it| it.measure == metric);
+    // Unserved requests rank last, so fewer of them than the percentile allows still push it up.
+    let is_pushed_over = targets.any(|it| of_served.is_some_and(|seconds| it.keeps(seconds)) && !it.keeps(of_all))
+        && metric_value(record, &availability).is_some_and(|share| share < 1.0);
+    if of_all != NOT_SERVED_S && !is_pushed_over {
         return None;
     }
     Some(scale_to_total(NOT_SERVED_LOSS_S, metrics::diagnose_metric(model, record, &availability)))
