@@ -89,7 +89,7 @@ fn invalid_alternatives_and_comparisons_are_rejected() {
         ("compare az-failure", "az-failure: nothing to compare it with. Add --try PATH=VALUE"),
         ("compare az-failure scale-out-10x", "scale-out-10x: its duration or warm_up differs"),
         ("import -f nothing.yaml", "nothing.yaml: no such file"),
-        ("advise cluster.toml", "cluster.toml:1: duration: missing required key"),
+        ("run cluster.toml", "cluster.toml: expected a scenario, found a design"),
     ] {
         let (code, out, err) = dir.run(line);
         assert_eq!((code, out.as_str()), (2, ""), "{line}");

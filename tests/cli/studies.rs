@@ -271,7 +271,7 @@ fn invalid_ranges_and_names_are_rejected_before_anything_runs() {
         ("calibrate hand.toml soon", "workload.recovery: expected a value in the metric's unit"),
         ("sweep hand.toml nodes=1..3 --measure nodes.peek", "did you mean nodes.peak"),
         ("sweep hand.toml nodes=1..3 nodes=4", "nodes: specified more than once"),
-        ("benchmark three-zones -f hand.toml", "would replace every architecture"),
+        ("benchmark hand.toml -f hand.toml", "would replace every architecture"),
         ("benchmark nowhere.yaml", "nowhere.yaml"),
         ("run hand.toml --shard 3/2", "expected INDEX/COUNT, such as 3/16"),
     ] {

@@ -33,7 +33,7 @@ pub(super) const CLIENTS_IN_VPC: RemedyKind = RemedyKind {
     title: "move {} into the VPC, and allow port 443 from that subnet",
     traits: &[Trait::UnsimulatedCost],
     effort: Effort::Rework,
-    drawback: "First set up a bastion host or a VPN there. The rule admits the whole subnet",
+    drawback: "First set up a bastion host or a VPN there; the rule admits the whole subnet",
     compute_edits: |target| Vec::from_iter(move_clients_into_vpc(target.model)),
 };
 
