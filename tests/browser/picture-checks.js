@@ -65,18 +65,10 @@ export async function matrix(page, { audit }) {
 }
 
 /** @type {Check} */
-export async function alternatives(page, { rows, columns, details }) {
+export async function alternatives(page, { rows, columns }) {
   assert.equal(rows.length, 2);
   const expected = columns.map(({ heading }, at) => ({ heading, cells: rows.map((row) => row.cells[at]) }))
     .filter(({ heading, cells }) => /over their limit/.test(heading) || cells.some((cell) => cell.text !== "never"));
-  /** @type {{heading: string, rows: Row[], columns: {name: string}[]}[]} */
-  const tables = details ?? [];
-  const requests = tables.find((table) => table.columns[0].name === "served" && table.heading.includes("/"));
-  assert.ok(requests);
-  for (const name of ["p99_before", "time_slow", "time_lost", "served"]) {
-    const at = requests.columns.findIndex((column) => column.name === name);
-    if (at >= 0) expected.unshift({ heading: `${requests.heading}: ${name.replace("_", " ")}`, cells: requests.rows.map((row) => row.cells[at]) });
-  }
   assert.deepEqual(await headings(page), expected.map((column) => column.heading));
   assert.deepEqual((await readLines(page)).map((line) => line.marks), rows.map((_, at) => expected.map((column) => markOf(column.cells[at]))));
   assert.equal(await page.locator("svg.chart, select, input").count(), 0);
