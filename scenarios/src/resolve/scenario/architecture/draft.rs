@@ -104,7 +104,7 @@ impl<'a> Draft<'a> {
         tables.iter_mut().find(|it| has_entry_name(it, &name))
     }
 
-    /// Lets the scheduler place all pods anew, and keeps example pods from following the number of nodes.
+    /// Lets the scheduler place all pods again, and keeps example pods from following the number of nodes.
     pub fn detach_pods_from_nodes(&mut self) {
         self.cluster.tables.remove("observed_nodes");
         for key in ["deployments", "jobs"] {
