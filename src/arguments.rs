@@ -20,7 +20,7 @@ pub use environment::with_environment_option;
 pub use init::Init;
 pub use inputs::{EXACT_OVERRIDE, InputFiles, Inputs, ScenarioArgs};
 pub use output_options::OutputOptions;
-pub use paths::{InputPaths, ScenarioOrPaths, is_input_path};
+pub use paths::{InputPaths, ScenarioOrPaths, has_subdirectories, is_input_path};
 pub use snapshot::{Snapshot, parse_aws_name};
 pub use studies::{Audit, Availability, Benchmark, Calibrate, Headroom, Merge, Size, Sweep};
 

@@ -107,6 +107,7 @@ pub mod internal {
     pub use crate::resolve::scenario::accepted_file::with_accepted_weaknesses;
     pub use crate::resolve::scenario::api_load::reduce_api_load;
     pub use crate::resolve::scenario::architecture::{Aspect, NamedArchitecture, fargate::fargate_obstacles};
+    pub use crate::resolve::scenario::example_pods::{has_example_pods, settings_to_pin_example_pods};
     pub use crate::resolve::scenario::node_pools::declared_name;
     pub use crate::resolve::scenario::own_cluster::adds_examples;
     pub use crate::resolve::scenario::own_cluster::clients::is_stand_in_client;

@@ -1,8 +1,8 @@
 //! Input paths without `-f`, as in `ekssim audit .`, and how they differ from the name of a scenario.
 
 use super::{
-    Advise, Audit, Availability, Benchmark, Check, Command, Compare, Headroom, Import, InputFiles, Inputs, Paths, Run,
-    Show, Size, Sweep, help,
+    Advise, Audit, Availability, Check, Command, Compare, Headroom, Import, InputFiles, Inputs, Paths, Run, Show, Size,
+    Sweep, env_lookup, help,
 };
 use crate::exit::Failure;
 use clap::{Args, ValueHint};
@@ -50,6 +50,19 @@ fn is_design(path: impl AsRef<Path>) -> bool {
     TomlKind::of_file(path.as_ref()) == Some(TomlKind::Design)
 }
 
+/// `has_env` is the value of `--env`.
+fn is_eksctl_yaml(path: &Path, has_env: bool) -> bool {
+    let is_yaml = path.extension().is_some_and(|it| it.eq_ignore_ascii_case("yaml") || it.eq_ignore_ascii_case("yml"));
+    if !is_yaml || !path.is_file() {
+        return false;
+    }
+    match (InputFiles { filenames: vec![path.to_owned()], ..InputFiles::default() }).import(env_lookup(has_env)) {
+        Ok(imported) => imported.is_some_and(|it| it.eksctl_path().is_some()),
+        // An alternative is read for its ClusterConfig alone, so an error in another document does not matter.
+        Err(_) => std::fs::read_to_string(path).is_ok_and(|text| text.contains("eksctl.io/v1alpha5")),
+    }
+}
+
 impl Compare {
     /// Removes the arguments that describe the user's cluster. Scenarios, eksctl files and results are alternatives.
     fn take_paths(&mut self, has_duration: bool) -> Result<Vec<PathBuf>, Failure> {
@@ -66,8 +79,9 @@ impl Compare {
         if self.first.is_dir() || is_input_path(&first) {
             return Ok(Vec::new());
         }
-        // A file with both a cluster and workloads can be either. It is the input if nothing else is, for an incident.
+        // A scenario without faults can be either. It is the input if nothing else is, for an incident.
         let lacks_input = has_tries
+            && self.common.inputs.cluster.is_none()
             && self.common.inputs.input_files.filenames.is_empty()
             && self.others.len() == 1
             && find_built_in(&first).is_some_and(|it| it.name != "steady-state");
@@ -75,16 +89,7 @@ impl Compare {
             Some(TomlKind::Design | TomlKind::Settings) => !has_duration || lacks_input,
             Some(TomlKind::IdleScenario) => lacks_input,
             Some(TomlKind::Scenario) => false,
-            None if is_input(path) && path.is_file() => {
-                let files = InputFiles { filenames: vec![path.clone()], ..InputFiles::default() };
-                // The errors of a file that cannot be imported are reported as those of an input.
-                files
-                    .import(None)
-                    .ok()
-                    .flatten()
-                    .is_none_or(|it| it.eksctl_path().is_none() || lacks_input && it.has_workloads())
-            }
-            None => is_input(path),
+            None => is_input(path) && !is_eksctl_yaml(path, self.common.inputs.env),
         }));
         let all = paths.iter().chain(&self.common.inputs.input_files.filenames);
         if let [one, other, ..] = Vec::from_iter(all.filter(|path| is_design(path)))[..]
@@ -135,12 +140,6 @@ impl Command {
                 (paths.map(PathBuf::from).collect(), &mut common.inputs)
             }
             Command::Compare(compare) => (compare.take_paths(has_duration)?, &mut compare.common.inputs),
-            Command::Benchmark(Benchmark { architectures, common, .. }) => {
-                let files = &mut common.inputs.input_files;
-                files.recursive |= architectures.iter().any(|path| path.is_dir())
-                    && !files.filenames.iter().any(|path| has_subdirectories(path));
-                return Ok(());
-            }
             Command::Audit(Audit { paths, common, .. })
             | Command::Availability(Availability { paths, common, .. })
             | Command::Headroom(Headroom { paths, common, .. })
@@ -209,6 +208,7 @@ impl InputFiles {
     }
 }
 
-fn has_subdirectories(path: &Path) -> bool {
+/// Returns whether `path` is a directory that contains another.
+pub fn has_subdirectories(path: &Path) -> bool {
     path.read_dir().is_ok_and(|entries| entries.flatten().any(|entry| entry.path().is_dir()))
 }

@@ -2,12 +2,12 @@
 
 use super::execution::execute_study;
 use super::model_loader::ModelLoader;
-use crate::arguments::{Benchmark, Inputs, env_lookup};
+use crate::arguments::{Benchmark, Inputs, env_lookup, has_subdirectories};
 use crate::exit::{Completion, Failure};
 use ekssim::studies;
 use ekssim::what_if::{Alternatives, BenchmarkAlternatives};
 use scenarios::problem::did_you_mean;
-use scenarios::{Imported, Suite};
+use scenarios::{Architecture, Imported, InputErrors, Suite};
 use std::path::{Path, PathBuf};
 
 /// The maximum number of cluster architectures that one benchmark compares.
@@ -41,12 +41,16 @@ pub fn benchmark(arguments: &Benchmark) -> Result<Completion, Failure> {
     let given = ModelLoader::new(&scenario_args)?;
     let has_given_cluster =
         inputs.cluster.is_some() || given.source().extras.imported.is_some_and(Imported::has_cluster);
-    // Names transform the user's cluster if that comes first. Otherwise they are the suite's example clusters.
-    let is_named =
-        |it: &PathBuf| suite.number != Suite::third().number && Alternatives::is_named(&it.to_string_lossy());
-    let has_own_cluster = has_given_cluster || architecture_args.first().is_some_and(|it| !is_named(it) && it.exists());
-    let (named, files): (Vec<_>, Vec<_>) =
-        architecture_args.iter().cloned().partition(|it| has_own_cluster && is_named(it));
+    // A path that exists is a file, unless an example cluster has its name.
+    let is_named = |it: &PathBuf| {
+        suite.number != Suite::third().number
+            && Alternatives::is_named(&it.to_string_lossy())
+            && (example_named(it).is_some() || !it.exists())
+    };
+    // The example clusters run the workloads of `-f`, but would miss those in the first architecture.
+    let transforms =
+        has_given_cluster || architecture_args.iter().any(is_named) && has_own_workloads(&architecture_args[0], inputs);
+    let (named, files): (Vec<_>, Vec<_>) = architecture_args.iter().cloned().partition(|it| transforms && is_named(it));
     let (mut names, mut loaders) = (architecture_names(&files), Vec::new());
     if has_given_cluster {
         if !files.is_empty() {
@@ -104,29 +108,64 @@ fn architecture_names(architecture_args: &[PathBuf]) -> Vec<String> {
         .collect()
 }
 
+fn examples() -> Vec<&'static Architecture> {
+    [Suite::second().architectures, Suite::third().architectures].concat()
+}
+
+fn example_named(argument: &Path) -> Option<&'static Architecture> {
+    examples().into_iter().find(|example| argument.as_os_str() == example.name)
+}
+
+fn has_own_workloads(argument: &Path, inputs: &Inputs) -> bool {
+    example_named(argument).is_none() && import_path(argument, &[], inputs).is_ok_and(|it| it.has_workloads())
+}
+
 /// Imports one architecture, together with the workloads given with `-f`. `argument` is the name of a built-in
 /// architecture or a path. A built-in name takes precedence, so a directory with such a name must be written as
 /// `./NAME`.
 fn import_architecture(argument: &Path, inputs: &Inputs) -> Result<Imported, Failure> {
-    let mut files = inputs.input_files.with_variables(env_lookup(inputs.env));
-    let built_in = [Suite::second().architectures, Suite::third().architectures].concat();
-    if let Some(architecture) = built_in.iter().find(|architecture| argument.as_os_str() == architecture.name) {
-        return Ok(files.import_into(architecture)?);
+    if let Some(example) = example_named(argument) {
+        return Ok(inputs.input_files.with_variables(env_lookup(inputs.env)).import_into(example)?);
     }
-    let (name, known) = (argument.to_string_lossy(), built_in.iter().map(|architecture| architecture.name));
+    let name = argument.to_string_lossy();
     if !argument.exists() {
-        let (hint, all) = (did_you_mean(&name, known.clone()), known.collect::<Vec<_>>().join(", "));
-        return Err(Failure::Usage(format!(
-            "{name}: no such file or built-in architecture{hint}. The built-in architectures are {all}"
-        )));
+        let known = Vec::from_iter(examples().iter().map(|example| example.name));
+        let (hint, all) = (did_you_mean(&name, known.iter().copied()), known.join(", "));
+        return Err(Failure::Usage(match Alternatives::is_named(&name) {
+            true => format!("{name}: has no example cluster. To transform your own in suite 1 or 2, pass it with -f"),
+            false => {
+                format!("{name}: no such file or built-in architecture{hint}. The built-in architectures are {all}")
+            }
+        }));
     }
-    let paths = [&[argument.to_owned()], files.names.paths].concat();
-    files.names.paths = &paths;
-    let imported = files.import()?;
+    let imported = import_path(argument, &inputs.input_files.filenames, inputs)?;
     match imported.has_cluster() {
         true => Ok(imported),
         false => Err(Failure::Usage(format!(
             "{name}: does not describe a cluster. To run workloads on every architecture, pass them with -f"
         ))),
+    }
+}
+
+/// Imports `path` with `others`. Its subdirectories are read only if they have the cluster or the workloads that it lacks.
+fn import_path(path: &Path, others: &[PathBuf], inputs: &Inputs) -> Result<Imported, InputErrors> {
+    let paths = [&[path.to_owned()], others].concat();
+    let import = |recursive: bool| {
+        let mut files = inputs.input_files.with_variables(env_lookup(inputs.env));
+        (files.names.paths, files.names.recursive) = (&paths, recursive);
+        files.import()
+    };
+    let flat = import(inputs.input_files.recursive);
+    // The directories of `-f` would be read recursively too.
+    if inputs.input_files.recursive || !has_subdirectories(path) || others.iter().any(|it| has_subdirectories(it)) {
+        return flat;
+    }
+    match flat {
+        Ok(flat) if flat.has_cluster() && flat.has_workloads() => Ok(flat),
+        Ok(flat) if flat.has_cluster() => match import(true) {
+            Ok(all) if all.has_workloads() && all.eksctl_path() == flat.eksctl_path() => Ok(all),
+            _ => Ok(flat),
+        },
+        _ => import(true),
     }
 }

@@ -37,7 +37,7 @@ pub struct Alternatives {
 }
 
 /// An alternative as it is typed: names, and then settings, all separated by commas.
-#[derive(Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 struct Request<'t> {
     names: Vec<&'t str>,
     settings: Vec<String>,
@@ -54,6 +54,37 @@ impl<'t> Request<'t> {
             }
         }
         request
+    }
+
+    /// Decides which commas of `text` belong to a value, for values that look like further settings. A text that is one
+    /// valid setting has always meant that. Otherwise as many commas as possible separate settings.
+    fn parse_with(text: &'t str, is_valid: impl Fn(&Request<'t>) -> bool) -> Request<'t> {
+        let split = Request::parse(text);
+        if split.settings.len() < 2 {
+            return split;
+        }
+        let whole = Request { names: Vec::new(), settings: vec![text.to_owned()] };
+        if split.names.is_empty() && is_valid(&whole) {
+            return whole;
+        }
+        let mut joined = split.clone();
+        while !is_valid(&joined) {
+            let [.., previous, last] = &mut joined.settings[..] else { return split };
+            *previous += &format!(",{last}");
+            joined.settings.pop();
+        }
+        joined
+    }
+
+    fn architectures(&self) -> Vec<&'t str> {
+        self.names.iter().copied().filter(|it| *it != RESIZED).collect()
+    }
+
+    /// Returns the `--set` arguments, without those of a size.
+    fn sets(&self) -> Vec<String> {
+        let names = self.architectures();
+        let architecture = (!names.is_empty()).then(|| format!("{}={}", NamedArchitecture::KEY, names.join(",")));
+        architecture.into_iter().chain(self.settings.iter().cloned()).collect()
     }
 
     fn states_size(&self) -> bool {
@@ -183,11 +214,8 @@ impl Alternative {
         text: &str,
         options: &RunOptions<'_>,
     ) -> Result<Result<Alternative, String>, SimulationError> {
-        let request = Request::parse(text);
-        let names = Vec::from_iter(request.names.iter().copied().filter(|it| *it != RESIZED));
-        let mut sets =
-            Vec::from_iter((!names.is_empty()).then(|| format!("{}={}", NamedArchitecture::KEY, names.join(","))));
-        sets.extend_from_slice(&request.settings);
+        let request = Request::parse_with(text, |it| source.model_variation(scenario, &it.sets()).is_ok());
+        let (names, mut sets) = (request.architectures(), request.sets());
         let model = match source.model_variation(scenario, &sets) {
             Ok(model) => model,
             Err(errors) => return Ok(Err(why_impossible(errors, request.settings.is_empty())?)),
@@ -281,14 +309,15 @@ pub fn size_variants(
         return Ok(());
     }
     let mut rows = Vec::new();
-    for (index, variant) in model.variants.iter().enumerate().rev() {
-        if let Some(architecture) = NamedArchitecture::applied_to(&variant.plan).find(|it| it.aspect <= Aspect::Compute)
-        {
-            rows.push((
-                index,
-                architecture.aspect,
-                Alternative::new(source, (scenario, model), architecture.name, options)?,
-            ));
+    let are_typed = source.sets.iter().any(|set| set.trim_start().starts_with("variants"));
+    for (index, variant) in model.variant_models().enumerate() {
+        let applied = Vec::from_iter(NamedArchitecture::applied_to(&model.variants[index].plan));
+        let Some(aspect) = applied.iter().map(|it| it.aspect).filter(|it| *it <= Aspect::Compute).max() else {
+            continue;
+        };
+        let names = Vec::from_iter(applied.iter().map(|it| it.name)).join(",");
+        if !are_typed || is_only(&variant, &names, source, scenario) {
+            rows.insert(0, (index, aspect, Alternative::new(source, (scenario, model), &names, options)?));
         }
     }
     // Among the numbers of zones, one is today's.
@@ -321,6 +350,13 @@ pub fn size_variants(
     Ok(())
 }
 
+/// Returns whether the architectures `names` are all that a variant changes. One with further keys would lose them to a size.
+fn is_only(variant: &Model, names: &str, source: Source<'_>, scenario: &str) -> bool {
+    let Ok(mut plain) = source.model_variation(scenario, &Request::parse(names).sets()) else { return false };
+    plain.plan.objectives.clone_from(&variant.objectives);
+    plain.differences(variant).is_empty()
+}
+
 fn add_note(model: &mut Model, field: &str, text: String) {
     let note = model.objects.note_kinds.add(&Diagnostic::new(DiagnosticKind::AppliedDefault, "", field, text));
     model.plan.notes.insert(0, note);
@@ -335,6 +371,20 @@ mod tests {
         let request = Request::parse("fargate,two-zones,nodes=4, etcd.election_timeout=2s");
         assert_eq!(request.names, ["fargate", "two-zones"]);
         assert_eq!(request.settings, ["nodes=4", "etcd.election_timeout=2s"]);
+    }
+
+    #[test]
+    fn value_keeps_what_looks_like_a_setting_if_it_is_valid_so() {
+        let settings = |text, valid: &[&str]| {
+            Request::parse_with(text, |it| it.settings.iter().all(|set| valid.contains(&set.as_str()))).settings
+        };
+        let value = "deployments.web.tolerations=a=b:NoSchedule,workload=batch:NoSchedule";
+        let [named, second] = ["fargate", "nodes=4"].map(|first| format!("{first},{value}"));
+        assert_eq!(settings(value, &[value]), [value]);
+        assert_eq!(settings(&named, &[value]), [value]);
+        assert_eq!(settings(&second, &["nodes=4", value]), ["nodes=4", value]);
+        assert_eq!(settings("title=a,nodes=4", &["title=a", "nodes=4", "title=a,nodes=4"]), ["title=a,nodes=4"]);
+        assert_eq!(settings("nodes=4,zones=9", &["nodes=4"]), ["nodes=4", "zones=9"]);
     }
 
     #[test]

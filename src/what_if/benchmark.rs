@@ -45,9 +45,6 @@ impl BenchmarkAlternatives {
         mut clusters: Vec<(String, Source<'s>)>,
         order: &[String],
     ) -> Result<impl StudyDefinition + 's, SimulationError> {
-        if clusters.len() == 1 {
-            self.alternatives.require_one()?;
-        }
         for (alternative, sets) in self.alternatives.possible.iter().zip(&self.sets) {
             clusters.push((alternative.name.clone(), Source { sets, ..clusters[0].1 }));
         }

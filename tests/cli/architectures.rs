@@ -190,3 +190,83 @@ fn group_with_on_demand_nodes_does_not_become_a_spot_pool() {
     );
     assert!(model.expect("a model").cluster.offerings().all(|(_, offering)| !offering.spot));
 }
+
+#[test]
+fn variant_keeps_all_its_architectures_and_keys() {
+    let dir = dir_with("");
+    let variants = "variants=[{ name = 'x', architecture = ['two-zones', 'fargate'] }, \
+        { name = 'y', architecture = ['fargate'], network = { nat = 'Single' } }]";
+    let report = simulation(&dir, "steady-state").set("duration=6m").set(variants).run().expect("a report");
+    let [x, y] = [0, 1].map(|at| &report.plan.variants[at].plan.cluster);
+    assert_eq!((x.zones.iter().filter(|it| it.in_cluster).count(), x.nodes()), (2, 0));
+    assert_eq!((y.network.nat_gateways.len(), y.nodes()), (1, 0));
+    assert!(report.plan.notes.iter().any(|it| it.text.contains("architecture=two-zones,fargate")));
+}
+
+#[test]
+fn value_with_commas_is_one_setting() {
+    let set = "deployments.web.tolerations=a=b:NoSchedule,workload=batch:NoSchedule";
+    assert_eq!(compare("", &format!("--try {set}"))["architectures"][0]["set"], json!([set]));
+}
+
+fn eksctl(instance_type: &str) -> String {
+    format!(
+        "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {{name: x, region: us-east-1}}
+managedNodeGroups: [{{name: g, instanceType: {instance_type}, desiredCapacity: 2}}]\n"
+    )
+}
+
+fn manifest(name: &str) -> String {
+    format!(
+        "apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: {name}}}\nspec:\n  selector: {{matchLabels: {{app: a}}}}
+  template:\n    metadata: {{labels: {{app: a}}}}
+    spec: {{containers: [{{name: a, image: a, resources: {{requests: {{cpu: 250m, memory: 256Mi}}}}}}]}}\n"
+    )
+}
+
+/// Returns the error of a command whose setting names nothing. It lists what was read, without a run.
+fn error_of(dir: &TestDir, command: &str, set: &str) -> String {
+    let (code, _, error) = dir.run(&format!("{command} --set {set}"));
+    assert_eq!(code, 2, "{command}: {error}");
+    error
+}
+
+#[test]
+fn benchmark_takes_a_name_for_an_example_unless_the_file_has_workloads() {
+    let dir = TestDir::new();
+    dir.write("arm.yaml", &eksctl("m6g.large"));
+    dir.write("karpenter+spot.yaml", &eksctl("m5.large"));
+    dir.write("web.yaml", &manifest("web"));
+    dir.write("both.yaml", &format!("{}---\n{}", eksctl("m6g.large"), manifest("web")));
+    // Only the example has no node group of this name.
+    for command in ["arm.yaml two-zones", "arm.yaml two-zones -f web.yaml", "both.yaml karpenter+spot.yaml xl"] {
+        let error = error_of(&dir, &format!("benchmark {command}"), "cluster.node_groups.g.desired=3");
+        assert!(error.contains("general"), "{command}: {error}");
+    }
+    let result = run_study(&dir, "benchmark both.yaml fargate --replications 1");
+    assert!(row(&result, "architectures", "fargate")["why_not"].to_string().contains("arm64"));
+}
+
+#[test]
+fn benchmark_reads_subdirectories_only_for_what_a_directory_lacks() {
+    let dir = TestDir::new();
+    std::fs::create_dir_all(dir.path().join("prod/more")).expect("a directory");
+    dir.write("prod/cluster.yaml", &eksctl("m5.large"));
+    dir.write("prod/more/api.yaml", &manifest("api"));
+    let workloads = || error_of(&dir, "benchmark prod", "deployments.unknown.replicas=1");
+    assert!(workloads().contains("expected one of api"), "{}", workloads());
+    dir.write("prod/web.yaml", &manifest("web"));
+    assert!(workloads().contains("expected one of web"), "{}", workloads());
+}
+
+#[test]
+fn file_is_an_alternative_if_it_is_yaml_or_the_cluster_is_given() {
+    let dir = TestDir::new();
+    dir.write("a.yaml", &eksctl("m5.large"));
+    dir.write("both.yaml", &format!("{}---\n{}", eksctl("m5.large"), manifest("mine")));
+    dir.write("idle.toml", &format!("duration = '1h'\n{}", CLUSTER.replace("'web'", "'mine'")));
+    for files in ["both.yaml", "idle.toml --cluster a.yaml"] {
+        let error = error_of(&dir, &format!("compare zone-outage {files} --try nodes=3"), "deployments.no.replicas=1");
+        assert!(!error.contains("mine"), "{files}: {error}");
+    }
+}

@@ -370,9 +370,13 @@ fn merge_scenario_files(
     let (mut tables, mut cluster) = (tables.clone(), cluster.cloned());
     for UnparsedFile { file_number: file, text, .. } in scenario_files {
         let path = &files[*file as usize - 1];
-        let read = tree::parse_file(text, *file)
+        let mut read = tree::parse_file(text, *file)
             .map_err(|error| InputError::new(path, error.line, "", format!("invalid TOML: {}", error.message)))?;
         settings_files::check_spelling(path, &read)?;
+        if let Some(entry) = settings_files::take_foreign_architecture(&mut read) {
+            let text = r#"ignored, because it is no list of architectures such as ["fargate"]"#.to_owned();
+            diagnostics.warn(DiagnosticKind::IgnoredInput, entry.line, entry.key, text);
+        }
         let (mut scenario, ignored) = user_input::extract_user_keys(read);
         for (subject, line, text) in ignored {
             diagnostics.warn(DiagnosticKind::IgnoredInput, line, subject, text);

@@ -28,6 +28,7 @@ mod dependencies;
 mod deployment_index;
 pub(crate) mod eksctl_tables;
 mod example_balancers;
+pub(crate) mod example_pods;
 pub(crate) mod explicit_input;
 mod fargate;
 mod growth;
@@ -167,7 +168,7 @@ fn build_from_tree(
     };
     let validate = |tree: &Item, errors: &mut Errors| {
         let mut eksctl = eksctl_tables::expand(tree, source, &overrides, hooks, set_line, errors);
-        if errors.is_empty() && (tree.get(NamedArchitecture::KEY).is_some() || !of_architecture.is_empty()) {
+        if errors.is_empty() && (architecture::is_named_in(tree) || !of_architecture.is_empty()) {
             let own = || Translation { tables: tree.clone(), options: CreationOptions::default(), notes: Vec::new() };
             architecture::apply(eksctl.get_or_insert_with(own), &of_architecture, set_line, &resolve_draft, errors);
         }
@@ -461,7 +462,6 @@ fn resolve(
         traffic::target_workload::add_placeholder_deployments(file, &mut deployments, &mut notes);
     }
     jobs::read_jobs(file, &mut deployments, duration, &mut notes, errors);
-    fargate::assume_profile(file, &mut deployments, &mut cluster, &mut notes, errors);
     workload::check_list_selectors(file, &deployments, errors);
     let autoscaler = autoscaler::resolve(file, autoscaler_kind, &cluster, &mut deployments, &mut notes, errors);
     let second =

@@ -2,6 +2,7 @@
 
 mod aggregated_traffic;
 mod api_clients;
+mod architectures;
 mod autoscaler_prerequisites;
 mod autoscalers;
 mod billing_date;

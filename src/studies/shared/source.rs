@@ -3,10 +3,10 @@
 
 use super::{cluster_incidents, named_incident};
 use scenarios::assumptions::{self, AppliedAssumption};
+use scenarios::internal::{has_example_pods, settings_to_pin_example_pods};
 use scenarios::price_file::CustomPrices;
 use scenarios::{Extras, InputError, InputErrors, Request, SourceValue, size_of_group};
 use sim_eks::internal::NoteTopic;
-use sim_eks::plan::PlannedWorkload;
 use sim_eks::{Model, Plan};
 use std::path::Path;
 
@@ -165,23 +165,4 @@ pub(crate) fn without_notes(model: &Model, is_left_out: impl Fn(NoteTopic<'_>) -
     let mut shown = model.clone();
     shown.notes.retain(|note| !is_left_out(sim_eks::spec::Spec::of(model).topic_of(note)));
     shown
-}
-
-fn has_example_pods(plan: &Plan) -> bool {
-    plan.pod_trace.is_none() && sim_eks::spec::Spec::of_plan(plan).has_note(NoteTopic::ExamplePods)
-}
-
-/// Returns the `--set` arguments that replace a plan's generated example workload with an explicit list of the same
-/// Deployments.
-fn settings_to_pin_example_pods(plan: &Plan) -> Vec<String> {
-    let table = |workload: &PlannedWorkload| {
-        let (cpu, memory) = (workload.requests.milli_cpu, workload.requests.memory_mib);
-        format!(
-            r#"{{ name = "{}", replicas = {}, cpu = "{cpu}m", memory = "{memory}Mi" }}"#,
-            workload.name, workload.replicas
-        )
-    };
-    let tables: Vec<String> = scenarios::applications(plan).map(table).collect();
-    let unset = ["pods_per_node", "deployments", "cpu", "memory"].map(|key| format!("workload.{key}=null"));
-    unset.into_iter().chain([format!("deployments=[{}]", tables.join(", "))]).collect()
 }

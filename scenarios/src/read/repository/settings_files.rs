@@ -2,7 +2,8 @@
 
 use super::file_role::{Role, start_of};
 use super::listing::Listing;
-use crate::tables::format::{NORMAL_OPERATION, SCENARIO, TableSchema, ValueType};
+use crate::resolve::scenario::architecture::NamedArchitecture;
+use crate::tables::format::{Key, NORMAL_OPERATION, SCENARIO, TableSchema, ValueType};
 use crate::tables::tree::{self, Entry, Item, Node};
 use crate::tables::user_input::can_user_provide_key;
 use crate::text::problem::{InputError, did_you_mean, nearest};
@@ -12,6 +13,23 @@ use std::path::Path;
 
 /// The size above which a TOML file is not ours.
 const SIZE_MAX_MIB: u64 = 4;
+/// Keys of ours that the files of any tool may have, so that they identify no table.
+const COMMON_KEYS: [&str; 14] = [
+    "name",
+    "namespace",
+    "version",
+    "type",
+    "kind",
+    "labels",
+    "region",
+    "zone",
+    "zones",
+    "image",
+    "address",
+    "host",
+    "port",
+    "path",
+];
 
 /// What a TOML file of ours is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -90,13 +108,42 @@ pub(super) fn adopt_design(listing: &mut Listing, is_alone: bool) -> Result<(), 
 /// Rejects a misspelled table of ours, without which a run would pass on the defaults. A design has no foreign key at all.
 pub(crate) fn check_spelling(path: &Path, tables: &Item) -> Result<(), InputError> {
     for entry in tables.entries().iter().filter(|entry| SCENARIO.key(&entry.key).is_none()) {
-        let has_content = !entry.item.entries().is_empty() || !entry.item.items().is_empty();
-        if has_content && is_own(entry) || tables.get(NORMAL_OPERATION).is_some() {
+        if is_misspelled(entry) || tables.get(NORMAL_OPERATION).is_some() {
             let problem = format!("unknown key{}", did_you_mean(&entry.key, SCENARIO.key_names()));
             return Err(InputError::new(path, entry.line.number as usize, &entry.key, problem));
         }
     }
     Ok(())
+}
+
+/// Whether a table with an unknown name is surely one of ours. A similar name and a key such as `name` do not show that.
+fn is_misspelled(entry: &Entry) -> bool {
+    let has_content = !entry.item.entries().is_empty() || !entry.item.items().is_empty();
+    let Some(key) = setting_like(entry).filter(|_| has_content && is_own(entry)) else { return false };
+    if key.name.contains('_') && entry.key.replace('-', "_").eq_ignore_ascii_case(key.name) {
+        return true;
+    }
+    let (schema, tables) = match key.kind {
+        ValueType::Tables(schema) if entry.item.entries().is_empty() => (schema, entry.item.items()),
+        ValueType::Tables(schema)
+        | ValueType::Table(schema)
+        | ValueType::PathOrTable(schema)
+        | ValueType::FlagOrTable(schema) => (schema, std::slice::from_ref(&entry.item)),
+        // `is_own` has found the name of a parameter or a metric.
+        _ => return true,
+    };
+    let keys = || tables.iter().flat_map(Item::entries).map(|it| it.key.as_str());
+    keys().all(|it| schema.key(it).is_some()) && keys().any(|it| !COMMON_KEYS.contains(&it))
+}
+
+/// Removes and returns an `architecture` that is another tool's, such as a processor's. A design has no foreign key.
+pub(crate) fn take_foreign_architecture(tables: &mut Item) -> Option<Entry> {
+    let entry = tables.entry(NamedArchitecture::KEY)?.clone();
+    if is_own(&entry) || tables.get(NORMAL_OPERATION).is_some() {
+        return None;
+    }
+    tables.remove(NamedArchitecture::KEY);
+    Some(entry)
 }
 
 pub(super) fn role_of(path: &Path) -> Role {
@@ -105,7 +152,8 @@ pub(super) fn role_of(path: &Path) -> Role {
         return role_of_invalid(&start_of(path, 1 << 16));
     };
     let own = tables.entries().iter().filter(|entry| is_own(entry)).count();
-    let foreign = tables.entries().iter().filter(|entry| !is_own(entry) && SCENARIO.key(&entry.key).is_none()).count();
+    let can_be_foreign = |key: &str| SCENARIO.key(key).is_none() || key == NamedArchitecture::KEY;
+    let foreign = tables.entries().iter().filter(|entry| !is_own(entry) && can_be_foreign(&entry.key)).count();
     if tables.get("duration").is_some() && foreign <= own {
         Role::scenario()
     } else if tables.get("service_limits").is_some()
@@ -114,6 +162,9 @@ pub(super) fn role_of(path: &Path) -> Role {
         Role::Limits
     } else if own == 0 || foreign > own {
         Role::Other
+    } else if let Some(key) = only_similar_key(&tables) {
+        let hint = did_you_mean(key, SCENARIO.key_names());
+        Role::skipped(&format!("not read, because it seems to be another tool's. The key {key} is unknown{hint}"))
     } else if tables.get("cluster").is_none() {
         Role::Settings(text)
     } else if own == 1 {
@@ -121,6 +172,15 @@ pub(super) fn role_of(path: &Path) -> Role {
     } else {
         Role::unread("not read, because it defines a cluster. Pass it with -f, or exclude it")
     }
+}
+
+/// Returns a key that resembles one of ours, if nothing else suggests that the file is ours.
+fn only_similar_key(tables: &Item) -> Option<&str> {
+    let mut own = tables.entries().iter().filter(|entry| is_own(entry));
+    if own.clone().any(|entry| SCENARIO.key(&entry.key).is_some() || is_misspelled(entry)) {
+        return None;
+    }
+    own.next().map(|entry| entry.key.as_str())
 }
 
 /// Invalid TOML is ours if it has the header of a list that other tools do not have.
@@ -138,13 +198,18 @@ fn role_of_invalid(text: &str) -> Role {
     }
 }
 
+/// Returns the setting whose name an entry has, perhaps misspelled.
+fn setting_like(entry: &Entry) -> Option<&'static Key> {
+    let settings = || SCENARIO.key_names().filter(|key| can_user_provide_key(key));
+    SCENARIO.key(settings().find(|key| *key == entry.key).or_else(|| nearest(&entry.key, settings()))?)
+}
+
 /// Whether an entry has the name of a setting, perhaps misspelled, and mostly its keys.
 fn is_own(entry: &Entry) -> bool {
-    let settings = || SCENARIO.key_names().filter(|key| can_user_provide_key(key));
-    let is_exact = settings().any(|key| key == entry.key);
-    let name = if is_exact { Some(&*entry.key) } else { nearest(&entry.key, settings()) };
-    let Some(key) = name.and_then(|name| SCENARIO.key(name)) else { return false };
+    let Some(key) = setting_like(entry) else { return false };
+    let is_exact = key.name == entry.key;
     match (key.kind, &entry.item.node) {
+        _ if key.name == NamedArchitecture::KEY => is_exact && entry.item.items().iter().any(names_architecture),
         (ValueType::Tables(schema), Node::List(items)) => items.first().is_none_or(|item| has_keys_of(schema, item)),
         (ValueType::Tables(schema) | ValueType::Table(schema) | ValueType::PathOrTable(schema), Node::Table(_)) => {
             has_keys_of(schema, &entry.item)
@@ -159,6 +224,10 @@ fn is_own(entry: &Entry) -> bool {
         }
         _ => is_exact,
     }
+}
+
+fn names_architecture(item: &Item) -> bool {
+    matches!(&item.node, Node::Text(name) if nearest(name, NamedArchitecture::ALL.iter().map(|it| it.name)).is_some())
 }
 
 fn names_parameter_or_metric(prefix: &str, table: &Item) -> bool {

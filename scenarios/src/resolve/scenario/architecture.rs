@@ -20,6 +20,9 @@ use draft::Draft;
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::{Model, Plan};
 
+/// The validation reports what is wrong with the input.
+const NEEDS_VALID_CLUSTER: &str = "needs a cluster without errors";
+
 /// Describes what it has changed. It returns `None` if the cluster has the architecture already, and an error with the reason
 /// if it cannot have it.
 type Transformation = fn(&mut Draft<'_>) -> Result<Option<String>, String>;
@@ -127,7 +130,12 @@ pub(super) fn take_overrides(keys: &mut Vec<KeyOverride>, scenario: &Item) -> Ve
     taken.collect()
 }
 
-/// Applies the architectures that the tables name, and then the result of [`take_overrides`].
+/// Returns whether the tables have a key that [`apply`] replaces.
+pub(super) fn is_named_in(scenario: &Item) -> bool {
+    [NamedArchitecture::KEY, fargate::WORKLOAD_KEY].iter().any(|key| scenario.get(key).is_some())
+}
+
+/// Applies `run_on_fargate`, the architectures that the tables name, and then the result of [`take_overrides`].
 pub(super) fn apply(
     cluster: &mut Translation,
     overrides: &[KeyOverride],
@@ -135,7 +143,10 @@ pub(super) fn apply(
     resolve: Resolver<'_>,
     errors: &mut Errors,
 ) {
-    transform(cluster, resolve, line, errors);
+    move_named_workload(cluster, resolve, errors);
+    if errors.is_empty() {
+        transform(cluster, resolve, line, errors);
+    }
     for set in overrides {
         if !errors.is_empty() {
             return;
@@ -144,6 +155,21 @@ pub(super) fn apply(
             errors.add(line, truncated_input(&set.path), problem);
         }
         transform(cluster, resolve, line, errors);
+    }
+}
+
+/// Replaces the key `run_on_fargate` with a profile. A value of the wrong type is left for the validation.
+fn move_named_workload(cluster: &mut Translation, resolve: Resolver<'_>, errors: &mut Errors) {
+    let key = fargate::WORKLOAD_KEY;
+    let Some(Item { line, node: Node::Text(name) }) = cluster.tables.get(key).cloned() else { return };
+    cluster.tables.remove(key);
+    let moved = match Draft::new(cluster.clone(), resolve, line, errors) {
+        Ok(mut draft) => fargate::move_workload(&mut draft, &name).map(|()| draft.cluster),
+        Err(_) => Err(NEEDS_VALID_CLUSTER.to_owned()),
+    };
+    match moved {
+        Ok(changed) => *cluster = changed,
+        Err(problem) => errors.add(line, key, problem),
     }
 }
 
@@ -163,8 +189,7 @@ fn transform(cluster: &mut Translation, resolve: Resolver<'_>, line: Line, error
         let outcome = match Draft::new(cluster.clone(), resolve, line, errors) {
             Ok(mut draft) => (architecture.transform)(&mut draft)
                 .and_then(|change| change.map(|text| Ok((draft.finish()?, text))).transpose()),
-            // The validation reports what is wrong with the input.
-            Err(_) => return errors.add(value.line, NamedArchitecture::KEY, "needs a cluster without errors"),
+            Err(_) => return errors.add(value.line, NamedArchitecture::KEY, NEEDS_VALID_CLUSTER),
         };
         let (kind, text) = match outcome {
             Ok(Some((changed, text))) => {

@@ -2,12 +2,13 @@
 
 use super::Resolver;
 use crate::resolve::scenario::eksctl_tables::Translation;
+use crate::resolve::scenario::example_pods::settings_to_pin_example_pods;
 use crate::resolve::scenario::node_pools::declared_name;
 use crate::tables::fields::Errors;
-use crate::tables::set_overrides::has_entry_name;
+use crate::tables::set_overrides::{self, has_entry_name};
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Line, Node};
-use sim_eks::internal::{ListStyle, NoteTopic, short_list};
+use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::plan::NodeGroup;
 use sim_eks::spec::Spec;
 use sim_eks::{Capacity, Model};
@@ -39,6 +40,21 @@ impl<'a> Draft<'a> {
     /// Resolves the tables as they are now.
     pub fn model(&self) -> Result<Model, String> {
         model_of(&self.cluster, self.resolve, self.errors)
+    }
+
+    /// Resolves only the tables under `keys`, without workloads.
+    pub fn model_of_keys(&self, keys: &[&str]) -> Result<Model, String> {
+        let mut cluster = self.cluster.clone();
+        if let Node::Table(entries) = &mut cluster.tables.node {
+            entries.retain(|entry| keys.contains(&entry.key.as_str()));
+        }
+        cluster.tables.set_node("deployments", Node::List(Vec::new()));
+        model_of(&cluster, self.resolve, self.errors)
+    }
+
+    /// Returns a draft whose [`Draft::before`] has the changes so far.
+    pub fn next_step(&self) -> Result<Self, String> {
+        Draft::new(self.cluster.clone(), self.resolve, self.line, self.errors)
     }
 
     /// Returns the workloads that had nodes to run on, and now have none.
@@ -113,20 +129,9 @@ impl<'a> Draft<'a> {
         for key in ["autoscaler", "second_autoscaler"] {
             self.cluster.tables.get_mut(key).into_iter().for_each(|it| it.remove("observed_pods"));
         }
-        let (model, line) = (Arc::clone(&self.before), self.line);
-        if model.pod_trace.is_some() || !Spec::of(&model).has_note(NoteTopic::ExamplePods) {
-            return;
-        }
-        for key in ["pods_per_node", "deployments", "cpu", "memory"] {
-            self.table(&["workload"]).remove(key);
-        }
-        for workload in crate::known::library::applications(&model) {
-            let mut table = Table::new(line);
-            table.set_text("name", line, &workload.name).set_integer("replicas", line, workload.replicas.into());
-            table.set_text("cpu", line, format!("{}m", workload.requests.milli_cpu));
-            table.set_text("memory", line, format!("{}Mi", workload.requests.memory_mib));
-            self.edit_list(&["deployments"], |all| all.push(table.into()));
-        }
+        let (pinned, _) = set_overrides::split_keys_and_parameters(&settings_to_pin_example_pods(&self.before));
+        let problems = set_overrides::apply(&mut self.cluster.tables, &pinned, self.line);
+        debug_assert!(problems.is_empty(), "the settings of example pods fit every scenario: {problems:?}");
     }
 }
 

@@ -1,18 +1,22 @@
-//! Moves to Fargate every workload that can run there.
+//! Moves to Fargate every workload that can run there, or the one that `run_on_fargate` names.
 //!
 //! Source: awsdocs/amazon-eks-user-guide, latest/ug/nodes/fargate.adoc, "AWS Fargate considerations".
 
 use super::draft::{Draft, NODE_GROUPS, is_node_autoscaler, list};
-use super::nodes::{forget_groups_of_autoscalers, is_all_arm, retire, take_autoscalers};
+use super::nodes::{forget_groups_of_autoscalers, is_all_arm, name_besides, retire, take_autoscalers};
 use crate::resolve::scenario::fargate::zones_with_private_subnet;
+use crate::tables::fields::unknown_name_message;
 use crate::tables::table_builder::Table;
-use crate::tables::tree::Node;
+use crate::tables::tree::{Line, Node};
 use sim_eks::Model;
-use sim_eks::internal::fargate_size;
+use sim_eks::internal::{Diagnostic, DiagnosticKind, fargate_size};
 use sim_eks::objects::HOSTNAME_LABEL;
+use sim_eks::plan::PlannedWorkload;
 use sim_eks::spec::Spec;
 use std::sync::Arc;
 
+/// The scenario key that moves one workload, and keeps the nodes.
+pub(super) const WORKLOAD_KEY: &str = "run_on_fargate";
 /// The label by which the new profile selects pods, if some must stay on nodes.
 const MOVED_LABEL: &str = "runs-on-fargate";
 const ARM_ARCHITECTURE: &str = "arm64";
@@ -77,10 +81,22 @@ pub(super) fn migrate(draft: &mut Draft<'_>) -> Result<Option<String>, String> {
         return Err(format!("Fargate does not support {obstacles}"));
     }
     draft.detach_pods_from_nodes();
-    add_profile(draft, Some(&moving[..]).filter(|_| !staying.is_empty()))?;
+    if staying.is_empty() {
+        draft.table(&["cluster"]).remove("fargate_profiles");
+        add_profile(draft, "all", vec![selector(draft.line, "*", [])])?;
+    } else {
+        let selectors = label_and_select(draft, &moving);
+        add_profile(draft, &format!("moved-{}", before.cluster.fargate_profiles.len() + 1), selectors)?;
+    }
     let mut text = format!("Fargate runs {}", if staying.is_empty() { "all pods" } else { "the pods that it can" });
     text += if use_ip_targets(draft) { ", as IP targets" } else { "" };
-    text.extend(custom_daemon_sets(&before).map(|names| format!(", without their DaemonSets ({names})")));
+    if let Some(names) = custom_daemon_sets(&before) {
+        text += &format!(", without their DaemonSets ({names})");
+        // No run shows what is lost with them.
+        let doubt = format!("Fargate does not support DaemonSets ({names}). Replace them, for example with sidecars");
+        let note = Diagnostic::new(DiagnosticKind::UnsimulatedHarm, "", "daemon_sets", doubt);
+        draft.cluster.notes.push(note.about("daemon-sets"));
+    }
     draft.cluster.tables.remove("capacity_buffers");
     if staying.is_empty() {
         take_autoscalers(draft);
@@ -96,39 +112,77 @@ pub(super) fn migrate(draft: &mut Draft<'_>) -> Result<Option<String>, String> {
     Ok(Some(format!("{text}. Nodes stay for {obstacles}")))
 }
 
-/// Adds a profile for some workloads, or with `None` for all pods.
-fn add_profile(draft: &mut Draft<'_>, workloads: Option<&[usize]>) -> Result<(), String> {
+/// Adds a profile for the workload `name`, unless one selects it already.
+pub(super) fn move_workload(draft: &mut Draft<'_>, name: &str) -> Result<(), String> {
+    let before = Arc::clone(&draft.before);
+    let is_named = |it: &PlannedWorkload| it.name == name || format!("{}/{}", it.namespace, it.name) == name;
+    let Some(index) = before.deployments.iter().position(is_named) else {
+        return Err(unknown_name_message(name, before.deployments.iter().map(|it| it.name.as_str())));
+    };
+    let workload = &before.deployments[index];
+    if before.cluster.fargate_profile_of(workload).is_some() {
+        return Ok(());
+    }
+    let own = selector(draft.line, &workload.namespace, &workload.control.labels);
+    let (kind, text) = if add_profile(draft, "assumed", vec![own]).is_ok() {
+        let mut text = format!("no Fargate profile selects {name}, so this run assumes one");
+        // Fargate nodes lack the labels of EC2 nodes.
+        if !workload.node_selector.is_empty() {
+            match draft.workload(index) {
+                Some(table) => table.remove("node_selector"),
+                None => draft.table(&["cluster", "coredns"]).remove("node_selector"),
+            }
+            text += " and drops the nodeSelector";
+        }
+        (DiagnosticKind::Assumption, text)
+    } else {
+        let text = format!("{name} runs on nodes, because the VPC has no private subnet for a Fargate profile");
+        (DiagnosticKind::RefusedOperation, text)
+    };
+    draft.cluster.notes.push(Diagnostic::new(kind, "", WORKLOAD_KEY, text));
+    Ok(())
+}
+
+fn selector<'l>(line: Line, namespace: &str, labels: impl IntoIterator<Item = (&'l String, &'l String)>) -> Table {
+    let mut table = Table::new(line);
+    table.set_text("namespace", line, namespace);
+    for (key, value) in labels {
+        table.set_in_subtable("labels", key, line, value);
+    }
+    table
+}
+
+/// Gives the workloads a label of their own, and returns the selectors that match them.
+fn label_and_select(draft: &mut Draft<'_>, workloads: &[usize]) -> Vec<Table> {
     let (before, line) = (Arc::clone(&draft.before), draft.line);
-    let zones = zones_with_private_subnet(&before.cluster);
+    let mut selectors = vec![selector(line, "*", [])];
+    selectors[0].set_in_subtable("labels", MOVED_LABEL, line, "true");
+    for &index in workloads {
+        let planned = &before.deployments[index];
+        let mut own = selector(line, &planned.namespace, &planned.control.labels);
+        if let Some(table) = draft.workload(index) {
+            own.set_in_subtable("labels", MOVED_LABEL, line, "true");
+            own.get("labels").into_iter().for_each(|labels| table.set("labels", labels.clone()));
+        } else if own.has("labels") {
+            selectors.push(own);
+        }
+    }
+    selectors
+}
+
+/// Adds a profile in every zone that has a private subnet. Fails if none has.
+fn add_profile(draft: &mut Draft<'_>, name: &str, selectors: Vec<Table>) -> Result<(), String> {
+    let (before, line) = (Arc::clone(&draft.before), draft.line);
+    let zones = zones_with_private_subnet(&before.cluster).into_iter().map(|it| &before.cluster.zones[it.index()]);
+    let zones = Vec::from_iter(zones.filter(|it| it.in_cluster).map(|it| it.name.clone()));
     if zones.is_empty() {
         return Err("Fargate needs private subnets, and the VPC has none".to_owned());
     }
-    let mut selectors = vec![Table::new(line)];
-    selectors[0].set_text("namespace", line, "*");
-    for &index in workloads.unwrap_or_default() {
-        let (planned, mut labeled) = (&before.deployments[index], Table::new(line));
-        planned.control.labels.iter().for_each(|(key, value)| labeled.set_in_subtable("labels", key, line, value));
-        if let Some(table) = draft.workload(index) {
-            labeled.set_in_subtable("labels", MOVED_LABEL, line, "true");
-            labeled.get("labels").into_iter().for_each(|labels| table.set("labels", labels.clone()));
-        } else if labeled.has("labels") {
-            labeled.set_text("namespace", line, &planned.namespace);
-            selectors.push(labeled);
-        }
-    }
-    if workloads.is_some() {
-        selectors[0].set_in_subtable("labels", MOVED_LABEL, line, "true");
-    }
-    let mut profile = Table::new(line);
-    let name = if workloads.is_some() {
-        format!("moved-{}", before.cluster.fargate_profiles.len() + 1)
-    } else {
-        "all".to_owned()
-    };
-    profile.set_text("name", line, name).set_table_list("selectors", line, selectors);
-    profile.set_text_list("zones", line, zones.iter().map(|it| before.cluster.zones[it.index()].name.clone()));
     draft.edit_list(&["cluster", "fargate_profiles"], |all| {
-        all.retain(|_| workloads.is_some());
+        let taken = Vec::from_iter(all.iter().filter_map(|it| it.text("name").map(str::to_owned)));
+        let mut profile = Table::new(line);
+        profile.set_text("name", line, name_besides(&taken, name)).set_table_list("selectors", line, selectors);
+        profile.set_text_list("zones", line, zones);
         all.push(profile.into());
     });
     Ok(())

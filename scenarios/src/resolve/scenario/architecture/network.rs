@@ -4,9 +4,23 @@ use super::draft::{Draft, list};
 use crate::resolve::scenario::own_cluster::clients::public_ranges;
 use crate::tables::set_overrides::has_entry_name;
 use crate::tables::tree::{Item, Node};
+use sim_eks::Run;
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
-use sim_eks::{Model, Run};
 use std::sync::Arc;
+
+/// The scenario keys that a valid model of the clients' paths to the endpoint needs.
+const KEYS_OF_PATHS: [&str; 10] = [
+    "duration",
+    "warm_up",
+    "parameters",
+    "cluster",
+    "observed_cluster",
+    "network",
+    "clients",
+    "node_pools",
+    "autoscaler",
+    "second_autoscaler",
+];
 
 pub(super) fn share_nat_gateway(draft: &mut Draft<'_>) -> Result<Option<String>, String> {
     match draft.before.cluster.network.nat_gateways.len() {
@@ -28,7 +42,7 @@ pub(super) fn set_access(draft: &mut Draft<'_>, mode: &str) -> Result<Option<Str
     set(draft, "access", mode);
     let mut text = format!("the API endpoint becomes {}", mode.replace('-', " "));
     let stated = stated_clients(draft);
-    let mut losers = if stated.is_empty() { Vec::new() } else { clients_without_access(draft.model()?) };
+    let mut losers = if stated.is_empty() { Vec::new() } else { clients_without_access(draft)? };
     losers.retain(|name| stated.contains(name));
     if mode == "private" {
         losers.extend(public_ranges(network).iter().map(ToString::to_string));
@@ -60,8 +74,11 @@ fn stated_clients(draft: &Draft<'_>) -> Vec<String> {
     if has_place { names } else { Vec::new() }
 }
 
-fn clients_without_access(model: Model) -> Vec<String> {
-    Run::of_model(&Arc::new(model), 1, 0).finish_detailed().details.clients_without_access
+/// Only the engine traces a client's path. It does so for the first instant of a run, which needs no workloads or traffic
+/// unless the clients refer to them.
+fn clients_without_access(draft: &Draft<'_>) -> Result<Vec<String>, String> {
+    let model = draft.model_of_keys(&KEYS_OF_PATHS).or_else(|_| draft.model())?;
+    Ok(Run::of_model(&Arc::new(model), 1, 0).finish_detailed().details.clients_without_access)
 }
 
 pub(super) fn set(draft: &mut Draft<'_>, key: &str, value: &str) {

@@ -14,6 +14,7 @@ use crate::tables::tree::{Item, Node};
 use sim_eks::plan::{AutoscalerKind, NodeGroup};
 use sim_eks::quantity::counted;
 use sim_eks::{Capacity, Model};
+use sim_kernel::internal::SortedSet;
 use std::sync::Arc;
 
 const CAPACITY_TYPE: &str = "karpenter.sh/capacity-type";
@@ -50,7 +51,10 @@ pub(super) fn to_node_pools(draft: &mut Draft<'_>, kind: &str) -> Result<Option<
             continue;
         }
         let pool = pool_like(draft, Some(group));
-        match pools.iter_mut().find(|(other, _)| other.has_same_content(&pool)) {
+        let can_join = |(other, members): &&mut (Table, Vec<&NodeGroup>)| {
+            other.has_same_content(&pool) && members.iter().all(|it| has_same_network(draft, it, group))
+        };
+        match pools.iter_mut().find(can_join) {
             Some((_, groups)) => groups.push(group),
             None => pools.push((pool, vec![group])),
         }
@@ -87,7 +91,23 @@ pub(super) fn to_node_pools(draft: &mut Draft<'_>, kind: &str) -> Result<Option<
         first.into_iter().for_each(|group| inherit_network(draft, group, "node_groups", &name));
         text += ", and runs on a small node group";
     }
-    Ok(Some(text + &describe_staying(&staying)))
+    Ok(Some(text + &describe_mixed_groups(&before) + &describe_staying(&staying)))
+}
+
+/// Returns whether one successor can inherit the network of both groups, and give neither more or less than it had.
+fn has_same_network(draft: &Draft<'_>, one: &NodeGroup, other: &NodeGroup) -> bool {
+    let network = &draft.before.cluster.network;
+    let tables = draft.cluster.tables.get("network").and_then(|it| it.list("security_groups")).unwrap_or_default();
+    // The group that eksctl creates for a single node group goes with it.
+    let is_inherited = |index: &usize| {
+        let name = network.security_groups[*index].name.as_str();
+        tables.iter().any(|it| *index < BUILT_IN_SECURITY_GROUPS.len() || it.text("name") == Some(name))
+    };
+    let [of_one, of_other] =
+        [one, other].map(|group| SortedSet::from_iter(group.security_groups.iter().copied().filter(is_inherited)));
+    let conflicts =
+        |subnet: &usize| !other.subnets.contains(subnet) && other.zones.contains(&network.subnets[*subnet].zone);
+    of_one == of_other && !one.subnets.iter().any(conflicts)
 }
 
 pub(super) fn to_node_groups(draft: &mut Draft<'_>) -> Result<Option<String>, String> {
@@ -180,6 +200,27 @@ fn has_spot(group: &NodeGroup) -> bool {
     group.offerings.iter().any(|it| it.spot) && group.mix.is_none()
 }
 
+/// A NodePool has no shares of capacity types, so a mixed group's successor takes the type of most of its nodes.
+fn is_mostly_spot(group: &NodeGroup) -> bool {
+    let nodes = if group.desired > 0 { group.desired } else { group.max };
+    group.mix.map_or(has_spot(group), |mix| mix.on_demand_of(nodes) < nodes.div_ceil(2))
+}
+
+fn describe_mixed_groups(model: &Model) -> String {
+    let mut text = String::new();
+    for (is_spot, kind) in [(true, "Spot with On-Demand as a fallback"), (false, "only On-Demand")] {
+        let mixed = model.cluster.node_groups.iter().filter(|it| it.mix.is_some() && is_mostly_spot(it) == is_spot);
+        let names = Vec::from_iter(mixed.map(|it| &it.name));
+        if !names.is_empty() {
+            text += &format!(
+                ". A NodePool keeps no share of Spot Instances, so the nodes of {} become {kind}",
+                list(&names)
+            );
+        }
+    }
+    text
+}
+
 fn has_general_pool(model: &Model) -> bool {
     model.cluster.node_groups.iter().any(|it| it.pool.is_some() && it.taints.is_empty())
 }
@@ -216,7 +257,7 @@ fn is_private(model: &Model, group: Option<&NodeGroup>) -> bool {
 fn leave_fargate(draft: &mut Draft<'_>) {
     draft.detach_pods_from_nodes();
     draft.table(&["cluster"]).remove("fargate_profiles");
-    draft.cluster.tables.remove("run_on_fargate");
+    draft.cluster.notes.retain(|note| note.field != super::fargate::WORKLOAD_KEY);
 }
 
 /// Removes the node autoscalers with their webhooks. Returns the table of the Cluster Autoscaler, if there was one.
@@ -261,7 +302,7 @@ fn nodes_like(draft: &Draft<'_>, old: Option<&NodeGroup>) -> Table {
 /// The requirements are those of Karpenter's example NodePool. Nodes with GPUs keep their types.
 fn pool_like(draft: &Draft<'_>, old: Option<&NodeGroup>) -> Table {
     let offerings = old.map_or(&[][..], |it| &it.offerings);
-    let spot = if old.is_some_and(has_spot) { "spot," } else { "" };
+    let spot = if old.is_some_and(is_mostly_spot) { "spot," } else { "" };
     let mut requirements = vec![format!("{CAPACITY_TYPE} in {spot}on-demand")];
     if offerings.iter().any(|it| it.gpus > 0) {
         let types = Vec::from_iter(offerings.iter().map(|it| it.instance_type.as_str()));
@@ -350,12 +391,17 @@ pub(super) fn unused_name(draft: &mut Draft<'_>, wanted: &str) -> String {
     for path in [NODE_GROUPS, NODE_POOLS] {
         draft.edit_each(path, |table| taken.extend(table.text("name").map(str::to_owned)));
     }
+    name_besides(&taken, wanted)
+}
+
+/// Returns `wanted`, with a number if it is taken.
+pub(super) fn name_besides(taken: &[String], wanted: &str) -> String {
     let numbered = (2..=taken.len() + 1).map(|number| format!("{wanted}-{number}"));
     [wanted.to_owned()]
         .into_iter()
         .chain(numbered)
         .find(|name| !taken.contains(name))
-        .expect("there are more names than groups")
+        .expect("there are more names than taken ones")
 }
 
 /// Returns the workloads that fit some group, but no new one.

@@ -17,32 +17,68 @@ const SPANS: [(&[&str], &str); 5] = [
 ];
 
 pub(super) fn set_count(draft: &mut Draft<'_>, count: usize) -> Result<Option<String>, String> {
-    let model = Arc::clone(&draft.before);
-    let [mut zones, unused] = [true, false].map(|is_used| {
-        Vec::from_iter(model.cluster.zones.iter().filter(|it| it.in_cluster == is_used).map(|it| it.name.clone()))
-    });
-    let groups_in = |zone: &str| {
-        model
-            .cluster
-            .node_groups
-            .iter()
-            .filter(|it| it.zones.iter().any(|id| Some(*id) == model.cluster.zone(zone)))
-            .count()
-    };
-    let (with_nodes, empty): (Vec<String>, Vec<String>) = zones.iter().cloned().partition(|it| groups_in(it) > 0);
     draft.detach_pods_from_nodes();
-    if zones.len() == count {
-        if with_nodes.is_empty() || empty.is_empty() {
-            return Ok(None);
+    let change = add_or_remove(draft, count)?;
+    let mut next = if change.is_some() { draft.next_step()? } else { draft.clone() };
+    let gained = spread_nodes(&mut next)?;
+    if gained.is_empty() {
+        return Ok(change);
+    }
+    draft.cluster = next.cluster;
+    let change = change.map(|text| text + ", and ").unwrap_or_default();
+    Ok(Some(format!("{change}the nodes also span {}", list(&gained))))
+}
+
+/// Returns the zones that the cluster spans, and the other zones of its Region.
+fn used_and_unused(cluster: &Cluster) -> [Vec<String>; 2] {
+    [true, false].map(|is_used| {
+        Vec::from_iter(cluster.zones.iter().filter(|it| it.in_cluster == is_used).map(|it| it.name.clone()))
+    })
+}
+
+/// Counts the node groups and NodePools in a zone. A cluster without any has its nodes in its Fargate profiles.
+fn groups_in(cluster: &Cluster, zone: &str) -> usize {
+    let Some(zone) = cluster.zone(zone) else { return 0 };
+    match &cluster.node_groups[..] {
+        [] => cluster.fargate_profiles.iter().filter(|it| it.zones.contains(&zone)).count(),
+        groups => groups.iter().filter(|it| it.zones.contains(&zone)).count(),
+    }
+}
+
+/// Extends the nodes to the cluster's zones that have none. Returns the zones that gain nodes.
+fn spread_nodes(draft: &mut Draft<'_>) -> Result<Vec<String>, String> {
+    let model = Arc::clone(&draft.before);
+    let [zones, _] = used_and_unused(&model.cluster);
+    let (with_nodes, mut empty): (Vec<String>, Vec<String>) =
+        zones.iter().cloned().partition(|it| groups_in(&model.cluster, it) > 0);
+    if with_nodes.is_empty() || empty.is_empty() {
+        return Ok(Vec::new());
+    }
+    set_texts(draft.table(&["cluster"]), "zones", zones);
+    extend(draft, &with_nodes, &empty);
+    let mut spread = draft.model()?;
+    // No group spanned all zones with nodes, and none had copies.
+    if empty.iter().any(|it| groups_in(&spread.cluster, it) == 0) {
+        for group in &model.cluster.node_groups {
+            span_all_zones(draft, group);
         }
-        add(draft, &with_nodes, &empty);
-        set_texts(draft.table(&["cluster"]), "zones", zones);
-        return Ok(Some(format!("the nodes also span {}", list(&empty))));
+        spread = draft.model()?;
+    }
+    empty.retain(|it| groups_in(&spread.cluster, it) > 0);
+    Ok(empty)
+}
+
+fn add_or_remove(draft: &mut Draft<'_>, count: usize) -> Result<Option<String>, String> {
+    let model = Arc::clone(&draft.before);
+    let [mut zones, unused] = used_and_unused(&model.cluster);
+    if zones.len() == count {
+        return Ok(None);
     }
     draft.table(&["cluster"]).remove("control_plane_zones");
     if zones.len() < count {
         let added = unused.get(..count - zones.len()).ok_or("the Region has no further zone")?;
-        add(draft, &zones, added);
+        set_texts(draft.table(&["cluster"]), "zones", [&zones, added].concat());
+        extend(draft, &zones, added);
         return Ok(Some(format!("the cluster also spans {}", list(added))));
     }
     let (mut left, mut moved) = (Vec::new(), Vec::new());
@@ -52,12 +88,8 @@ pub(super) fn set_count(draft: &mut Draft<'_>, count: usize) -> Result<Option<St
         for (index, zone) in zones.iter().enumerate().rev() {
             let mut changed = draft.clone();
             let data = remove(&mut changed, zone, &zones);
-            choices.push((
-                (changed.unplaceable_workloads().map_or(usize::MAX, |it| it.len()), groups_in(zone), data.len()),
-                index,
-                changed,
-                data,
-            ));
+            let unplaceable = changed.unplaceable_workloads().map_or(usize::MAX, |it| it.len());
+            choices.push(((unplaceable, groups_in(&model.cluster, zone), data.len()), index, changed, data));
         }
         let (_, index, changed, data) = choices.into_iter().min_by_key(|it| it.0).expect("a zone is left");
         *draft = changed;
@@ -143,10 +175,9 @@ fn relocate(table: &mut Item, zone: &str, kept: &[String], cluster: &Cluster) ->
 }
 
 /// Extends whatever spans all `zones` to the `added` ones.
-fn add(draft: &mut Draft<'_>, zones: &[String], added: &[String]) {
+fn extend(draft: &mut Draft<'_>, zones: &[String], added: &[String]) {
     let model = Arc::clone(&draft.before);
     let cluster = &model.cluster;
-    set_texts(draft.table(&["cluster"]), "zones", [zones, added].concat());
     for (path, key) in SPANS {
         draft.edit_each(path, |table| {
             if texts(table, key).len() == zones.len() {
@@ -160,14 +191,7 @@ fn add(draft: &mut Draft<'_>, zones: &[String], added: &[String]) {
         }
     });
     for pool in cluster.node_groups.iter().filter(|it| it.pool.is_some() && it.zones.len() == zones.len()) {
-        draft.edit_group(pool, |table| {
-            set_texts(
-                table,
-                "requirements",
-                texts(table, "requirements").into_iter().filter(|it| !it.starts_with(ZONE_LABEL)).collect(),
-            );
-        });
-        release_subnets(draft, "node_pools", &pool.name);
+        span_all_zones(draft, pool);
     }
     for profile in cluster.fargate_profiles.iter().filter(|it| it.zones.len() == zones.len()) {
         release_subnets(draft, "fargate_profiles", &profile.name);
@@ -186,6 +210,17 @@ fn add(draft: &mut Draft<'_>, zones: &[String], added: &[String]) {
     let network = draft.table(&["network"]);
     if cluster.network.nat_gateways.len() > 1 && network.get("nat_gateways").is_some() && network.get("nat").is_none() {
         super::network::set(draft, "nat", "HighlyAvailable");
+    }
+}
+
+fn span_all_zones(draft: &mut Draft<'_>, group: &NodeGroup) {
+    draft.edit_group(group, |table| {
+        table.remove("zones");
+        let others = texts(table, "requirements").into_iter().filter(|it| !it.starts_with(ZONE_LABEL)).collect();
+        set_texts(table, "requirements", others);
+    });
+    if group.pool.is_some() {
+        release_subnets(draft, "node_pools", &group.name);
     }
 }
 
