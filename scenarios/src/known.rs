@@ -8,5 +8,6 @@ pub(crate) mod heap;
 pub(crate) mod hints;
 pub(crate) mod known_software;
 pub(crate) mod library;
+pub(crate) mod metric_names;
 pub(crate) mod platform_limits;
 pub(crate) mod replica_safety;

@@ -63,6 +63,10 @@ pub struct Headroom {
     #[arg(long = "traffic-grows", value_name = "FACTOR", value_parser = parse_factor)]
     pub traffic_growth: Option<f64>,
 
+    /// A sudden rise of the traffic that must keep the targets, such as 2x. A miss gets the cheapest fix
+    #[arg(long, value_name = "FACTOR", value_parser = parse_factor)]
+    pub step: Option<f64>,
+
     /// The input and output options.
     #[command(flatten)]
     pub common: CommonArgs,

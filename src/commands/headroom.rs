@@ -31,6 +31,12 @@ pub fn headroom(arguments: &arguments::Headroom) -> Result<Completion, Failure> 
     if inputs.sets.iter().any(|set| set.split('=').next().is_some_and(|key| key.trim() == "growth")) {
         return Err(Failure::Usage("headroom varies the growth itself; ask for one with --traffic-grows".to_owned()));
     }
+    if inputs.sets.iter().any(|set| set.split('=').next().is_some_and(|key| key.trim() == "load_step")) {
+        return Err(Failure::Usage("headroom varies the step itself; ask for one with --step".to_owned()));
+    }
+    if let Some(step) = arguments.step.filter(|step| *step <= 1.0) {
+        return Err(Failure::Usage(format!("--step: expected a factor above 1, such as 2x, found {step}")));
+    }
     let scenario_args = common.with_scenario(Headroom::SCENARIO);
     let loader = ModelLoader::new(&scenario_args)?;
     let format_command = |sets: &[String]| {
@@ -38,9 +44,9 @@ pub fn headroom(arguments: &arguments::Headroom) -> Result<Completion, Failure> 
         inputs.sets.extend_from_slice(sets);
         format_run_command(Headroom::SCENARIO, &inputs)
     };
-    execute_study(
-        common,
-        &FitCheck::default(),
-        &Headroom::new(loader.source(), arguments.traffic_growth, &format_command)?,
-    )
+    let mut study = Headroom::new(loader.source(), arguments.traffic_growth, &format_command)?;
+    if let Some(factor) = arguments.step {
+        study = study.with_step(factor);
+    }
+    execute_study(common, &FitCheck::default(), &study)
 }

@@ -4,7 +4,7 @@
 //! cluster: the use of each limit at any growth -> where it breaks -> confirmation, harm: runs correct that -> fix -> output
 //! ```
 //!
-//! `services` adds the margins of each service today, and `unknowns` what the input does not say. The runs use the
+//! `load_step` adds how fast the load may rise, `services` the margins of each service today, and `unknowns` what the input does not say. The runs use the
 //! scenario [`Headroom::SCENARIO`], so users can repeat them.
 
 mod cluster;
@@ -14,6 +14,7 @@ mod fix;
 mod full_zone;
 mod harm;
 mod headline;
+mod load_step;
 mod output;
 mod report;
 mod services;
@@ -24,7 +25,7 @@ mod workload_limits;
 pub use report::{GrowthFix, GrowthLimit, HeadroomReport};
 
 use super::shared::limits::ThinMargin;
-use super::shared::limits::limit::{Kind, Limit};
+use super::shared::limits::limit::{JUST_ABOVE, Kind, Limit};
 use super::shared::limits::replay::{self, GrowingLoad};
 use super::shared::limits::tiers::{self, TIERS, TierReach};
 use super::shared::source::without_notes;
@@ -60,12 +61,16 @@ pub struct Headroom<'s> {
     accepted: OnceLock<BTreeMap<String, String>>,
     /// The growth that the cluster must bear.
     required_growth: f64,
+    /// The sudden rise of the traffic that it must bear.
+    required_step: Option<f64>,
     format_command: &'s dyn Fn(&[String]) -> String,
 }
 
 impl<'s> Headroom<'s> {
     /// The built-in scenario that runs the cluster after `--set growth=FACTOR`.
     pub const SCENARIO: &'static str = "incidents/growth";
+    /// The built-in scenario whose traffic jumps by `--set load_step=FACTOR`.
+    pub const STEP_SCENARIO: &'static str = "incidents/step";
 
     /// Prepares the study. It is missed if a limit breaks today or within `growth`. `format_command` returns the
     /// command that runs [`Headroom::SCENARIO`] with some `--set` arguments.
@@ -92,8 +97,16 @@ impl<'s> Headroom<'s> {
             small_cluster: Source::default().model(replay::SCENARIO, &[])?,
             accepted: OnceLock::new(),
             required_growth: growth.unwrap_or(1.0).max(1.0),
+            required_step: None,
             format_command,
         })
+    }
+
+    /// Requires the targets for requests to hold when the traffic suddenly rises by `factor`, and the cluster to grow
+    /// that far. The verdict is at most OPEN unless the request rate and the cost of a request are stated.
+    #[must_use]
+    pub fn with_step(self, factor: f64) -> Self {
+        Headroom { required_growth: self.required_growth.max(factor), required_step: Some(factor.max(1.0)), ..self }
     }
 
     fn model(&self) -> &Model {
@@ -198,12 +211,24 @@ impl Headroom<'_> {
             .map(|it| fix::find(self, it, &limits, &tiers, usd_today, &runner))
             .transpose()?
             .flatten();
-        let mut result =
-            output::build_result(self, &limits, &margins, &tiers, fix.clone(), options.empty_result("headroom"));
+        let reach = self.nearest(&limits).and_then(|it| it.breaks_at).map_or(self.horizon(), |it| it / JUST_ABOVE);
+        let step = if self.has_own_pods() && reach > 1.0 {
+            load_step::find(self, reach, fix.as_ref(), &runner)?
+        } else {
+            None
+        };
+        let findings = output::Findings {
+            limits: &limits,
+            margins: &margins,
+            tiers: &tiers,
+            fix: fix.as_ref(),
+            step: step.as_ref(),
+        };
+        let mut result = output::build_result(self, findings, options.empty_result("headroom"));
         result.pictures.extend(user_charts::charts(self, &samples, &runner)?);
         // Example pods and nodes are not judged.
         let shown = without_notes(self.model(), |topic| is_about_failures(topic) || topic == NoteTopic::ExampleInput);
-        Ok(HeadroomReport::new(result.with_input_warnings(&[Spec::of(&shown)]), &limits, fix))
+        Ok(HeadroomReport::new(result.with_input_warnings(&[Spec::of(&shown)]), &limits, fix, step))
     }
 
     /// Returns what the judge needs besides the verdict on the limits. Each limit knows its own assumptions.

@@ -46,6 +46,7 @@ pub(crate) mod plan_study;
 pub(crate) mod pod_limit;
 pub(crate) mod reach;
 pub(crate) mod remedies;
+pub(crate) mod request_targets;
 pub(crate) mod root_cause;
 pub(crate) mod runner;
 mod scarcity;

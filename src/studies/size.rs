@@ -12,6 +12,7 @@
 //! | `sizing`, `groups`, `size_sequence`, `packing`, `node_pools` | the candidates: node groups, node counts and NodePool limits |
 //! | `capacity_check`, `ip_addresses` | the check that the nodes can hold all pods and give them IP addresses, without a run |
 //! | `usage_objectives`, `failing_runs`, `peak_load` | added objectives, the rule of 9 runs in 10, and the measured peak |
+//! | `replicas` | the replicas that a known load needs |
 //! | `request_range` | the range of sizes for pods without requests |
 //! | `search`, `pricing`, `run_analysis`, `rejection_reason` | the runs, their cost, and the reason why a size is rejected |
 //! | `confirmation` | the audit of a smaller size |
@@ -33,6 +34,7 @@ mod packing;
 mod peak_load;
 mod pricing;
 mod rejection_reason;
+mod replicas;
 mod request_range;
 mod run_analysis;
 mod running_nodes;
@@ -95,7 +97,7 @@ impl PlanStudy for Size {
     }
 
     fn answer_on(&self, models: &[Arc<Model>], study: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
-        self.new_search(models).run(study, None, None).map(|found| found.study_result)
+        self.new_search(models).run(study, None, None, None).map(|found| found.study_result)
     }
 }
 

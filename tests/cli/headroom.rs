@@ -6,6 +6,7 @@ mod growth;
 mod quotas;
 mod recordings;
 mod sizes;
+mod traffic;
 
 use crate::studies::parse_json;
 use crate::support::TestDir;

@@ -121,6 +121,10 @@ pub enum Mechanism {
     ClientConnections,
     /// The round-trip time of API clients outside the VPC.
     ApiClientDistance,
+    /// The slow first requests of a new container.
+    WarmUp,
+    /// How many requests wait in a busy pod.
+    RequestQueue,
 }
 
 /// An assumption that applies to a particular model, with the value that the model uses.

@@ -1,5 +1,6 @@
 //! The one definition of growth. It multiplies the applications' load and replicas, and leaves the owner's settings alone.
 
+mod load_step;
 mod request_load;
 mod scale_out;
 
@@ -8,7 +9,8 @@ pub use request_load::{ASSUMED_RESPONSE_TIME_S, RequestLoad};
 use crate::known::add_ons::{autoscale_coredns, is_add_on};
 use crate::known::replica_safety::{ReplicaSafety, keeps_data};
 use sim_eks::objects::{
-    Availability, HOSTNAME_LABEL, HorizontalPodAutoscaler, Metric, MetricResource, MetricTarget, ZONE_LABEL,
+    Availability, HOSTNAME_LABEL, HorizontalPodAutoscaler, LoadSignal, LoadTargetKind, Metric, MetricResource,
+    MetricTarget, ZONE_LABEL,
 };
 use sim_eks::plan::Change;
 use sim_eks::spec::{ServiceGraph, Spec};
@@ -19,6 +21,9 @@ pub const GROWN_PODS_MAX: u64 = 1_000_000;
 /// The ratio of load to target up to which an HPA adds no pod. Source: the default of kube-controller-manager's
 /// `--horizontal-pod-autoscaler-tolerance`.
 const HPA_TOLERANCE: f64 = 1.1;
+/// The utilization at which an HPA on a queue or a total keeps its pods. Those have no steady state short of busy pods.
+/// The value is an assumption, which runs correct.
+const QUEUEING_UTILIZATION: f64 = 0.8;
 
 /// The replicas that charts run on separate nodes for availability alone. The value is an assumption.
 const REDUNDANT_REPLICAS_MAX: u32 = 3;
@@ -28,7 +33,7 @@ const REDUNDANT_REPLICAS_MAX: u32 = 3;
 pub enum WorkloadGrowth {
     /// Not at all, as an add-on or a Job.
     None,
-    /// Only with its load, as a store, a quorum or a singleton.
+    /// Only with its load, as a store, a quorum, a singleton, or a workload whose replicas are left as configured.
     Load,
     /// With its load and its replicas.
     Replicas,
@@ -47,6 +52,8 @@ pub struct GrowingWorkloads {
     kinds: Vec<WorkloadGrowth>,
     /// The factors of the workloads that do not grow by the cluster's.
     own_factors: Vec<Option<f64>>,
+    /// The workloads that could run more replicas, but keep those that they have.
+    fixed: Vec<usize>,
 }
 
 impl GrowingWorkloads {
@@ -61,7 +68,24 @@ impl GrowingWorkloads {
             _ => WorkloadGrowth::Replicas,
         };
         let count = model.deployments.len();
-        GrowingWorkloads { kinds: (0..count).map(kind).collect(), own_factors: vec![None; count] }
+        GrowingWorkloads { kinds: (0..count).map(kind).collect(), own_factors: vec![None; count], fixed: Vec::new() }
+    }
+
+    /// Likewise, but a workload without an HPA keeps its replicas if its load is known.
+    pub fn as_configured(model: &Model) -> GrowingWorkloads {
+        let mut workloads = GrowingWorkloads::of(model);
+        for (index, load) in RequestLoad::of_workloads(model).into_iter().enumerate() {
+            if load.is_known && workloads.kinds[index] == WorkloadGrowth::Replicas {
+                workloads.kinds[index] = WorkloadGrowth::Load;
+                workloads.fixed.push(index);
+            }
+        }
+        workloads
+    }
+
+    /// Returns whether a workload keeps its replicas only because nothing scales it.
+    pub fn could_add_replicas(&self, index: usize) -> bool {
+        self.fixed.contains(&index)
     }
 
     /// Grows one workload by a factor of its own, with its replicas.
@@ -145,9 +169,16 @@ fn keeps_its_size(model: &Model, graph: &ServiceGraph, index: usize) -> bool {
             && (replicas <= REDUNDANT_REPLICAS_MAX || replicas == model.cluster.nodes())
 }
 
-/// An HPA that does not follow a known CPU load is taken to be at its target today.
+/// An HPA that follows no known load is taken to be at its target today.
 fn autoscaled(model: &Model, index: usize, hpa: &HorizontalPodAutoscaler, requests: RequestLoad) -> WorkloadGrowth {
     let planned = &model.deployments[index];
+    let ignores_load = |metric: &Metric| match metric {
+        Metric::Resource { resource, .. } => *resource == MetricResource::Memory && requests.is_known,
+        _ => matches!(metric, Metric::Failed(_)),
+    };
+    if !hpa.metrics.is_empty() && hpa.metrics.iter().all(ignores_load) {
+        return WorkloadGrowth::Load;
+    }
     let target = hpa.metrics.iter().find_map(|metric| match metric {
         Metric::Resource { resource: MetricResource::Cpu, container: None, target } => match *target {
             MetricTarget::Utilization(percent) => Some(percent / 100.0 * planned.requests.milli_cpu as f64),
@@ -160,9 +191,21 @@ fn autoscaled(model: &Model, index: usize, hpa: &HorizontalPodAutoscaler, reques
     let idle = usage.map_or(0, |it| it.main_milli + it.sidecar_milli.values().sum::<u64>()) as f64;
     let load = load_beside_requests(model, index) as f64 + requests.milli_cpu;
     let today = f64::from(planned.replicas);
-    let by_cpu = target.filter(|target| *target > idle && load > 0.0).map(|target| load / (target - idle));
-    let has_other_metric = hpa.metrics.iter().any(|metric| matches!(metric, Metric::Other(_)));
-    let wanted = by_cpu.map_or(today, |by_cpu| if has_other_metric { by_cpu.max(today) } else { by_cpu });
+    let mut wanted = Vec::from_iter(target.filter(|it| *it > idle && load > 0.0).map(|target| load / (target - idle)));
+    for metric in &hpa.metrics {
+        wanted.push(match metric {
+            Metric::Resource { .. } | Metric::Failed(_) => continue,
+            Metric::Load(metric) if requests.requests_per_s > 0.0 => match (metric.signal, metric.target_kind) {
+                (LoadSignal::QueueLength, _) | (_, LoadTargetKind::Value) => {
+                    requests.fully_used_pods(model, index) / QUEUEING_UTILIZATION
+                }
+                (LoadSignal::RequestRate, _) => requests.requests_per_s / metric.target,
+                _ => requests.busy_workers / metric.target,
+            },
+            _ => today,
+        });
+    }
+    let wanted = wanted.into_iter().reduce(f64::max).unwrap_or(today);
     let bounds = if model.has_failed_hpa(index) { [planned.replicas; 2] } else { [hpa.min_replicas, hpa.max_replicas] };
     WorkloadGrowth::Autoscaled { wanted, bounds }
 }

@@ -381,11 +381,16 @@ impl ScenarioSource {
         find_built_in(&self.name).is_some_and(|known| known.text == self.text)
     }
 
+    /// Whether this is a scenario by which `size` judges a cluster.
+    fn is_about_capacity(&self) -> bool {
+        self.is_built_in() && self.name.starts_with("incidents/capacity")
+    }
+
     /// Whether the service limits in the user's files apply. They apply to the scenarios of the library, and to any
     /// other scenario that has the key `service_limits`. Files with targets for normal operation leave incidents to
     /// their limits, also in a scenario file and in those of `size`.
     fn accepts_service_limits(&self, tree: &Item, user: &Item, sets: &[KeyOverride]) -> bool {
-        let has_fixed_targets = self.is_built_in() && !self.name.starts_with("incidents/capacity");
+        let has_fixed_targets = self.is_built_in() && !self.is_about_capacity();
         tree.get("service_limits").is_some()
             || user.get(format::NORMAL_OPERATION).is_some() && !has_fixed_targets
             || sets.iter().any(|set| set.segments[0] == "service_limits")
@@ -545,7 +550,7 @@ fn resolve(
     node_group_discovery::resolve(file, &mut model, errors);
     dependencies::resolve(file, overrides.no_jitter, &mut model, errors);
     let has_built_in_limits = limit_objectives::has_built_in_limits(file, source, &overrides.scenario_keys);
-    traffic::resolve(file, &source.folder, has_built_in_limits, &mut model, errors);
+    traffic::resolve(file, source, has_built_in_limits, &mut model, errors);
     quotas::resolve(file, &settings, &mut model, errors);
     measured::resolve(file, &mut model, errors);
     api_load::resolve(file, &settings, &mut model, errors);

@@ -140,7 +140,7 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         relevant_if: RelevanceCondition::ApplicationTraffic,
-        what: "In pods with traffic: CPU use that the scenario does not state, CPU starvation of the kubelet, memory use per request, warm-up, and the grace period after a failed liveness probe.",
+        what: "In pods with traffic: CPU use that the scenario does not state, CPU starvation of the kubelet, memory use per request, a warm-up that is not stated, and the grace period after a failed liveness probe.",
         effect: "A pod without traffic, load or cpu_use uses no CPU, so nodes look less busy than they are. Overload causes an OOM kill only with the fault pod.oom.",
     },
     Omission {
@@ -230,8 +230,8 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         relevant_if: RelevanceCondition::HorizontalPodAutoscalers,
-        what: "The values of custom and external metrics, the resource use of sidecars, scaling to zero, and metrics-server as a pod.",
-        effect: "Such a metric counts as unavailable. Autoscaling works as long as the API server and the controller manager do.",
+        what: "Metrics that do not follow the requests, the resource use of sidecars, scaling to zero, and KEDA's fallback.",
+        effect: "Such a metric counts as unavailable. A source of metrics that is not among the workloads never fails.",
     },
     Omission {
         relevant_if: RelevanceCondition::ClusterAutoscaler,
@@ -240,7 +240,7 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         relevant_if: RelevanceCondition::Karpenter,
-        what: "Changes to a NodePool's requirements, Karpenter's computation time and API requests, its order of evictions, consolidation while pods wait for a new node, and its ignorance of a new node's volume limit. In EKS Auto Mode: the system pods that become processes on the node, and its own allocation of IP addresses in prefixes.",
+        what: "Changes to a NodePool's requirements, Karpenter's API requests and the computation time of its disruption, its order of evictions, consolidation while pods wait for a new node, and its ignorance of a new node's volume limit. In EKS Auto Mode: the system pods that become processes on the node, and its own allocation of IP addresses in prefixes.",
         effect: "Nodes drift only when there is a new AMI, and then the whole NodePool does. A large cluster is consolidated as fast as a small one. A drain evicts critical pods together with the others. Pods with many volumes get enough nodes in one round instead of several. Auto Mode nodes run the same DaemonSets as other nodes, and take IP addresses as the VPC CNI does.",
     },
     Omission {

@@ -23,6 +23,7 @@ mod disruption_budget;
 mod node_autoscaling;
 pub(crate) mod notes;
 mod own_cluster;
+mod pod_autoscaling;
 mod pod_owner;
 mod releases;
 mod scheduling;
@@ -33,6 +34,8 @@ mod store;
 mod workload;
 
 pub use disruption_budget::PdbSpec;
+#[doc(hidden)]
+pub use pod_autoscaling::MetricGap;
 pub(crate) use scheduling::PodMatcher;
 pub use scheduling::{AffinitySpec, SpreadSpec};
 pub use service_graph::{GraphService, MemberState, ServiceFailure, ServiceGraph};

@@ -88,6 +88,16 @@ impl<'a> Reader<'a> {
         Some(PodLoad { accepted, cpu: server.cpu_used(now), in_flight, probe: self.0.probe_wait(server) })
     }
 
+    /// Returns a pod's busy workers and its queued requests, or `None` if the pod was never added. While request counts
+    /// are extrapolated, they are those of the moment at which that began.
+    #[doc(hidden)]
+    pub fn busy_workers_and_queue(self, pod: PodId) -> Option<[u64; 2]> {
+        let (server, now) =
+            (&self.0.servers[self.0.server_ids_by_pod.get(&pod)?.index()], self.0.requests_simulated_until());
+        let reserved = server.worker_reservations.iter().filter(|(_, start)| *start > now).count();
+        Some([server.workers.busy_count(now), (reserved + server.queue.len()) as u64])
+    }
+
     /// Returns the CPU time that all past and present pods of a Service have spent on requests.
     pub fn service_cpu(self, service: ServiceId) -> SimDuration {
         let servers = self

@@ -144,16 +144,8 @@ fn load_without_variants(source: Source<'_>, scenario: &str, sets: &[String]) ->
 }
 
 fn convert_to_normal_operation(model: &mut Model) {
-    let Model { plan, objects, .. } = model;
-    plan.steps.clear();
-    plan.stop_conditions.clear();
-    plan.objectives.clear();
-    objects.faults.clear();
-    objects.pod_kills.clear();
-    objects.node_shutdowns.clear();
-    objects.etcd_process_faults.clear();
-    objects.workload_node_stops.clear();
-    objects.every_zone.clear();
+    crate::studies::shared::request_targets::remove_incidents(model);
+    let plan = &mut model.plan;
     if plan.creation.is_none() {
         (plan.warm_up, plan.duration) =
             (NORMAL_OPERATION_WARM_UP, NORMAL_OPERATION_WARM_UP + NORMAL_OPERATION_DURATION);

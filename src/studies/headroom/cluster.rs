@@ -3,7 +3,7 @@
 use super::workload_limits::WorkloadLimits;
 use crate::studies::shared::limits::data_plane::DataPlane;
 use crate::studies::shared::limits::limit::{Limit, Usage};
-use scenarios::internal::GrowingWorkloads;
+use scenarios::internal::{GrowingWorkloads, RequestLoad, WorkloadGrowth};
 use sim_eks::Model;
 use sim_eks::internal::ClusterSize;
 use std::collections::BTreeMap;
@@ -26,7 +26,7 @@ pub(super) struct GrowingCluster {
 impl GrowingCluster {
     /// Prepares `model`, which is the cluster `today` with any changes.
     pub fn new(today: &Model, model: Model) -> GrowingCluster {
-        let (growing, data_plane) = (GrowingWorkloads::of(&model), DataPlane::after_change(today, &model));
+        let (growing, data_plane) = (GrowingWorkloads::as_configured(&model), DataPlane::after_change(today, &model));
         let size = data_plane.size(&model, &growing.replicas(&model, 1.0), 1.0);
         let workloads = WorkloadLimits::of(&model, &growing, size);
         GrowingCluster {
@@ -63,6 +63,28 @@ impl GrowingCluster {
         let (size, mut usage) = self.data_plane.usage(&self.model, &replicas, growth);
         usage.extend(self.workloads.usage(&self.model, &self.growing, &replicas, size));
         usage
+    }
+
+    /// Returns the names of the workloads whose replicas the growth multiplies, although nothing scales them.
+    pub fn multiplied_workloads(&self) -> Vec<String> {
+        let is_multiplied = |it: &usize| {
+            self.growing.kinds()[*it] == WorkloadGrowth::Replicas && self.model.deployments[*it].replicas > 0
+        };
+        (0..self.model.deployments.len()).filter(is_multiplied).map(|it| self.model.workload_full_name(it)).collect()
+    }
+
+    /// Returns the workload with a known load whose pods are busiest after `growth`, and their utilization.
+    pub fn busiest_workload(&self, growth: f64) -> Option<(usize, f64)> {
+        self.busiest_with(&self.growing.replicas(&self.model, growth), growth)
+    }
+
+    /// Likewise with given replicas.
+    pub fn busiest_with(&self, replicas: &[u32], growth: f64) -> Option<(usize, f64)> {
+        let known = RequestLoad::of_workloads(&self.model).into_iter().enumerate().filter(|(_, load)| load.is_known);
+        let utilizations = known.map(|(index, load)| {
+            (index, load.fully_used_pods(&self.model, index) * growth / f64::from(replicas[index].max(1)))
+        });
+        utilizations.max_by(|a, b| a.1.total_cmp(&b.1))
     }
 
     /// Returns those limits, the nearest first.

@@ -24,6 +24,8 @@ const PODS_IN_ALL_RUNS: u64 = 8_000;
 const RUNS_MAX: u64 = 24;
 /// The ratio by which the answer stays below a growth at which chance decides, because rarer placements fail sooner.
 pub(super) const CHANCE_MARGIN: f64 = 1.08;
+/// Likewise for a target for requests, whose figure varies from run to run.
+pub(super) const TARGET_MARGIN: f64 = 1.04;
 /// The most growth factors that are searched.
 const ATTEMPTS_MAX: usize = 10;
 /// The ratio between a growth that works and one that fails at which the search ends.
@@ -167,7 +169,11 @@ pub(super) fn correct(
     if let Some((fails, harm)) = fails {
         let passed = if required <= works { required } else { 1.0 };
         let is_by_chance = harm.is_by_chance || harm.effect.is_some() && has_required_spread(cluster);
-        let safe = if is_by_chance { passed.max(works / CHANCE_MARGIN) } else { works };
+        let safe = match () {
+            () if harm.misses_target => passed.max(works / TARGET_MARGIN),
+            () if is_by_chance => passed.max(works / CHANCE_MARGIN),
+            () => works,
+        };
         record(cluster, limits, [fails.min(safe * JUST_ABOVE), fails], harm);
     }
     Limit::sort(limits);

@@ -9,6 +9,7 @@ use crate::studies::shared::Runner;
 use crate::studies::shared::limits::ThinMargin;
 use crate::studies::shared::limits::limit::{Kind, Limit};
 use crate::studies::shared::limits::tiers::{self, TierReach, tier_name};
+use serde_json::{Value, json};
 use sim_eks::Model;
 use sim_study::StudyError;
 use step::Step;
@@ -24,6 +25,8 @@ const GAIN_MIN: f64 = 1.05;
 pub(super) struct Fix {
     /// An imperative in lower case, without a final period.
     pub text: String,
+    /// A noun phrase, such as `more replicas and nodes`.
+    pub brief: String,
     /// The `--set` arguments that apply it; empty if a step has none.
     pub sets: Vec<String>,
     /// The growth that the cluster then bears.
@@ -78,12 +81,25 @@ pub(super) fn find(
 }
 
 impl Fix {
+    /// Returns the brief name with the price, if that is known.
+    pub fn with_price(&self) -> String {
+        match self.added_usd_a_month {
+            None => self.brief.clone(),
+            Some(..1.0) => format!("{} at no cost", self.brief),
+            Some(usd) => format!("{} for {} a month more", self.brief, reports::Cell::usd(usd).text),
+        }
+    }
+
+    pub fn to_json(&self) -> Value {
+        json!({ "name": self.text, "set": self.sets, "growth": self.growth, "added_usd_a_month": self.added_usd_a_month })
+    }
+
     fn of(mut steps: Vec<Step>, growth: f64, added_usd_a_month: Option<f64>) -> Fix {
         // A quota must be raised before the nodes that need it.
         steps.sort_by_key(|step| !matches!(step.kind, Kind::Platform(_) | Kind::Ec2Quota));
         let has_settings = steps.iter().all(|step| step.subnet_prefix.is_none());
         let sets = steps.iter().flat_map(|step| step.sets.clone()).filter(|_| has_settings).collect();
-        let mut clauses = Vec::new();
+        let (mut clauses, brief) = (Vec::new(), brief_name(&steps));
         while let Some(kind) = steps.first().map(|step| step.kind.name()) {
             let alike: Vec<String> = steps.extract_if(.., |step| step.kind.name() == kind).map(|it| it.text).collect();
             match &alike[..] {
@@ -95,8 +111,26 @@ impl Fix {
         }
         let last = clauses.pop().unwrap_or_default();
         let text = if clauses.is_empty() { last } else { format!("{}, and {last}", clauses.join(", ")) };
-        Fix { text, sets, growth, added_usd_a_month }
+        Fix { text, brief, sets, growth, added_usd_a_month }
     }
+}
+
+fn brief_name(steps: &[Step]) -> String {
+    let (mut more, mut has_others) = (Vec::new(), false);
+    for step in steps {
+        let sets_replicas = step.sets.iter().any(|set| set.contains(".replicas="));
+        match step.kind {
+            Kind::Hpa(_) => more.push("replicas"),
+            Kind::ServiceLoad(_) | Kind::CoreDns if sets_replicas => more.push("replicas"),
+            Kind::NodeGroup(_) | Kind::NodePool(..) | Kind::AllNodes => more.push("nodes"),
+            Kind::Subnet => more.push("IP addresses"),
+            Kind::Platform(_) | Kind::Ec2Quota | Kind::FargateVcpus | Kind::Quota(..) => more.push("quota"),
+            _ => has_others = true,
+        }
+    }
+    more.sort_by(|a, b| b.cmp(a));
+    more.dedup();
+    if has_others || more.len() > 2 { "a fix".to_owned() } else { format!("more {}", more.join(" and ")) }
 }
 
 impl Search<'_> {

@@ -2,8 +2,10 @@
 
 use super::cluster::GrowingCluster;
 use crate::studies::shared::limits::limit::{Kind, Usage};
+use crate::studies::shared::request_targets::{is_latency, is_request_target, of_whole_run};
 use crate::trial::{Trial, replications_that_miss};
 use reports::diagnosis::{Cause, Diagnosis, Part, Subject};
+use scenarios::internal::RequestLoad;
 use sim_eks::internal::workloads_with_full_name;
 use sim_eks::record::{DecidingFilter, SchedulingFailure};
 
@@ -21,12 +23,7 @@ const INTERFACE_ADDRESSES_MAX: f64 = 64.0;
 
 /// Returns whether an objective on `metric` limits the growth.
 pub(super) fn is_judged(metric: &str) -> bool {
-    METRICS.contains(&metric) || is_latency(metric)
-}
-
-/// Returns whether a metric is a latency of the stated traffic, over a whole run.
-fn is_latency(metric: &str) -> bool {
-    metric.starts_with("traffic.") && metric.rsplit('.').nth(1) == Some("latency")
+    METRICS.contains(&metric) || is_request_target(metric)
 }
 
 pub(super) struct Harm {
@@ -39,6 +36,8 @@ pub(super) struct Harm {
     /// Whether some runs had no harm.
     pub is_by_chance: bool,
     pub has_pending_pods: bool,
+    /// Whether requests are too slow, or too many fail.
+    pub misses_target: bool,
 }
 
 enum Reason {
@@ -62,7 +61,7 @@ impl Harm {
             let runs = Some(replications_that_miss(objective, &trial.findings).len()).filter(|runs| *runs > 0)?;
             let parts = Diagnosis::find(&trial.diagnoses, metric).map_or(&[][..], |diagnosis| &diagnosis.parts);
             // A pod that drops requests when a scale-down evicts it does so at any size.
-            if metric == REQUESTS && !parts.is_empty() && parts.iter().all(|part| part.cause == Cause::PreStop) {
+            if is_request_target(metric) && !parts.is_empty() && parts.iter().all(|part| part.cause == Cause::PreStop) {
                 return None;
             }
             let lasting = parts.iter().filter(|part| !part.is_ordinary && part.cause != Cause::VolumeAttachment);
@@ -70,8 +69,8 @@ impl Harm {
             // A pod that waits for a node which is launching, or for its volume to follow it, has met no limit.
             (metric != PENDING || main.is_some() || parts.is_empty()).then_some((objective, main, runs))
         };
-        let latencies = trial.model.objectives.iter().map(|it| it.measure.as_str()).filter(|it| is_latency(it));
-        let (objective, part, runs) = METRICS.into_iter().chain(latencies).find_map(missed)?;
+        let targets = trial.model.objectives.iter().map(|it| it.measure.as_str()).filter(|it| is_request_target(it));
+        let (objective, part, runs) = METRICS.into_iter().chain(targets).find_map(missed)?;
         let metric = objective.measure.as_str();
         let name = part.and_then(|part| match &part.subject {
             Subject::Workload(name) => Some(name),
@@ -84,10 +83,11 @@ impl Harm {
         let overload = workload.map_or(Reason::Other, Reason::Load);
         let limit = |kind, name: &str, effect| Usage::new(kind, name, 1.0, 1.0, effect);
         let (model, is_measured) = (&trial.model, !trial.model.objects.measured.workloads.is_empty());
-        let has_costs = is_measured || model.traffic.servers.iter().any(|server| server.cpu_per_request.is_some());
+        let has_cpu_costs = is_measured || model.traffic.servers.iter().any(|server| server.cpu_per_request.is_some());
+        let has_costs = has_cpu_costs || RequestLoad::of_workloads(model).iter().any(|load| load.is_known);
         // The importer guesses the usage of an autoscaled workload.
         let is_usage_guessed =
-            !has_costs && (model.has_traffic() || model.pod_autoscalers().iter().any(Option::is_some));
+            !has_cpu_costs && (model.has_traffic() || model.pod_autoscalers().iter().any(Option::is_some));
         let (reason, own_limit) = match metric {
             PENDING if part.is_some_and(|part| part.cause == Cause::ImageRegistry) => {
                 let effect = "pods wait, if the growth is sudden";
@@ -99,13 +99,16 @@ impl Harm {
             ),
             OVER_QUOTA => (Reason::Quota, limit(Kind::Placement, "ResourceQuotas", "pods are not created")),
             LOOKUPS => (Reason::Dns, limit(Kind::Requests, "DNS", "lookups time out").assumed_if(true)),
-            REQUESTS => {
-                (overload, limit(Kind::Requests, &format!("requests to {who}"), "requests fail").assumed_if(!has_costs))
-            }
             _ if is_latency(metric) => {
-                let name =
-                    format!("latency target, {} {}", metric.rsplit('.').next().unwrap_or_default(), objective.text);
+                let name = format!(
+                    "latency target, {} {}",
+                    of_whole_run(metric).rsplit('.').next().unwrap_or_default(),
+                    objective.text
+                );
                 (Reason::Other, limit(Kind::Requests, &name, "requests are too slow").assumed_if(!has_costs))
+            }
+            _ if is_request_target(metric) => {
+                (overload, limit(Kind::Requests, &format!("requests to {who}"), "requests fail").assumed_if(!has_costs))
             }
             EVICTIONS => (
                 Reason::Other,
@@ -121,6 +124,7 @@ impl Harm {
         Some(Harm {
             is_by_chance: runs < trial.findings.replications as usize,
             has_pending_pods: metric == PENDING,
+            misses_target: is_request_target(metric),
             reason,
             own_limit,
             effect,

@@ -2,10 +2,10 @@
 
 use super::Headroom;
 use super::fix::Fix;
-use super::output::{format_days, format_factor, format_reach};
+use super::output::{Findings, format_days, format_factor, format_reach};
+use super::unknowns::GrowthRange;
 use crate::studies::shared::limits::control_plane::{ETCD_DAYS_MIN, EtcdOutlook};
 use crate::studies::shared::limits::limit::Limit;
-use reports::Cell;
 use sim_study::VerdictStatus;
 
 /// A growth below this is shown as 1x.
@@ -14,10 +14,10 @@ const BARELY_GROWN: f64 = 1.01;
 /// `condition` is the clause on the first unknown that could change the figure.
 pub(super) fn conclusion(
     study: &Headroom<'_>,
-    limits: &[Limit],
+    Findings { limits, fix, .. }: Findings<'_>,
     etcd: EtcdOutlook,
-    fix: Option<&Fix>,
     condition: Option<&str>,
+    range: Option<&GrowthRange>,
 ) -> (VerdictStatus, String) {
     let required = study.required_growth;
     let is_missed = study.nearest(limits).is_some_and(|limit| limit.is_known() && limit.breaks_within(required));
@@ -39,7 +39,25 @@ pub(super) fn conclusion(
         () if condition.is_some() || limits.iter().any(|limit| limit.breaks_within(required)) => VerdictStatus::Open,
         () => VerdictStatus::Met,
     };
-    (verdict, sentence(study, limits, fix, condition))
+    match range.filter(|_| !is_missed) {
+        Some(range) => (verdict, sentence_of_range(study, range)),
+        None => (verdict, sentence(study, limits, fix, condition)),
+    }
+}
+
+fn sentence_of_range(study: &Headroom<'_>, range: &GrowthRange) -> String {
+    let high = range.high.map_or_else(|| format!("over {}", format_factor(study.horizon())), format_reach);
+    let GrowthRange { unknown, how_to_narrow, .. } = range;
+    format!(
+        "The cluster can grow {} to {high}{}, depending on {unknown}. {how_to_narrow}",
+        format_reach(range.low),
+        how(study)
+    )
+}
+
+/// Says whether the figure needs replicas that nothing would add.
+fn how(study: &Headroom<'_>) -> &'static str {
+    if study.cluster.multiplied_workloads().is_empty() { " as it is configured" } else { " if you add replicas" }
 }
 
 fn sentence(study: &Headroom<'_>, limits: &[Limit], mut fix: Option<&Fix>, condition: Option<&str>) -> String {
@@ -67,7 +85,7 @@ fn figure(study: &Headroom<'_>, limit: Option<&Limit>, reach: f64) -> String {
     let (required, horizon) = (study.required_growth, format_factor(study.horizon()));
     match limit {
         None if !study.has_own_pods() => format!("The control plane holds until its load has grown {horizon}"),
-        None => format!("No known limit breaks before the cluster has grown {horizon}"),
+        None => format!("No known limit breaks before the cluster has grown {horizon}{}", how(study)),
         Some(limit) if reach <= 1.0 => {
             let verb = if limit.is_known() { "is broken" } else { "may be reached" };
             format!("A limit {verb} today: {} ({})", limit.today.name, limit.today.effect)
@@ -75,16 +93,18 @@ fn figure(study: &Headroom<'_>, limit: Option<&Limit>, reach: f64) -> String {
         Some(limit) => {
             let assumed = if limit.is_known() { "" } else { " on assumed values" };
             let short = if reach <= required { format!(", not {required}x") } else { String::new() };
-            format!("The cluster can grow {}{assumed}{short} (limit: {})", format_reach(reach), limit.today.name)
+            format!(
+                "The cluster can grow {}{}{assumed}{short} (limit: {})",
+                format_reach(reach),
+                how(study),
+                limit.today.name
+            )
         }
     }
 }
 
 fn next_step(fix: &Fix, is_needed: bool) -> Option<String> {
-    let price = match fix.added_usd_a_month? {
-        ..1.0 => "a free fix".to_owned(),
-        usd => format!("a fix for {} a month more", Cell::usd(usd).text),
-    };
+    let price = fix.added_usd_a_month.map(|_| fix.with_price())?;
     Some(if is_needed {
         format!("and needs {price} to reach {}x", fix.growth)
     } else {

@@ -1,6 +1,7 @@
 //! The result of `ekssim headroom`: its verdict, the limits and the fix.
 
 use super::control_plane_output::{self as api, may_be_enlarged};
+use super::load_step::LoadStep;
 use super::services::{self, ServiceMargin};
 use super::unknowns::Unknowns;
 use super::{Headroom, fix, headline, round_factor_down};
@@ -15,6 +16,7 @@ use reports::{Cell, Column, Row, StudyResult, set_flags, significant};
 use scenarios::internal::{PlatformLimit, WorkloadGrowth};
 use serde_json::{Value, json};
 use sim_eks::quantity::counted;
+use sim_eks::spec::Spec;
 use sim_kernel::internal::CompactSort;
 use sim_study::{Unit, VerdictStatus};
 
@@ -44,28 +46,37 @@ pub(super) fn format_percent(fraction: f64) -> String {
     }
 }
 
-pub(super) fn build_result(
-    study: &Headroom<'_>,
-    limits: &[Limit],
-    margins: &[ServiceMargin],
-    tiers: &[TierReach],
-    fix: Option<fix::Fix>,
-    empty: StudyResult,
-) -> StudyResult {
+/// What the study has found.
+#[derive(Clone, Copy)]
+pub(super) struct Findings<'f> {
+    pub limits: &'f [Limit],
+    pub margins: &'f [ServiceMargin],
+    pub tiers: &'f [TierReach],
+    pub fix: Option<&'f fix::Fix>,
+    pub step: Option<&'f LoadStep>,
+}
+
+pub(super) fn build_result(study: &Headroom<'_>, findings: Findings<'_>, empty: StudyResult) -> StudyResult {
+    let Findings { limits, margins, tiers, fix, step } = findings;
     let size = study.cluster.size_at(1.0);
     let etcd = control_plane::etcd_outlook(study.model(), study.tier(), size);
     let nearest = study.nearest(limits);
-    let unknowns = Unknowns::of(study, limits, nearest);
+    let unknowns = Unknowns::of(study, limits, nearest, step);
     let doubtful =
         margins.iter().filter(|it| it.is_doubtful).map(|it| study.model().workload_full_name(it.margin.workload));
     let doubtful: Vec<String> = doubtful.collect();
     let condition = unknowns.open.first().map(|it| it.condition.as_str());
     let condition = condition.or((!doubtful.is_empty()).then_some("if the assumed replica counts hold"));
-    let (verdict, growth) = headline::conclusion(study, limits, etcd, fix.as_ref(), condition);
+    let (verdict, growth) = headline::conclusion(study, findings, etcd, condition, unknowns.range.as_ref());
     let failure = services::first_failure(study, margins);
     let evidence = study.evidence(limits, failure.is_some());
-    let (verdict, first, further) = match failure {
-        Some(failure) => (VerdictStatus::Missed, format!("A service has no margin left: {failure}"), vec![growth]),
+    let failure = failure.map(|failure| format!("A service has no margin left: {failure}"));
+    // Each of these doubts has made the verdict OPEN.
+    let is_doubtful = nearest.is_some_and(|it| !it.is_known() && it.breaks_within(study.required_growth))
+        || !Spec::of(study.model()).metric_gaps().is_empty();
+    let missed_step = step.filter(|_| !is_doubtful).and_then(|it| it.miss(study.required_step));
+    let (verdict, first, further) = match failure.or(missed_step) {
+        Some(failure) => (VerdictStatus::Missed, failure, vec![growth]),
         None => (verdict, growth, Vec::new()),
     };
     let judged = judge(Evidence { of_runs: Some(verdict), ..evidence });
@@ -109,7 +120,8 @@ pub(super) fn build_result(
     answer.extend(api::describe_tiers(study, tiers).map(|text| Label::Tier.entry(text)));
     let is_optional =
         verdict != VerdictStatus::Missed && !nearest.is_some_and(|it| it.breaks_within(study.required_growth));
-    let fixes = describe_fixes(study, margins, fix.as_ref());
+    answer.extend(step.map(|step| Label::Step.entry(step.describe())));
+    let fixes = describe_fixes(study, findings);
     answer.screen.next_steps =
         next_steps(verdict, &fixes, nearest.filter(|it| it.breaks_within(study.required_growth)));
     for (text, sets) in fixes {
@@ -137,7 +149,10 @@ pub(super) fn build_result(
         "etcd_days": if let EtcdOutlook::FullInDays(days) = etcd { Some(days) } else { None },
         "busiest_client": busiest.map(|(name, share)| json!({ "name": name, "cpu_share": share })),
         "cheapest_tier": cheapest.map(|tier| tier.tier.to_string()),
-        "fix": fix.map(|fix| json!({ "name": fix.text, "set": fix.sets, "growth": fix.growth, "added_usd_a_month": fix.added_usd_a_month })),
+        "fix": fix.map(fix::Fix::to_json),
+        "adds_replicas_to": study.cluster.multiplied_workloads(),
+        "range": unknowns.range.map(|it| json!({ "low": it.low, "high": it.high })),
+        "step": step.map(|step| step.to_json(study.required_step)),
     });
     let mut rows = limit_rows(study, limits, etcd);
     rows.extend(margins.iter().map(|it| it.row(study.model())));
@@ -162,21 +177,24 @@ pub(super) fn build_result(
     result.with_answer(answer).with_reasons(&judged, &[])
 }
 
-/// Returns the fix for the thinnest margin if it is missed, and that for the nearest limit, each with its settings.
+/// Returns the fix for the thinnest margin if it is missed, and that for the step or the nearest limit, each with its settings.
 fn describe_fixes(
     study: &Headroom<'_>,
-    margins: &[ServiceMargin],
-    fix: Option<&fix::Fix>,
+    Findings { margins, fix, step, .. }: Findings<'_>,
 ) -> Vec<(String, Vec<String>)> {
     let remedy = margins.first().filter(|it| it.is_missed).and_then(|it| remedy_for_margin(study.model(), &it.margin));
     let of_limit = fix.map(|fix| {
         let remark = if fix.growth < study.required_growth { ". No tested change reaches more" } else { "" };
         (format!("{}, to reach {}x{remark}", fix.text, fix.growth), fix.sets.clone())
     });
+    let of_step = step.and_then(|it| it.fix.as_ref()).filter(|it| {
+        it.growth >= study.required_growth || fix.is_none_or(|fix| fix.sets.iter().all(|set| it.sets.contains(set)))
+    });
+    let of_step = of_step.map(|fix| (format!("{}, to take a step of {}x", fix.text, fix.growth), fix.sets.clone()));
     remedy
         .map(|remedy| (format!("To widen the margin, {}", remedy.name), remedy.sets))
         .into_iter()
-        .chain(of_limit)
+        .chain(of_step.or(of_limit))
         .collect()
 }
 
@@ -323,7 +341,12 @@ fn describe_unmeasured(
 fn fixed_size_caveat(study: &Headroom<'_>, limits: &[Limit]) -> Option<String> {
     let is_group = |limit: &Limit| matches!(limit.today.kind, Kind::NodeGroup(_) | Kind::NodePool(..));
     let stays = |limit: &&Limit| is_group(limit) && limit.breaks_at.is_none() && limit.today.used > 0.5;
-    study.cluster.growing.capped(study.horizon()).next().is_none().then_some(())?;
+    let growing = &study.cluster.growing;
+    if growing.capped(study.horizon()).next().is_some()
+        || (0..growing.kinds().len()).any(|it| growing.could_add_replicas(it))
+    {
+        return None;
+    }
     let name = &limits.iter().find(stays)?.today.name;
     let horizon = format_factor(study.horizon());
     Some(format!(
@@ -336,7 +359,7 @@ fn notes(study: &Headroom<'_>) -> Vec<String> {
     let growing = kinds.filter(|it| matches!(it, WorkloadGrowth::Replicas | WorkloadGrowth::Autoscaled { .. })).count();
     vec![
         format!(
-            "Growth multiplies traffic, API requests, pod churn, and the replicas of {}, up to each HPA's maximum. Stores, quorums, \
+            "Growth multiplies traffic, API requests, pod churn, and the replicas of {}, up to each HPA's maximum. Workloads with a known load and no HPA, stores, quorums, \
              singletons, add-ons and workloads with a pod for each node or zone keep their replicas. The limits assume that no zone fails: ekssim size answers that question.",
             counted(growing, "workload")
         ),

@@ -1,6 +1,7 @@
 //! The typed results of `headroom`, for users of the library.
 
 use super::fix::Fix;
+use super::load_step::LoadStep;
 use crate::studies::shared::limits::limit::Limit;
 use reports::{StudyResult, VerdictStatus};
 
@@ -14,6 +15,12 @@ pub struct HeadroomReport {
     pub limits: Vec<GrowthLimit>,
     /// The tested change that moves the nearest limit.
     pub fix: Option<GrowthFix>,
+    /// The largest sudden rise of the traffic that keeps its targets, as a factor; `None` unless the load is known.
+    pub largest_step: Option<f64>,
+    /// The seconds from a sudden doubling of the traffic until the last pod that it needs is warm and gets requests.
+    pub doubling_s: Option<f64>,
+    /// The cheapest tested change with which the cluster takes the step of [`super::Headroom::with_step`].
+    pub step_fix: Option<GrowthFix>,
 }
 
 /// A resource that runs out as a cluster grows.
@@ -47,7 +54,12 @@ pub struct GrowthFix {
 }
 
 impl HeadroomReport {
-    pub(super) fn new(result: StudyResult, limits: &[Limit], fix: Option<Fix>) -> HeadroomReport {
+    pub(super) fn new(
+        result: StudyResult,
+        limits: &[Limit],
+        fix: Option<Fix>,
+        step: Option<LoadStep>,
+    ) -> HeadroomReport {
         let limits = limits.iter().filter(|it| it.is_judged() || it.breaks_at.is_some()).map(|limit| GrowthLimit {
             kind: limit.today.kind.name(),
             name: limit.today.name.clone(),
@@ -55,13 +67,20 @@ impl HeadroomReport {
             breaks_at: limit.breaks_at,
             is_assumed: !limit.is_known(),
         });
-        let fix = fix.map(|Fix { text, sets, growth, added_usd_a_month }| GrowthFix {
+        let public = |Fix { text, sets, growth, added_usd_a_month, .. }| GrowthFix {
             name: text,
             sets,
             growth,
             added_usd_a_month,
-        });
-        HeadroomReport { result, limits: limits.collect(), fix }
+        };
+        HeadroomReport {
+            result,
+            limits: limits.collect(),
+            fix: fix.map(public),
+            largest_step: step.as_ref().map(|it| it.largest),
+            doubling_s: step.as_ref().and_then(|it| it.doubling.as_ref()?.total_s()),
+            step_fix: step.and_then(|it| it.fix).map(public),
+        }
     }
 
     /// Returns the verdict, as the command gives it.

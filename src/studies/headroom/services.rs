@@ -41,10 +41,10 @@ fn rests_on_replicas(margin: &Margin, model: &Model, cluster: &PreparedCluster) 
 pub(super) fn margins(study: &Headroom<'_>, runner: &Runner<'_>) -> Result<Vec<ServiceMargin>, StudyError> {
     let (model, graph) = (study.model(), ServiceGraph::of(study.model()));
     let mut all = Margin::all(model);
-    // The load of a workload that keeps its replicas is only a limit.
-    all.extend(
-        load_margins(model).into_iter().filter(|it| study.cluster.growing.kinds()[it.workload] != WorkloadGrowth::Load),
-    );
+    // The load of a workload that cannot run more replicas is only a limit.
+    let growing = &study.cluster.growing;
+    let can_scale = |index: usize| growing.kinds()[index] != WorkloadGrowth::Load || growing.could_add_replicas(index);
+    all.extend(load_margins(model).into_iter().filter(|it| can_scale(it.workload)));
     let cluster = PreparedCluster::of(&Arc::new(model.clone()));
     let is_doubtful = |margin: &Margin| margin.decides() && rests_on_replicas(margin, model, &cluster);
     let is_missed = |margin: &Margin| {

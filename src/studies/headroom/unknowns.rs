@@ -1,20 +1,36 @@
 //! What the input does not say about the growth, and how to supply it.
 
 use super::cluster::GrowingCluster;
-use super::output::format_factor;
+use super::load_step::{LoadStep, is_load_known};
+use super::output::{format_factor, format_reach};
 use super::{Headroom, confirmation};
 use crate::studies::shared::growth::{HOW_TO_MEASURE_LOAD, names_of_unmeasured_services, unmeasured_services};
-use crate::studies::shared::limits::limit::{Kind, Limit};
+use crate::studies::shared::limits::limit::{JUST_ABOVE, Kind, Limit};
 use crate::studies::shared::margins::main_container;
 use crate::studies::shared::missing_requests::{ASSUMED_REQUESTS, MissingRequests, SET_REQUESTS};
 use crate::studies::shared::remedies::format_names;
 use reports::internal::answer::STATE_REPLICAS;
 use scenarios::internal::{PlatformLimit, WorkloadGrowth, quota_command};
 use sim_eks::Model;
+use sim_eks::internal::workloads_with_full_name;
+use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
 
 /// The ratio from which two estimates of the growth differ enough to say so.
 const NOTABLE_RATIO: f64 = 1.1;
+/// The part of its CPU request that a pod without a measured load is assumed to use, at the low end of a range.
+const ASSUMED_CPU_USAGE: f64 = 0.5;
+
+/// The growths between which the answer lies, because something is not known.
+pub(super) struct GrowthRange {
+    pub low: f64,
+    /// `None` if that is beyond the horizon.
+    pub high: Option<f64>,
+    /// A noun phrase.
+    pub unknown: String,
+    /// A sentence without its period.
+    pub how_to_narrow: &'static str,
+}
 
 /// Something that could change the figure, and so keeps the verdict from being MET.
 pub(super) struct Unknown {
@@ -31,14 +47,19 @@ pub(super) struct Unknowns {
     pub caveats: Vec<String>,
     /// What to measure or fetch.
     pub checks: Vec<String>,
+    /// The range with the lowest end.
+    pub range: Option<GrowthRange>,
 }
 
 impl Unknowns {
-    pub fn of(study: &Headroom<'_>, limits: &[Limit], nearest: Option<&Limit>) -> Unknowns {
+    pub fn of(study: &Headroom<'_>, limits: &[Limit], nearest: Option<&Limit>, step: Option<&LoadStep>) -> Unknowns {
         let (cluster, model, mut unknowns) = (&study.cluster, study.model(), Unknowns::default());
         if study.has_own_pods() {
-            let growth = nearest.and_then(|limit| limit.breaks_at).unwrap_or(study.horizon());
-            unknowns.add_missing_requests(study, growth);
+            let reach = nearest.and_then(|limit| limit.breaks_at);
+            let growth = reach.unwrap_or(study.horizon());
+            unknowns.add_missing_requests(study, reach);
+            unknowns.add_unmeasured_range(study, reach);
+            unknowns.add_traffic_gaps(study, step);
             if let Some(services) = unmeasured_services(model, &cluster.growing) {
                 let condition = match &names_of_unmeasured_services(model, &cluster.growing)[..] {
                     [name] => format!("if {name} bears the load without more replicas"),
@@ -75,8 +96,56 @@ impl Unknowns {
         self.open.push(Unknown { condition: condition.into(), statement: statement.into(), step });
     }
 
-    /// Says so if usual requests for the pods that have none would fill the nodes before `reach`.
-    fn add_missing_requests(&mut self, study: &Headroom<'_>, reach: f64) {
+    fn add_range(&mut self, range: GrowthRange) {
+        if self.range.as_ref().is_none_or(|known| range.low < known.low) {
+            self.range = Some(range);
+        }
+    }
+
+    /// Gives a range if the services that keep their replicas could run out of CPU before `reach`.
+    fn add_unmeasured_range(&mut self, study: &Headroom<'_>, reach: Option<f64>) {
+        let (model, names) = (study.model(), names_of_unmeasured_services(study.model(), &study.cluster.growing));
+        let bearable = |index: usize| {
+            let cpu = main_container(model, index).and_then(|main| main.milli_cpu_limit.zip(main.milli_cpu));
+            cpu.map_or(1.0, |(limit, request)| (limit as f64 / request.max(1) as f64).max(1.0)) / ASSUMED_CPU_USAGE
+        };
+        let low = names.iter().flat_map(|name| workloads_with_full_name(model, name)).map(bearable).reduce(f64::min);
+        let Some(low) = low.filter(|low| low * NOTABLE_RATIO < reach.unwrap_or(study.horizon())) else { return };
+        let who = if let [name] = &names[..] { name.clone() } else { format!("{} services", names.len()) };
+        self.caveats.push(format!(
+            "At {}, pods that use half of their CPU request today would reach their limit, or their request if they have none",
+            format_factor(low)
+        ));
+        let (unknown, how_to_narrow) = (format!("the load of {who}"), "Measure it with ekssim snapshot");
+        self.add_range(GrowthRange { low: low * JUST_ABOVE, high: reach, unknown, how_to_narrow });
+    }
+
+    /// Says what is not known about how the workloads follow their traffic.
+    fn add_traffic_gaps(&mut self, study: &Headroom<'_>, step: Option<&LoadStep>) {
+        if study.required_step.is_some() && !is_load_known(&study.cluster) {
+            let statement = "No step was tested, because that needs a request rate and the cost of a request";
+            self.add_open("if it grows slowly", statement, "state the rate with --traffic, and set cpu_per_request");
+        } else if study.required_step.is_some() && step.is_none() {
+            self.add_open("if it grows slowly", "No step was tested", "run incidents/step with --set load_step=FACTOR");
+        }
+        let misses_step = step.is_some_and(|it| it.miss(study.required_step).is_some());
+        if let Some(gap) =
+            Spec::of(study.model()).metric_gaps().into_iter().find(|gap| gap.guess.is_none() || misses_step)
+        {
+            let condition = format!("if the HPA of {} follows the load", gap.workload);
+            self.add_open(condition, gap.describe(), "state what that metric follows");
+        }
+        let multiplied = study.cluster.multiplied_workloads();
+        if !multiplied.is_empty() {
+            self.caveats.push(format!(
+                "Nothing scales {}. The figure multiplies those replicas, because their load is not known",
+                format_names(&multiplied)
+            ));
+        }
+    }
+
+    /// Gives a range if usual requests for the pods that have none would fill the nodes before `reach`.
+    fn add_missing_requests(&mut self, study: &Headroom<'_>, reach: Option<f64>) {
         let model = study.model();
         let missing = MissingRequests::of(model);
         // The requests of an injected sidecar say nothing about the application.
@@ -100,32 +169,36 @@ impl Unknowns {
         if lacking == 0 {
             return;
         }
-        if 2 * lacking >= pods {
+        let unknown_pods = format!("the {} without requests", counted(lacking as usize, "pod"));
+        let [high, low] = ASSUMED_REQUESTS.map(|requests| {
+            let mut assumed = missing.as_ref().map(|_| model.clone())?;
+            requests.apply(&mut assumed);
+            let horizon = reach.unwrap_or(study.horizon()) / NOTABLE_RATIO;
+            let limits = GrowingCluster::new(model, assumed).estimate_limits(horizon);
+            limits.iter().filter(|it| it.is_known() && it.today.kind.holds_back_pods()).find_map(|it| it.breaks_at)
+        });
+        if 2 * lacking >= pods || low.is_some_and(|low| reach.is_none() || low <= study.required_growth) {
             self.add_open(
-                format!(
-                    "if the {} without requests can do with little",
-                    sim_eks::quantity::counted(lacking as usize, "pod")
-                ),
+                format!("if {unknown_pods} can do with little"),
                 format!("What {lacking} of {pods} application pods need is unknown, because they lack requests"),
                 SET_REQUESTS,
             );
             self.checks
                 .push("Set their requests, or measure their peak with ekssim snapshot --prometheus URL".to_owned());
         }
-        let Some(missing) = missing else { return };
-        let ends = ASSUMED_REQUESTS.into_iter().filter_map(|requests| {
-            let mut assumed = model.clone();
-            requests.apply(&mut assumed);
-            let limits = GrowingCluster::new(model, assumed).estimate_limits(reach / NOTABLE_RATIO);
-            let mut of_nodes = limits.iter().filter(|it| it.is_known() && it.today.kind.holds_back_pods());
-            Some(format!(
-                "at {} if each needs {}",
-                format_factor(of_nodes.find_map(|it| it.breaks_at)?),
-                requests.describe()
-            ))
+        let Some((missing, low)) = missing.zip(low) else { return };
+        let ends = [high, Some(low)].into_iter().zip(ASSUMED_REQUESTS);
+        let ends = ends.filter_map(|(end, requests)| {
+            Some(format!("at {} if each needs {}", format_reach(end?), requests.describe()))
         });
-        let ends = Vec::from_iter(ends).join(", and ");
-        self.caveats.extend((!ends.is_empty()).then(|| format!("{}. The nodes are full {ends}", missing.describe())));
+        self.caveats.push(format!(
+            "{}. The nodes are full {}",
+            missing.describe(),
+            Vec::from_iter(ends).join(", and ")
+        ));
+        let high = high.filter(|high| *high > low * NOTABLE_RATIO).or(reach);
+        let unknown = format!("the needs of {unknown_pods}");
+        self.add_range(GrowthRange { low, high, unknown, how_to_narrow: "Set their requests to narrow that" });
     }
 
     /// Says so if no setting of the cluster bounds its nodes.

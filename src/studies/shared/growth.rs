@@ -94,7 +94,9 @@ pub(crate) fn unmeasured_services(model: &Model, growing: &GrowingWorkloads) -> 
 pub(crate) fn names_of_unmeasured_services(model: &Model, growing: &GrowingWorkloads) -> Vec<String> {
     let (graph, loads) = (ServiceGraph::of(model), load_margins(model));
     let running = || growing.kinds().iter().enumerate().filter(|(index, _)| model.deployments[*index].replicas > 0);
-    let any_grows = running().any(|(_, it)| matches!(it, WorkloadGrowth::Replicas | WorkloadGrowth::Autoscaled { .. }));
+    let any_grows = running().any(|(index, it)| {
+        matches!(it, WorkloadGrowth::Replicas | WorkloadGrowth::Autoscaled { .. }) || growing.could_add_replicas(index)
+    });
     let mut names = Vec::new();
     let keeps_replicas = |(index, kind): &(usize, &WorkloadGrowth)| match kind {
         // An HPA whose status shows a low load has that measurement.

@@ -12,3 +12,8 @@ pub(crate) fn node_group_setting(group: &NodeGroup, key: &str, value: &str) -> S
 pub(crate) fn quote_path_segment(name: &str) -> String {
     if name.contains(['.', '[', '"']) { format!("{name:?}") } else { name.to_owned() }
 }
+
+/// Returns the `--set` argument for `setting`, which is `KEY=VALUE`, in the table of a workload.
+pub(crate) fn workload_setting(model: &sim_eks::Model, workload: usize, setting: &str) -> String {
+    format!("deployments.{}.{setting}", quote_path_segment(&model.workload_full_name(workload)))
+}

@@ -164,6 +164,14 @@ impl<'m> CapacityCheck<'m> {
             if failed_zone.is_some() && autoscaler_workloads(self.model).any(|it| it == workload) {
                 pods.replicas = pods.replicas.min(1);
             }
+            // The members in the failed zone wait for their volumes, whatever nodes the others have.
+            if failed_zone.is_some() && pods.has_volume {
+                let zones = self.capacity.pods[workload].fits.iter().map(|kind| self.capacity.nodes[*kind].zone);
+                let zones = &SortedSet::from_iter(zones) & &self.zones_with_nodes(node_counts);
+                if failed_zone.is_some_and(|zone| zones.contains(&zone)) {
+                    pods.replicas -= pods.replicas / zones.len() as u32;
+                }
+            }
             if pods.replicas > 0 && !pods.fits.is_empty() {
                 demands.push((workload, pods));
             }

@@ -11,8 +11,8 @@ use super::rejection_reason::{Rejection, RejectionReason, format_name_list};
 use super::request_range::SizeRange;
 use super::run_analysis::{self, MissedObjective};
 use super::running_nodes::RunningNodes;
-use super::search::Question;
 use super::search::{CandidateState, ComparisonResults, FargateOption, SearchState, SizeCandidate, SizeSearch};
+use super::search::{Question, ReplicaAdvice};
 use super::size_sequence::has_zone_failure;
 use crate::studies::shared::limits::exceeded_quotas_after_change;
 use crate::studies::shared::missing_requests::{MissingRequests, SET_REQUESTS};
@@ -92,6 +92,8 @@ pub(super) fn build_result(
     }
     let (best_fargate, other_fargate): (Vec<_>, Vec<_>) = comparisons.fargate.iter().partition(|it| it.is_best());
     best_fargate.iter().for_each(|fargate| conclusion += &format!(", while {}", fargate.headline_suffix()));
+    let usd = chosen.as_ref().and_then(|it| it.state.monthly_cost_usd).filter(|_| searcher.are_objectives_met());
+    let replicas = comparisons.replicas.as_ref().and_then(|advice| describe_replicas(advice, usd));
     let today = search.current_model.as_ref().zip(chosen.as_ref());
     let quotas =
         today.map_or_else(Vec::new, |(today, it)| exceeded_quotas_after_change(today, &it.state.candidate.model));
@@ -121,6 +123,8 @@ pub(super) fn build_result(
         answer.screen.decide_by(step);
     }
     answer.extend(doubts.into_iter().map(|text| Label::Caveat.entry(text).weighing(Weight::Essential)));
+    let (replicas, fewer_replicas) = replicas.unzip();
+    answer.extend(replicas);
     // Fargate has its row, and needs an explanation only if it is the best choice.
     answer.extend(best_fargate.iter().map(|fargate| fargate.entry().weighing(Weight::Essential)));
     answer.extend(entries_of_size);
@@ -155,6 +159,7 @@ pub(super) fn build_result(
     let current_cost = current_cost(searcher, comparisons);
     named.extend(current_cost.map(|usd| ("current_usd_a_month".to_owned(), json!((usd * 100.0).round() / 100.0))));
     named.extend(comparisons.fargate.iter().map(|fargate| ("fargate".to_owned(), fargate.json())));
+    named.extend(fewer_replicas.flatten().map(|json| ("fewer_replicas".to_owned(), json)));
     named.extend(comparisons.request_range.iter().map(|range| ("range".to_owned(), range.json())));
     if !search.assumed_replicas.is_empty() {
         named.insert("assumed_replicas".to_owned(), json!(search.assumed_replicas));
@@ -182,6 +187,23 @@ pub(super) fn build_result(
     super::answer::add_sizes(&mut answer, &result, searcher);
     let warnings = Vec::from_iter(searcher.chosen.iter().flat_map(|(_, trial)| trial.warnings()));
     result.with_answer(answer).with_reasons(&judged, &warnings)
+}
+
+/// Returns the entry on the replicas, and the JSON of a size with fewer. That must cost less than the chosen one's `usd`.
+fn describe_replicas(advice: &ReplicaAdvice, usd: Option<f64>) -> Option<(Entry, Option<Value>)> {
+    match advice {
+        ReplicaAdvice::More(text) => Some((Label::Replicas.entry(text), None)),
+        ReplicaAdvice::Fewer { text, size, sets } => {
+            let saving = Some(usd? - size.monthly_cost_usd?).filter(|saving| *saving >= 1.0)?;
+            let brief = format!(
+                "If the stated rate is the peak, {text} keep the targets, with {} for {} a month less",
+                counted(size.nodes_before as usize, "node"),
+                format_usd(Some(saving))
+            );
+            let entry = Label::Replicas.entry(format!("{brief}: {}", reports::set_flags(sets)));
+            Some((entry, Some(json!({ "name": size.name, "usd_a_month": size.cost_in_whole_cents(), "set": sets }))))
+        }
+    }
 }
 
 /// Judges the chosen size, or else the largest that has no avoidable defect. `of_search` is the verdict by the requirements of the search.

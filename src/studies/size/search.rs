@@ -82,6 +82,14 @@ pub(super) enum FargateOption {
     Impossible(String),
 }
 
+/// What a known load says about the replicas.
+pub(super) enum ReplicaAdvice {
+    /// The candidates have more than today, as this sentence says.
+    More(String),
+    /// Fewer would do, on this size.
+    Fewer { text: String, size: output::ChosenSizeSummary, sets: Vec<String> },
+}
+
 /// What a size must achieve.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Question {
@@ -167,6 +175,7 @@ pub(super) struct ComparisonResults<'s> {
     pub request_range: Option<SizeRange>,
     /// The results of the chosen size, with one table row for each zone in which the fault was placed.
     pub rows_by_zone: Vec<Row>,
+    pub replicas: Option<ReplicaAdvice>,
 }
 
 /// The result of a search.
@@ -193,11 +202,12 @@ impl SizeSearch {
         study: &RunOptions<'_>,
         auditor: Option<Auditor<'_>>,
         peak: Option<&PeakLoad>,
+        replicas: Option<ReplicaAdvice>,
     ) -> Result<SearchResult<'_>, StudyError> {
         let runner = Runner::new(study)?;
         let mut searcher = self.search(&runner, auditor)?;
         searcher.evaluate_alternatives()?;
-        let comparisons = searcher.run_comparisons()?;
+        let comparisons = ComparisonResults { replicas, ..searcher.run_comparisons()? };
         let empty = StudyResult { title: self.title.clone(), ..study.empty_result("size") };
         let study_result = output::build_result(&searcher, &comparisons, peak, empty);
         let entry = searcher
@@ -227,6 +237,19 @@ impl SizeSearch {
         let runner = Runner::new(study)?;
         let searcher = self.search(&runner, auditor)?;
         Ok(searcher.chosen.as_ref().map(|(at, _)| searcher.candidate_states[*at].candidate.changes.sets.clone()))
+    }
+
+    /// Returns the cheapest size that passes, with its settings.
+    pub fn cheapest_sufficient(
+        &self,
+        study: &RunOptions<'_>,
+        auditor: Option<Auditor<'_>>,
+    ) -> Result<Option<(output::ChosenSizeSummary, Vec<String>)>, StudyError> {
+        let runner = Runner::new(study)?;
+        let searcher = self.search(&runner, auditor)?;
+        let state = searcher.chosen.as_ref().map(|(at, _)| &searcher.candidate_states[*at]);
+        let state = state.filter(|it| searcher.are_objectives_met() && it.judged.as_ref().is_some_and(Judged::passes));
+        Ok(output::summarize_chosen_size(&searcher).zip(state.map(|it| it.candidate.changes.sets.clone())))
     }
 
     /// Judges a model as this question needs it, with its runs if it has any.
@@ -267,6 +290,11 @@ impl SizeSearch {
 
     pub fn shrinks(&self, candidate: &SizeCandidate) -> bool {
         self.current_nodes(candidate).is_some_and(|nodes| candidate.nodes < nodes)
+    }
+
+    fn has_fewer_replicas(&self, candidate: &SizeCandidate) -> bool {
+        let today = self.current_model.iter().filter(|_| !self.has_growth).flat_map(|model| &model.deployments);
+        today.zip(&candidate.model.deployments).any(|(old, new)| new.replicas < old.replicas)
     }
 
     fn has_smaller_nodes(&self, candidate: &SizeCandidate) -> bool {
@@ -469,7 +497,9 @@ impl<'s> SearchState<'s> {
             let candidate = self.candidate_states[at].candidate;
             if self.candidate_states[at].outcome() == Some(VerdictStatus::Met)
                 && self.search.rejects_avoidable_outages
-                && (self.search.shrinks(candidate) || self.search.has_smaller_nodes(candidate))
+                && (self.search.shrinks(candidate)
+                    || self.search.has_smaller_nodes(candidate)
+                    || self.search.has_fewer_replicas(candidate))
                 && let Some(reason) = confirmation.objection(&candidate.changes.sets, self.runner.options)?
             {
                 self.record_result(at, &trial, Some(reason));
@@ -823,6 +853,7 @@ impl<'s> SearchState<'s> {
                 fargate,
                 request_range,
                 rows_by_zone: Vec::new(),
+                replicas: None,
             });
         };
         let model = &self.candidate_states[*at].candidate.model;
@@ -838,6 +869,6 @@ impl<'s> SearchState<'s> {
             zones.push(Row { name: zone, ..first_batch(&Arc::new(moved))?.table_row(model, &[]) });
         }
         zones.compact_sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(ComparisonResults { current_cluster: current, fargate, request_range, rows_by_zone: zones })
+        Ok(ComparisonResults { current_cluster: current, fargate, request_range, rows_by_zone: zones, replicas: None })
     }
 }

@@ -8,15 +8,16 @@ use super::ip_addresses::changes_to_lower_pod_limits;
 use super::node_pools::{BUFFER_PERCENTAGES, NodePoolSizer};
 use super::peak_load::PeakLoad;
 use super::rejection_reason::format_name_list;
+use super::replicas::{KnownLoads, ReplicaChange};
 use super::run_analysis::results_by_zone;
-use super::search::{FargateOption, Question, SearchResult, SizeCandidate, SizeSearch};
+use super::search::{FargateOption, Question, ReplicaAdvice, SearchResult, SizeCandidate, SizeSearch};
 use super::size_sequence::{NodeCounts, SizeConstraints, SizeSequence, has_zone_failure};
 use super::usage_objectives;
 use crate::studies::shared::growth::{HOW_TO_MEASURE_LOAD, overloaded_services, unmeasured_services};
 use crate::studies::shared::missing_requests::MissingRequests;
 use crate::studies::shared::missing_requests::{ASSUMED_REQUESTS, AssumedRequests};
 use crate::studies::shared::settings::node_group_setting;
-use crate::studies::shared::{AssumptionCheck, Baseline, Depth, FitCheck, Growth, GrowthError, Source};
+use crate::studies::shared::{AssumptionCheck, Baseline, Depth, FitCheck, Growth, GrowthError, Runner, Source};
 use crate::studies::{StudyDefinition, StudyResult};
 use crate::{PlannedRuns, RunOptions};
 use scenarios::InputErrors;
@@ -81,6 +82,9 @@ pub struct Sizing<'a> {
     fit_check: FitCheck,
     search: SizeSearch,
     audit: Option<AuditFn>,
+    options: SizingOptions,
+    /// `None` also if the user has named the alternatives to test.
+    known_loads: Option<KnownLoads>,
 }
 
 type AuditResult = Result<Vec<DecidingWeakness>, StudyError>;
@@ -207,6 +211,8 @@ impl<'a> Sizing<'a> {
             fit_check: FitCheck::new(source, scenario, &base)?,
             search,
             audit: None,
+            options: options.clone(),
+            known_loads: KnownLoads::of(&base).filter(|_| options.alternatives.iter().all(Vec::is_empty)),
         })
     }
 
@@ -219,9 +225,35 @@ impl<'a> Sizing<'a> {
 
     /// Returns only the settings of the size that the study recommends, if it finds one.
     pub(crate) fn chosen_settings(&self, options: &RunOptions<'_>) -> Result<Option<Vec<String>>, StudyError> {
+        if let Some((larger, _)) = self.with_enough_replicas(options)? {
+            return larger.chosen_settings(options);
+        }
         let audit = self.auditor();
         let chosen = self.search.choose(options, audit.as_ref().map(|audit| audit as Auditor<'_>))?;
         Ok(chosen.map(|sets| sets.into_iter().filter(|set| set != AT_PEAK).collect()))
+    }
+
+    /// Returns the same study with other replicas, unless the input rejects them.
+    fn with_replicas(&self, change: &ReplicaChange) -> Option<Sizing<'a>> {
+        let options = SizingOptions { alternatives: vec![change.settings.clone()], ..self.options.clone() };
+        Some(Sizing { audit: self.audit, ..Sizing::new(self.source, self.scenario, &options).ok()? })
+    }
+
+    /// Returns the study with the replicas that the load needs and a sentence on them, if today's are too few.
+    fn with_enough_replicas(&self, options: &RunOptions<'_>) -> Result<Option<(Sizing<'a>, String)>, StudyError> {
+        let Some(loads) = &self.known_loads else { return Ok(None) };
+        let Some(more) = loads.more(&Runner::new(options)?)? else { return Ok(None) };
+        Ok(self.with_replicas(&more).zip(Some(format!("The load needs {}{}", more.text, loads.condition()))))
+    }
+
+    /// Finds the cheapest size with fewer replicas. It is only offered, because the stated load may not be the peak.
+    fn advice_on_fewer_replicas(&self, options: &RunOptions<'_>) -> Result<Option<ReplicaAdvice>, StudyError> {
+        let Some(loads) = self.known_loads.as_ref().filter(|_| !self.search.has_growth) else { return Ok(None) };
+        let Some(fewer) = loads.fewer(&Runner::new(options)?)? else { return Ok(None) };
+        let Some(smaller) = self.with_replicas(&fewer) else { return Ok(None) };
+        let audit = smaller.auditor();
+        let size = smaller.search.cheapest_sufficient(options, audit.as_ref().map(|audit| audit as Auditor<'_>))?;
+        Ok(size.map(|(size, sets)| ReplicaAdvice::Fewer { text: fewer.text, size, sets }))
     }
 
     fn auditor(&self) -> Option<impl Fn(&[String], &RunOptions<'_>) -> AuditResult> {
@@ -244,10 +276,23 @@ impl StudyDefinition for Sizing<'_> {
     }
 
     fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+        match self.with_enough_replicas(options)? {
+            Some((larger, text)) => larger.answer_with(Some(ReplicaAdvice::More(text)), options),
+            None => self.answer_with(self.advice_on_fewer_replicas(options)?, options),
+        }
+    }
+}
+
+impl Sizing<'_> {
+    fn answer_with(
+        &self,
+        replicas: Option<ReplicaAdvice>,
+        options: &RunOptions<'_>,
+    ) -> Result<StudyResult, StudyError> {
         let audit = self.auditor();
         let auditor = audit.as_ref().map(|audit| audit as Auditor<'_>);
         let SearchResult { study_result: mut result, candidate, passing_trial } =
-            self.search.run(options, auditor, self.peak_load.as_ref())?;
+            self.search.run(options, auditor, self.peak_load.as_ref(), replicas)?;
         self.peak_load.iter().for_each(|peak| peak.add_to(&mut result));
         // The check reloads the model from `--set` arguments, which lack the growth.
         if let Some((candidate, trial)) = candidate.zip(passing_trial).filter(|_| !self.search.has_growth) {
@@ -550,8 +595,16 @@ impl CandidateBuilder<'_> {
                 "it gives only 0.25 vCPU and 0.5 GB to a pod without requests".to_owned(),
             );
         }
-        let sets: Vec<String> =
+        let mut sets: Vec<String> =
             ["architecture=fargate".to_owned()].into_iter().chain(self.peak_load_setting.clone()).collect();
+        // Fargate must run the same pods as the nodes.
+        if let [only] = &self.options.alternatives[..] {
+            sets.extend(
+                only.iter()
+                    .filter(|(path, _)| path.ends_with(".replicas"))
+                    .map(|(path, value)| format!("{path}={value}")),
+            );
+        }
         let Ok(model) = self.load_model(&sets) else {
             let reason =
                 "a profile for all pods needs private subnets, and the cluster or the scenario does not allow one";

@@ -3,6 +3,8 @@
 
 mod autoscalers;
 mod inferred_calls;
+mod load_metrics;
+mod new_capacity;
 mod probes;
 mod service_calls;
 mod services;

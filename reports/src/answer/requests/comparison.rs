@@ -2,7 +2,7 @@
 
 use super::Requests;
 use super::row::{RequestRow, detail};
-use super::table::{has_users, screen_table};
+use super::table::{describe_stricter_graph, has_users, screen_table};
 use crate::answer::Answer;
 use crate::answer::alternatives::grid::SweepGrid;
 use crate::answer::alternatives::{SAME_HARM_FACTOR, month};
@@ -35,8 +35,10 @@ pub struct RequestRows {
 impl RequestRows {
     /// Collects the figures.
     pub fn of(plan: &Plan, findings: &Findings, radius: &BlastRadius) -> RequestRows {
-        let clients =
-            Requests::all(plan, findings).into_iter().map(|it| (it.relevance(plan), RequestRow::of_client(it)));
+        // A source's row must not contradict that of its service.
+        let has_sources = describe_stricter_graph(plan, findings, radius).is_none();
+        let clients = Requests::all(plan, findings).into_iter().filter(|it| has_sources || !it.is_traffic());
+        let clients = clients.map(|it| (it.relevance(plan), RequestRow::of_client(it)));
         let (mut services, mut is_any_harmed) = (Vec::new(), plan.has_traffic());
         for service in radius.users.iter().filter(|it| has_users(it)) {
             let harm_s = service.time_lost_s.unwrap_or(0.0) + service.time_slow_s.unwrap_or(0.0);

@@ -341,6 +341,21 @@ causes! {
         label: "HPA scales too late",
         traits: &[NeedsReplicas],
     }
+    HpaMetrics("hpa-metrics", Load, Root) {
+        meaning: "The HorizontalPodAutoscaler gets no metrics, so it keeps the replicas that it has.",
+        fix: "Run 2 replicas of metrics-server or the metrics adapter in different zones, or raise `minReplicas` to \
+            carry the peak.",
+        remedies: &[MoreReplicas],
+        label: "HPA without metrics",
+        traits: &[NeedsReplicas],
+    }
+    WarmUp("warm-up", Load, Root) {
+        meaning: "New pods are slow until they have warmed up, and get their full share of the requests at once.",
+        fix: "Warm a pod up before it becomes Ready, give it more CPU, or keep more replicas.",
+        remedies: &[MoreReplicas],
+        label: "new pods are cold",
+        traits: &[NeedsReplicas],
+    }
     PinnedConnections("pinned-connections", Load, Root) {
         meaning: "Long-lived connections, such as those of gRPC, send most requests to a few pods.",
         fix: "Balance in the client, with round robin on a headless Service.",
@@ -391,7 +406,7 @@ causes! {
     }
     StaleEndpoints("stale-endpoints", Network, Root) {
         meaning: "kube-proxy or another proxy sends requests to dead pods until their endpoints are removed.",
-        fix: "Give the call a short timeout and retries.",
+        fix: "Let the callers or their proxy time out soon and retry.",
         remedies: &[ClientRetries, ZonalAutoshift],
         traits: &[DependsOnReplicas],
     }

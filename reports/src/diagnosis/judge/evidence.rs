@@ -1,6 +1,6 @@
 //! Collects what the judge needs from a model and its runs.
 
-use super::miss::{ASSUMED_MAXIMUM, ASSUMED_RATE};
+use super::miss::{ASSUMED_MAXIMUM, ASSUMED_RATE, UNMAPPED_METRIC};
 use super::{Judged, Miss, judge};
 use crate::diagnosis::blast_radius::BlastRadius;
 use crate::diagnosis::scope::Gap;
@@ -165,6 +165,9 @@ fn assumptions(spec: Spec<'_>) -> Vec<Defect> {
             "a miss may come from the request rate of {name}, which is assumed. State it with --traffic {name}=RATE"
         );
         add(ASSUMED_RATE, name, text);
+    }
+    for gap in spec.metric_gaps() {
+        add(UNMAPPED_METRIC, &gap.workload, gap.describe());
     }
     all
 }

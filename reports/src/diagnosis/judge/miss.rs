@@ -11,6 +11,8 @@ use sim_kernel::internal::SortedSet;
 pub(super) const ASSUMED_MAXIMUM: &str = "assumed-maximum";
 /// The `reason` of the gap for a request rate that the user did not state.
 pub(super) const ASSUMED_RATE: &str = "assumed-rate";
+/// The `reason` of the gap for an HPA's metric that is guessed or not simulated.
+pub(super) const UNMAPPED_METRIC: &str = "unmapped-metric";
 
 /// A missed objective or limit.
 #[derive(Clone, Debug, Default)]
@@ -53,6 +55,10 @@ impl Miss {
                 has(&|it| it.has(Trait::DependsOnMaximum)) && !has(&|it| it.info().area == Area::Replicas)
             }
             ASSUMED_RATE => has(&|it| matches!(it, CpuLimit | NodeCpu | CpuCredits) || it.info().area == Area::Load),
+            UNMAPPED_METRIC => {
+                self.origins.contains(&gap.object)
+                    && has(&|it| matches!(it, TooFewReplicas | HpaDelay | HpaMaximum | HpaMetrics | CpuLimit))
+            }
             // A pod without an address is not Ready, so it uses up what a budget or a rollout allows.
             reason if reason == IpAddresses.info().name => {
                 has(&|it| matches!(it, IpAddresses | DisruptionBudget | RolloutStrategy))

@@ -61,6 +61,10 @@ labels! {
     LimitingFactor("limit", Cause, Important)
     /// The peak load that `ekssim size` plans for.
     PeakLoad("load", Load, Important)
+    /// How fast the load may rise.
+    Step("step", Load, Essential)
+    /// The replicas that the known load needs.
+    Replicas("replicas", Load, Essential)
     /// The nodes that run at the cluster size that `ekssim size` chose.
     Nodes("nodes")
     /// The spare capacity at the cluster size that `ekssim size` chose.

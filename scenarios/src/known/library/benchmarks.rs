@@ -53,8 +53,8 @@ pub(super) static SUITE_4: LazyLock<Vec<BuiltIn>> = scenarios!("suite-4" in "sui
     "pod-creation" "lists" "writes" "nodes" "endpoints"
 );
 
-/// The scenario that `ekssim headroom` grows, and those of `ekssim size` without a scenario.
-pub(super) static GROWTH: LazyLock<Vec<BuiltIn>> = scenarios!("incidents" in "incidents" on "incidents/growth-cluster.toml": "growth" "capacity" "capacity-with-launches");
+/// The scenarios in which `ekssim headroom` raises the load, and those of `ekssim size` without a scenario.
+pub(super) static GROWTH: LazyLock<Vec<BuiltIn>> = scenarios!("incidents" in "incidents" on "incidents/growth-cluster.toml": "growth" "step" "capacity" "capacity-with-launches");
 
 fn parse_built_in(name: &'static str, text: &'static str) -> BuiltIn {
     let quoted = |at: usize| text.split('"').nth(2 * at + 1).expect("the file begins with its title and its question");

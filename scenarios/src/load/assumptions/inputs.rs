@@ -10,7 +10,7 @@ use crate::tables::tree::{Item, Node};
 use sim_eks::Model;
 use sim_eks::objects::{Dependency, DependencyKind};
 use sim_eks::plan::traffic::{LoadBalancer, TargetType};
-use sim_eks::plan::{NoteKind, PlannedWorkload};
+use sim_eks::plan::{AutoscalerKind, NoteKind, PlannedWorkload};
 use sim_eks::quantity::show_duration;
 use sim_eks::spec::Spec;
 use sim_kernel::SimDuration;
@@ -105,6 +105,24 @@ pub(super) static ASSUMED_INPUTS: &[Assumption] = &[
             probe allows",
         look_up: "compare a container's startedAt with its pod's Ready condition in kubectl get pod -o yaml",
         kind: AssumptionKind::ScenarioInput { assumed: "ready at the first probe", sets: startup_time_overrides },
+    },
+    Assumption {
+        key: "deployments.NAME.warm_up",
+        title: "the warm-up of new pods",
+        mechanism: Mechanism::WarmUp,
+        ends: &[pessimistic_bound("3m")],
+        source: "assumed: a JVM service that compiles its code under load, and is three times as slow at first",
+        look_up: "compare the CPU usage and latency of a pod in its first minutes with those of the others",
+        kind: AssumptionKind::ScenarioInput { assumed: "none", sets: warm_up_overrides },
+    },
+    Assumption {
+        key: "autoscaler.time_per_pod",
+        title: "Karpenter's time for each pod",
+        mechanism: Mechanism::NodeLaunch,
+        ends: &[optimistic_bound("1ms"), pessimistic_bound("100ms")],
+        source: "aws/karpenter-provider-aws issue 7658: 19,769 pods in 33 min with version 1.1; the lower end is assumed",
+        look_up: "divide karpenter_scheduler_scheduling_duration_seconds by the pending pods of a scale-out",
+        kind: AssumptionKind::ScenarioInput { assumed: "10ms", sets: time_per_pod_overrides },
     },
     Assumption {
         key: "deployments.NAME.ends_after",
@@ -279,6 +297,18 @@ fn request_serving_workloads<'a>(
 fn sigterm_overrides(model: &Model, specified: &ExplicitInput, bound: RangeBound) -> Vec<String> {
     let unknown = request_serving_workloads(model, specified).filter(|listed| listed.lacks_key("on_sigterm"));
     unknown.map(|listed| listed.format_override("on_sigterm", bound.value)).collect()
+}
+
+fn warm_up_overrides(model: &Model, specified: &ExplicitInput, bound: RangeBound) -> Vec<String> {
+    let unknown = request_serving_workloads(model, specified).filter(|listed| listed.lacks_key("warm_up"));
+    unknown.map(|listed| listed.format_override("warm_up", bound.value)).collect()
+}
+
+fn time_per_pod_overrides(model: &Model, specified: &ExplicitInput, bound: RangeBound) -> Vec<String> {
+    let is_karpenter =
+        model.autoscaler.as_ref().is_some_and(|it| it.kind == AutoscalerKind::Karpenter && it.deployment.is_some());
+    let applies = is_karpenter && !specified.has_key("autoscaler", "time_per_pod");
+    Vec::from_iter(applies.then(|| format!("autoscaler.time_per_pod={}", bound.value)))
 }
 
 /// Returns the overrides that make each preStop script run for almost the whole grace period. Only workloads that serve

@@ -160,6 +160,15 @@ pub(super) static UNCERTAIN_PARAMETERS: &[Assumption] = &[
         kind: AssumptionKind::Parameter(|model| model.traffic.servers.iter().any(|server| server.workers.is_none())),
     },
     Assumption {
+        key: "server.queue",
+        title: "the queue of a pod",
+        mechanism: Mechanism::RequestQueue,
+        ends: &[bound_with_unknown_effect("20"), bound_with_unknown_effect("4096")],
+        source: "assumed: from a server that sheds load early to Linux's net.core.somaxconn",
+        look_up: "read the listen backlog and the request queue in the server's configuration",
+        kind: AssumptionKind::Parameter(|model| model.traffic.servers.iter().any(|server| server.queue.is_none())),
+    },
+    Assumption {
         key: "app_client.timeout",
         title: "the clients' timeout",
         mechanism: Mechanism::RequestCost,

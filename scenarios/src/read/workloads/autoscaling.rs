@@ -68,6 +68,10 @@ impl PodAutoscalers {
             // A cluster dump contains both a ScaledObject and the HPA that KEDA creates for it. Use the HPA, because
             // its status has the current metrics. If the ScaledObject is paused, use the ScaledObject instead.
             if scalers.iter().any(|scaler| scaler.is_owned_by_keda) {
+                // The names that KEDA gives its metrics do not say what they measure.
+                if let Some(metrics) = scalers.iter().find(|it| it.is_scaled_object).map(|it| it.metrics.clone()) {
+                    scalers.iter_mut().filter(|it| it.is_owned_by_keda).for_each(|it| it.metrics.clone_from(&metrics));
+                }
                 scalers.retain(|scaler| !scaler.is_scaled_object || scaler.paused_replicas.is_some());
                 scalers.compact_sort_by_key(|scaler| scaler.paused_replicas.is_none());
             }
@@ -82,7 +86,7 @@ impl PodAutoscalers {
                     target.display_name()
                 );
                 scaler.diagnostics.warn(DiagnosticKind::NoPodScaling, scaler.line, text);
-                scaler.metrics = vec![HpaMetric::Unsimulated("External", "ambiguous selector".to_owned())];
+                scaler.metrics = vec![HpaMetric::Failed("ambiguous selector".to_owned())];
             }
             if let Some(state) = failed_state
                 && scaler.paused_replicas.is_none()
@@ -91,7 +95,7 @@ impl PodAutoscalers {
                 let text = format!("its status is {state}, so it adds no pods to {name}");
                 let failure = Diagnostic::new(DiagnosticKind::FailedScaler, "", &scaler.diagnostics.display_name, text);
                 diagnostics.warnings.push((scaler.line, failure.about(name)));
-                scaler.metrics = vec![HpaMetric::Unsimulated("External", "no metrics".to_owned())];
+                scaler.metrics = vec![HpaMetric::Failed("no metrics".to_owned())];
             }
             if let Some(workload) = registry.workloads.get_mut(&target) {
                 scaler.apply_to_workload(workload);
@@ -216,7 +220,7 @@ impl ImportedAutoscaler {
     }
 
     /// Adapts the metrics to the target's pod template. If the pod has a pod-level request, a utilization percentage
-    /// becomes an absolute value. A metric for a container that the pod does not have is marked as not simulated.
+    /// becomes an absolute value. A metric for a container that the pod does not have has no values.
     fn adapt_metrics_to_pod(&mut self, workload: &Workload) {
         let containers = &workload.pod.containers;
         // With pod-level resources, utilization is relative to the pod-level request (upstream's `calculateRequests`).
@@ -243,7 +247,7 @@ impl ImportedAutoscaler {
                     self.line,
                     format!("the pods have no container named {name}, so that metric has no values"),
                 );
-                *metric = HpaMetric::Unsimulated("External", format!("{} of {name}", resource_metric.resource.name()));
+                *metric = HpaMetric::Failed(format!("{} of {name}", resource_metric.resource.name()));
             }
         }
     }

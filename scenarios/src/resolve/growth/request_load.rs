@@ -13,6 +13,12 @@ pub struct RequestLoad {
     pub milli_cpu: f64,
     /// The number of pods whose workers would all be busy.
     pub busy_pods: f64,
+    /// The number of busy workers.
+    pub busy_workers: f64,
+    /// The requests that arrive in a second.
+    pub requests_per_s: f64,
+    /// Whether the rate is stated, and also the CPU time of a request, or its service time and the workers.
+    pub is_known: bool,
 }
 
 impl RequestLoad {
@@ -29,8 +35,21 @@ impl RequestLoad {
                 let cpu = server.cpu_per_request.unwrap_or(defaults.cpu_per_request).as_secs_f64().min(time);
                 load.milli_cpu += rate * cpu * 1e3;
                 load.busy_pods += rate * time / server.workers.map_or(defaults.workers as f64, f64::from);
+                load.busy_workers += rate * time;
+                load.requests_per_s += rate;
+                let has_cost =
+                    server.cpu_per_request.is_some() || server.workers.and(server.service_time.as_ref()).is_some();
+                load.is_known |= rate > 0.0 && has_cost && !model.objects.has_assumed_rate;
             }
         }
         loads
+    }
+
+    /// Returns the pods of a workload that this load keeps fully busy. A pod without a CPU limit is taken to have its
+    /// request, or a core if that is more.
+    pub fn fully_used_pods(&self, model: &Model, workload: usize) -> f64 {
+        let limit = model.traffic.servers.iter().find(|it| it.deployment == workload).and_then(|it| it.cpu_limit_milli);
+        let per_pod = limit.filter(|it| *it > 0).unwrap_or(model.deployments[workload].requests.milli_cpu.max(1000));
+        self.busy_pods.max(self.milli_cpu / per_pod as f64)
     }
 }

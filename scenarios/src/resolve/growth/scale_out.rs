@@ -76,14 +76,18 @@ impl GrowingWorkloads {
 /// how fast it reacts must not decide.
 fn keep_pods_for_the_load(model: &mut Model, replicas: &[u32]) {
     for (index, &replicas) in replicas.iter().enumerate() {
-        let name = model.workload_full_name(index);
-        let planned = &mut model.plan.deployments[index];
-        let objects = model.objects.pod_autoscalers.iter_mut().filter(|hpa| hpa.workload == name);
-        let bounds = objects.map(|hpa| (&mut hpa.min_replicas, hpa.max_replicas));
-        for (min, max) in bounds.chain(planned.control.autoscaler.iter_mut().map(|hpa| (&mut hpa.min, hpa.max))) {
-            *min = replicas.min(max).max(*min);
+        for (min, max) in hpa_bounds(model, index) {
+            *min = replicas.min(*max).max(*min);
         }
     }
+}
+
+/// Returns the minimum and maximum of a workload's HPA, in each form that stores them.
+pub(super) fn hpa_bounds(model: &mut Model, index: usize) -> impl Iterator<Item = (&mut u32, &mut u32)> {
+    let name = model.workload_full_name(index);
+    let objects = model.objects.pod_autoscalers.iter_mut().filter(move |hpa| hpa.workload == name);
+    let planned = model.plan.deployments[index].control.autoscaler.iter_mut().map(|hpa| (&mut hpa.min, &mut hpa.max));
+    objects.map(|hpa| (&mut hpa.min_replicas, &mut hpa.max_replicas)).chain(planned)
 }
 
 /// Returns the whole minutes in which the controllers, the scheduler and Fargate start the new pods.

@@ -38,7 +38,7 @@ const CLUSTER_AUTOSCALER_KEYS: &[&str] = &[
     "expendable_pods_priority_cutoff",
 ];
 /// The keys that only Karpenter has.
-const KARPENTER_KEYS: &[&str] = &["reserved_enis", "interruption_queue", "cluster_endpoint"];
+const KARPENTER_KEYS: &[&str] = &["reserved_enis", "interruption_queue", "cluster_endpoint", "time_per_pod"];
 /// The keys for the scheduling options of a self-managed Karpenter.
 const KARPENTER_SCHEDULING_KEYS: &[&str] = &["preference_policy", "min_values_policy", "default_topology_spread"];
 /// The keys that apply only to an autoscaler that runs as pods in the cluster, and therefore not to EKS Auto Mode.
@@ -230,6 +230,9 @@ pub(super) fn read_autoscaler_settings(file: &Fields, model: &mut Model, errors:
         let settings = &mut model.objects.node_autoscaling.karpenter;
         settings.lacks_interruption_queue = flag("interruption_queue") == Some(false);
         settings.knows_cluster_endpoint = flag("cluster_endpoint") == Some(true);
+        let allowed = sim_kernel::SimDuration::ZERO..=sim_kernel::SimDuration::from_secs(10);
+        settings.time_per_pod = table("karpenter")
+            .and_then(|fields| super::traffic::values::read_duration_in_range(fields, "time_per_pod", allowed, errors));
         let is = |key: &str, word: &str| {
             table("karpenter").and_then(|fields| fields.text(key)).is_some_and(|text| text == word)
         };

@@ -78,10 +78,18 @@ const MAX_STALLED_REQUESTS: f64 = 3e7;
 const MAX_RATE_WITH_FAULT: f64 = 2e6;
 /// The default objective of a scenario with traffic.
 const DEFAULT_OBJECTIVE: (&str, &str) = ("traffic.availability", ">= 99.9%");
+/// That of `size`, where no size saves the requests that a failed zone gets. The value is the default limit of a public service.
+const CAPACITY_OBJECTIVE: (&str, &str) = ("traffic.time_lost", "<= 1m");
 
 /// Adds the `[[traffic]]` entries of a scenario to the model. Public services that none of them reaches get synthetic
 /// requests. `has_built_in_limits` says whether the scenario is from the library, and keeps its service limits.
-pub(super) fn resolve(file: &Fields, folder: &Path, has_built_in_limits: bool, plan: &mut Model, errors: &mut Errors) {
+pub(super) fn resolve(
+    file: &Fields,
+    source: &super::ScenarioSource,
+    has_built_in_limits: bool,
+    plan: &mut Model,
+    errors: &mut Errors,
+) {
     let directory = service_map::resolve(file, plan, errors);
     let source_tables = tables(file, "traffic");
     if source_tables.len() > SOURCES_MAX {
@@ -89,7 +97,7 @@ pub(super) fn resolve(file: &Fields, folder: &Path, has_built_in_limits: bool, p
         return errors.add(file.line_of("traffic"), "traffic", problem);
     }
     if !source_tables.is_empty() {
-        read(file, folder, plan, errors);
+        read(file, &source.folder, plan, errors);
     }
     if errors.is_empty() {
         synthetic::resolve(file, &directory, plan, errors);
@@ -105,7 +113,11 @@ pub(super) fn resolve(file: &Fields, folder: &Path, has_built_in_limits: bool, p
         // A share of the requests of an incident depends on the length of the run, which its user did not choose.
         let is_left_to_limits = has_built_in_limits && Spec::of(plan).steps().next().is_some();
         if !is_left_to_limits && !normal_operation::replaces_default_objective(file, plan) {
-            add_default_objective(plan, errors);
+            add_default_objective(
+                if source.is_about_capacity() { CAPACITY_OBJECTIVE } else { DEFAULT_OBJECTIVE },
+                plan,
+                errors,
+            );
         }
     }
     normal_operation::add_objectives(file, plan, errors);
@@ -298,12 +310,11 @@ fn limits_time_lost_of_all_sources(model: &Model) -> bool {
     services.all(|index| synthetic::has_objective_on_time_lost(&graph.services()[index], model))
 }
 
-/// Adds the default availability objective, unless the plan already has an objective on a request metric.
-fn add_default_objective(model: &mut Model, errors: &mut Errors) {
+/// Adds a default objective, unless the plan already has an objective on a request metric.
+fn add_default_objective((path, text): (&str, &str), model: &mut Model, errors: &mut Errors) {
     if model.objectives.iter().any(|it| is_about_requests(&it.measure)) || limits_time_lost_of_all_sources(model) {
         return;
     }
-    let (path, text) = DEFAULT_OBJECTIVE;
     let leaf = FlattenedEntry { line: 0.into(), path: path.to_owned(), text: text.to_owned() };
     model.objectives.splice(..0, super::objectives::resolve(&[leaf], (&[], &[]), errors));
     note_assumption(

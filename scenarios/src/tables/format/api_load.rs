@@ -26,6 +26,18 @@ pub(super) const TOP_LEVEL_KEYS: &[Key] = &[
         "Whether a run without faults or changes starts at today's size, and reaches `growth` in a longer warm-up.",
     ),
     key(
+        "grows_as_configured",
+        Flag,
+        Default("false"),
+        "Whether `growth` leaves the replicas of a workload alone if it has no HPA, and its request rate and cost are stated.",
+    ),
+    key(
+        "load_step",
+        Text,
+        Derived("none"),
+        "The factor by which every request rate jumps from its peak, 30 s after the warm-up, such as \"2x\". Each HPA whose load is known starts with the replicas that the peak needs.",
+    ),
+    key(
         "quiet_hour",
         Flag,
         Default("false"),

@@ -110,6 +110,18 @@ pub(super) const DEPLOYMENT_KEYS: &[Key] = &[
         "With traffic: whether the server skips a queued request whose client has stopped waiting.",
     ),
     key(
+        "warm_up",
+        Duration,
+        Derived("none"),
+        "With traffic: the time from a container's first request until requests have their usual cost, up to 1h.",
+    ),
+    key(
+        "warm_up_slowdown",
+        Text,
+        Derived("3x (assumed)"),
+        "With warm_up: the factor on the service time and CPU time of the first request. It falls evenly to 1.",
+    ),
+    key(
         "fails_health_check",
         OneOf(&["never", "pre-stop", "sigterm"]),
         Default("never"),

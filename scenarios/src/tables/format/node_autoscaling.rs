@@ -232,6 +232,12 @@ const AUTOSCALER_KEYS: &[Key] = &[
         "Whether the cluster endpoint is configured in Karpenter, so that it can start without the EKS API.",
     ),
     key(
+        "time_per_pod",
+        Duration,
+        Derived("10ms (assumed)"),
+        "The time that Karpenter's scheduling simulation takes for each pending pod, up to 10s.",
+    ),
+    key(
         "preference_policy",
         OneOf(&["Respect", "Ignore"]),
         Derived("Respect"),

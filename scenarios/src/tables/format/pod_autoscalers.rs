@@ -38,16 +38,41 @@ static HPA_METRIC: TableSchema = TableSchema {
             "type",
             OneOf(&["Resource", "Pods", "Object", "External"]),
             Default("Resource"),
-            "The metric source. Only Resource metrics are simulated. Other metrics are treated as unavailable.",
+            "The metric source. A metric of another type than Resource needs `follows` and a target.",
         ),
         key("container", Text, Derived("the whole pod"), "The container of a ContainerResource metric."),
         key(
             "utilization",
             Text,
             Derived("average_value"),
-            "The target as a percentage of the request, such as \"60%\".",
+            "The target as a percentage of the request, or of a pod's workers, such as \"60%\".",
         ),
         key("average_value", Text, Derived("utilization"), "The target value per pod, such as \"500m\" or \"1Gi\"."),
+        key(
+            "value",
+            Text,
+            Derived("average_value"),
+            "The target for an Object or External metric of all pods together.",
+        ),
+        key(
+            "follows",
+            OneOf(&["request-rate", "busy-workers", "queue-length", "requests-in-flight", "unknown", "nothing"]),
+            Derived("guessed from the name, or unknown"),
+            "What a custom or external metric measures in the stated traffic. The HPA does not scale on an unknown one, and a miss that depends on it is OPEN. A metric that follows nothing has no values in the real cluster either.",
+        ),
+        key("period", Duration, Derived("1s"), "The time in which a request rate counts its requests, such as 1m."),
+        key(
+            "window",
+            Duration,
+            Derived("2m for a request rate, otherwise parameter hpa.metrics_period (assumed)"),
+            "The time over which a custom or external metric is averaged, 10s to 1h.",
+        ),
+        key(
+            "served_by",
+            Texts,
+            Derived("prometheus-adapter or KEDA, and Prometheus, if they are among the workloads"),
+            "The workloads that must all be up for a custom or external metric to have a value.",
+        ),
     ],
 };
 

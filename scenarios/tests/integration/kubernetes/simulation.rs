@@ -44,7 +44,7 @@ pub struct Simulation<'a> {
     steps_toml: String,
     /// The time in seconds at which the last step has finished.
     end_seconds: u32,
-    has_cpu_load_step: bool,
+    has_load_step: bool,
     records: BTreeMap<MeasuredPeriod, Vec<Record>>,
 }
 
@@ -66,7 +66,7 @@ impl<'a> Simulation<'a> {
             replicas,
             steps_toml: String::new(),
             end_seconds: 30,
-            has_cpu_load_step: steps.iter().any(|step| step[0] == "load"),
+            has_load_step: steps.iter().any(|step| step[0] == "load" || step[0] == "rate"),
             records: BTreeMap::new(),
         };
         steps.iter().for_each(|step| simulation.add_step(step));
@@ -80,6 +80,13 @@ impl<'a> Simulation<'a> {
         let (list, kind, keys, seconds) = match expect_str(&step[0]) {
             "wait" => {
                 self.end_seconds += expect_number(subject) as u32;
+                return;
+            }
+            "rate" => {
+                let keys = format!("rate = \"1/s\"\nshape = \"ramp\"\npeak = \"{argument}/s\"\nover = \"1s\"");
+                self.steps_toml += &format!("[[traffic]]\nname = {subject}\nat = \"{}s\"\n{keys}\n", self.end_seconds);
+                // The recorded adapter reports the rate at once, and ekssim averages it over two minutes.
+                self.end_seconds += 120;
                 return;
             }
             "scale" => {
@@ -210,7 +217,13 @@ impl<'a> Simulation<'a> {
     pub fn simulated_value(&mut self, key: &str) -> Result<Value, String> {
         let value = match key.split_once('.').unwrap_or((key, "")) {
             ("zones", name) => return Ok(json!(self.ready_pods_by_zone(name)?)),
-            ("ready", _) if self.has_cpu_load_step => self.total_ready_pods()?,
+            ("ready", name) if self.has_load_step => {
+                let mut others = 0.0;
+                for other in self.replicas.clone().into_keys().filter(|other| *other != name) {
+                    others += self.ready_pods(MeasuredPeriod::EndOfRun, other)?;
+                }
+                self.total_ready_pods()? - others
+            }
             ("ready", name) => self.ready_pods(MeasuredPeriod::EndOfRun, name)?,
             ("least", name) => {
                 self.metric_mean(MeasuredPeriod::WholeRun, &format!("workload.{name}.serving"))? * self.replicas[name]

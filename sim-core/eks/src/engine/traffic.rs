@@ -17,6 +17,8 @@
 //! | `state` | one traffic simulation, and the pods that serve requests with their probes and readiness gates |
 //! | `fail_open` | the load balancer targets that stay registered while no target is ready |
 //! | `proxies` | gateways and sidecars |
+//! | `warm_up` | the slow first requests of a new container |
+//! | `load_history` | the values of an HPA's custom and external metrics |
 //! | `dns_load` | the query backlog and record expiry of CoreDNS replicas |
 //! | `aggregation` | whether steady traffic may be extrapolated from a sample of requests |
 //! | `handlers` | the event handlers, which exchange state between the cluster and the traffic simulation |
@@ -56,6 +58,8 @@ mod aggregation;
 mod dns_load;
 mod fail_open;
 mod handlers;
+pub(crate) mod load_history;
 mod proxies;
 pub(crate) mod simulations;
 pub(crate) mod state;
+mod warm_up;

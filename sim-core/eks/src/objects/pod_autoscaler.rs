@@ -45,9 +45,79 @@ pub enum Metric {
         /// The target for the mean usage.
         target: MetricTarget,
     },
-    /// A custom or external metric with this name. Such a metric is not simulated, so the autoscaler treats it as
+    /// A custom or external metric with this name, of which it is not known what it follows. The autoscaler treats it as
     /// unavailable.
     Other(String),
+    /// A custom or external metric that follows the requests to the workload.
+    Load(LoadMetric),
+    /// A metric with this name that has no values in the real cluster either.
+    Failed(String),
+}
+
+/// A custom or external metric that follows the requests to the autoscaler's workload.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct LoadMetric {
+    /// The metric's name.
+    pub name: String,
+    /// What it measures.
+    pub signal: LoadSignal,
+    /// Whether `signal` is guessed from the name.
+    pub is_guessed: bool,
+    /// The target, above zero, in the unit of `signal`.
+    pub target: f64,
+    /// What the target applies to.
+    pub target_kind: LoadTargetKind,
+    /// The time over which the metric is averaged.
+    pub window: SimDuration,
+    /// The workloads that must all be up for the metric to have a value, as `namespace/name`.
+    pub served_by: Vec<String>,
+}
+
+/// What a [`LoadMetric`] measures.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum LoadSignal {
+    /// The requests that the pods accept per second.
+    #[default]
+    RequestRate,
+    /// The workers that serve a request.
+    BusyWorkers,
+    /// The requests that wait for a worker.
+    QueueLength,
+    /// The requests that are served or wait.
+    RequestsInFlight,
+}
+
+impl LoadSignal {
+    /// Every signal.
+    pub const ALL: &[LoadSignal] = &[Self::RequestRate, Self::BusyWorkers, Self::QueueLength, Self::RequestsInFlight];
+
+    /// Returns the name in scenario files.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::RequestRate => "request-rate",
+            Self::BusyWorkers => "busy-workers",
+            Self::QueueLength => "queue-length",
+            Self::RequestsInFlight => "requests-in-flight",
+        }
+    }
+}
+
+/// What the target of a [`LoadMetric`] applies to. The HPA has a formula for each.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum LoadTargetKind {
+    /// The mean of the pods that report a metric of type `Pods`.
+    #[default]
+    Pods,
+    /// An `Object` or `External` metric, divided by the replicas.
+    AverageValue,
+    /// An `Object` or `External` metric as it is.
+    Value,
 }
 
 /// A resource that metrics-server measures.
@@ -81,7 +151,7 @@ pub enum MetricProblem {
     NoRequest(Option<String>),
     /// The pod has no container of this name.
     NoContainer(String),
-    /// The metric is not simulated: it is a custom metric, an external metric, or the resource usage of a sidecar.
+    /// The metric is not the resource usage of the pod or of its main container.
     NotSimulated,
 }
 
@@ -148,6 +218,13 @@ impl From<HpaSettings> for HorizontalPodAutoscaler {
             metrics: vec![Metric::Resource { resource: MetricResource::Cpu, container: None, target }],
             ..HorizontalPodAutoscaler::default()
         }
+    }
+}
+
+impl HorizontalPodAutoscaler {
+    /// Returns the metrics that follow the workload's requests.
+    pub fn load_metrics(&self) -> impl Iterator<Item = &LoadMetric> {
+        self.metrics.iter().filter_map(|metric| if let Metric::Load(load) = metric { Some(load) } else { None })
     }
 }
 

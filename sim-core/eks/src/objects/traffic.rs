@@ -150,6 +150,29 @@ pub struct ServerSettings {
     /// The termination step from which a terminating pod fails the HTTP health checks of load balancers.
     #[serde(skip_serializing_if = "is_default")]
     pub fails_health_check: Option<TerminationStep>,
+    /// How a container that has just started is slower than a warm one.
+    #[serde(skip_serializing_if = "is_default")]
+    pub warm_up: Option<WarmUp>,
+}
+
+/// The time in which a new container compiles its code and fills its caches. It begins with the first request.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct WarmUp {
+    /// The time until requests have their usual cost.
+    pub duration: SimDuration,
+    /// The factor on the service time and CPU time of the first request, at least 1. It falls evenly to 1.
+    pub slowdown: f64,
+}
+
+impl WarmUp {
+    /// The slowdown unless one is stated. The value is an assumption.
+    pub const DEFAULT_SLOWDOWN: f64 = 3.0;
+
+    /// Creates a warm-up.
+    pub fn new(duration: SimDuration, slowdown: f64) -> WarmUp {
+        WarmUp { duration, slowdown }
+    }
 }
 
 /// Additional settings of a call from one workload to another.

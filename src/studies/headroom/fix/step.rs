@@ -4,14 +4,16 @@ use crate::studies::headroom::cluster::GrowingCluster;
 use crate::studies::shared::limits::limit::{Kind, Limit, Usage};
 use crate::studies::shared::margins::{Bound, Margin, main_container};
 use crate::studies::shared::remedies::{format_names, remedy_for_margin};
-use crate::studies::shared::settings::{node_group_setting, quote_path_segment};
-use scenarios::internal::{LARGEST_SUBNET_PREFIX, PlatformLimit, coredns};
+use crate::studies::shared::settings::{node_group_setting, quote_path_segment, workload_setting};
+use scenarios::internal::{LARGEST_SUBNET_PREFIX, PlatformLimit, WorkloadGrowth, coredns};
 use sim_eks::Model;
 use sim_eks::objects::QuotaResource;
 use sim_eks::spec::Spec;
 
 /// The ratio of a new limit to the estimated need, because pods never pack perfectly. The value is an assumption.
 const MARGIN: f64 = 1.15;
+/// The utilization below which more replicas are not expected to make requests faster. The value is an assumption.
+const QUEUEING_UTILIZATION: f64 = 0.2;
 
 #[derive(Clone, PartialEq)]
 pub(super) struct Step {
@@ -48,6 +50,14 @@ pub(super) fn for_limit(cluster: &GrowingCluster, limit: &Limit, usage: &Usage, 
         Kind::NodeGroup(first) => return enlarge_pool(cluster, first, need, amount),
         Kind::Subnet => return Some(vec![save_or_add_addresses(model, amount)?]),
         Kind::Platform(limit) => return Some(vec![raise_quota(limit, amount)?]),
+        Kind::ServiceLoad(workload) if cluster.growing.could_add_replicas(workload) => {
+            return Some(vec![add_replicas(cluster, workload, need * MARGIN / usage.capacity)?]);
+        }
+        Kind::Requests | Kind::NodeUsage => {
+            let growth = limit.breaks_at?;
+            let (workload, _) = cluster.busiest_workload(growth).filter(|(_, used)| *used > QUEUEING_UTILIZATION)?;
+            return Some(vec![add_replicas(cluster, workload, target / growth * MARGIN)?]);
+        }
         Kind::ServiceLoad(workload) => {
             enlarge_pods(model, cluster.workloads.load_of(workload)?, amount as f64 / usage.capacity)?
         }
@@ -97,8 +107,21 @@ pub(super) fn for_limit(cluster: &GrowingCluster, limit: &Limit, usage: &Usage, 
     Some(vec![Step { object: usage.object.clone(), ..Step::new(kind, amount, text, [set]) }])
 }
 
-fn workload_setting(model: &Model, workload: usize, setting: &str) -> String {
-    format!("deployments.{}.{setting}", quote_path_segment(&model.workload_full_name(workload)))
+/// Multiplies the replicas of a workload by `ratio`, or the maximum of its HPA.
+fn add_replicas(cluster: &GrowingCluster, workload: usize, ratio: f64) -> Option<Step> {
+    let (model, name) = (&cluster.model, cluster.model.workload_full_name(workload));
+    let more = |replicas: u32| (f64::from(replicas) * ratio).ceil() as u64;
+    let (kind, amount, text, key) = match cluster.growing.kinds()[workload] {
+        WorkloadGrowth::Autoscaled { bounds: [_, max], .. } if !model.has_failed_hpa(workload) => {
+            (Kind::Hpa(workload), more(max), format!("raise maxReplicas of {name} to {}", more(max)), "hpa_max")
+        }
+        _ if cluster.growing.could_add_replicas(workload) => {
+            let replicas = more(model.deployments[workload].replicas);
+            (Kind::ServiceLoad(workload), replicas, format!("run {replicas} replicas of {name}"), "replicas")
+        }
+        _ => return None,
+    };
+    Some(Step::new(kind, amount, text, [workload_setting(model, workload, &format!("{key}={amount}"))]))
 }
 
 fn quota_setting(resource: QuotaResource, amount: u64) -> Option<(&'static str, String)> {

@@ -6,8 +6,7 @@
 //! which is too slow for the hundreds of growth factors that are tried here.
 
 use crate::studies::shared::pod_limit::usable_pod_slots;
-use scenarios::internal::is_application;
-use scenarios::internal::serves_daemon_set;
+use scenarios::internal::{GrowingWorkloads, WorkloadGrowth, is_application, serves_daemon_set};
 use sim_eks::internal::{AddressPool, PoolSettings};
 use sim_eks::plan::{NodeGroup, Offering};
 use sim_eks::spec::Spec;
@@ -26,6 +25,8 @@ pub(super) struct Packer {
     capacity: Capacity,
     /// The workloads that run on instances, in the order in which they are placed.
     order: Vec<usize>,
+    /// The workloads that need a node for each pod, and get more pods as the cluster grows.
+    growing_alone: Vec<usize>,
     /// The most nodes that each group can have; `None` for a NodePool that launches nodes as needed.
     pub max_nodes: Vec<Option<u32>>,
     /// For each group, the groups that run the same applications, itself included. They fill and grow together.
@@ -52,6 +53,8 @@ pub(super) struct GroupLoad {
     largest_pod: Amounts,
     /// The most pods of one workload that need a node each.
     lone_pods: u32,
+    /// Likewise of a workload that grows. The pod of any other one leaves the rest of its node free.
+    growing_lone_pods: u32,
     /// The mean number of pods on a node of the group's pool. The scheduler spreads them.
     pods_per_node: u32,
 }
@@ -129,7 +132,14 @@ impl Packer {
         let are_alike =
             |a: usize, b: usize| a == b || is_shared(a) && is_shared(b) && applications[a] == applications[b];
         let pools = (0..max_nodes.len()).map(|a| (0..max_nodes.len()).filter(|b| are_alike(a, *b)).collect()).collect();
-        Packer { max_nodes, pools, capacity, order }
+        let mut growing_alone = Vec::from_iter(order.iter().copied().filter(|index| capacity.pods[*index].is_alone));
+        if !growing_alone.is_empty() {
+            let growing = GrowingWorkloads::as_configured(model);
+            growing_alone.retain(|it| {
+                matches!(growing.kinds()[*it], WorkloadGrowth::Replicas | WorkloadGrowth::Autoscaled { .. })
+            });
+        }
+        Packer { max_nodes, pools, capacity, order, growing_alone }
     }
 
     /// Returns the largest fraction of a resource that the pods of a pool request of its most nodes.
@@ -140,7 +150,7 @@ impl Packer {
             sum(&|group| loads[group].requests[at] as f64)
                 / sum(&|group| self.free_in(group)[at] as f64 * nodes(group)).max(1.0)
         };
-        (0..4).map(share).fold(sum(&|group| loads[group].lone_pods.into()) / sum(&nodes), f64::max)
+        (0..4).map(share).fold(sum(&|group| loads[group].growing_lone_pods.into()) / sum(&nodes), f64::max)
     }
 
     fn free_in(&self, group: usize) -> Amounts {
@@ -263,6 +273,9 @@ impl Attempt<'_> {
         // The pods of one workload may have been placed in several batches.
         for (load, before) in self.groups.iter_mut().zip(pods_before).filter(|_| pod.is_alone) {
             load.lone_pods = load.lone_pods.max((load.requests[3] - before) as u32);
+            if packer.growing_alone.contains(&workload) {
+                load.growing_lone_pods = load.growing_lone_pods.max((load.requests[3] - before) as u32);
+            }
         }
     }
 

@@ -13,7 +13,7 @@ pub(crate) fn load_margins(model: &Model) -> Vec<Margin> {
         let replicas = autoscalers[workload].as_ref().map_or(0, |hpa| hpa.max_replicas);
         let replicas = f64::from(replicas.max(model.deployments[workload].replicas));
         let server = model.traffic.servers.iter().find(|server| server.deployment == workload);
-        let RequestLoad { milli_cpu: of_requests_milli, busy_pods } = demand[workload];
+        let RequestLoad { milli_cpu: of_requests_milli, busy_pods, .. } = demand[workload];
         let of_requests_milli = server.and_then(|it| it.cpu_per_request).map_or(0.0, |_| of_requests_milli);
         // The importer guesses the load of an autoscaled workload from the autoscaler's target.
         let stated = model.deployments[workload]

@@ -34,6 +34,7 @@ const API_METRIC_PREFIXES: [&str; 10] =
 const ZONE_FAILURE_EVENTS: &[EventKind] = &[ZoneDark, ZoneCutOff, ZoneImpaired];
 const NODE_FAILURE_EVENTS: &[EventKind] = &[NodeLoss, NodeNotReady, InstanceImpaired, ZoneDark];
 const POD_TERMINATION_EVENTS: &[EventKind] = &[DeploymentUpdated, NodeDrain, UpdateBegins, TrafficSigterm, SpotNotice];
+const BURST_AND_ROLLOUT_EVENTS: &[EventKind] = &[TrafficSurge, DeploymentUpdated, UpdateBegins];
 const POD_START_EVENTS: &[EventKind] = &[
     PodsPlaced,
     DeploymentUpdated,
@@ -80,6 +81,9 @@ fn relevance_criteria_of(mechanism: Mechanism) -> RelevanceCriteria {
             &[],
             [0.5, 0.1, 0.0],
         ),
+        // The default hides a warm-up, so no diagnosis would point here.
+        Mechanism::WarmUp => (&[], &[], BURST_AND_ROLLOUT_EVENTS, [MISSED_OBJECTIVE_CAUSE_SCORE, 0.0, 0.0]),
+        Mechanism::RequestQueue => (&[], &[Stage::Queueing], BURST_AND_ROLLOUT_EVENTS, [1.0, 0.0, 0.0]),
         Mechanism::CallGraph => (&[C::DependencyOutage, C::SingleReplica], &[], &[], [0.7, 0.0, 0.0]),
         Mechanism::DependencyFailover => {
             (&[C::DependencyFailover, C::DeadConnections], &[], &[DependencyDown, DependencyFailover], [1.0, 0.0, 0.0])

@@ -219,6 +219,10 @@ fn non_queueing_delay_causes(
     if let Some(fault) = faults::active_faults_cause(model, record, span, Stage::Serving, slows) {
         return vec![fault];
     }
+    let mut visited = (0..visits.len()).filter(|server| visits[*server] > 0.0);
+    if let Some(cold) = visited.find_map(|server| overload::explain_cold_pods(context, server, span)) {
+        return vec![cold];
+    }
     if !is_unexplained || !is_slower_during_faults(context) {
         return Vec::new();
     }

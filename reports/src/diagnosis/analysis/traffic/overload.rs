@@ -11,7 +11,7 @@ use crate::diagnosis::analysis::{cpu, faults};
 use crate::diagnosis::cpu::CpuShortageCause;
 use crate::diagnosis::{Cause, Part, Stage};
 use crate::results::summary::count_with_noun;
-use sim_eks::objects::{HorizontalPodAutoscaler, Metric, MetricResource, MetricTarget};
+use sim_eks::objects::{HorizontalPodAutoscaler, LoadSignal, LoadTargetKind, Metric, MetricResource, MetricTarget};
 use sim_eks::plan::traffic::{Reuse, Source, TrafficDistribution};
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{EventKind, FailureCause, ServerLoad, ServerState, WorkloadLoad};
@@ -103,6 +103,11 @@ pub(super) fn explain_server_queueing(context: &TrafficContext<'_>, snapshot: &L
     let usable_pods = usable_pod_count(state);
     let utilization = capacity.utilization(load.attempts_per_s, usable_pods);
     if utilization < SATURATION_UTILIZATION
+        && let Some(cold) = explain_cold_pods(context, server, span)
+    {
+        return vec![cold];
+    }
+    if utilization < SATURATION_UTILIZATION
         && let Some(parts) = explain_queueing_below_capacity(context, snapshot, &capacity, shortage)
     {
         return parts;
@@ -136,6 +141,27 @@ pub(super) fn explain_server_queueing(context: &TrafficContext<'_>, snapshot: &L
         (None, Some(shortage)) if utilization < BUSY_UTILIZATION => cpu_shortage_causes(context, server, shortage),
         (None, _) => vec![explain_too_few_replicas(context, snapshot, &capacity, "")],
     }
+}
+
+/// Blames the warm-up of a server, if one of its pods was warming up during `span`.
+pub(super) fn explain_cold_pods(context: &TrafficContext<'_>, server: usize, span: SendTimeRange) -> Option<Part> {
+    let warm_up = context.model.objects.traffic.servers.get(&context.server(server).name)?.warm_up?;
+    let mut events = context.events_of(server, span, &[EventKind::TrafficWarmsUp]);
+    let event = events.find(|event| event.last + warm_up.duration >= span.0)?;
+    let (name, duration) = (context.display_name(server), show_duration(warm_up.duration));
+    let text =
+        format!("new pods of {name} warm up for {duration}, and are {} times as slow at first", warm_up.slowdown);
+    Some(context.blame_server(server, Stage::Queueing, Cause::WarmUp, text).with_events([event.id]))
+}
+
+/// Blames the source of an HPA's metrics, if it was down shortly before or during an overload.
+fn explain_lost_metrics(context: &TrafficContext<'_>, snapshot: &LoadSnapshot, max_replicas: u32) -> Option<Part> {
+    let LoadSnapshot { server, period: span, state, .. } = *snapshot;
+    let mut events = context.events_of(server, span, &[EventKind::DeploymentNoMetrics]);
+    let event = events.find(|event| state.desired < max_replicas && event.last + OVERLOAD_AFTERMATH >= span.0)?;
+    let source = context.record.details.of(event)?.reason.as_ref()?;
+    let text = format!("the HPA of {} adds no pods while {source} is down", context.display_name(server));
+    Some(context.blame_server(server, Stage::Queueing, Cause::HpaMetrics, text).with_events([event.id]))
 }
 
 /// Explains why requests queue although the pods have enough total capacity.
@@ -324,6 +350,9 @@ fn explain_lack_of_headroom(
     autoscaler: Option<&HorizontalPodAutoscaler>,
 ) -> Part {
     let LoadSnapshot { server, state, .. } = *snapshot;
+    if let Some(lost) = autoscaler.and_then(|it| explain_lost_metrics(context, snapshot, it.max_replicas)) {
+        return lost;
+    }
     if let Some(autoscaler) = autoscaler.filter(|_| state.desired > context.healthy_server_state(server).desired) {
         return explain_late_scale_out(context, server, autoscaler);
     }
@@ -478,7 +507,14 @@ fn explain_hpa_shortfall(
     if snapshot.state.desired < max
         && !autoscaler.metrics.iter().any(|metric| exceeds_target_at_full_load(context, server, capacity, metric))
     {
-        return explain_too_few_replicas(context, snapshot, capacity, ", and no metric of its HPA reflects that load");
+        let suffix = match autoscaler.metrics.iter().any(|metric| matches!(metric, Metric::Other(_))) {
+            true => ", and a metric of its HPA is not simulated",
+            false => ", and no metric of its HPA reflects that load",
+        };
+        return explain_too_few_replicas(context, snapshot, capacity, suffix);
+    }
+    if let Some(lost) = explain_lost_metrics(context, snapshot, max) {
+        return lost;
     }
     if snapshot.state.desired < max
         && capacity.utilization(snapshot.load.without_retries_per_s, max) < SATURATION_UTILIZATION
@@ -496,6 +532,14 @@ fn exceeds_target_at_full_load(
     capacity: &PodCapacity,
     metric: &Metric,
 ) -> bool {
+    if let Metric::Load(load) = metric {
+        return match load.signal {
+            _ if load.target_kind == LoadTargetKind::Value => true,
+            LoadSignal::RequestRate => capacity.max_requests_per_s > load.target,
+            LoadSignal::BusyWorkers => f64::from(capacity.workers) > load.target,
+            _ => true,
+        };
+    }
     let Metric::Resource { resource: MetricResource::Cpu, target, .. } = metric else { return false };
     let Ok(request) = context.model.metric_request(context.server(server).deployment, metric) else { return false };
     let milli_cpu = 1000.0 * capacity.max_requests_per_s * capacity.cpu_per_request_s;

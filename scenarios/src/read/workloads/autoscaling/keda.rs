@@ -1,14 +1,21 @@
 //! Converts each KEDA ScaledObject to the HorizontalPodAutoscaler that KEDA would create for it.
 //!
-//! Source: kedacore/keda-docs, reference/scaledobject-spec.md, scalers/cpu.md and scalers/memory.md.
+//! Source: kedacore/keda-docs, reference/scaledobject-spec.md, and cpu.md, memory.md, prometheus.md and
+//! aws-cloudwatch.md in scalers/.
 
-use super::metrics::{HpaMetric, MetricValue, ResourceMetric, parse_metric_resource};
+use super::metrics::{CustomMetric, HpaMetric, MetricValue, ResourceMetric, parse_metric_resource};
 use super::{ImportedAutoscaler, REPLICAS_MAX, behavior, read_integer_in_range};
+use crate::known::metric_names::ALB_REQUEST_COUNT;
 use crate::read::workloads::buffered_diagnostics::BufferedDiagnostics;
 use crate::read::workloads::field_cursor::FieldCursor;
 
 /// The default of `maxReplicaCount`. The default of `minReplicaCount` is 0.
 const DEFAULT_MAX_REPLICAS: u64 = 100;
+/// The default of `metricStatPeriod`, in seconds.
+const CLOUDWATCH_PERIOD_S: u64 = 300;
+/// The seconds that are added to the window of a CloudWatch metric, because it is published late. The value is an
+/// assumption.
+const CLOUDWATCH_DELAY_S: u64 = 120;
 
 pub(super) fn read(namespace: &str, object: FieldCursor<'_>, remarks: BufferedDiagnostics) -> ImportedAutoscaler {
     let annotation = |key: &str| object.at("metadata.annotations")?.get(key);
@@ -16,8 +23,12 @@ pub(super) fn read(namespace: &str, object: FieldCursor<'_>, remarks: BufferedDi
         .and_then(|count| read_integer_in_range(count, "", 0, REPLICAS_MAX));
     let is_paused = annotation("autoscaling.keda.sh/paused").is_some_and(|flag| flag.node.text() == Some("true"));
     let mut metrics: Vec<HpaMetric> = object.items("spec.triggers").filter_map(read_trigger).collect();
+    if object.at("spec.advanced.scalingModifiers.formula").is_some() {
+        metrics.retain(|metric| matches!(metric, HpaMetric::Resource(_)));
+        metrics.push(HpaMetric::Custom(CustomMetric::new("External", "scalingModifiers")));
+    }
     if metrics.is_empty() {
-        metrics.push(HpaMetric::Unsimulated("External", "no trigger".to_owned()));
+        metrics.push(HpaMetric::Custom(CustomMetric::new("External", "no trigger")));
     }
     ImportedAutoscaler {
         min_replicas: read_integer_in_range(object, "spec.minReplicaCount", 0, REPLICAS_MAX).unwrap_or(0),
@@ -36,7 +47,7 @@ fn read_trigger(trigger: FieldCursor<'_>) -> Option<HpaMetric> {
     let kind = trigger.text("type").filter(|kind| !kind.trim().is_empty())?;
     trigger.mark_all_read();
     let Some(resource) = parse_metric_resource(kind) else {
-        return Some(HpaMetric::Unsimulated("External", kind.to_owned()));
+        return Some(HpaMetric::Custom(read_external_trigger(kind, trigger)));
     };
     let types = ["Utilization", "AverageValue"];
     let amount = match trigger.one_of("metricType", &types).or_else(|| trigger.one_of("metadata.type", &types)) {
@@ -58,4 +69,61 @@ fn read_trigger(trigger: FieldCursor<'_>) -> Option<HpaMetric> {
     };
     let container = trigger.text("metadata.containerName").filter(|name| !name.is_empty()).map(str::to_owned);
     Some(HpaMetric::Resource(ResourceMetric { resource, container, amount }))
+}
+
+/// Names a trigger after what it measures if that is plain, and otherwise after its type.
+fn read_external_trigger(kind: &str, trigger: FieldCursor<'_>) -> CustomMetric {
+    let setting = |key: &str| trigger.get("metadata")?.get(key)?.node.text();
+    let described = match kind {
+        "prometheus" => setting("query").and_then(metric_of_query),
+        "aws-cloudwatch" => {
+            let expression = setting("expression").unwrap_or_default();
+            let counts_requests = setting("metricName") == Some(ALB_REQUEST_COUNT)
+                && setting("metricStat") == Some("Sum")
+                || ["SUM(RequestCount)", "COUNT(RequestCountPerTarget)"].iter().any(|it| expression.contains(it));
+            let period_s = setting("metricStatPeriod").map_or(Some(CLOUDWATCH_PERIOD_S), |it| it.parse().ok());
+            period_s.filter(|it| counts_requests && (1..=1800).contains(it)).map(|period_s| {
+                CustomMetric::new("External", ALB_REQUEST_COUNT)
+                    .with("period", format!("{period_s}s"))
+                    .with("window", format!("{}s", period_s + CLOUDWATCH_DELAY_S))
+            })
+        }
+        _ => None,
+    };
+    let is_total = trigger.get("metricType").and_then(|it| it.node.text()) == Some("Value");
+    let target = ["threshold", "targetMetricValue", "targetValue", "queryValue"];
+    let target = target.into_iter().find_map(|key| trigger.get("metadata")?.get(key));
+    let metric = described.unwrap_or_else(|| CustomMetric::new("External", kind));
+    metric.with_target(if is_total { "value" } else { "average_value" }, target)
+}
+
+/// Returns whether a label matcher selects pods, and not a part of their requests.
+fn selects_workload(matcher: &str) -> bool {
+    let owners =
+        ["namespace", "service", "deployment", "workload", "app", "job", "pod", "container", "ingress", "reporter"];
+    matcher
+        .split_once('=')
+        .is_some_and(|(label, _)| !label.ends_with('!') && label.split('_').any(|word| owners.contains(&word)))
+}
+
+/// Reads `sum(NAME{...})` and `sum(rate(NAME{...}[2m]))`. Any other query may compute anything. The labels stay out of
+/// the name, because they can hold any text.
+fn metric_of_query(query: &str) -> Option<CustomMetric> {
+    let mut query = String::from_iter(query.chars().filter(|it| !it.is_whitespace()));
+    if let Some((start, end)) = query.find('{').zip(query.find('}')).filter(|(start, end)| start < end) {
+        if !query[start + 1..end].split_terminator(',').all(selects_workload) {
+            return None;
+        }
+        query.replace_range(start..=end, "");
+    }
+    let argument = query.strip_prefix("sum(")?.strip_suffix(')')?;
+    let is_name =
+        |text: &str| !text.is_empty() && text.chars().all(|it| it.is_ascii_alphanumeric() || "_:".contains(it));
+    let Some(counter) = argument.strip_prefix("rate(").or_else(|| argument.strip_prefix("irate(")) else {
+        return is_name(argument).then(|| CustomMetric::new("External", argument));
+    };
+    let (name, range) = counter.strip_suffix("])")?.split_once('[').filter(|(name, _)| is_name(name))?;
+    let (count, unit_s) = range.strip_suffix('m').map(|it| (it, 60)).or_else(|| Some((range.strip_suffix('s')?, 1)))?;
+    let window_s = (u64::from(count.parse::<u32>().ok()?) * unit_s).clamp(10, 3600);
+    Some(CustomMetric::new("External", &format!("rate({name})")).with("window", format!("{window_s}s")))
 }

@@ -3,7 +3,7 @@
 use crate::read::workloads::field_cursor::FieldCursor;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
-use crate::text::quantity::{show_cpu, show_memory};
+use crate::text::quantity::{parse_milli_units, show_cpu, show_memory};
 use sim_eks::objects::MetricResource;
 
 /// The target CPU utilization of an autoscaler without metrics, in percent. Source: upstream's
@@ -14,8 +14,38 @@ const DEFAULT_CPU_TARGET_PERCENT: u64 = 80;
 #[derive(Clone, Debug)]
 pub(super) enum HpaMetric {
     Resource(ResourceMetric),
-    /// A metric that is not simulated, with its type, such as `External`, and its name.
-    Unsimulated(&'static str, String),
+    Custom(CustomMetric),
+    /// A metric with this name that has no values in the real cluster.
+    Failed(String),
+}
+
+/// A metric of type `Pods`, `Object` or `External`.
+#[derive(Clone, Debug)]
+pub(super) struct CustomMetric {
+    kind: &'static str,
+    name: String,
+    /// Further keys of its entry in `hpa_metrics`.
+    keys: Vec<(&'static str, String)>,
+}
+
+impl CustomMetric {
+    pub fn new(kind: &'static str, name: &str) -> CustomMetric {
+        CustomMetric { kind, name: name.to_owned(), keys: Vec::new() }
+    }
+
+    pub fn with(mut self, key: &'static str, value: String) -> CustomMetric {
+        self.keys.push((key, value));
+        self
+    }
+
+    /// Adds a target. One that is no quantity above 0 is left out, so that the metric is not simulated.
+    pub fn with_target(self, key: &'static str, target: Option<FieldCursor<'_>>) -> CustomMetric {
+        match target.and_then(|it| parse_milli_units(it.node.text()?)) {
+            Some((milli @ 1.., _)) if milli % 1000 == 0 => self.with(key, (milli / 1000).to_string()),
+            Some((milli @ 1.., _)) => self.with(key, format!("{milli}m")),
+            _ => self,
+        }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -56,8 +86,18 @@ impl HpaMetric {
         let mut table = Table::new(line);
         let ResourceMetric { resource, container, amount } = match self {
             HpaMetric::Resource(metric) => metric,
-            HpaMetric::Unsimulated(kind, name) => {
+            HpaMetric::Custom(CustomMetric { kind, name, keys }) => {
                 table.set_text("name", line, name).set_text("type", line, *kind);
+                for (key, value) in keys {
+                    table.set_text(key, line, value);
+                }
+                return table;
+            }
+            HpaMetric::Failed(name) => {
+                table
+                    .set_text("name", line, name)
+                    .set_text("type", line, "External")
+                    .set_text("follows", line, "nothing");
                 return table;
             }
         };
@@ -88,7 +128,7 @@ pub(super) fn read_target_metrics(object: FieldCursor<'_>) -> Vec<HpaMetric> {
         v1_metric.into_iter().chain(object.items("spec.metrics").filter_map(read_target_metric)).collect();
     // An `autoscaling/v1` HPA stores all metrics except CPU utilization in an annotation.
     if object.at("metadata.annotations").and_then(|all| all.get("autoscaling.alpha.kubernetes.io/metrics")).is_some() {
-        metrics.push(HpaMetric::Unsimulated("External", "autoscaling.alpha.kubernetes.io/metrics".to_owned()));
+        metrics.push(HpaMetric::Custom(CustomMetric::new("External", "autoscaling.alpha.kubernetes.io/metrics")));
     }
     if metrics.is_empty() {
         metrics.push(HpaMetric::cpu_utilization(DEFAULT_CPU_TARGET_PERCENT));
@@ -103,16 +143,18 @@ fn read_target_metric(metric: FieldCursor<'_>) -> Option<HpaMetric> {
         let name = source.and_then(|source| source.text("metric.name").or_else(|| source.text("metricName")));
         // One warning covers the whole metric, so do not also report its fields as unsupported.
         metric.mark_all_read();
-        return Some(HpaMetric::Unsimulated(
-            kind,
-            name.filter(|name| !name.trim().is_empty()).unwrap_or(kind).to_owned(),
-        ));
+        let custom = CustomMetric::new(kind, name.filter(|name| !name.trim().is_empty()).unwrap_or(kind));
+        let field = |paths: [&str; 2]| paths.into_iter().find_map(|path| source?.at(path));
+        return Some(HpaMetric::Custom(match field(["target.averageValue", "targetAverageValue"]) {
+            None if kind != "Pods" => custom.with_target("value", field(["target.value", "targetValue"])),
+            average => custom.with_target("average_value", average),
+        }));
     }
     let source = metric.get("resource").or_else(|| metric.get("containerResource"));
     let name = source.and_then(|source| source.text("name")).filter(|name| !name.trim().is_empty());
     if let Some(name) = name.filter(|name| parse_metric_resource(name).is_none()) {
         metric.mark_all_read();
-        return Some(HpaMetric::Unsimulated("External", name.to_owned()));
+        return Some(HpaMetric::Custom(CustomMetric::new("External", name)));
     }
     let read = read_resource_metric(metric, "target")
         .filter(|read| !matches!(read.amount, MetricValue::Utilization(0) | MetricValue::AverageValue(0)));

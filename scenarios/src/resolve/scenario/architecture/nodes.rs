@@ -86,6 +86,8 @@ pub(super) fn to_node_pools(draft: &mut Draft<'_>, kind: &str) -> Result<Option<
             line,
             is_private(&before, first),
         );
+        // Without the taint, applications would run there instead of on Karpenter's nodes.
+        system.set_text_list("taints", line, ["CriticalAddonsOnly=true:NoSchedule".to_owned()]);
         system.set_text("instance_type", line, if is_all_arm(&before) { "m6g.large" } else { "m5.large" });
         draft.edit_list(NODE_GROUPS, |all| all.push(system.into()));
         first.into_iter().for_each(|group| inherit_network(draft, group, "node_groups", &name));

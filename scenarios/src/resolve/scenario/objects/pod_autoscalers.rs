@@ -1,6 +1,8 @@
 //! Resolves HorizontalPodAutoscalers. The plan already holds each HPA's replica bounds and CPU target. An HPA is added
 //! to `model.objects` only if it has further settings.
 
+mod load_metrics;
+
 use super::WorkloadTable;
 use super::grouped_notes::GroupedNotes;
 use crate::resolve::scenario::traffic::values::{HOUR, SECOND, read_duration_in_range, read_with_parser, reject};
@@ -33,7 +35,7 @@ pub(super) fn resolve(_file: &Fields, workloads: &[WorkloadTable<'_>], model: &m
         let Some(bounds) = model.deployments[index].control.autoscaler else { continue };
         let shorthand = HorizontalPodAutoscaler::from(bounds);
         let mut autoscaler = shorthand.clone();
-        autoscaler.metrics = read_metrics(fields, &shorthand.metrics[0], errors);
+        autoscaler.metrics = read_metrics(fields, &shorthand.metrics[0], workloads, model, errors);
         autoscaler.behavior = read_behavior(fields, errors);
         let place = errors.format_position(fields.line_of("hpa_max"));
         drop_unsupported_tolerances(&mut autoscaler, model, index, &place, &mut notes);
@@ -66,9 +68,21 @@ pub(in crate::resolve::scenario) fn has_hpa_on_resource(fields: &Fields, resourc
     fields.count("hpa_max").is_some() && (is_listed || by_shorthand)
 }
 
-fn read_metrics(fields: &Fields, shorthand: &Metric, errors: &mut Errors) -> Vec<Metric> {
+fn read_metrics(
+    fields: &Fields,
+    shorthand: &Metric,
+    workloads: &[WorkloadTable<'_>],
+    model: &Model,
+    errors: &mut Errors,
+) -> Vec<Metric> {
     let Some(listed) = fields.tables("hpa_metrics") else { return vec![shorthand.clone()] };
-    let mut metrics: Vec<Metric> = listed.iter().filter_map(|fields| read_metric(fields, errors)).collect();
+    let mut metrics = Vec::new();
+    for metric in listed {
+        metrics.extend(match metric.text("type").map(String::as_str) {
+            Some("Resource") => read_resource_metric(metric, errors),
+            _ => load_metrics::read(metric, fields, workloads, model, errors),
+        });
+    }
     if fields.has("hpa_target") {
         metrics.retain(|metric| {
             !matches!(metric, Metric::Resource { resource: MetricResource::Cpu, container: None, .. })
@@ -85,13 +99,10 @@ fn read_metrics(fields: &Fields, shorthand: &Metric, errors: &mut Errors) -> Vec
     metrics
 }
 
-fn read_metric(fields: &Fields, errors: &mut Errors) -> Option<Metric> {
+fn read_resource_metric(fields: &Fields, errors: &mut Errors) -> Option<Metric> {
     let name = fields.text("name")?;
-    if fields.text("type")? != "Resource" {
-        for key in ["container", "utilization", "average_value"].into_iter().filter(|key| fields.has(key)) {
-            reject(fields, key, "applies only to a metric of type Resource", errors);
-        }
-        return Some(Metric::Other(name.clone()));
+    for key in load_metrics::OWN_KEYS.into_iter().filter(|key| fields.has(key)) {
+        reject(fields, key, "applies only to a metric of type Pods, Object or External", errors);
     }
     let Some(resource) = [MetricResource::Cpu, MetricResource::Memory].into_iter().find(|each| each.name() == name)
     else {
@@ -190,31 +201,43 @@ fn warn_about_unusable_metrics(
     place: &str,
     notes: &mut GroupedNotes,
 ) {
+    use DiagnosticKind::{NoPodScaling, UnmappedMetric};
+    const NOT_SIMULATED: &str = "this metric is not simulated, unless hpa_metrics says what it follows and gives its target. \
+        minReplicas and maxReplicas still apply, and the other metrics can only scale up";
     for metric in &autoscaler.metrics {
-        let Err(problem) = model.metric_request(index, metric) else { continue };
-        let name = match metric {
-            Metric::Resource { resource, container: Some(container), .. } => {
-                format!("{} of {container}", resource.name())
-            }
-            Metric::Resource { resource, .. } => resource.name().to_owned(),
-            Metric::Other(name) => name.clone(),
-            _ => String::new(),
-        };
-        let (text, detail) = match problem {
-            MetricProblem::NoRequest(container) => (
-                "a utilization target requires a request in every container, so Kubernetes does not scale on this metric",
-                format!("{} has no {name} request", container.as_deref().unwrap_or("the pod")),
+        let (kind, text, detail) = match (metric, model.metric_request(index, metric)) {
+            (Metric::Other(name), _) => (UnmappedMetric, NOT_SIMULATED, name.clone()),
+            (Metric::Load(load), _) if load.is_guessed => (
+                UnmappedMetric,
+                "what this metric follows is guessed from its name; state it with follows in hpa_metrics",
+                format!("{}: {}", load.name, load.signal.name()),
             ),
-            MetricProblem::NoContainer(_) => {
-                ("the metric names a container that the pod does not have, so Kubernetes does not scale on it", name)
-            }
-            _ => (
-                "this metric is not simulated. minReplicas and maxReplicas still apply, and the other metrics can only scale up",
-                name,
+            (Metric::Failed(name), _) => (
+                NoPodScaling,
+                "this metric has no values. minReplicas and maxReplicas still apply, and the other metrics can only scale up",
+                name.clone(),
             ),
+            (Metric::Resource { resource, container, .. }, Err(problem)) => {
+                let name =
+                    resource.name().to_owned() + &container.as_ref().map_or(String::new(), |it| format!(" of {it}"));
+                match problem {
+                    MetricProblem::NoRequest(container) => (
+                        NoPodScaling,
+                        "a utilization target requires a request in every container, so Kubernetes does not scale on this metric",
+                        format!("{} has no {name} request", container.as_deref().unwrap_or("the pod")),
+                    ),
+                    MetricProblem::NoContainer(_) => (
+                        NoPodScaling,
+                        "the metric names a container that the pod does not have, so Kubernetes does not scale on it",
+                        name,
+                    ),
+                    _ => (UnmappedMetric, NOT_SIMULATED, name),
+                }
+            }
+            _ => continue,
         };
         let subject = format!("{} ({detail})", model.workload_full_name(index));
-        notes.add(DiagnosticKind::NoPodScaling, "HorizontalPodAutoscaler", text, place, subject);
+        notes.add(kind, "HorizontalPodAutoscaler", text, place, subject);
     }
 }
 

@@ -6,12 +6,14 @@ use super::values::{
     HOUR, MILLISECOND, MONTH, ZERO, optional_str, read_duration_in_range, read_time_distribution, read_with_parser,
     reject,
 };
+use crate::resolve::growth::parse_factor;
 use crate::resolve::scenario::deployment_index::tables_by_deployment;
 use crate::tables::fields::{Errors, Fields};
 use crate::tables::tree::Line;
 use crate::text::problem::{did_you_mean, quoted};
 use sim_eks::Model;
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::objects::WarmUp;
 use sim_eks::objects::{ClassCost, TerminationStep};
 use sim_eks::plan::traffic::{OnSigterm, Server};
 use sim_eks::quantity::show_duration;
@@ -52,6 +54,16 @@ pub(super) fn has_independent_cpu_time(workload: &Fields) -> bool {
     optional_str(workload, "cpu_distribution") == Some("independent")
 }
 
+fn read_warm_up(fields: &Fields, errors: &mut Errors) -> Option<WarmUp> {
+    let parse = |text: &str| parse_factor(text).ok().filter(|factor| (1.0..=100.0).contains(factor));
+    let slowdown = read_with_parser(fields, "warm_up_slowdown", "a factor from 1 to 100, such as 3x", parse, errors);
+    if slowdown.is_some() && !fields.has("warm_up") {
+        reject(fields, "warm_up_slowdown", "requires warm_up", errors);
+    }
+    let duration = read_duration_in_range(fields, "warm_up", SimDuration::ZERO..=super::values::HOUR, errors)?;
+    (duration > SimDuration::ZERO).then(|| WarmUp::new(duration, slowdown.unwrap_or(WarmUp::DEFAULT_SLOWDOWN)))
+}
+
 fn read_server_settings(fields: &Fields, index: usize, model: &mut Model, errors: &mut Errors) {
     let server = &model.plan.traffic.servers[index];
     let mut settings = model.objects.traffic.servers.get(&server.name).cloned().unwrap_or_default();
@@ -64,6 +76,7 @@ fn read_server_settings(fields: &Fields, index: usize, model: &mut Model, errors
     if settings.cpu_variation.is_some() && !settings.has_independent_cpu {
         reject(fields, "cpu_variation", "requires cpu_distribution = \"independent\"", errors);
     }
+    settings.warm_up = read_warm_up(fields, errors);
     settings.drops_abandoned = fields.flag("drops_abandoned") == Some(&true);
     settings.fails_health_check = match optional_str(fields, "fails_health_check") {
         Some("pre-stop") => Some(TerminationStep::PreStop),

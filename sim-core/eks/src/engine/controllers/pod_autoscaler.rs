@@ -1,7 +1,7 @@
 //! A HorizontalPodAutoscaler: its desired replicas and its scaling rate limits.
 //!
-//! The rules follow `reconcileAutoscaler` in upstream's `pkg/controller/podautoscaler/horizontal.go`. Not modelled: the
-//! values of custom and external metrics, and scaling to zero.
+//! The rules follow `reconcileAutoscaler` in upstream's `pkg/controller/podautoscaler/horizontal.go`. Not modelled:
+//! scaling to zero.
 //!
 //! # Metrics and scaling rules
 //!
@@ -12,8 +12,11 @@
 //! - Memory: each pod's `memory_used`, plus leaks and stress faults.
 //! - `ContainerResource` of the main container: CPU excluding the sidecars' `cpu_use`, and memory excluding their
 //!   requests.
-//! - `ContainerResource` of a sidecar; `Pods`, `Object` and `External`; KEDA triggers other than `cpu` and `memory`:
-//!   the metric is unavailable, with a warning.
+//! - `Pods`, `Object` and `External`, and KEDA triggers other than `cpu` and `memory`: the request rate, busy workers,
+//!   queue length or requests in flight of the stated traffic, averaged over the metric's window.
+//! - Such a metric that follows none of these, and `ContainerResource` of a sidecar: unavailable, with a warning.
+//!
+//! A metric is also unavailable while metrics-server, or a workload that serves it, has no Ready pod on a running node.
 //!
 //! ekssim reads `load` and `memory_used` from the HPA's status in a cluster dump. Without a status, it assumes that the
 //! pods are at the target. If that exceeds 80 % (assumed) of the main container's CPU limit, the load is reduced to
@@ -39,20 +42,21 @@
 //! - With `behavior`: `stabilizationWindowSeconds`, `policies`, `selectPolicy` and, from Kubernetes 1.35, `tolerance`.
 //!   The defaults: up by 4 pods or 100 % in 15 s, down after 5 minutes.
 //!
-//! A ScaledObject is simulated as the HPA that KEDA creates, with its replica limits, its `cpu` and `memory` triggers,
+//! A ScaledObject is simulated as the HPA that KEDA creates, with its replica limits, its triggers
 //! and its `behavior`. The minimum is at least 1. A paused ScaledObject does not scale.
 
 mod metrics_server;
 mod normalizer;
 mod replica_calculator;
 
+use crate::ids::WorkloadId;
 use crate::objects::{HorizontalPodAutoscaler, Metric, MetricResource, ScalingBehavior};
 use crate::parameters::Parameters;
 use crate::plan::HpaSettings;
 pub(crate) use metrics_server::MetricsServer;
 use normalizer::ScalingHistory;
 pub(crate) use replica_calculator::MetricSummary;
-use replica_calculator::{Tolerances, desired_replicas};
+use replica_calculator::{LoadReading, Tolerances, desired_replicas, desired_replicas_for_load};
 use sim_kernel::{SimDuration, SimTime};
 use std::sync::Arc;
 
@@ -63,6 +67,8 @@ pub struct Autoscaler {
     /// For each metric, the amount of the measured resource that one pod requests. Utilization is usage divided by this
     /// request. An entry is `None` if the request cannot be computed.
     resource_requests: Vec<Option<u64>>,
+    /// For each metric, the workloads that serve it.
+    sources: Vec<Vec<WorkloadId>>,
     history: ScalingHistory,
     /// The replica counts before and after the scale request that the current sync has sent, if any.
     pending_scale_from_to: Option<(u32, u32)>,
@@ -88,8 +94,8 @@ impl HpaDefaults {
     }
 }
 
-/// The resource usage of a workload's pods, as read by one HPA sync. It holds no samples if the metrics request failed.
-#[derive(Clone, Copy, Debug, Default)]
+/// The metrics of a workload's pods, as read by one HPA sync. It holds no samples of a metric whose request failed.
+#[derive(Clone, Debug, Default)]
 pub(crate) struct PodMetricSamples {
     cpu: MetricSummary,
     memory: MetricSummary,
@@ -97,11 +103,15 @@ pub(crate) struct PodMetricSamples {
     sidecar_memory_mib: u64,
     /// The part of `cpu.total_usage` that sidecar containers use, in millicores.
     sidecar_milli_cpu: u64,
+    /// The custom and external metrics that have a value, each with its position among the HPA's metrics.
+    loads: Vec<(usize, LoadReading)>,
+    /// The first source of metrics that is down.
+    pub(super) failed_source: Option<WorkloadId>,
 }
 
 impl PodMetricSamples {
     /// Returns the CPU or memory samples of the pods. If `excludes_sidecars` is set, the usage of sidecars is subtracted.
-    fn for_resource(self, resource: MetricResource, excludes_sidecars: bool) -> MetricSummary {
+    fn for_resource(&self, resource: MetricResource, excludes_sidecars: bool) -> MetricSummary {
         match resource {
             MetricResource::Cpu if excludes_sidecars => {
                 MetricSummary { total_usage: self.cpu.total_usage.saturating_sub(self.sidecar_milli_cpu), ..self.cpu }
@@ -123,6 +133,11 @@ impl Autoscaler {
         Autoscaler { spec: Arc::new(spec), resource_requests: requests, ..Autoscaler::default() }
     }
 
+    /// Makes each metric depend on the workloads at its position in `sources`.
+    pub(super) fn served_by(self, sources: Vec<Vec<WorkloadId>>) -> Self {
+        Autoscaler { sources, ..self }
+    }
+
     /// Returns whether any of the autoscaler's metrics measures the given resource.
     fn has_metric_for(&self, metric_resource: MetricResource) -> bool {
         self.spec
@@ -140,7 +155,7 @@ impl Autoscaler {
         } else if bounded != current {
             bounded
         } else {
-            let desired = self.desired_replicas(current, samples, defaults);
+            let desired = self.desired_replicas(current, &samples, defaults);
             desired.map_or(current, |desired| {
                 self.history.normalize_desired_replicas(now, &self.spec, current, desired, defaults)
             })
@@ -160,14 +175,14 @@ impl Autoscaler {
 
     /// Returns the largest replica count that any metric recommends (`computeReplicasForMetrics`). Returns `None` if no
     /// metric is available. Also returns `None` if one metric is unavailable and the others recommend a scale-down.
-    fn desired_replicas(&self, current: u32, samples: PodMetricSamples, defaults: HpaDefaults) -> Option<u32> {
+    fn desired_replicas(&self, current: u32, samples: &PodMetricSamples, defaults: HpaDefaults) -> Option<u32> {
         let behavior = self.spec.behavior.as_ref();
         let tolerances = Tolerances {
             up: behavior.and_then(|behavior| behavior.scale_up.tolerance).unwrap_or(defaults.tolerance),
             down: behavior.and_then(|behavior| behavior.scale_down.tolerance).unwrap_or(defaults.tolerance),
         };
         let (mut largest, mut all_available) = (None, true);
-        for (metric, request) in self.spec.metrics.iter().zip(&self.resource_requests) {
+        for (position, (metric, request)) in self.spec.metrics.iter().zip(&self.resource_requests).enumerate() {
             let proposal = match (metric, *request) {
                 (Metric::Resource { resource, container, target }, Some(request)) => desired_replicas(
                     current,
@@ -176,6 +191,10 @@ impl Autoscaler {
                     request,
                     tolerances,
                 ),
+                (Metric::Load(load), _) => {
+                    let reading = samples.loads.iter().find(|(own, _)| *own == position);
+                    reading.and_then(|(_, reading)| desired_replicas_for_load(current, *reading, load, tolerances))
+                }
                 _ => None,
             };
             all_available &= proposal.is_some();

@@ -5,7 +5,7 @@
 //! Expiration, Spot interruptions, failed status checks and node repair ignore those budgets. Follows
 //! `kubernetes-sigs/karpenter` and `aws/karpenter-provider-aws`.
 //!
-//! Left out: changes to a NodePool's requirements, reserved capacity, and Karpenter's computation time.
+//! Left out: changes to a NodePool's requirements, reserved capacity, and the computation time of disruption.
 //!
 //! | file | contents |
 //! | --- | --- |

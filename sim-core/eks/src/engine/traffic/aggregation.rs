@@ -2,6 +2,7 @@
 //! extrapolates the rest. The decision depends on which metrics the objectives and stop conditions read.
 
 use crate::model::Model;
+use crate::objects::LoadSignal;
 use crate::plan::StopMetric;
 use crate::plan::traffic::{Demand, Traffic};
 use crate::record::senders;
@@ -25,7 +26,10 @@ const MIN_REQUESTS_TO_AGGREGATE: f64 = 300_000.0;
 /// simulated.
 pub(super) fn aggregation_settings(model: &Model) -> Option<Aggregation> {
     let metrics = || model.objectives.iter().map(|objective| objective.measure.as_str());
+    // Extrapolation continues the counters of pods, but not their workers and queues.
+    let mut hpa_metrics = model.objects.pod_autoscalers.iter().flat_map(|hpa| hpa.load_metrics());
     if model.objects.exact
+        || hpa_metrics.any(|metric| metric.signal != LoadSignal::RequestRate)
         || metrics().any(|metric| SAMPLING_SENSITIVE_METRICS.iter().any(|suffix| metric.ends_with(suffix)))
     {
         return None;

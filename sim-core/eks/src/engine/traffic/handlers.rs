@@ -31,6 +31,7 @@ use crate::ids::PodId;
 use crate::model::Model;
 use crate::objects::SyntheticTraffic;
 use crate::plan::ZoneId;
+use crate::record::EventKind;
 use crate::spec::Spec;
 use sim_kernel::{SimTime, StreamId};
 use sim_traffic::{Change, Traffic};
@@ -135,7 +136,13 @@ impl World {
             self.record_failed_requests(now);
         }
         self.poll_readiness_gates(now, kind, calendar);
+        for pod in self.traffic[kind].advance_warm_ups(now) {
+            let (server, cause) = (self.traffic[kind].pods[&pod].server_index, self.cluster.pods[pod.index()].story);
+            let action = "gets its first request, and is slow until it has warmed up";
+            self.record_serving_pod_event(now, (kind, server), cause, EventKind::TrafficWarmsUp, action);
+        }
         if is_stated {
+            self.traffic[kind].sample_loads(now, &self.cluster);
             self.kill_overloaded_containers(now, calendar);
             self.sync_cpu(now, calendar);
         }

@@ -2,8 +2,10 @@
 //! the pods that serve requests.
 
 use super::dns_load::DnsLoad;
+use super::load_history::{LoadHistory, LoadSample};
 use super::proxies::{PodProxy, ProxyContainerKind};
 use super::simulations::TrafficKind;
+use super::warm_up::Warmth;
 use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Containers, PodObjectState};
@@ -12,11 +14,12 @@ use crate::engine::metrics::failure_episodes::ServicePodHistory;
 use crate::engine::metrics::service_outages::SimulatedRequests;
 use crate::engine::node_autoscaling::lease_owner::LeaseOwner;
 use crate::ids::{NodeId, PodId, WorkloadId};
+use crate::internal::workloads_with_full_name;
 use crate::model::Model;
-use crate::objects::{LoadBalancerSettings, SyntheticTraffic};
+use crate::objects::{LoadBalancerSettings, SyntheticTraffic, WarmUp};
 use crate::plan::traffic::{LoadBalancerKind, Probe};
 use sim_kernel::{SimDuration, SimTime, StreamId};
-use sim_traffic::{Change, Endpoint, Flow, GroupId, Process, Traffic};
+use sim_traffic::{Change, Endpoint, Flow, GroupId, Impairment, Process, Traffic};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
@@ -75,6 +78,10 @@ pub(crate) struct TrafficState {
     /// The node on which the AWS Load Balancer Controller's leader is assumed to run, and the time at which the leader
     /// last renewed its Lease. Used only if the election is not simulated.
     pub(super) assumed_lb_leader: Option<(NodeId, SimTime)>,
+    /// The load on each entry of `traffic.servers` whose HPA follows it.
+    load_histories: BTreeMap<usize, LoadHistory>,
+    /// The warm-up of each entry of `traffic.servers` that has one.
+    warm_ups: BTreeMap<usize, WarmUp>,
 }
 
 /// A pod that the traffic simulation knows about.
@@ -92,6 +99,11 @@ pub(crate) struct ServingPod {
     pub(super) endpoints_frozen: bool,
     pub(super) readiness_prober: Prober,
     pub(super) liveness_prober: Prober,
+    warmth: Warmth,
+    /// The slowdown of a warm-up and the errors of faults, as last reported.
+    impairment: Impairment,
+    /// The pod's count of accepted requests at its last sample for the load history.
+    sampled_requests: u64,
 }
 
 /// A pod's readiness gate.
@@ -128,6 +140,16 @@ impl TrafficState {
         for (index, server) in model.traffic.servers.iter().enumerate() {
             server_by_workload[server.deployment] = Some(index);
         }
+        let (mut load_histories, mut warm_ups) = (BTreeMap::new(), BTreeMap::new());
+        for hpa in model.objects.pod_autoscalers.iter().filter(|_| kind == TrafficKind::Stated) {
+            let Some(window) = hpa.load_metrics().map(|metric| metric.window).max() else { continue };
+            let servers =
+                workloads_with_full_name(&model, &hpa.workload).filter_map(|it| *server_by_workload.get(it)?);
+            load_histories.extend(servers.map(|server| (server, LoadHistory::new(window))));
+        }
+        for (index, server) in model.traffic.servers.iter().enumerate() {
+            warm_ups.extend(model.objects.traffic.servers.get(&server.name).and_then(|it| Some((index, it.warm_up?))));
+        }
         let balancers = model.traffic.load_balancers.iter().enumerate();
         let limited = balancers.filter_map(|(index, it)| Some((index, model.limited_zones_of(it)?.clone())));
         TrafficState {
@@ -154,6 +176,8 @@ impl TrafficState {
             without_target: vec![Vec::new(); model.traffic.load_balancers.len()],
             lb_controller: LeaseOwner::LoadBalancerController.workload(&model),
             assumed_lb_leader: None,
+            load_histories,
+            warm_ups,
             model,
         }
     }
@@ -177,6 +201,7 @@ impl TrafficState {
             !matches!(pod.readiness_gate, ReadinessGate::NextPollAt(_))
                 && pod.readiness_prober.last_probe_passed()
                 && pod.liveness_prober.last_probe_passed()
+                && !matches!(pod.warmth, Warmth::Warming(_))
         };
         let is_idle = self.simulation.is_idle() && self.pods.values().all(is_settled);
         self.idle_until = if is_idle { now + SyntheticTraffic::IDLE_SYNC_PERIOD } else { now };
@@ -279,6 +304,75 @@ impl TrafficState {
             Prober::with_phase(now + startup.remaining_liveness_initial_delay(), config.liveness_probe, draw.uniform());
     }
 
+    /// Reports the fraction of a pod's requests that faults make fail.
+    pub(super) fn set_error_rate(&mut self, now: SimTime, pod: PodId, errors: f64) {
+        if let Some(entry) = self.pods.get_mut(&pod) {
+            entry.impairment.errors = errors;
+            self.simulation.change(now, Change::PodImpaired(sim_traffic::PodId(pod.0), entry.impairment));
+        }
+    }
+
+    /// Makes a container that begins to serve cold, if its workload has a warm-up. The pods of the initial state are warm.
+    pub(super) fn start_warm_up(&mut self, now: SimTime, pod: PodId) {
+        let id = sim_traffic::PodId(pod.0);
+        if let Some(entry) = self.pods.get_mut(&pod).filter(|_| now > SimTime::ZERO)
+            && let Some(warm_up) = self.warm_ups.get(&entry.server_index)
+        {
+            entry.warmth = Warmth::Cold { accepted: self.simulation.at(now).pod(id).map_or(0, |load| load.accepted) };
+            entry.impairment.slowdown = warm_up.slowdown;
+            self.simulation.change(now, Change::PodImpaired(id, entry.impairment));
+        }
+    }
+
+    /// Lowers the slowdown of the containers that warm up. Returns those that have just got their first request.
+    pub(super) fn advance_warm_ups(&mut self, now: SimTime) -> Vec<PodId> {
+        let mut begun = Vec::new();
+        if self.warm_ups.is_empty() {
+            return begun;
+        }
+        for (&pod, entry) in self.pods.iter_mut().filter(|(_, entry)| entry.warmth != Warmth::Warm) {
+            let id = sim_traffic::PodId(pod.0);
+            let accepted = self.simulation.at(now).pod(id).map_or(0, |load| load.accepted);
+            let slowdown = entry.warmth.advance(now, accepted, self.warm_ups[&entry.server_index]);
+            if entry.warmth == Warmth::Warming(now) {
+                begun.push(pod);
+            }
+            if slowdown != std::mem::replace(&mut entry.impairment.slowdown, slowdown) {
+                self.simulation.change(now, Change::PodImpaired(id, entry.impairment));
+            }
+        }
+        begun
+    }
+
+    /// Adds a sample to each load history. A pod on a failed node reports nothing.
+    pub(super) fn sample_loads(&mut self, now: SimTime, cluster: &ClusterState) {
+        if self.load_histories.is_empty() {
+            return;
+        }
+        let (reader, mut samples) = (self.simulation.at(now), vec![LoadSample::default(); self.backends.len()]);
+        for (pod, entry) in &mut self.pods {
+            let id = sim_traffic::PodId(pod.0);
+            if self.load_histories.contains_key(&entry.server_index)
+                && cluster.nodes[entry.node.index()].lives()
+                && let Some((load, [busy_workers, queued])) = reader.pod(id).zip(reader.busy_workers_and_queue(id))
+            {
+                let sample = &mut samples[entry.server_index];
+                sample.accepted +=
+                    load.accepted.saturating_sub(std::mem::replace(&mut entry.sampled_requests, load.accepted));
+                sample.busy_workers += busy_workers;
+                sample.queued += queued;
+            }
+        }
+        for (server, history) in &mut self.load_histories {
+            history.record(now, samples[*server]);
+        }
+    }
+
+    /// Returns the recent load on a workload, if it receives requests and its HPA follows them.
+    pub fn load_history_of(&self, workload: WorkloadId) -> Option<&LoadHistory> {
+        self.load_histories.get(&self.server_index_of(workload)?)
+    }
+
     pub(super) fn proxy_of_pod(&self, pod: PodId) -> Option<PodProxy> {
         self.proxies[self.pods.get(&pod)?.server_index]
     }
@@ -336,6 +430,9 @@ impl ServingPod {
             endpoints_frozen: false,
             readiness_prober: Prober::default(),
             liveness_prober: Prober::default(),
+            warmth: Warmth::Warm,
+            impairment: Impairment::NONE,
+            sampled_requests: 0,
         }
     }
 }

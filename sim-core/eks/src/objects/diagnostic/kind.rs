@@ -147,6 +147,8 @@ kinds! {
     PoorFit("poor-fit", Risk)
     /// A weakness that is so common that it is printed with the defaults.
     CommonWeakness("common-weakness", Risk)
+    /// It is guessed or not known what the metric of a pod autoscaler follows.
+    UnmappedMetric("unmapped-metric", Note)
     /// Something that no file says is assumed.
     Assumption("assumption", Note)
     /// The model is simpler than the real thing.

@@ -7,10 +7,14 @@
 use crate::api_op::ApiOp;
 use crate::engine::controllers::pod_autoscaler::{Autoscaler, HpaDefaults, MetricsServer, PodMetricSamples};
 use crate::engine::event::{Calendar, Event};
-use crate::engine::metrics::timeline::InvolvedObjects;
+use crate::engine::metrics::timeline::{InvolvedObjects, Message};
 use crate::engine::world::World;
 use crate::ids::{Controller, WorkloadId};
+use crate::internal::workloads_with_full_name;
+use crate::model::Model;
+use crate::objects::Metric;
 use crate::record::{EventKind, Weight};
+use crate::spec::Spec;
 use sim_kernel::{SimTime, StreamId};
 
 const HPA_CONTROLLER: Controller = Controller::HorizontalPodAutoscaler;
@@ -21,10 +25,12 @@ impl World {
     /// HPA first syncs at a random time within one sync period.
     pub(super) fn start_hpa_controller(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         let period = self.model.parameters.hpa.sync_period;
+        let metrics_server = Spec::of(&self.model).metrics_server();
         for (index, spec) in self.model.pod_autoscalers().into_iter().enumerate() {
             let Some(spec) = spec else { continue };
             let requests = spec.metrics.iter().map(|metric| self.model.metric_request(index, metric).ok()).collect();
-            self.cluster.pod_autoscalers[index] = Autoscaler::new(spec, requests);
+            let sources = spec.metrics.iter().map(|metric| sources_of(metric, metrics_server, &self.model)).collect();
+            self.cluster.pod_autoscalers[index] = Autoscaler::new(spec, requests).served_by(sources);
             let phase = self.key.draw(FIRST_SYNC_OFFSET_STREAM, index as u64, u64::from(generation)).uniform();
             calendar.schedule(now + period.scaled(phase), Event::Work(HPA_CONTROLLER, index as u32, generation));
         }
@@ -87,8 +93,19 @@ impl World {
             faults: &self.faults,
             cluster: &self.cluster,
             cpu_model: self.cpu.as_deref(),
+            load_history: self.traffic.stated.as_deref().and_then(|traffic| traffic.load_history_of(workload)),
         };
         let samples = if has_metrics { server.read_samples(now, workload) } else { PodMetricSamples::default() };
+        if let Some(source) = samples.failed_source {
+            let message = || {
+                let (name, source) =
+                    (&self.model.deployments[workload.index()].name, &self.model.deployments[source.index()].name);
+                Message::from(format!("the HorizontalPodAutoscaler of {name} gets no metrics from {source}"))
+                    .with_reason(source)
+            };
+            let cause = self.cluster.deployments[source.index()].story;
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DeploymentNoMetrics, workload, message);
+        }
         let defaults = HpaDefaults::from_parameters(&self.model.parameters);
         let replicas = self.cluster.pod_autoscalers[workload.index()].sync(now, current, samples, defaults);
         if replicas != current {
@@ -113,4 +130,16 @@ impl World {
         let next_sync = end + self.model.parameters.hpa.sync_period;
         calendar.schedule(next_sync, Event::Work(HPA_CONTROLLER, workload.0, generation));
     }
+}
+
+/// Returns the workloads that serve a metric.
+fn sources_of(metric: &Metric, metrics_server: Option<usize>, model: &Model) -> Vec<WorkloadId> {
+    let workloads = match metric {
+        Metric::Resource { .. } => Vec::from_iter(metrics_server),
+        Metric::Load(load) => {
+            load.served_by.iter().filter_map(|it| workloads_with_full_name(model, it).next()).collect()
+        }
+        _ => Vec::new(),
+    };
+    workloads.into_iter().map(|index| WorkloadId(index as u32)).collect()
 }

@@ -1,16 +1,18 @@
-//! Reads the resource usage of a workload's pods, as metrics-server reports it to the HPA controller. The pods are
+//! Reads the metrics of a workload's pods, as metrics-server or an adapter reports them to the HPA controller. The pods are
 //! classified as measured, unready or missing, following `groupPods` in
 //! `pkg/controller/podautoscaler/replica_calculator.go`.
 
+use super::replica_calculator::LoadReading;
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Containers, Pod};
 use crate::engine::controllers::pod_autoscaler::{MetricSummary, PodMetricSamples};
 use crate::engine::faults::state::Faults;
 use crate::engine::kubelet::cpu::CpuModel;
 use crate::engine::kubelet::cpu_demand::{first_scrape_offset, last_scrape};
+use crate::engine::traffic::load_history::LoadHistory;
 use crate::ids::{PodId, WorkloadId};
 use crate::model::Model;
-use crate::objects::{CPU_INITIALIZATION_PERIOD, MetricResource};
+use crate::objects::{CPU_INITIALIZATION_PERIOD, Metric, MetricResource};
 use sim_kernel::{RunKey, SimDuration, SimTime};
 
 /// The resource usage of pods, as metrics-server last scraped it.
@@ -20,25 +22,62 @@ pub(crate) struct MetricsServer<'a> {
     pub(in crate::engine::controllers) faults: &'a Faults,
     pub(in crate::engine::controllers) cluster: &'a ClusterState,
     pub(in crate::engine::controllers) cpu_model: Option<&'a CpuModel>,
+    pub(in crate::engine::controllers) load_history: Option<&'a LoadHistory>,
 }
 
 impl MetricsServer<'_> {
-    /// Returns the usage of a workload's pods at the last scrape. Only the resources that the workload's HPA uses are
-    /// read.
+    /// Returns the metrics that a workload's HPA uses, unless their source is down.
     pub(in crate::engine::controllers) fn read_samples(&self, now: SimTime, workload: WorkloadId) -> PodMetricSamples {
         let period = self.model.parameters.hpa.metrics_period;
         let scrape = last_scrape(now, period, first_scrape_offset(self.model, self.key));
         let autoscaler = &self.cluster.pod_autoscalers[workload.index()];
         let mut samples = PodMetricSamples::default();
-        if autoscaler.has_metric_for(MetricResource::Cpu) {
+        let mut has_resource_metrics = true;
+        for (position, (metric, sources)) in autoscaler.spec.metrics.iter().zip(&autoscaler.sources).enumerate() {
+            let failed = sources.iter().copied().find(|source| !self.is_up(*source));
+            samples.failed_source = samples.failed_source.or(failed);
+            match metric {
+                Metric::Resource { .. } => has_resource_metrics = failed.is_none(),
+                Metric::Load(load) if failed.is_none() => {
+                    let total = self.load_history.and_then(|history| history.mean(load.signal, load.window));
+                    samples.loads.extend(total.map(|total| (position, self.load_reading(workload, total))));
+                }
+                _ => {}
+            }
+        }
+        if has_resource_metrics && autoscaler.has_metric_for(MetricResource::Cpu) {
             (samples.cpu, samples.sidecar_milli_cpu) = self.cpu_samples(now, workload, scrape);
         }
-        if autoscaler.has_metric_for(MetricResource::Memory) {
+        if has_resource_metrics && autoscaler.has_metric_for(MetricResource::Memory) {
             let sidecars = self.model.containers_of(workload.index()).iter().filter(|container| !container.is_main);
             samples.sidecar_memory_mib = sidecars.filter_map(|container| container.memory_mib).sum();
             samples.memory = self.memory_samples(workload, scrape);
         }
         samples
+    }
+
+    fn is_up(&self, source: WorkloadId) -> bool {
+        self.active_pods(source).any(|(_, pod)| pod.is_ready() && self.is_on_running_node(pod))
+    }
+
+    fn is_on_running_node(&self, pod: &Pod) -> bool {
+        pod.node.is_some_and(|node| self.cluster.nodes[node.index()].lives())
+    }
+
+    /// Returns the pods that report a custom metric, whose sum is `total`. Readiness does not matter to it.
+    fn load_reading(&self, workload: WorkloadId, total: f64) -> LoadReading {
+        let mut reading = LoadReading::default();
+        for (_, pod) in self.active_pods(workload) {
+            reading.ready_pods += u32::from(pod.is_ready());
+            if pod.is_pending() {
+                reading.pods.unready_pods += 1;
+            } else {
+                let reports = pod.containers() == Containers::Running && self.is_on_running_node(pod);
+                reading.pods.add_running_pod(reports.then_some(0));
+            }
+        }
+        reading.pods.total_usage = (total * 1e3 + 0.5) as u64;
+        reading
     }
 
     /// Returns the pods of a workload that are neither terminating nor failed.

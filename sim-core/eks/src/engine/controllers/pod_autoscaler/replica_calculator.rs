@@ -1,7 +1,6 @@
-//! The replica recommendation for one resource metric. Follows `GetResourceReplicas` and `calcPlainMetricReplicas` in
-//! upstream's `pkg/controller/podautoscaler/replica_calculator.go`.
+//! The replica recommendation for one metric. Follows upstream's `pkg/controller/podautoscaler/replica_calculator.go`.
 
-use crate::objects::MetricTarget;
+use crate::objects::{LoadMetric, LoadTargetKind, MetricTarget};
 
 /// A workload's pods, counted by whether they have a usable measurement of one metric. Follows upstream's `groupPods`.
 /// Terminating and failed pods are not counted.
@@ -27,6 +26,14 @@ impl MetricSummary {
             None => self.pods_without_metrics += 1,
         }
     }
+}
+
+/// The value of a custom or external metric.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct LoadReading {
+    /// The pods that report it. Their usage is the metric's total, in thousandths as in upstream.
+    pub pods: MetricSummary,
+    pub ready_pods: u32,
 }
 
 /// The HPA's tolerances for scaling up and down. The HPA does not scale while the ratio of usage to target is between
@@ -89,9 +96,45 @@ pub(super) fn desired_replicas(
     Some(if tolerances.is_within_tolerance(adjusted_ratio) || reverses_direction { current } else { desired })
 }
 
+/// Returns the replica count that brings a custom or external metric to its target. Follows `GetMetricReplicas`,
+/// `GetExternalPerPodMetricReplicas` and `getUsageRatioReplicaCount`.
+pub(super) fn desired_replicas_for_load(
+    current: u32,
+    LoadReading { pods, ready_pods }: LoadReading,
+    metric: &LoadMetric,
+    tolerances: Tolerances,
+) -> Option<u32> {
+    let target = (metric.target * 1e3).round().max(1.0);
+    let total_ratio = pods.total_usage as f64 / target;
+    let (ratio, replicas) = match metric.target_kind {
+        LoadTargetKind::Pods => {
+            return desired_replicas(current, pods, MetricTarget::AverageValue(target as u64), 0, tolerances);
+        }
+        LoadTargetKind::AverageValue => (total_ratio / f64::from(current), total_ratio),
+        LoadTargetKind::Value => (total_ratio, total_ratio * f64::from(ready_pods)),
+    };
+    Some(if tolerances.is_within_tolerance(ratio) { current } else { replicas.ceil() as u32 })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_kind_of_target_has_its_own_formula() {
+        // Four of six pods are Ready, and get 120 requests a second against a target of 10.
+        let pods = MetricSummary { sampled_pods: 4, total_usage: 120_000, unready_pods: 2, pods_without_metrics: 0 };
+        let replicas = [LoadTargetKind::Pods, LoadTargetKind::AverageValue, LoadTargetKind::Value].map(|target_kind| {
+            let metric = LoadMetric { target: 10.0, target_kind, ..LoadMetric::default() };
+            desired_replicas_for_load(
+                6,
+                LoadReading { pods, ready_pods: 4 },
+                &metric,
+                Tolerances { up: 0.1, down: 0.1 },
+            )
+        });
+        assert_eq!(replicas, [Some(12), Some(12), Some(48)]);
+    }
 
     /// Returns the desired replicas for pods that each request 100 millicores, with a target utilization of 50 %.
     fn desired_replicas_for_50_percent_target(

@@ -67,6 +67,10 @@ impl GroupGrowth {
         (self.pending_scale_up, self.last_resized_at) = (Some((now, pending + nodes)), Some(now));
     }
 
+    pub(super) fn last_resized_at(&self) -> Option<SimTime> {
+        self.last_resized_at
+    }
+
     /// Updates the state from the Auto Scaling group's scaling activities. `missing` is the group's desired size minus
     /// its number of instances, and `failed_launch` is the time of the last failed launch.
     ///

@@ -9,7 +9,12 @@ use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::ids::{GroupId, NodeId, OfferingId, WorkloadId};
 use crate::model::Model;
 use crate::plan::{NodeGroup, ZoneId};
-use sim_kernel::{Draw, SimTime};
+use sim_kernel::{Draw, RunKey, SimDuration, SimTime, StreamId};
+
+const ACTIVITY_DELAY_STREAM: StreamId = StreamId::new("cluster-autoscaler/activity-delay");
+/// The shortest and the longest time from `SetDesiredCapacity` until Auto Scaling lists the failed activity. The range is
+/// an assumption. In the AWS CLI's example of `describe-scaling-activities`, the activity starts after 4 s.
+const ACTIVITY_DELAY: [SimDuration; 2] = [SimDuration::from_secs(3), SimDuration::from_secs(15)];
 
 /// The first Kubernetes minor version in which the Cluster Autoscaler does not count failed launches as upcoming nodes.
 const FIRST_MINOR_IGNORING_FAILED_LAUNCHES: u32 = 36;
@@ -34,7 +39,12 @@ impl TemplateNode {
 impl ClusterAutoscaler {
     /// Reads the scaling activities of the Auto Scaling groups if a cache refresh is due. Returns the groups whose
     /// scale-up failed.
-    pub(super) fn refresh_auto_scaling_groups(&mut self, view: ClusterView<'_>, now: SimTime) -> Vec<GroupId> {
+    pub(super) fn refresh_auto_scaling_groups(
+        &mut self,
+        view: ClusterView<'_>,
+        key: RunKey,
+        now: SimTime,
+    ) -> Vec<GroupId> {
         let parameters = &view.model.parameters.cluster_autoscaler;
         if !self.refreshes(now, parameters.refresh_interval) {
             return Vec::new();
@@ -43,7 +53,14 @@ impl ClusterAutoscaler {
         failed.retain(|group| {
             let state = &view.cluster.node_groups[group.index()];
             let missing = state.wanted().saturating_sub(state.has());
-            self.groups[group.index()].is_refreshed(now, missing, state.failed_launch(), parameters)
+            let growth = &mut self.groups[group.index()];
+            // The refresh that follows a canceled launch comes too early for the next group, which then takes an interval.
+            let is_listed = growth.last_resized_at().is_none_or(|resized| {
+                let [shortest, longest] = ACTIVITY_DELAY;
+                let mut draw = key.draw(ACTIVITY_DELAY_STREAM, group.0.into(), resized.as_nanos());
+                now >= resized + shortest + draw.part_of(longest - shortest)
+            });
+            growth.is_refreshed(now, missing, state.failed_launch().filter(|_| is_listed), parameters)
         });
         failed
     }

@@ -56,6 +56,14 @@ impl ProvisioningPlan {
             .sum()
     }
 
+    /// Returns the number of pods that the scheduling simulation has gone through.
+    pub(super) fn simulated_pod_count(&self) -> u64 {
+        self.assignments
+            .iter()
+            .map(|it| (it.nodes.len() + it.claims.len()) as u64 + u64::from(it.unscheduled.count))
+            .sum()
+    }
+
     /// Returns the existing and in-flight nodes that hold placeholder pods of capacity buffers.
     pub(super) fn buffer_nodes(&self) -> Vec<NodeId> {
         assigned_nodes(self.assignments.iter().filter(|pods| pods.source == PodSource::CapacityBuffer))

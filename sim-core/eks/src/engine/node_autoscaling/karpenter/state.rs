@@ -17,6 +17,9 @@ use crate::plan::ZoneId;
 use sim_kernel::{RunKey, SimDuration, SimTime};
 use std::sync::Arc;
 
+/// Source: `Schedule` in kubernetes-sigs/karpenter, pkg/controllers/provisioning/provisioner.go.
+const SIMULATION_TIMEOUT: SimDuration = SimDuration::from_mins(1);
+
 /// The reason for a consolidation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reason {
@@ -51,6 +54,8 @@ pub struct Replacement {
 pub struct Karpenter {
     /// The arrival times of the first and the last pod of the current batch.
     batch_times: Option<(SimTime, SimTime)>,
+    /// The end of the last scheduling simulation. The next batch begins only then.
+    busy_until: SimTime,
     /// The number of pods that no NodePool could fit in the last provisioning run.
     pub homeless: u32,
     /// Whether another provisioning run is scheduled for the pods that are still unschedulable.
@@ -134,7 +139,19 @@ impl Karpenter {
     /// Returns the time at which the current batch ends if no more pods arrive, or `None` if there is no batch.
     pub fn batch_ends(&self, parameters: &KarpenterParameters) -> Option<SimTime> {
         let (first, last) = self.batch_times?;
+        let [first, last] = [first, last].map(|at| at.max(self.busy_until));
         Some((last + parameters.batch_idle).min(first + parameters.batch_max))
+    }
+
+    /// Records a scheduling simulation that takes `duration` for `claims` NodeClaims. Returns when each is created.
+    /// Upstream stops a simulation after a minute and creates what it has, so a long one delivers in rounds.
+    pub(super) fn simulate_scheduling(&mut self, now: SimTime, duration: SimDuration, claims: usize) -> Vec<SimTime> {
+        self.busy_until = now + duration;
+        let created = |claim: usize| {
+            let solved = duration.scaled(claim as f64 / claims as f64);
+            self.busy_until.min(now + SIMULATION_TIMEOUT * solved.as_nanos().div_ceil(SIMULATION_TIMEOUT.as_nanos()))
+        };
+        (1..=claims).map(created).collect()
     }
 
     /// Closes the batch and returns the sequence number of the provisioning run that handles it.
@@ -275,6 +292,15 @@ impl Karpenter {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn long_scheduling_simulation_delivers_each_minute_and_delays_the_next_batch() {
+        let (mut karpenter, at) = (Karpenter::default(), |second| SimTime::ZERO + SimDuration::from_secs(second));
+        let created = karpenter.simulate_scheduling(at(10), SimDuration::from_secs(100), 4);
+        assert_eq!(created, [at(70), at(70), at(110), at(110)]);
+        karpenter.hears(at(20));
+        assert_eq!(karpenter.batch_ends(&crate::Parameters::default().karpenter), Some(at(111)));
+    }
     use crate::parameters::Parameters;
 
     #[test]

@@ -9,7 +9,7 @@ use crate::fault::{Effect, Target};
 use crate::ids::PodId;
 use crate::record::EventKind;
 use sim_kernel::{SimDuration, SimTime};
-use sim_traffic::{Change, Impairment};
+use sim_traffic::Change;
 use std::collections::BTreeMap;
 
 impl World {
@@ -34,11 +34,11 @@ impl World {
                 Effect::DegradeRequests { errors, delay, .. } => (sum.0 + delay, sum.1 * (1.0 - errors)),
                 _ => sum,
             });
-        let (link, pod) = (self.pod_link_with_faults(pod), sim_traffic::PodId(pod.0));
+        let (link, id) = (self.pod_link_with_faults(pod), sim_traffic::PodId(pod.0));
         let simulation = &mut self.traffic[kind].simulation;
-        simulation.change(now, Change::PodLink { pod, delay: link.delay, loss: link.loss });
-        simulation.change(now, Change::PodDelay(pod, delay_sum));
-        simulation.change(now, Change::PodImpaired(pod, Impairment { errors: 1.0 - success_rate, ..Impairment::NONE }));
+        simulation.change(now, Change::PodLink { pod: id, delay: link.delay, loss: link.loss });
+        simulation.change(now, Change::PodDelay(id, delay_sum));
+        self.traffic[kind].set_error_rate(now, pod, 1.0 - success_rate);
     }
 
     /// Returns the delay that faults add to the kubelet's probes, for each affected pod that serves requests. A delay

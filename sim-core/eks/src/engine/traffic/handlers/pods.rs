@@ -70,6 +70,7 @@ impl World {
             let traffic = &mut self.traffic[kind];
             traffic.start_probes(now, pod, startup);
             traffic.start_sidecar(now, pod);
+            traffic.start_warm_up(now, pod);
         }
         let is_running = (object, containers) == (PodObjectState::Bound, Containers::Running);
         if was_up && !is_running {

@@ -123,9 +123,11 @@ impl World {
 
     /// Detects failed and timed-out scale-ups, and returns the node counts of each group.
     fn update_node_group_states(&mut self, now: SimTime) -> Vec<Readiness> {
-        for group in
-            self.cluster_autoscaler.refresh_auto_scaling_groups(ClusterView::new(&self.model, &self.cluster), now)
-        {
+        for group in self.cluster_autoscaler.refresh_auto_scaling_groups(
+            ClusterView::new(&self.model, &self.cluster),
+            self.key,
+            now,
+        ) {
             let (cause, name) =
                 (self.cluster.node_groups[group.index()].story, &self.model.cluster.node_groups[group.index()].name);
             let message =

@@ -1,7 +1,7 @@
 //! Karpenter's provisioning:
 //!
 //! ```text
-//! unschedulable pod -> batch: 1 s idle, 10 s at most -> some pods fit on existing and in-flight nodes
+//! unschedulable pod -> batch: 1 s idle, 10 s at most -> a time for each pod -> some pods fit on existing and in-flight nodes
 //!     -> the rest are packed onto NodeClaims -> CreateFleet launches the cheapest available offering -> Ready
 //! no offering is available, or a limit is reached -> retried after 10 s
 //! ```
@@ -22,6 +22,7 @@ use crate::engine::node_autoscaling::simulation::ClusterSnapshot;
 use crate::engine::world::World;
 use crate::ids::{GroupId, NodeId};
 use crate::model::Model;
+use crate::objects::KarpenterSettings;
 use crate::plan::ZoneId;
 use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
@@ -71,6 +72,9 @@ impl World {
         let mut plan = self.karpenter.plan_provisioning(&mut snapshot, &self.controllers, now);
         self.karpenter.spare_on = plan.buffer_nodes();
         self.karpenter.homeless = plan.unscheduled_pod_count();
+        let time_per_pod = self.model.objects.node_autoscaling.karpenter.time_per_pod;
+        let duration = time_per_pod.unwrap_or(KarpenterSettings::DEFAULT_TIME_PER_POD) * plan.simulated_pod_count();
+        let creation_times = self.karpenter.simulate_scheduling(now, duration, plan.claims.len());
         if self.karpenter.homeless == 0 && plan.claims.is_empty() {
             return;
         }
@@ -89,9 +93,11 @@ impl World {
         let event =
             self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::KarpenterProvisions, run_number, message);
         let mut requested = 0;
-        for claim in std::mem::take(&mut plan.claims) {
+        for (claim, created) in std::mem::take(&mut plan.claims).into_iter().zip(creation_times) {
             let entity = run_number << 16 | requested as u64;
-            if self.launch_node_claim(now, claim, (entity, event.or(cause)), calendar) == CreateFleetResult::Throttled {
+            if self.launch_node_claim([now, created], claim, (entity, event.or(cause)), calendar)
+                == CreateFleetResult::Throttled
+            {
                 break;
             }
             requested += 1;
@@ -100,10 +106,10 @@ impl World {
     }
 
     /// Calls `CreateFleet` for a NodeClaim. EC2 launches the cheapest offering that is available in one of the
-    /// NodeClaim's zones.
+    /// NodeClaim's zones. The offering is chosen `now`, but the launch begins only once the NodeClaim is `created`.
     pub(super) fn launch_node_claim(
         &mut self,
-        now: SimTime,
+        [now, created]: [SimTime; 2],
         claim: NodeClaim,
         (entity, cause): (u64, Cause),
         calendar: &mut Calendar,
@@ -138,7 +144,12 @@ impl World {
         }
         self.karpenter.unavailable_options.mark(pool.group, refused, until);
         if let Some(launch) = accepted {
-            return CreateFleetResult::Launched(self.launch_karpenter_instance(now, launch, cause, calendar));
+            return CreateFleetResult::Launched(self.launch_karpenter_instance(
+                [now, created],
+                launch,
+                cause,
+                calendar,
+            ));
         }
         self.record_insufficient_capacity(now, pool.group, &zones, cause);
         CreateFleetResult::InsufficientCapacity
@@ -165,7 +176,7 @@ impl World {
 
     fn launch_karpenter_instance(
         &mut self,
-        now: SimTime,
+        [now, created]: [SimTime; 2],
         launch: Launch,
         cause: Cause,
         calendar: &mut Calendar,
@@ -183,7 +194,7 @@ impl World {
             self.karpenter.expires(node, now + lifetime);
         }
         let distribution = self.model.parameters.karpenter.launch_time.clone();
-        self.schedule_instance_step(now, node, &distribution, LAUNCH_TIME_STREAM, InstanceStep::Launched, calendar);
+        self.schedule_instance_step(created, node, &distribution, LAUNCH_TIME_STREAM, InstanceStep::Launched, calendar);
         node
     }
 
@@ -202,7 +213,7 @@ impl World {
                 let (claim, entity) =
                     (self.karpenter.claim_for_static_pool(group), 2 << 48 | self.cluster.nodes.len() as u64);
                 if !matches!(
-                    self.launch_node_claim(now, claim, (entity, None), calendar),
+                    self.launch_node_claim([now; 2], claim, (entity, None), calendar),
                     CreateFleetResult::Launched(_)
                 ) {
                     break;

@@ -1,0 +1,185 @@
+//! How fast the load may rise: the largest sudden step that keeps the targets for requests, and what a larger one needs.
+//!
+//! The runs are those of [`Headroom::STEP_SCENARIO`], so users can repeat them.
+
+mod doubling;
+mod spare_capacity;
+
+use super::cluster::GrowingCluster;
+use super::confirmation::{self, TARGET_MARGIN};
+use super::fix::Fix;
+use super::output::format_factor;
+use super::{Headroom, round_factor_down};
+use crate::studies::shared::Runner;
+use crate::studies::shared::request_targets::missed_target;
+use crate::trial::{Task, Trial};
+use doubling::Doubling;
+use scenarios::internal::WorkloadGrowth;
+use serde_json::{Value, json};
+use sim_eks::Model;
+use sim_eks::plan::traffic::Demand;
+use sim_study::StudyError;
+use std::sync::Arc;
+
+/// The ratio between a step that works and one that fails at which the search ends.
+const RESOLUTION: f64 = 1.06;
+const ATTEMPTS_MAX: usize = 8;
+/// The utilization of today's pods at which the search begins.
+const FIRST_UTILIZATION: f64 = 0.9;
+
+pub(super) struct LoadStep {
+    /// The largest factor that was seen to work, less a margin. It is 1 if none did.
+    pub largest: f64,
+    /// Whether a larger one was seen to fail.
+    is_bounded: bool,
+    has_hpa: bool,
+    pub doubling: Option<Doubling>,
+    /// The cheapest change that was seen to take the required step.
+    pub fix: Option<Fix>,
+}
+
+/// The cluster with some settings, before a step.
+struct SteppedCluster<'s> {
+    cluster: GrowingCluster,
+    runner: &'s Runner<'s>,
+}
+
+impl<'s> SteppedCluster<'s> {
+    /// Returns `None` if the input rejects the settings.
+    fn load(study: &Headroom<'_>, sets: &[String], runner: &'s Runner<'s>) -> Option<SteppedCluster<'s>> {
+        // With this, the nodes settle for the replicas that the HPAs have settled on.
+        let settled = ["load_step=1".to_owned()];
+        let model = study.source.model(Headroom::STEP_SCENARIO, &[&study.sets[..], sets, &settled].concat()).ok()?;
+        Some(SteppedCluster { cluster: study.cluster.after_fix(model), runner })
+    }
+
+    fn model_with_step(&self, factor: f64) -> Model {
+        let mut model = self.cluster.model.clone();
+        self.cluster.growing.step_up(&mut model, factor);
+        confirmation::leave_out_other_limits(&mut model);
+        model
+    }
+
+    fn run(&self, model: Model) -> Result<Trial, StudyError> {
+        let task = Task::new(&Arc::new(model), self.runner.options);
+        self.runner.run_task(&task.with_exact_runs(self.cluster.stated_runs.unwrap_or(1)))
+    }
+
+    fn takes(&self, factor: f64) -> Result<bool, StudyError> {
+        Ok(missed_target(&self.run(self.model_with_step(factor))?).is_none())
+    }
+
+    /// Returns the workloads that get requests, and whose HPA can add pods.
+    fn autoscaled(&self) -> Vec<usize> {
+        let GrowingCluster { model, growing, .. } = &self.cluster;
+        let can_scale = |it: &usize| matches!(growing.kinds()[*it], WorkloadGrowth::Autoscaled { bounds: [min, max], .. } if min < max);
+        let mut workloads = Vec::from_iter(
+            model
+                .traffic
+                .servers
+                .iter()
+                .map(|it| it.deployment)
+                .filter(|it| *it < model.deployments.len())
+                .filter(can_scale),
+        );
+        workloads.sort_unstable();
+        workloads.dedup();
+        workloads
+    }
+
+    /// Returns the largest step up to `reach` that works, and whether a larger one fails.
+    fn largest_step(&self, reach: f64, required: Option<f64>) -> Result<(f64, bool), StudyError> {
+        let (mut works, mut fails) = (1.0_f64, f64::INFINITY);
+        if let Some(required) = required.filter(|it| *it <= reach) {
+            *(if self.takes(required)? { &mut works } else { &mut fails }) = required;
+        }
+        let passed = works;
+        let settled = self.cluster.growing.settled_replicas(&self.cluster.model);
+        let busiest = self.cluster.busiest_with(&settled, 1.0).filter(|_| !self.autoscaled().is_empty());
+        let mut first = Some(busiest.map_or(reach, |(_, used)| reach.min(FIRST_UTILIZATION / used)));
+        // Take growing steps away from the estimate until both ends are known, and then bisect.
+        let mut ratio = RESOLUTION;
+        for _ in 0..ATTEMPTS_MAX {
+            if works >= reach || fails / works <= RESOLUTION * 1.001 {
+                break;
+            }
+            let factor = first.take().filter(|it| works < *it && *it < fails).unwrap_or_else(|| {
+                ratio *= ratio;
+                if fails.is_finite() { (fails / ratio).max((works * fails).sqrt()) } else { reach.min(works * ratio) }
+            });
+            *(if self.takes(factor)? { &mut works } else { &mut fails }) = factor;
+        }
+        let safe = if fails.is_finite() { works / TARGET_MARGIN } else { works };
+        Ok((round_factor_down(safe).max(passed), fails.is_finite()))
+    }
+}
+
+/// Returns whether the input says enough about the load for [`find`].
+pub(super) fn is_load_known(cluster: &GrowingCluster) -> bool {
+    let has_rates = cluster.model.traffic.sources.iter().all(|source| matches!(source.demand, Demand::Open { .. }));
+    has_rates && cluster.busiest_workload(1.0).is_some()
+}
+
+/// Studies the steps of a cluster that can grow by `reach`, or further with `growth_fix`.
+pub(super) fn find(
+    study: &Headroom<'_>,
+    reach: f64,
+    growth_fix: Option<&Fix>,
+    runner: &Runner<'_>,
+) -> Result<Option<LoadStep>, StudyError> {
+    let is_simulated = is_load_known(&study.cluster) && study.cluster.size_at(1.0).pods <= confirmation::PODS_MAX;
+    let Some(today) = is_simulated.then(|| SteppedCluster::load(study, &[], runner)).flatten() else { return Ok(None) };
+    let (largest, is_bounded) = today.largest_step(reach, study.required_step)?;
+    // The settings with which the cluster holds a load at all.
+    let holding = |factor: f64| match growth_fix {
+        _ if factor <= reach => Some(None),
+        Some(fix) if factor <= fix.growth && !fix.sets.is_empty() => Some(Some(fix)),
+        _ => None,
+    };
+    let has_hpa = !today.autoscaled().is_empty();
+    let doubling = match holding(2.0).filter(|_| has_hpa) {
+        Some(None) => Some(Doubling::measure(&today, false)?),
+        Some(Some(fix)) => {
+            SteppedCluster::load(study, &fix.sets, runner).map(|it| Doubling::measure(&it, true)).transpose()?
+        }
+        None => None,
+    };
+    let mut fix = None;
+    if let Some(required) = study.required_step.filter(|required| largest < *required)
+        && let Some(growth_fix) = holding(required)
+    {
+        fix = spare_capacity::cheapest(study, &today, growth_fix, [largest, required])?;
+    }
+    Ok(Some(LoadStep { largest, is_bounded, has_hpa, doubling, fix }))
+}
+
+impl LoadStep {
+    /// Returns the headline if the required step is missed.
+    pub fn miss(&self, required: Option<f64>) -> Option<String> {
+        let required = required.filter(|required| self.largest < *required)?;
+        let need = self.fix.as_ref().map_or_else(String::new, |fix| format!(", and needs {}", fix.with_price()));
+        Some(format!("The traffic can jump {}, not {required}x{need}", format_factor(self.largest)))
+    }
+
+    pub fn describe(&self) -> String {
+        let step = match (self.largest > 1.0, self.is_bounded) {
+            (false, _) => "No sudden step keeps the targets".to_owned(),
+            (true, true) => format!("A sudden step of up to {} keeps the targets", format_factor(self.largest)),
+            (true, false) => format!("A sudden step of {} keeps the targets too", format_factor(self.largest)),
+        };
+        match &self.doubling {
+            Some(doubling) => format!("{step}. {}", doubling.describe()),
+            None if self.has_hpa => step,
+            None => format!("{step}. No HPA adds pods for more"),
+        }
+    }
+
+    pub fn to_json(&self, required: Option<f64>) -> Value {
+        json!({
+            "largest": self.largest,
+            "required": required,
+            "doubling": self.doubling.as_ref().map(Doubling::to_json),
+            "fix": self.fix.as_ref().map(Fix::to_json),
+        })
+    }
+}

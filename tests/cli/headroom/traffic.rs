@@ -1,0 +1,153 @@
+//! Capacity for a known load, against queueing theory and the HPA's arithmetic.
+
+use super::*;
+
+const NODES: &str = "cluster.node_groups = [{ name = 'general', instance_type = 'm6i.xlarge', desired = 6 }]";
+/// Twelve pods serve 10 requests a second each.
+const TWELVE_PODS: &str = "replicas = 12, cpu = '250m', workers = 4, service_time = 'exponential(400ms)'";
+/// A pod serves 20 requests a second, and the HPA keeps it half busy.
+const AUTOSCALED: &str = "replicas = 4, cpu = '1', cpu_limit = '1', service_time = '60ms', cpu_per_request = '50ms', \
+    hpa_min = 2, hpa_max = 16, hpa_target = '50%'";
+
+fn service_dir(web: &str, rate: u32, more: &str) -> TestDir {
+    let dir = TestDir::new();
+    let traffic = format!("traffic = [{{ name = 'web', rate = '{rate}/s' }}]");
+    dir.write("cluster.toml", &format!("{NODES}\ndeployments = [{{ name = 'web', {web} }}]\n{traffic}\n{more}"));
+    dir
+}
+
+fn with_sets(options: &str, sets: &Value) -> String {
+    sets.as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Value::as_str)
+        .fold(options.to_owned(), |all, set| all + " --set " + set)
+}
+
+#[test]
+fn growth_as_configured_agrees_with_queueing_theory() {
+    let p99 = "normal_operation.p99 = '1s'";
+    for (web, rate, target, expected) in [
+        // M/M/1: the p99 is ln 100 / (20 - rate), which is 0.98 s at 15.3 requests a second.
+        ("replicas = 1, workers = 1, service_time = 'exponential(50ms)'", 5, p99, 3.06),
+        // M/M/8, by Erlang's C formula: 74.8 requests a second.
+        ("replicas = 1, workers = 8, service_time = 'exponential(100ms)'", 20, p99, 3.74),
+        // Without a latency target, the workers or the CPU limits must be saturated.
+        (TWELVE_PODS, 60, "", 2.0),
+        (
+            "replicas = 4, cpu = '500m', cpu_limit = '500m', service_time = '30ms', cpu_per_request = '20ms'",
+            25,
+            "",
+            4.0,
+        ),
+    ] {
+        let growth = number(&headroom(&service_dir(web, rate, target), "")["headroom"]["growth"]);
+        assert!((0.8..1.1).contains(&(growth / expected)), "{web}: {growth}");
+    }
+}
+
+#[test]
+fn growth_beyond_the_replicas_is_missed_and_its_fix_adds_some() {
+    let dir = service_dir(TWELVE_PODS, 60, "normal_operation.p99 = '3s'");
+    let result = headroom(&dir, "--traffic-grows 3x");
+    assert_eq!(
+        (&result["verdict"], &result["headroom"]["adds_replicas_to"]),
+        (&"missed".into(), &Value::Array(Vec::new()))
+    );
+    let fixed = with_sets("--set growth=3 --replications 2 --sensitivity off", &result["headroom"]["fix"]["set"]);
+    assert!(fixed.contains("web.replicas="), "{fixed}");
+    assert_eq!(study(&dir, &format!("run incidents/growth -f cluster.toml {fixed}")).0, 0, "{fixed}");
+}
+
+#[test]
+fn step_ends_where_todays_pods_are_full_and_growth_where_the_maximum_is() {
+    let result = headroom(
+        &service_dir(
+            &format!("{AUTOSCALED}, warm_up = '30s', warm_up_slowdown = '1.5x'"),
+            40,
+            "normal_operation.p99 = '1s'",
+        ),
+        "",
+    );
+    let (step, growth) = (&result["headroom"]["step"], number(&result["headroom"]["growth"]));
+    assert!((6.4..8.1).contains(&growth), "16 pods serve 8 times the load: {growth}");
+    assert!((1.6..2.05).contains(&number(&step["largest"])), "4 pods serve twice the load: {step}");
+    // A scrape sees the step within 60 s, and the next one all of it. The HPA syncs every 15 s.
+    let stages = &step["doubling"]["stages"];
+    assert!((1.0..135.0).contains(&number(&stages["metrics"])), "{step}");
+    assert_eq!(stages["warm-up"], 30.0);
+    assert!(number(&stages["node"]) < 10.0, "the nodes have free capacity: {step}");
+}
+
+#[test]
+fn missed_step_gets_a_fix_that_takes_it() {
+    let dir = service_dir(AUTOSCALED, 40, "normal_operation.p99 = '1s'");
+    let result = headroom(&dir, "--step 3x");
+    assert_eq!(result["verdict"], "missed");
+    let run = "run incidents/step -f cluster.toml --set load_step=3 --replications 2 --sensitivity off";
+    assert_eq!(study(&dir, run).0, 99);
+    assert_eq!(
+        study(&dir, &with_sets(run, &result["headroom"]["step"]["fix"]["set"])).0,
+        0,
+        "{}",
+        result["headroom"]["step"]
+    );
+}
+
+#[test]
+fn hpa_that_ignores_the_load_adds_no_growth_and_an_unknown_metric_is_open() {
+    let verdict = |metric: &str, options| {
+        let web =
+            format!("{TWELVE_PODS}, memory_used = '50Mi', hpa_min = 12, hpa_max = 50, hpa_metrics = [{{ {metric} }}]");
+        headroom(&service_dir(&web, 60, ""), options)["verdict"].clone()
+    };
+    assert_eq!(verdict("name = 'memory', utilization = '80%'", "--traffic-grows 3x"), "missed");
+    assert_eq!(verdict("name = 'orders', type = 'Pods', follows = 'nothing'", "--traffic-grows 3x"), "missed");
+    assert_eq!(verdict("name = 'orders', type = 'Pods', average_value = '1'", "--step 3x"), "open");
+}
+
+#[test]
+fn step_without_a_known_load_is_open() {
+    assert_eq!(headroom(&cluster_dir(9, ""), "--step 2x")["verdict"], "open");
+}
+
+#[test]
+fn pods_without_requests_give_a_range() {
+    let dir = TestDir::new();
+    let pods =
+        "[{ name = 'web', replicas = 4, cpu = '0', memory = '0' }, { name = 'pages', replicas = 6, cpu = '10m' }]";
+    dir.write("cluster.toml", &format!("{}\ndeployments = {pods}", NODES.replace("6 }", "3 }")));
+    let result = headroom(&dir, "");
+    // Three nodes have 11 cores left, and four pods of 500m take two.
+    assert!((4.5..5.6).contains(&number(&result["headroom"]["range"]["low"])), "{}", result["headroom"]);
+    assert_eq!(result["verdict"], "open");
+}
+
+#[test]
+fn member_with_a_volume_needs_no_spare_node_and_does_not_fill_its_own() {
+    let dir = TestDir::new();
+    let members = "{ name = 'db', kind = 'StatefulSet', replicas = 3, cpu = '100m', volume = '10Gi', pod_anti_affinity = ['db host'] }";
+    dir.write(
+        "cluster.toml",
+        &format!(
+            "{}\ndeployments = [{members}, {{ name = 'web', replicas = 3, cpu = '100m' }}]",
+            NODES.replace("6 }", "3 }")
+        ),
+    );
+    assert!(number(&limit(&headroom(&dir, ""), "node-group")["used"]) < 0.2);
+    assert_eq!(study(&dir, "size -f cluster.toml --replications 1 --nodes 3..5").1["best"]["nodes"], 3);
+}
+
+#[test]
+fn size_adds_the_replicas_that_a_lost_zone_needs_and_offers_fewer() {
+    let size =
+        |rate| study(&service_dir(TWELVE_PODS, rate, ""), "size -f cluster.toml --replications 1 --nodes 2..6").1;
+    // Ten pods serve 90 requests a second with a margin, and a zone takes five of fifteen.
+    let sets = size(90)["best"]["set"].to_string();
+    assert!(sets.contains("web.replicas=15"), "{sets}");
+    let enough = size(60);
+    assert!(!enough["best"]["set"].to_string().contains("replicas") && enough["fewer_replicas"].is_null(), "{enough}");
+    let dir = service_dir(&TWELVE_PODS.replace("250m", "1"), 10, "");
+    let idle = study(&dir, "size -f cluster.toml --replications 1 --nodes 2..6").1;
+    assert!(number(&idle["fewer_replicas"]["usd_a_month"]) < number(&idle["best"]["usd_a_month"]), "{idle}");
+}
