@@ -28,7 +28,7 @@ def compute(kind: str, nodes: int, most_nodes: int) -> str:
     if kind == "karpenter":
         pool = f'node_pools = [{{ name = "general", cpu_limit = {4 * most_nodes} }}]\nautoscaler.kind = "karpenter"\n'
         return group(2, 2, ', taints = ["CriticalAddonsOnly=true:NoSchedule"]') + pool
-    return 'cluster.fargate_profiles = [{ name = "all", selectors = [{ namespace = "*" }] }]\nfargate.vcpus = 4000\n'
+    return 'cluster.fargate_profiles = [{ name = "all", selectors = [{ namespace = "*" }] }]\n'
 
 
 def cluster(seed: int) -> str:
@@ -46,11 +46,15 @@ def cluster(seed: int) -> str:
     keys.append(f'service_time = "lognormal(median {mean_ms * 0.9:.0f}ms, p95 {mean_ms * 1.9:.0f}ms)"')
     if draw.random() < 0.75:
         keys.append(f"hpa_min = {replicas}, hpa_max = {replicas * draw.randint(2, 3)}")
-        metrics = [f'name = "http_requests", type = "Pods", average_value = "{pod_rate * utilization * 1.02:.2f}"']
+        metrics = [
+            f'name = "hits", follows = "request-rate", type = "Pods", average_value = "{pod_rate * utilization * 1.02:.2f}"'
+        ]
         if is_cpu_bound:
             metrics.append(f'name = "cpu", utilization = "{100 * utilization + 1:.0f}%"')
         else:
-            metrics.append(f'name = "busy_workers", type = "Pods", utilization = "{100 * utilization + 1:.0f}%"')
+            metrics.append(
+                f'name = "pool", follows = "busy-workers", type = "Pods", utilization = "{100 * utilization + 1:.0f}%"'
+            )
         keys.append(f"hpa_metrics = [{{ {draw.choice(metrics)} }}]")
     if draw.random() < 0.3:
         keys.append('warm_up = "1m", warm_up_slowdown = "1.5x"')
