@@ -185,7 +185,9 @@ fn diff(clusters: &Clusters) {
 }
 
 fn size(clusters: &Clusters) {
-    let results = clusters.results("size incident.toml --nodes 3..3");
+    // Otherwise `size` would add the replicas that end an overload.
+    let replicas = if clusters.reason == DownReasonKind::Overloaded { " deployments.app.replicas=3" } else { "" };
+    let results = clusters.results(&format!("size incident.toml --nodes 3..3{replicas}"));
     assert_eq!(verdicts(&results), ["met", "met", "missed"]);
     assert_eq!(results.each_ref().map(|result| clusters.is_named_in(result)), [false, true, true]);
 }

@@ -198,7 +198,7 @@ fn both_bounds_of_every_plausible_range_are_valid_settings() {
     let mut inputs = assumptions_of("zone-loss-with-database", &unknowns);
     inputs.retain(|it| it.assumption.assumed_input().is_some());
     let all_inputs = assumptions::all().filter(|assumption| assumption.assumed_input().is_some()).count();
-    assert_eq!(inputs.len(), all_inputs - 3, "all but NAT gateways, endpoint access and instance type");
+    assert_eq!(inputs.len(), all_inputs - 4, "all but NAT gateways, endpoint access, instance type and Karpenter");
     for (_, sets) in inputs.iter().flat_map(|input| &input.ends) {
         let sets: Vec<&str> = unknowns.into_iter().chain(sets.iter().map(String::as_str)).collect();
         assert_eq!(

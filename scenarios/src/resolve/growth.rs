@@ -172,11 +172,9 @@ fn keeps_its_size(model: &Model, graph: &ServiceGraph, index: usize) -> bool {
 /// An HPA that follows no known load is taken to be at its target today.
 fn autoscaled(model: &Model, index: usize, hpa: &HorizontalPodAutoscaler, requests: RequestLoad) -> WorkloadGrowth {
     let planned = &model.deployments[index];
-    let ignores_load = |metric: &Metric| match metric {
-        Metric::Resource { resource, .. } => *resource == MetricResource::Memory && requests.is_known,
-        _ => matches!(metric, Metric::Failed(_)),
-    };
-    if !hpa.metrics.is_empty() && hpa.metrics.iter().all(ignores_load) {
+    let has_failed = |metric: &Metric| matches!(metric, Metric::Failed(_));
+    let is_memory = |metric: &Metric| matches!(metric, Metric::Resource { resource: MetricResource::Memory, .. });
+    if requests.is_known && hpa.metrics.iter().all(|it| has_failed(it) || is_memory(it)) {
         return WorkloadGrowth::Load;
     }
     let target = hpa.metrics.iter().find_map(|metric| match metric {
@@ -206,7 +204,8 @@ fn autoscaled(model: &Model, index: usize, hpa: &HorizontalPodAutoscaler, reques
         });
     }
     let wanted = wanted.into_iter().reduce(f64::max).unwrap_or(today);
-    let bounds = if model.has_failed_hpa(index) { [planned.replicas; 2] } else { [hpa.min_replicas, hpa.max_replicas] };
+    let is_stuck = model.has_failed_hpa(index) || hpa.metrics.iter().all(has_failed);
+    let bounds = if is_stuck { [planned.replicas; 2] } else { [hpa.min_replicas, hpa.max_replicas] };
     WorkloadGrowth::Autoscaled { wanted, bounds }
 }
 

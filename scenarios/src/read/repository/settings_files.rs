@@ -13,6 +13,8 @@ use std::path::Path;
 
 /// The size above which a TOML file is not ours.
 const SIZE_MAX_MIB: u64 = 4;
+/// The length up to which other words are similar to the name of a table.
+const SHORT_NAME_MAX: usize = 8;
 /// Keys of ours that the files of any tool may have, so that they identify no table.
 const COMMON_KEYS: [&str; 14] = [
     "name",
@@ -133,7 +135,9 @@ fn is_misspelled(entry: &Entry) -> bool {
         _ => return true,
     };
     let keys = || tables.iter().flat_map(Item::entries).map(|it| it.key.as_str());
-    keys().all(|it| schema.key(it).is_some()) && keys().any(|it| !COMMON_KEYS.contains(&it))
+    // Another tool may have the singular or the plural of our name, or a short word like it, but not a typo.
+    let is_typo = key.name.len() > SHORT_NAME_MAX && entry.key.trim_end_matches('s') != key.name.trim_end_matches('s');
+    keys().all(|it| schema.key(it).is_some()) && (is_typo || keys().any(|it| !COMMON_KEYS.contains(&it)))
 }
 
 /// Removes and returns an `architecture` that is another tool's, such as a processor's. A design has no foreign key.

@@ -70,7 +70,12 @@ impl PodAutoscalers {
             if scalers.iter().any(|scaler| scaler.is_owned_by_keda) {
                 // The names that KEDA gives its metrics do not say what they measure.
                 if let Some(metrics) = scalers.iter().find(|it| it.is_scaled_object).map(|it| it.metrics.clone()) {
-                    scalers.iter_mut().filter(|it| it.is_owned_by_keda).for_each(|it| it.metrics.clone_from(&metrics));
+                    let is_custom = |metric: &HpaMetric| matches!(metric, HpaMetric::Custom(_));
+                    for hpa in scalers.iter_mut().filter(|it| it.is_owned_by_keda) {
+                        if hpa.metrics.iter().any(is_custom) && metrics.iter().any(is_custom) {
+                            hpa.metrics.clone_from(&metrics);
+                        }
+                    }
                 }
                 scalers.retain(|scaler| !scaler.is_scaled_object || scaler.paused_replicas.is_some());
                 scalers.compact_sort_by_key(|scaler| scaler.paused_replicas.is_none());

@@ -81,9 +81,8 @@ fn relevance_criteria_of(mechanism: Mechanism) -> RelevanceCriteria {
             &[],
             [0.5, 0.1, 0.0],
         ),
-        // The default hides a warm-up, so no diagnosis would point here.
-        Mechanism::WarmUp => (&[], &[], BURST_AND_ROLLOUT_EVENTS, [MISSED_OBJECTIVE_CAUSE_SCORE, 0.0, 0.0]),
-        Mechanism::RequestQueue => (&[], &[Stage::Queueing], BURST_AND_ROLLOUT_EVENTS, [1.0, 0.0, 0.0]),
+        Mechanism::WarmUp => (&[], &[], BURST_AND_ROLLOUT_EVENTS, [0.85, 0.0, 0.0]),
+        Mechanism::RequestQueue => (&[], &[Stage::Queueing], BURST_AND_ROLLOUT_EVENTS, [0.5, 0.0, 0.0]),
         Mechanism::CallGraph => (&[C::DependencyOutage, C::SingleReplica], &[], &[], [0.7, 0.0, 0.0]),
         Mechanism::DependencyFailover => {
             (&[C::DependencyFailover, C::DeadConnections], &[], &[DependencyDown, DependencyFailover], [1.0, 0.0, 0.0])
