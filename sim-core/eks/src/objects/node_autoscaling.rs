@@ -17,6 +17,13 @@ use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+/// The shortest and the longest time from `SetDesiredCapacity` until Auto Scaling lists the failed activity. The range is
+/// an assumption. In the AWS CLI's example of `describe-scaling-activities`, the activity starts after 4 s.
+pub(crate) const ACTIVITY_DELAY: [SimDuration; 2] = [SimDuration::from_secs(3), SimDuration::from_secs(15)];
+
+/// Source: `Schedule` in kubernetes-sigs/karpenter, pkg/controllers/provisioning/provisioner.go.
+pub(crate) const SCHEDULING_TIMEOUT: SimDuration = SimDuration::from_mins(1);
+
 /// The duration that represents the value `Never` in a NodePool's settings: ten years.
 const NEVER_DURATION: SimDuration = SimDuration::from_mins(87_600 * 60);
 

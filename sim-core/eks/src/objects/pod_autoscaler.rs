@@ -5,6 +5,9 @@ use crate::plan::HpaSettings;
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
 
+/// The shortest history that gives a value. A run has none at its start, and the mean of a few seconds is mostly noise.
+pub(crate) const LOAD_HISTORY_MIN: SimDuration = SimDuration::from_secs(30);
+
 /// The CPU initialization period of a new pod. During this period, the HPA uses the pod's CPU usage only if the pod was
 /// Ready throughout the metric's measurement window. Source: the default of kube-controller-manager's
 /// `--horizontal-pod-autoscaler-cpu-initialization-period`.

@@ -1,11 +1,8 @@
 //! The recent load on the workloads whose HPA has a custom or external metric, as a monitoring system would store it.
 
-use crate::objects::LoadSignal;
+use crate::objects::{LOAD_HISTORY_MIN, LoadSignal};
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::VecDeque;
-
-/// The shortest history that gives a value. A run has none at its start, and the mean of a few seconds is mostly noise.
-const HISTORY_MIN: SimDuration = SimDuration::from_secs(30);
 
 /// The load on all pods of a workload at one sync.
 #[derive(Clone, Copy, Debug, Default)]
@@ -53,7 +50,7 @@ impl LoadHistory {
                 break;
             }
         }
-        (end - start >= HISTORY_MIN.min(window)).then(|| sum / (end - start).as_secs_f64())
+        (end - start >= LOAD_HISTORY_MIN.min(window)).then(|| sum / (end - start).as_secs_f64())
     }
 }
 

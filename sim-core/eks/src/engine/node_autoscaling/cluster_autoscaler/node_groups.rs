@@ -8,13 +8,11 @@ use crate::engine::node_autoscaling::cluster_autoscaler::state::ClusterAutoscale
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::ids::{GroupId, NodeId, OfferingId, WorkloadId};
 use crate::model::Model;
+use crate::objects::ACTIVITY_DELAY;
 use crate::plan::{NodeGroup, ZoneId};
-use sim_kernel::{Draw, RunKey, SimDuration, SimTime, StreamId};
+use sim_kernel::{Draw, RunKey, SimTime, StreamId};
 
 const ACTIVITY_DELAY_STREAM: StreamId = StreamId::new("cluster-autoscaler/activity-delay");
-/// The shortest and the longest time from `SetDesiredCapacity` until Auto Scaling lists the failed activity. The range is
-/// an assumption. In the AWS CLI's example of `describe-scaling-activities`, the activity starts after 4 s.
-const ACTIVITY_DELAY: [SimDuration; 2] = [SimDuration::from_secs(3), SimDuration::from_secs(15)];
 
 /// The first Kubernetes minor version in which the Cluster Autoscaler does not count failed launches as upcoming nodes.
 const FIRST_MINOR_IGNORING_FAILED_LAUNCHES: u32 = 36;

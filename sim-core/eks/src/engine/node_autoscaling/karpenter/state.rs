@@ -12,13 +12,11 @@ use crate::engine::node_autoscaling::karpenter::node_pools::NodePools;
 use crate::engine::node_autoscaling::karpenter::option_set::OptionSet;
 use crate::engine::node_autoscaling::karpenter::unavailable_options::UnavailableOptions;
 use crate::ids::{NodeId, OfferingId};
+use crate::objects::SCHEDULING_TIMEOUT;
 use crate::parameters::KarpenterParameters;
 use crate::plan::ZoneId;
 use sim_kernel::{RunKey, SimDuration, SimTime};
 use std::sync::Arc;
-
-/// Source: `Schedule` in kubernetes-sigs/karpenter, pkg/controllers/provisioning/provisioner.go.
-const SIMULATION_TIMEOUT: SimDuration = SimDuration::from_mins(1);
 
 /// The reason for a consolidation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -149,7 +147,7 @@ impl Karpenter {
         self.busy_until = now + duration;
         let created = |claim: usize| {
             let solved = duration.scaled(claim as f64 / claims as f64);
-            self.busy_until.min(now + SIMULATION_TIMEOUT * solved.as_nanos().div_ceil(SIMULATION_TIMEOUT.as_nanos()))
+            self.busy_until.min(now + SCHEDULING_TIMEOUT * solved.as_nanos().div_ceil(SCHEDULING_TIMEOUT.as_nanos()))
         };
         (1..=claims).map(created).collect()
     }
