@@ -28,7 +28,7 @@ def compute(kind: str, nodes: int, most_nodes: int) -> str:
     if kind == "karpenter":
         pool = f'node_pools = [{{ name = "general", cpu_limit = {4 * most_nodes} }}]\nautoscaler.kind = "karpenter"\n'
         return group(2, 2, ', taints = ["CriticalAddonsOnly=true:NoSchedule"]') + pool
-    return 'cluster.fargate_profiles = [{ name = "all", selectors = [{ namespace = "*" }] }]\n'
+    return 'cluster.fargate_profiles = [{ name = "all", selectors = [{ namespace = "*" }] }]\nparameters.fargate.vcpus = 4000\n'
 
 
 def cluster(seed: int) -> str:
