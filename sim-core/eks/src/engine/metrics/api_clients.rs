@@ -7,6 +7,7 @@
 use super::api_requests::success_rate;
 use super::requests::RequestMeasurements;
 use super::requests::log::RequestLog;
+use super::requests::schedule::Missed;
 use crate::api_op::{ClientClass, Outcome};
 use crate::measures::requests::{RequestMetric, Requester};
 use crate::measures::{build_metric, duration_metric};
@@ -91,7 +92,7 @@ impl ClientMetrics {
         if outcome == Outcome::Succeeded {
             self.logs[client_index].record_served(started_at, now.saturating_since(started_at), 1);
         } else if outcome.is_error() && !self.is_disabled {
-            self.logs[client_index].record_not_served(started_at, 1);
+            self.logs[client_index].record_not_served(Missed::one(started_at), 1);
         }
     }
 

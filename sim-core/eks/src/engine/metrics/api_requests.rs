@@ -95,8 +95,7 @@ impl ApiRequestMetrics {
         if let Some(lost_at) = self.controllers_lost_at.take_if(|lost_at| *lost_at < now)
             && let Some(period) = self.controller_period
         {
-            let log = &mut self.logs[ClientClass::Controllers as usize];
-            Missed::between(lost_at, now, period).times().for_each(|due_at| log.record_not_served(due_at, 1));
+            self.logs[ClientClass::Controllers as usize].record_not_served(Missed::between(lost_at, now, period), 1);
         }
     }
 
@@ -106,7 +105,7 @@ impl ApiRequestMetrics {
         if outcome == Outcome::Succeeded {
             self.record_served((started_at, now.saturating_since(started_at)), op, 1);
         } else if outcome.is_error() && !self.is_disabled {
-            self.logs[op.class() as usize].record_not_served(started_at, 1);
+            self.logs[op.class() as usize].record_not_served(Missed::one(started_at), 1);
         }
     }
 

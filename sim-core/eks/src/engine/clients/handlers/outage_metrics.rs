@@ -206,14 +206,14 @@ pub(super) fn log_lost_process(world: &mut World, now: SimTime, process: u32) {
 }
 
 fn log_missed(world: &mut World, caller: Caller, class: ClientClass, missed: Missed, weight: u64) {
-    if world.model.modes.probes_off {
+    if missed.count() == 0 || world.model.modes.probes_off {
         return;
     }
-    for due_at in missed.times() {
-        world.metrics.requests.logs[class as usize].record_not_served(due_at, weight);
-        if let Some(client) = world.client_metrics_index(caller) {
-            world.metrics.clients.logs[client].record_not_served(due_at, weight);
-        } else if let Caller::Kubelet(node) = caller {
+    world.metrics.requests.logs[class as usize].record_not_served(missed, weight);
+    if let Some(client) = world.client_metrics_index(caller) {
+        world.metrics.clients.logs[client].record_not_served(missed, weight);
+    } else if let Caller::Kubelet(node) = caller {
+        for due_at in missed.times() {
             world.metrics.struck_zone.record_due(due_at, world.cluster.nodes[node.index()].zone, None);
         }
     }

@@ -1,5 +1,6 @@
 //! The due requests of a client, by time window.
 
+use super::schedule::Missed;
 use super::share_served;
 use crate::measures::requests::Requester;
 use crate::objects::measurement_times::{FINE_PERIOD, FINE_WINDOW};
@@ -148,13 +149,16 @@ impl RequestLog {
         self.recorder.record(latency, count);
     }
 
-    pub fn record_not_served(&mut self, due_at: SimTime, count: u64) {
-        self.not_served += if due_at >= self.counted_from { count } else { 0 };
-        if self.keeps_windows {
-            let window = self.window_at(due_at);
-            window.requests.record(None, count);
-            let (first, last) = window.failures.unwrap_or((due_at, due_at));
-            window.failures = Some((first.min(due_at), last.max(due_at)));
+    /// Records `weight` requests at each of the times.
+    pub fn record_not_served(&mut self, mut missed: Missed, weight: u64) {
+        self.not_served += missed.split_at(self.counted_from).1.count() * weight;
+        while let Some((first, _)) = missed.span().filter(|_| self.keeps_windows) {
+            let window = self.window_at(first);
+            let (within, later) = missed.split_at(window.end);
+            window.requests.record(None, within.count() * weight);
+            let spans = [window.failures, within.span()].into_iter().flatten();
+            window.failures = spans.reduce(|all, span| (all.0.min(span.0), all.1.max(span.1)));
+            missed = later;
         }
     }
 

@@ -67,6 +67,28 @@ impl Missed {
         Missed { first, period, count: until.saturating_since(first).as_nanos().div_ceil(period.as_nanos()) }
     }
 
+    pub fn count(self) -> u64 {
+        self.count
+    }
+
+    /// Returns the first and the last time, if there is any.
+    pub fn span(self) -> Option<(SimTime, SimTime)> {
+        Some((self.first, self.first + self.period * self.count.checked_sub(1)?))
+    }
+
+    /// Returns the times before `end`, and the others.
+    pub fn split_at(self, end: SimTime) -> (Missed, Missed) {
+        let count = match self.span() {
+            Some((first, last)) if first < end && end <= last => Missed::between(first, end, self.period).count,
+            Some((first, _)) if first < end => self.count,
+            _ => 0,
+        };
+        (
+            Missed { count, ..self },
+            Missed { first: self.first + self.period * count, count: self.count - count, ..self },
+        )
+    }
+
     pub fn times(self) -> impl Iterator<Item = SimTime> {
         (0..self.count).map(move |index| self.first + self.period * index)
     }

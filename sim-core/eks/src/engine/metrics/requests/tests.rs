@@ -1,5 +1,6 @@
 use super::harm::{Harm, SlowLimit};
 use super::log::{RequestLog, RequestWindow, sum_of};
+use super::schedule::Missed;
 use super::{Incident, share_served};
 use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 use sim_study::{LatencyHistogram, NOT_SERVED_S};
@@ -17,7 +18,7 @@ fn log(duration_s: f64, spacing_s: f64, mut latency: impl FnMut(f64) -> Option<f
     for due in (0..(duration_s / spacing_s) as u32).map(|index| f64::from(index) * spacing_s) {
         match latency(due) {
             Some(seconds) => log.record_served(at(due), SimDuration::from_secs_f64(seconds), 1),
-            None => log.record_not_served(at(due), 1),
+            None => log.record_not_served(Missed::one(at(due)), 1),
         }
     }
     log.take_windows(at(duration_s))
@@ -99,5 +100,19 @@ fn pooled_percentiles_agree_with_a_log_of_every_request() {
         let expected = exact[(exact.len() * permille).div_ceil(1000) - 1];
         let found = pooled.quantile(permille as f64 / 1000.0).expect("requests");
         assert!((found / expected - 1.0).abs() < 0.016, "{permille}: {found} against {expected}");
+    }
+}
+
+#[test]
+fn series_of_missed_requests_is_logged_like_its_single_requests() {
+    for period_s in [0.013, 0.5, 1.0, 7.0, 45.0] {
+        let missed = Missed::between(at(250.0), at(700.0), SimDuration::from_secs_f64(period_s));
+        let [together, singly] = [vec![missed], missed.times().map(Missed::one).collect()].map(|parts| {
+            let mut log = RequestLog::new(at(10.0).since_start(), at(260.0));
+            log.expect_incident_at(at(INCIDENT_S));
+            parts.into_iter().for_each(|part| log.record_not_served(part, 3));
+            (log.not_served, format!("{:?}", log.take_windows(at(1000.0))))
+        });
+        assert!(together.0 > 0 && together == singly, "every {period_s} s");
     }
 }
