@@ -7,6 +7,10 @@
 //!    \---------------------------+------ anything changes ---------/
 //! ```
 //!
+//! A sample has at least 10,000 requests and lasts a minute, in which clients replace their connections. At high rates
+//! a few seconds do, if nothing fails and that minute would add no other connections. If a latency is near its target,
+//! the first sample keeps its minute, and later ones last a reporting window. A change that no request can notice does not count (see `relevance`).
+//!
 //! During extrapolation, the requests in flight are paused together with their queues, workers and connections. The
 //! paused requests resume at the next cluster change, so changes need not be known in advance. Health checks and
 //! controllers are always simulated.
@@ -41,6 +45,7 @@
 mod extrapolation;
 mod margins;
 mod overload;
+mod relevance;
 mod resumption;
 mod routes;
 mod sample;
@@ -52,7 +57,6 @@ pub(crate) use resumption::TimeShift;
 
 use sim_kernel::{SimDuration, SimTime};
 
-use crate::change::Change;
 use crate::ids::SourceId;
 use crate::layout::Load;
 use crate::reader::Reader;
@@ -84,6 +88,8 @@ pub struct Aggregation {
     /// Whether the verdict on an objective depends on latency percentiles. If so, traffic is extrapolated only if the
     /// configured distributions predict that one sampling period measures those percentiles accurately.
     pub watches_latency: bool,
+    /// The percentiles that have a target, each with that latency. A sample near one takes longer.
+    pub latency_targets: Vec<(u8, SimDuration)>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -103,6 +109,8 @@ pub(crate) struct Aggregator {
     /// doubles the required size of the next sample. Otherwise, one of many small samples would eventually be accepted
     /// by chance.
     rejected_sample_count: u32,
+    /// Whether a request could fail on some route when the routes were last checked, since the last change.
+    has_unhealthy_route: bool,
     /// The number of failed attempts so far.
     pub failed_attempts: u64,
     /// The number of requests and calls that were not simulated.
@@ -130,7 +138,7 @@ impl Traffic {
     /// Enables aggregation. Steady traffic is then simulated in full only for a sampling period, and later counts are
     /// extrapolated from that period. The cost of the simulation becomes nearly independent of the request rate.
     ///
-    /// Until the first sampling period ends, which usually takes a minute, results are the same as without aggregation.
+    /// Until the first sampling period ends, results are the same as without aggregation.
     /// Later results agree within sampling error. This method has no effect if a source is closed-loop, a load balancer
     /// has limited capacity, or the reporting window is not a whole number of seconds.
     #[must_use]
@@ -171,6 +179,7 @@ impl Traffic {
         let aggregator = &mut self.aggregator;
         (aggregator.last_change_at, aggregator.earliest_sample_start, aggregator.rejected_sample_count) =
             (now, now + aggregator.timing.settling_time, 0);
+        aggregator.has_unhealthy_route = false;
         aggregator.rates_at_last_change.clear();
         aggregator.rates_at_last_change.extend(self.arrivals.iter().map(|arrivals| arrivals.rate()));
     }
@@ -187,16 +196,10 @@ impl Traffic {
         }
     }
 
-    /// Returns whether a change affects requests directly. Indirect effects do not count, because a controller's later
-    /// reaction is handled as a separate change.
-    pub(crate) fn affects_requests(&self, change: &Change) -> bool {
-        match change {
-            Change::Controller { .. } | Change::Rate(..) => false,
-            Change::Node(id, node) => self.fabric.node(*id).is_some_and(|before| {
-                (before.zone, before.reachable, before.watching) != (node.zone, node.reachable, node.watching)
-                    && self.can_receive_requests(*id)
-            }),
-            _ => true,
+    /// Restarts the wait for steady traffic if `affects_requests` holds. It is asked only if aggregation is on.
+    pub(crate) fn restart_wait_if(&mut self, now: SimTime, affects_requests: impl FnOnce(&Self) -> bool) {
+        if self.aggregator.next_tick_at.is_some() && affects_requests(self) {
+            self.restart_wait_for_steady_state(now);
         }
     }
 
@@ -233,6 +236,14 @@ impl Traffic {
         if !is_worthwhile || now < self.aggregator.earliest_sample_start || now < self.connection_pools_steady_at() {
             return;
         }
+        if self.check_routes(now) {
+            return;
+        }
+        if !self.aggregator.has_unhealthy_route
+            && self.has_request_in_flight_since_before(self.aggregator.last_change_at)
+        {
+            return;
+        }
         let is_overloaded = self.is_steadily_overloaded(now);
         match !is_overloaded && self.has_backlogged_pod(now) {
             true => self.aggregator.earliest_sample_start = now + SAMPLING_RESTART_DELAY,
@@ -240,8 +251,26 @@ impl Traffic {
         }
     }
 
+    /// Checks the routes, and returns whether the last unhealthy one has just gone. Nothing announces that a client has
+    /// forgotten a dead address, but it is a change like any other: earlier requests say nothing about later ones.
+    fn check_routes(&mut self, now: SimTime) -> bool {
+        let is_unhealthy = !self.has_only_healthy_routes(now);
+        let has_healed = std::mem::replace(&mut self.aggregator.has_unhealthy_route, is_unhealthy) && !is_unhealthy;
+        if has_healed {
+            self.restart_wait_for_steady_state(now);
+        }
+        has_healed
+    }
+
+    fn has_request_in_flight_since_before(&self, time: SimTime) -> bool {
+        self.attempts.iter().any(|(_, attempt)| attempt.is_in_flight() && attempt.request.sent_at < time)
+    }
+
     fn continue_sampling(&mut self, now: SimTime, mut sample: Box<TrafficSample>) {
         sample.add_second(self, now);
+        if self.aggregator.has_unhealthy_route && sample.is_route_check_due(self) && self.check_routes(now) {
+            return;
+        }
         match self.evaluate_sample(now, &sample) {
             SampleVerdict::KeepSampling => self.aggregator.state = State::Sampling(sample),
             SampleVerdict::Restart => self.aggregator.earliest_sample_start = now + SAMPLING_RESTART_DELAY,

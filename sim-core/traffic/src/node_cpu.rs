@@ -41,7 +41,7 @@ impl Traffic {
             .get(node.index())
             .is_some_and(|cores| cores.as_ref().is_some_and(|cores| cores.has_size(milli)))
         {
-            self.restart_wait_for_steady_state(now);
+            self.restart_wait_if(now, |traffic| traffic.has_pod_in_use(node));
         }
         if self.cores_by_node.len() <= node.index() {
             self.cores_by_node.resize_with(node.index() + 1, || None);
@@ -60,7 +60,7 @@ impl Traffic {
         let server = &self.servers[index];
         let is_unchanged = server.cpu_share.as_ref().is_some_and(|share| share.has_settings(milli, can_borrow));
         if !is_unchanged && self.cores_by_node.get(server.node.index()).is_some_and(Option::is_some) {
-            self.restart_wait_for_steady_state(now);
+            self.restart_wait_if(now, |traffic| traffic.is_pod_in_use(pod));
             self.servers[index].cpu_share.get_or_insert_with(CpuShare::default).configure(milli, can_borrow);
         }
     }

@@ -208,9 +208,7 @@ impl Traffic {
     /// If the change names a zone, Service, balancer or source that the layout lacks, or a pod's node is unknown.
     pub fn change(&mut self, now: SimTime, change: Change) {
         self.catch_up(now);
-        if self.aggregator.next_tick_at.is_some() && self.affects_requests(&change) {
-            self.restart_wait_for_steady_state(now);
-        }
+        self.restart_wait_if(now, |traffic| traffic.affects_requests(&change));
         self.resume_sources_for(now, &change);
         self.cluster_changed_at = now;
         self.apply_change(now, change);

@@ -81,7 +81,8 @@ fn short_faults_that_kill_processes_still_fail_requests() {
 fn requests_that_hang_at_the_end_of_a_run_count_as_failed() {
     for fault in ["volume.pause_io deployment = 'web'", "network.partition deployment = 'cart'"] {
         let result = run_with_fault(fault, "at = '40s'", "traffic.web.arrivals=even");
-        result.assert_metric_in("traffic.open_at_end", 300.0..305.0).assert_metric_in("traffic.failed", 300.0..305.0);
+        // Five seconds of requests, and those of the last 100 ms that were still in flight.
+        result.assert_metric_in("traffic.open_at_end", 300.0..=306.0).assert_metric_in("traffic.failed", 300.0..=306.0);
         result.assert_metric_in("traffic.availability", 0.88..0.89);
         assert!(result.0.unfinished.contains(&"traffic.error_burst".to_owned()));
     }

@@ -5,11 +5,12 @@ use sim_kernel::{SimDuration, SimTime, StreamId};
 
 use super::SECOND;
 use super::extrapolation::ExtrapolatedPeriod;
-use crate::ids::AttemptId;
+use crate::components::pool::Connection;
+use crate::ids::{AttemptId, FlowId};
 use crate::outcomes::FailureSummary;
 use crate::traffic::Traffic;
 
-const CONNECTION_AGE_STREAM: StreamId = StreamId::new("traffic/aggregate/connection-age");
+const RENEWAL_STREAM: StreamId = StreamId::new("traffic/aggregate/renewal");
 
 /// A shift that moves timestamps forward by `offset`, the time for which aggregation paused the requests. Timestamps
 /// from before the last cluster change are not moved. If a connection has been idle or dead since before that change,
@@ -28,6 +29,11 @@ impl TimeShift {
         } else {
             SimTime::from_nanos(time.as_nanos().saturating_add(self.offset.as_nanos()))
         }
+    }
+
+    /// Reverts [`TimeShift::shifted`].
+    fn original(self, time: SimTime) -> SimTime {
+        if time < self.applies_from { time } else { time - self.offset }
     }
 
     pub fn apply<'a>(self, times: impl IntoIterator<Item = &'a mut SimTime>) {
@@ -52,26 +58,36 @@ impl Traffic {
         for upstream in self.senders.iter_mut().filter_map(|sender| sender.upstream.as_deref_mut()) {
             upstream.shift_times(shift);
         }
-        (0..self.arrivals.len()).for_each(|source| self.randomize_connection_ages(now, source, shift));
+        (0..self.arrivals.len()).for_each(|source| self.renew_client_connections(now, source, shift));
     }
 
-    /// Gives the connections of a traffic source random ages, if the pause was longer than the maximum connection age.
-    /// All clients connect at the start of a run. Without random ages, they would all reconnect at the same time.
-    fn randomize_connection_ages(&mut self, now: SimTime, source: usize, shift: TimeShift) {
-        let (sender, clients) = (&self.senders[source], self.layout.sources[source].clients);
-        let limit = sender.connection_age_limit;
-        if shift.offset < limit || limit == SimDuration::ZERO {
-            return;
-        }
-        let mut draw = self.run_key.draw(CONNECTION_AGE_STREAM, source as u64, now.as_nanos());
-        for pool in &mut self.connection_pools[sender.first_pool as usize..][..clients as usize] {
-            let extra_age = draw.part_of(limit);
-            for conn in
-                pool.iter_mut().filter(|conn| conn.opened_at >= shift.applies_from && now - conn.opened_at < limit)
-            {
-                let age = (now - conn.opened_at + extra_age).as_nanos() % limit.as_nanos();
-                conn.opened_at = (now - SimDuration::from_nanos(age)).min(conn.idle_since);
+    /// Replaces the connections to a layer 7 load balancer that reached their age limit during the pause. A short sample
+    /// does not wait for that, so they can be older than the last change, and would all expire at once.
+    fn renew_client_connections(&mut self, now: SimTime, source: usize, shift: TimeShift) {
+        let (flow, sender) = (FlowId(source as u16), &self.senders[source]);
+        let Some(frontend) = sender.frontend.filter(|it| it.kind.routes_requests()) else { return };
+        let (first_pool, lifetime) = (sender.first_pool, sender.connection_age_limit.as_nanos().max(1));
+        let dns_changed_at = self.balancers[frontend.balancer.index()].dns_record_changed_at();
+        let resolved_at = dns_changed_at.map_or(SimTime::ZERO, |it| it + self.dns_cache_lifetime(source, frontend));
+        for client in 0..self.layout.sources[source].clients {
+            let index = (first_pool + client) as usize;
+            let mut pool = std::mem::take(&mut self.connection_pools[index]);
+            for conn in pool.iter_mut().filter(|conn| conn.idle_since >= shift.applies_from) {
+                conn.opened_at = shift.original(conn.opened_at);
+                let due_at = self.renewal_time(flow, client, conn);
+                if due_at > now {
+                    continue;
+                }
+                let renewed_at = now - SimDuration::from_nanos((now - due_at).as_nanos() % lifetime);
+                let mut route = conn.route();
+                if conn.opened_at < resolved_at {
+                    let key = self.run_key.draw(RENEWAL_STREAM, index as u64, conn.opened_at.as_nanos()).next_u64();
+                    route.entry_zone =
+                        self.resolve_balancer_address(renewed_at, key, flow, client, frontend.balancer).0;
+                }
+                *conn = Connection::new(conn.idle_since, renewed_at.min(conn.idle_since), route);
             }
+            self.connection_pools[index] = pool;
         }
     }
 

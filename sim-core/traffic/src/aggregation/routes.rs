@@ -44,23 +44,19 @@ impl Traffic {
         .is_some()
     }
 
-    /// Returns whether requests can reach a node, because it runs a pod or can be an instance target.
-    pub(super) fn can_receive_requests(&self, node: NodeId) -> bool {
-        self.layout.groups.iter().any(|group| group.target_type != TargetType::Ip)
-            || self.servers.iter().any(|server| server.node == node && server.process != Process::Gone)
-    }
-
     /// Returns the next time at which a client abandons a multiplexed connection whose peer is unresponsive.
     pub(super) fn next_dead_connection_expiry(&self, now: SimTime) -> SimTime {
         let mut next = SimTime::MAX;
         for (flow, sender) in self.senders.iter().enumerate() {
             let Connections::Multiplexed { dead_after } = sender.client.connections else { continue };
             let age = self.max_connection_age(sender).unwrap_or(SimDuration::MAX);
-            let connections = self.connection_pools_of_flow(flow).into_iter().flat_map(ConnectionPool::iter);
-            for conn in connections.filter(|conn| self.is_blackholed(sender, conn.route())) {
+            let pools = (0..).zip(self.connection_pools_of_flow(flow));
+            let connections = pools.flat_map(|(client, pool)| pool.iter().map(move |conn| (client, conn)));
+            for (client, conn) in connections.filter(|(_, conn)| self.is_blackholed(sender, conn.route())) {
                 let ends = [(conn.idle_since, dead_after), (conn.opened_at, age)];
                 let end = ends.map(|(from, span)| SimTime::from_nanos(from.as_nanos().saturating_add(span.as_nanos())));
-                next = next.min(Some(end[0].min(end[1])).filter(|end| *end > now).unwrap_or(SimTime::MAX));
+                let end = end[0].min(end[1]).min(self.renewal_time(FlowId(flow as u16), client, conn));
+                next = next.min(if end > now { end } else { SimTime::MAX });
             }
         }
         next
@@ -81,7 +77,7 @@ impl Traffic {
     /// Returns the connection pools of the clients that send the requests of `flow`. These clients belong to a traffic
     /// source, or are the pods of a calling Service. The separate pools that client-side load balancing keeps for each
     /// called pod are not included.
-    fn connection_pools_of_flow(&self, flow: usize) -> Vec<&ConnectionPool> {
+    pub(super) fn connection_pools_of_flow(&self, flow: usize) -> Vec<&ConnectionPool> {
         match self.flows[flow].caller {
             Caller::Source(source) => {
                 let clients = self.layout.sources[source.index()].clients as usize;
@@ -192,7 +188,9 @@ impl RouteHealthCheck<'_> {
 
     fn check_load_balancer_routes(&mut self, flow: usize, frontend: BalancerFrontend) -> Option<()> {
         let (traffic, sender, now) = (self.traffic, &self.traffic.senders[flow], self.now);
-        let mut addresses = traffic.balancers[frontend.balancer.index()].zones_in_dns_at(SimTime::MAX);
+        let cached_since = now.as_nanos().saturating_sub(traffic.dns_cache_lifetime(flow, frontend).as_nanos());
+        let mut addresses =
+            traffic.balancers[frontend.balancer.index()].zones_in_dns_since(SimTime::from_nanos(cached_since));
         for pool in traffic.connection_pools_of_flow(flow) {
             let is_open = |conn: &&Connection| {
                 now.saturating_since(conn.idle_since) < client_idle_timeout(sender)

@@ -5,13 +5,22 @@ use sim_kernel::{SimDuration, SimTime};
 
 use super::SampleVerdict;
 use crate::change::Process;
-use crate::components::attempts::Attempt;
 use crate::components::server::Server;
 use crate::outcomes::Counts;
 use crate::traffic::Traffic;
 
 /// The minimum number of requests, from all sources together, that must be simulated before traffic is extrapolated.
 const MIN_SAMPLE_REQUESTS: u64 = 10_000;
+/// A sample without failures can be complete after this many seconds, instead of the usual minute.
+const MIN_SHORT_SAMPLE_SECONDS: u64 = 3;
+/// The standard errors by which a short sample must be on one side of each latency target. It is tested every second.
+const MIN_DISTANCE_FROM_TARGET: f64 = 4.0;
+/// A short sample has seen all assignments of connections to pods if it opens this many for each that is open.
+const MIN_CONNECTION_TURNOVER: u64 = 3;
+/// The largest share of the requests that may replace an old connection, if a sample is too short to see them all.
+const MAX_UNSEEN_RENEWAL_SHARE: f64 = 0.005;
+/// The requests between two checks of routes that are unhealthy. Simulating them costs more than a check.
+const REQUESTS_PER_ROUTE_CHECK: u64 = 2_000;
 /// The minimum number of simulated requests that each flow in `Aggregation::watched_flows` must complete before traffic
 /// is extrapolated.
 const MIN_REQUESTS_PER_WATCHED_FLOW: u64 = 2_000;
@@ -57,6 +66,7 @@ pub struct TrafficSample {
     pub pods: Vec<SampledPod>,
     pub seconds: Vec<SampledSecond>,
     usage_entry_count: usize,
+    requests_at_last_route_check: u64,
 }
 
 /// The measurements of one running pod during a sampling period.
@@ -136,6 +146,7 @@ impl TrafficSample {
             pods: pods.collect(),
             seconds: Vec::new(),
             usage_entry_count: 0,
+            requests_at_last_route_check: 0,
         }
     }
 
@@ -175,6 +186,16 @@ impl TrafficSample {
         let totals =
             traffic.flows.iter().map(|flow| flow.windows.iter().skip(self.first_reporting_window).sum::<Counts>());
         totals.zip(&self.counts_at_start).map(|(total, before)| total.added_since(before)).collect()
+    }
+
+    /// Returns whether the routes should be checked again, and if so notes that they are.
+    pub fn is_route_check_due(&mut self, traffic: &Traffic) -> bool {
+        let requests = self.sent_request_count(traffic);
+        let is_due = requests >= self.requests_at_last_route_check + REQUESTS_PER_ROUTE_CHECK;
+        if is_due {
+            self.requests_at_last_route_check = requests;
+        }
+        is_due
     }
 
     fn failed_attempt_count(&self) -> u64 {
@@ -224,16 +245,65 @@ impl Traffic {
         let may_be_outage = sample.seconds.len() as u64 >= MIN_OUTAGE_SECONDS_AND_REQUESTS.0 * size_factor
             && requests >= MIN_OUTAGE_SECONDS_AND_REQUESTS.1 * size_factor
             && failures >= requests / 2;
-        let is_due = sample.seconds.len().is_multiple_of(EVALUATION_INTERVAL_SECONDS)
-            && now >= self.dns_refresh_and_reconnect_times().1;
-        if !is_due || !(is_complete || may_be_outage) {
+        let may_be_short = !is_complete
+            && failures == 0
+            && !sample.is_overloaded
+            && !aggregator.has_unhealthy_route
+            && sample.seconds.len() as u64 >= MIN_SHORT_SAMPLE_SECONDS * size_factor
+            && requests >= MIN_SAMPLE_REQUESTS * size_factor;
+        // With healthy routes, the address that a client uses matters only if it decides which pods get its requests.
+        let depends_on_address = |sender: &_| failures > 0 || self.is_load_pinned_by_connections(sender);
+        let is_due = (may_be_short || sample.seconds.len().is_multiple_of(EVALUATION_INTERVAL_SECONDS))
+            && now >= self.dns_refresh_and_reconnect_times(depends_on_address).1;
+        if !is_due || !(is_complete || may_be_outage || may_be_short) {
             return SampleVerdict::KeepSampling;
         }
         let counts = sample.counts_since_start(self);
-        match is_complete || counts[..self.arrivals.len()].iter().all(|counts| counts.answered() == 0) {
+        let is_outage = || may_be_outage && counts[..self.arrivals.len()].iter().all(|counts| counts.answered() == 0);
+        match is_complete || is_outage() || may_be_short && self.is_short_sample_typical(now - sample.start, &counts) {
             true => self.evaluate_complete_sample(now, sample, &counts),
             false => SampleVerdict::KeepSampling,
         }
+    }
+
+    /// Returns whether a sample that is shorter than the life of a connection stands for a longer one. `counts` are those
+    /// of the sample.
+    fn is_short_sample_typical(&self, length: SimDuration, counts: &[Counts]) -> bool {
+        let rates = self.arrivals.iter().map(|arrivals| arrivals.rate());
+        if rates.zip(counts).any(|(rate, counts)| rate > 0.0 && counts.sent < MIN_REQUESTS_PER_WATCHED_FLOW) {
+            return false;
+        }
+        // Near a target, the sample must be as precise as a reporting window, because every window repeats its error.
+        // Until the first change, it alone gives the latency of normal operation, so it takes its full length.
+        let may_be_near_target = length >= self.layout.window && self.aggregator.last_change_at > SimTime::ZERO;
+        let targets = if may_be_near_target { &[][..] } else { &self.aggregator.settings.latency_targets };
+        for (flow, (sender, counts)) in self.senders.iter().zip(counts).enumerate() {
+            let is_judged = flow < self.arrivals.len() || self.aggregator.settings.watched_flows.contains(&flow);
+            if is_judged && targets.iter().any(|it| is_near_target(counts, *it)) {
+                return false;
+            }
+            let (is_pinned, age) = (self.is_load_pinned_by_connections(sender), self.max_connection_age(sender));
+            // These connections decide which pods get requests, but are not in the clients' own pools.
+            let has_uncounted_connections = is_pinned && sender.is_behind_layer_7_balancer()
+                || sender.upstream.as_deref().is_some_and(|upstream| upstream.resolves_by_dns());
+            if has_uncounted_connections && age.is_some() {
+                return false;
+            }
+            let open = self.connection_pools_of_flow(flow).iter().map(|pool| pool.iter().count() as u64).sum::<u64>();
+            let are_renewals_rare = |age: SimDuration| {
+                let rate = self.arrivals.get(flow).map_or(0.0, |arrivals| arrivals.rate());
+                open as f64 <= MAX_UNSEEN_RENEWAL_SHARE * rate * age.as_secs_f64()
+            };
+            let is_typical = counts.connections >= MIN_CONNECTION_TURNOVER * open
+                || match age {
+                    Some(age) => !is_pinned && are_renewals_rare(age),
+                    None => !is_pinned || counts.connections == 0,
+                };
+            if !is_typical {
+                return false;
+            }
+        }
+        true
     }
 
     /// Returns whether the sampled failures may be extrapolated. This is never allowed with outlier detection or with
@@ -247,16 +317,14 @@ impl Traffic {
 
     fn evaluate_complete_sample(&self, now: SimTime, sample: &TrafficSample, counts: &[Counts]) -> SampleVerdict {
         let has_failed_attempts = sample.failed_attempt_count() > 0;
-        let was_sent_before_change =
-            |attempt: &Attempt| attempt.is_in_flight() && attempt.request.sent_at < self.aggregator.last_change_at;
-        if self.attempts.iter().any(|(_, attempt)| was_sent_before_change(attempt)) {
+        if self.has_request_in_flight_since_before(self.aggregator.last_change_at) {
             return SampleVerdict::Restart;
         }
         let is_representative = || {
             if has_failed_attempts {
                 !self.has_too_few_sampled_connections(now - sample.start)
             } else {
-                self.has_only_healthy_routes(now)
+                !self.aggregator.has_unhealthy_route && self.has_only_healthy_routes(now)
             }
         };
         if !self.is_sample_large_enough(now, sample, counts) || !is_representative() {
@@ -300,4 +368,14 @@ impl Traffic {
                 .zip(&self.arrivals)
                 .all(|(counts, arrivals)| arrivals.rate() <= 0.0 || ended(counts) >= MIN_REQUESTS_PER_SOURCE)
     }
+}
+
+/// Returns whether a longer sample could put a percentile on the other side of its target.
+fn is_near_target(counts: &Counts, (percentile, target): (u8, SimDuration)) -> bool {
+    let (required, count) = (f64::from(percentile) / 100.0, counts.answered() as f64);
+    let standard_error = (required * (1.0 - required) / count).sqrt();
+    counts
+        .latencies
+        .share_at_most(target)
+        .is_some_and(|it| (it - required).abs() < MIN_DISTANCE_FROM_TARGET * standard_error)
 }

@@ -4,12 +4,12 @@
 use sim_kernel::{SimDuration, SimTime};
 
 use crate::balancing::Discovery;
-use crate::components::sender::RequestSender;
+use crate::components::sender::{BalancerFrontend, RequestSender};
 use crate::ids::ServiceId;
 use crate::layout::{Connections, TargetType};
 use crate::traffic::Traffic;
 
-const MIN_SETTLING_TIME: SimDuration = SimDuration::from_secs(5);
+const MIN_SETTLING_TIME: SimDuration = SimDuration::from_secs(2);
 /// The minimum length of a sampling period. If the maximum connection age is longer, the period is extended to that
 /// age, so that every connection is replaced once during the period. Ages above `MAX_EXTENDED_SAMPLE_DURATION` do not
 /// extend the period.
@@ -49,7 +49,9 @@ impl AggregationTiming {
             .iter()
             .map(|handler| seconds(2.0 * handler.service_and_cpu_time_quantiles(0.999).0));
         let slow_starts = layout.groups.iter().map(|group| group.slow_start);
-        let delays = renewals.chain(lags).chain(work).chain(slow_starts).chain([traffic.max_kube_proxy_delay]);
+        let uses_kube_proxy = traffic.senders.iter().any(|sender| !traffic.has_pods_as_targets(sender));
+        let kube_proxy_delay = uses_kube_proxy.then_some(traffic.max_kube_proxy_delay);
+        let delays = renewals.chain(lags).chain(work).chain(slow_starts).chain(kube_proxy_delay);
         let requests = layout.sources.iter().map(|source| source.client).map(|client| {
             let [timeout, backoff] = [client.timeout, client.backoff_max].map(SimDuration::as_secs_f64);
             seconds(timeout + f64::from(client.retries) * (timeout + backoff))
@@ -89,18 +91,27 @@ impl Traffic {
         self.reuses_connections(sender) && sender.upstream.as_ref().is_none_or(|upstream| upstream.balancing.is_none())
     }
 
-    /// Returns a pair of times. By the first time, all clients have resolved the current addresses of their load
-    /// balancer. By the second time, all clients have reconnected to those addresses.
-    pub(super) fn dns_refresh_and_reconnect_times(&self) -> (SimTime, SimTime) {
-        let source_times = self.layout.sources.iter().zip(&self.senders).filter_map(|(source, sender)| {
-            let balancer = sender.frontend?.balancer.index();
-            let lifetime =
-                self.layout.balancers[balancer].dns_ttl.min(DURATION_CAP) + source.dns_cache.min(DURATION_CAP);
-            let resolved = self.balancers[balancer].dns_record_changed_at()? + lifetime;
-            Some((resolved, resolved + self.max_connection_age(sender).unwrap_or_default()))
-        });
-        source_times
-            .fold((SimTime::ZERO, SimTime::ZERO), |latest, times| (latest.0.max(times.0), latest.1.max(times.1)))
+    /// Returns how long a client of the source `flow` can use an address that it has resolved.
+    pub(super) fn dns_cache_lifetime(&self, flow: usize, frontend: BalancerFrontend) -> SimDuration {
+        self.layout.balancers[frontend.balancer.index()].dns_ttl.min(DURATION_CAP)
+            + self.layout.sources[flow].dns_cache.min(DURATION_CAP)
+    }
+
+    /// Returns a pair of times. By the first time, the `relevant` clients have resolved the current addresses of their
+    /// load balancer. By the second time, they have reconnected to those addresses.
+    pub(super) fn dns_refresh_and_reconnect_times(
+        &self,
+        relevant: impl Fn(&RequestSender) -> bool,
+    ) -> (SimTime, SimTime) {
+        let mut latest = (SimTime::ZERO, SimTime::ZERO);
+        for (flow, sender) in self.senders.iter().enumerate().filter(|(_, sender)| relevant(sender)) {
+            let Some(frontend) = sender.frontend else { continue };
+            let Some(changed_at) = self.balancers[frontend.balancer.index()].dns_record_changed_at() else { continue };
+            let resolved = changed_at + self.dns_cache_lifetime(flow, frontend);
+            let reconnected = resolved + self.max_connection_age(sender).unwrap_or_default();
+            latest = (latest.0.max(resolved), latest.1.max(reconnected));
+        }
+        latest
     }
 
     /// Returns the time from which the rate of new connections is steady. Only clients that send less than one request
@@ -120,7 +131,7 @@ impl Traffic {
     /// Returns the time after which all failures reflect the current cluster state. Earlier failures can come from
     /// requests that were sent before the last change, or that used an outdated DNS record.
     pub(super) fn failure_rate_steady_at(&self) -> SimTime {
-        self.aggregator.last_change_at.max(self.dns_refresh_and_reconnect_times().0)
+        self.aggregator.last_change_at.max(self.dns_refresh_and_reconnect_times(|_| true).0)
             + self.aggregator.timing.max_request_duration
     }
 }

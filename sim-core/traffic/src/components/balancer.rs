@@ -37,6 +37,12 @@ impl BalancerState {
         self.dns_record_history[self.dns_record_history[1..].partition_point(|&(since, _)| since < time)].1
     }
 
+    /// Returns the zones whose addresses have been in the DNS record at `time` or later.
+    pub fn zones_in_dns_since(&self, time: SimTime) -> ZoneSet {
+        let later = self.dns_record_history.iter().filter(|(since, _)| *since >= time).map(|(_, zones)| *zones);
+        later.chain([self.zones_in_dns_at(time)]).flat_map(ZoneSet::iter).collect()
+    }
+
     /// Sets the zones whose addresses are in the DNS record, and returns the previous zones.
     pub fn set_zones_in_dns(&mut self, now: SimTime, addresses: ZoneSet) -> ZoneSet {
         let before = self.zones_in_dns_at(SimTime::MAX);

@@ -5,7 +5,6 @@ use std::collections::VecDeque;
 
 use sim_kernel::{SimDuration, SimTime};
 
-use super::pool::Connection;
 use super::service::HandlerSettings;
 use super::upstream::UpstreamState;
 use crate::ids::{AttemptId, BalancerId, GroupId, ServiceId};
@@ -37,6 +36,8 @@ pub struct RequestSender {
     pub connection_idle_limit: SimDuration,
     /// The age after which a connection is no longer reused.
     pub connection_age_limit: SimDuration,
+    /// The time by which each client has replaced the connections that it had when the run started.
+    pub first_renewals_end: SimTime,
     /// The attempts that may time out, ordered by deadline. Attempt IDs are reused, so each entry also holds the
     /// attempt's key. Attempts that have ended are removed lazily.
     pub deadline_queue: VecDeque<(AttemptId, u64)>,
@@ -94,7 +95,8 @@ impl RequestSender {
             }
         };
         let is_open_loop = matches!(source.load, Load::Open { .. });
-        Self { is_open_loop, first_pool, ..Self::new(source.client, service, frontend, handlers) }
+        let first_renewals_end = SimTime::ZERO + source.client.connection_age_max.unwrap_or_default();
+        Self { is_open_loop, first_pool, first_renewals_end, ..Self::new(source.client, service, frontend, handlers) }
     }
 
     fn new(
@@ -127,6 +129,7 @@ impl RequestSender {
             timeout_and_symptom: timeout,
             connection_idle_limit: frontend.map_or(idle_limit, |frontend| frontend.idle_timeout.min(idle_limit)),
             connection_age_limit: client.connection_age_max.unwrap_or(SimDuration::MAX),
+            first_renewals_end: SimTime::ZERO,
             deadline_queue: VecDeque::new(),
             is_deadline_check_scheduled: false,
             uses_fast_path: frontend.is_none_or(|frontend| !frontend.uses_least_outstanding),
@@ -148,12 +151,6 @@ impl RequestSender {
     #[inline]
     pub fn uses_least_outstanding(&self) -> bool {
         self.frontend.is_some_and(|frontend| frontend.uses_least_outstanding)
-    }
-
-    /// Returns whether a connection has exceeded the client's idle or age limit.
-    #[inline(always)]
-    pub fn is_connection_expired(&self, now: SimTime, conn: &Connection) -> bool {
-        now - conn.idle_since >= self.connection_idle_limit || now - conn.opened_at >= self.connection_age_limit
     }
 
     /// Returns the symptom that the client sees when the connection to the pod is refused or reset.

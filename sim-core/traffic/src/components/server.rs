@@ -49,6 +49,8 @@ pub struct Server {
     /// The time of the next scheduled check of `queue`; [`SimTime::MAX`] if none is scheduled.
     pub next_queue_check_at: SimTime,
     pub pod: PodId,
+    /// Whether the pod has ever been in an EndpointSlice.
+    pub has_been_endpoint: bool,
     pub node: NodeId,
     pub impairment: Impairment,
     /// The latency and loss that the pod's network interface adds to every path.

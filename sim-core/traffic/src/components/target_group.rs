@@ -138,14 +138,16 @@ impl TargetGroupState {
     }
 
     /// Recomputes the targets that each load balancer node can choose from. With `fails_open`, a node that has no
-    /// healthy target uses all its targets, even those in the zone that a zonal shift excludes.
+    /// healthy target uses all its targets, even those in the zone that a zonal shift excludes. Returns whether the
+    /// choices or the health of the group have changed.
     pub fn rebuild_candidates(
         &mut self,
         targets: &[TargetState],
         cross_zone: bool,
         fails_open: bool,
         shift: Option<ZoneId>,
-    ) {
+    ) -> bool {
+        let (before, mut has_other_candidates) = ((self.health, self.zones_with_healthy_target), false);
         let propagated = self.propagated_targets.iter().map(|&id| (id, &targets[id.index()]));
         for (zone, (candidates, _)) in (0..).map(ZoneId).zip(&mut self.candidates_and_cursor_by_zone) {
             let eligible = propagated.clone().filter(|(_, target)| cross_zone || target.zone == zone);
@@ -154,18 +156,20 @@ impl TargetGroupState {
                     && !target.unreachable_from.contains(zone)
                     && !(cross_zone && shift == Some(target.zone))
             });
-            candidates.clear();
+            let previous = std::mem::replace(candidates, Vec::with_capacity(candidates.len() + 1));
             candidates.extend(healthy.map(|(id, _)| id));
             self.zones_with_healthy_target.set(zone, !candidates.is_empty());
             if candidates.is_empty() && fails_open {
                 candidates.extend(eligible.map(|(id, _)| id));
             }
+            has_other_candidates |= *candidates != previous;
         }
         self.health = match propagated.map(|(_, target)| target.in_rotation).max() {
             Some(true) => GroupHealth::Serving,
             Some(false) => GroupHealth::NoneHealthy,
             None => GroupHealth::Empty,
         };
+        has_other_candidates || before != (self.health, self.zones_with_healthy_target)
     }
 
     /// Returns the candidate targets of the load balancer node in `zone`.

@@ -39,7 +39,11 @@ impl Traffic {
             Change::PodImpaired(pod, impairment) => {
                 self.update_pod_server(pod, |server| server.impairment = impairment);
             }
-            Change::PodCpu(pod, milli) => self.update_pod_server(pod, |server| server.set_cpu_limit(now, milli)),
+            Change::PodCpu(pod, milli) => {
+                // The quota's clock stops with the requests, which a change to an unused pod does not resume.
+                let quota_time = self.requests_paused_at().unwrap_or(now);
+                self.update_pod_server(pod, |server| server.set_cpu_limit(quota_time, milli));
+            }
             Change::PodDelay(pod, delay) => {
                 self.update_pod_server(pod, |server| server.response_delay = delay.min(MAX_INJECTED_DELAY))
             }
@@ -124,6 +128,7 @@ impl Traffic {
         self.server_ids_by_pod.insert(pod, ServerId(self.servers.len() as u32));
         self.servers.push(Server {
             pod,
+            has_been_endpoint: false,
             service,
             node,
             zone: self.fabric.node(node).expect("a node must be reported before its pods").zone,
@@ -198,6 +203,7 @@ impl Traffic {
         let Some(&server) = self.server_ids_by_pod.get(&pod) else { return };
         let Server { service, zone, node, .. } = self.servers[server.index()];
         let entry = EndpointRef { zone, node, server };
+        self.servers[server.index()].has_been_endpoint |= endpoint != Endpoint::Absent;
         for index in 0..self.services[service.index()].selecting_services.len() {
             let service = self.services[service.index()].selecting_services[index];
             let slice_entries = &mut self.services[service.index()].endpoints.slice_entries;

@@ -3,7 +3,7 @@
 //! A client discards a connection that it knows to be closed, so no attempt fails in that case. An attempt does fail if
 //! it is sent while the peer is closing the connection, or after the peer has silently dropped the connection.
 
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{SimDuration, SimTime, StreamId};
 
 use super::retransmission::LostSegment;
 use super::routing::RouteError;
@@ -11,10 +11,12 @@ use crate::change::Process;
 use crate::components::attempts::Request;
 use crate::components::pool::{Connection, ConnectionPool, Route};
 use crate::components::sender::{BalancerFrontend, RequestSender};
-use crate::ids::AttemptId;
+use crate::ids::{AttemptId, FlowId};
 use crate::layout::{BalancerKind, Connections};
 use crate::outcomes::{Cause, Symptom};
 use crate::traffic::Traffic;
+
+const FIRST_RENEWAL_STREAM: StreamId = StreamId::new("traffic/connection/first-renewal");
 
 impl Traffic {
     /// Takes an idle connection from the client's pool, skipping connections that the client knows to be closed.
@@ -66,10 +68,33 @@ impl Traffic {
             || (!sender.is_behind_layer_7_balancer() && self.path_to_pod(route).is_err())
     }
 
+    /// Returns whether a connection has exceeded the client's idle or age limit.
+    #[inline(always)]
+    pub(super) fn is_connection_expired(&self, now: SimTime, request: Request, conn: &Connection) -> bool {
+        now - conn.idle_since >= self.senders[request.flow.index()].connection_idle_limit
+            || now >= self.renewal_time(request.flow, request.client, conn)
+    }
+
+    /// Returns when a connection is too old for its client to reuse. Clients were connected before the run, so each
+    /// replaces its first connections at a random time. Otherwise all would reconnect together, and the harm of a fault
+    /// would depend on its second.
+    #[inline(always)]
+    pub(crate) fn renewal_time(&self, flow: FlowId, client: u32, conn: &Connection) -> SimTime {
+        let sender = &self.senders[flow.index()];
+        if conn.opened_at < sender.first_renewals_end {
+            let mut draw = self.run_key.draw(FIRST_RENEWAL_STREAM, flow.0.into(), client.into());
+            let first_renewal = SimTime::ZERO + draw.part_of(sender.connection_age_limit);
+            if conn.opened_at < first_renewal {
+                return first_renewal;
+            }
+        }
+        SimTime::from_nanos(conn.opened_at.as_nanos().saturating_add(sender.connection_age_limit.as_nanos()))
+    }
+
     #[inline(always)]
     fn is_open_from_client_view(&self, now: SimTime, id: AttemptId, conn: &Connection) -> bool {
-        let sender = self.sender_of(id);
-        if now - conn.opened_at >= sender.connection_age_limit {
+        let (sender, Request { flow, client, .. }) = (self.sender_of(id), self.attempts[id].request);
+        if now >= self.renewal_time(flow, client, conn) {
             return false;
         }
         match sender.frontend {
@@ -78,7 +103,6 @@ impl Traffic {
             Some(frontend) if frontend.kind == BalancerKind::Network => self.is_open_at_pod(now, conn),
             Some(frontend) => self.is_open_at_balancer_and_pod(now, frontend, conn),
             None => {
-                let Request { flow, client, .. } = self.attempts[id].request;
                 self.is_open_at_pod(now, conn)
                     && (sender.is_service_to_service || self.client_location(flow, client).0 == conn.route().entry_zone)
             }

@@ -200,11 +200,10 @@ impl Traffic {
 
     /// Applies the current state of a group's targets to routing and DNS.
     pub(super) fn rebuild_target_group(&mut self, now: SimTime, id: GroupId) {
-        self.restart_wait_for_steady_state(now);
         self.resume_sources_of(now, self.layout.groups[id.index()].service);
         let (group, state) = (&self.layout.groups[id.index()], &mut self.target_groups[id.index()]);
         let (before, kind) = (state.health, self.layout.balancers[group.balancer.index()].kind);
-        state.rebuild_candidates(
+        let has_other_routes = state.rebuild_candidates(
             &self.targets,
             group.cross_zone,
             kind.fails_open(),
@@ -213,6 +212,10 @@ impl Traffic {
         if state.health != before {
             self.balancer_events.push((now, BalancerEvent::Group(id, state.health)));
         }
-        self.publish_addresses(now, group.balancer);
+        let balancer = group.balancer;
+        if has_other_routes {
+            self.restart_wait_for_steady_state(now);
+        }
+        self.publish_addresses(now, balancer);
     }
 }

@@ -40,7 +40,6 @@ impl Traffic {
 
     pub(super) fn on_zone_health_detected(&mut self, now: SimTime, id: BalancerId, zone: ZoneId, failed: bool) {
         if self.fabric.path_to_balancer(zone).is_err() == failed {
-            self.restart_wait_for_steady_state(now);
             self.balancers[id.index()].failed_zones.set(zone, failed);
             self.publish_addresses(now, id);
         }
@@ -62,6 +61,7 @@ impl Traffic {
             self.balancer_events.push((now, to_event(id, zone)));
         }
         if before != addresses {
+            self.restart_wait_for_steady_state(now);
             let groups = self.layout.groups.iter().filter(|group| group.balancer == id);
             let services: Vec<ServiceId> = groups.map(|group| group.service).collect();
             services.into_iter().for_each(|service| self.resume_sources_of(now, service));
@@ -71,7 +71,7 @@ impl Traffic {
     /// Picks a random load balancer address from the client's DNS cache, and returns its zone and those of the others.
     /// Each client refreshes its cache at a different time.
     #[inline(never)]
-    pub(super) fn resolve_balancer_address(
+    pub(crate) fn resolve_balancer_address(
         &self,
         now: SimTime,
         key: u64,

@@ -2,6 +2,7 @@
 //! request.
 
 mod overload;
+mod shortcuts;
 
 use sim_kernel::{Distribution, SimDuration};
 use sim_traffic::*;
@@ -171,10 +172,11 @@ fn zone_outage_failures_match_full_simulation() {
     pair.apply_changes(1500, zone(false));
     assert_within(pair.extrapolated_fraction(2000), 0.7..=0.9);
     pair.assert_close(2000, 0.03, failed_count);
-    assert_eq!(
-        first_and_last_failing_window(&mut pair.aggregated, 2000),
-        first_and_last_failing_window(&mut pair.fully_simulated, 2000)
-    );
+    for traffic in [&mut pair.aggregated, &mut pair.fully_simulated] {
+        assert_eq!(first_and_last_failing_window(traffic, 2000)[0], Some(60));
+    }
+    // Half a window.
+    pair.assert_close(2000, 5.0 / 690.0, |reader| last_failure_time_s(&reader.flows()[0].total()));
 }
 
 #[test]
@@ -257,7 +259,7 @@ fn traffic_with_rare_failures_is_not_aggregated() {
     start_with_rare_failures(|layout| layout.services[0].calls[0].client.timeout = ms(300), 0.0)
         .assert_same_failures(1200);
     start_with_rare_failures(|layout| (layout.services[0].workers, layout.services[0].queue) = (3, 2), 0.0)
-        .assert_same_failures(1200);
+        .assert_same_failures(4800);
     assert_eq!(
         start_with_rare_failures(|layout| layout.services[0].keep_alive = Some(secs(5)), 0.0)
             .extrapolated_fraction(300),

@@ -6,6 +6,7 @@ use crate::objects::LoadSignal;
 use crate::plan::StopMetric;
 use crate::plan::traffic::{Demand, Traffic};
 use crate::record::senders;
+use sim_kernel::SimDuration;
 use sim_traffic::Aggregation;
 
 /// The name suffixes of the metrics that are distorted if only a sample of the requests is simulated. A sample covers
@@ -50,8 +51,15 @@ pub(super) fn aggregation_settings(model: &Model) -> Option<Aggregation> {
     settings.simulates_failures = metrics()
         .any(|metric| FAILURE_TIMING_METRICS.iter().any(|suffix| metric.ends_with(suffix)))
         || model.stop_conditions.iter().any(|condition| matches!(condition.metric, StopMetric::Requests));
-    settings.watches_latency = metrics()
-        .any(|metric| metric.contains(".latency.") && REQUEST_METRIC_PREFIXES.iter().any(|it| metric.starts_with(it)));
+    for objective in &model.objectives {
+        let metric = objective.measure.as_str();
+        let Some((_, statistic)) = metric.split_once("latency.") else { continue };
+        if REQUEST_METRIC_PREFIXES.iter().any(|it| metric.starts_with(it)) {
+            settings.watches_latency = true;
+            let percentile = statistic.split('.').find_map(|word| word.strip_prefix('p')?.parse().ok());
+            settings.latency_targets.extend(percentile.zip(Some(SimDuration::from_secs_f64(objective.threshold))));
+        }
+    }
     Some(settings)
 }
 

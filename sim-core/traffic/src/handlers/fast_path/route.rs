@@ -61,7 +61,7 @@ impl Traffic {
     ) -> Option<FastPathRoute> {
         let (sender, pool) = (&self.senders[request.flow.index()], &self.connection_pools[request.pool_index as usize]);
         let (index, conn) = pool.newest_idle(now).unzip();
-        if conn.is_some_and(|conn| sender.is_connection_expired(now, conn)) {
+        if conn.is_some_and(|conn| self.is_connection_expired(now, request, conn)) {
             return None;
         }
         let fast_route = match &sender.frontend {

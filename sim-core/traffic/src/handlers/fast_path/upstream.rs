@@ -43,7 +43,7 @@ impl Traffic {
         let pool = choice.map_or(request.pool_index, |choice| choice.host.pool);
         let (index, conn) = self.connection_pools[pool as usize].newest_idle(now).unzip();
         let server = match (conn, choice) {
-            (Some(conn), _) if sender.is_connection_expired(now, conn) => return None,
+            (Some(conn), _) if self.is_connection_expired(now, *request, conn) => return None,
             (_, Some(choice)) => choice.host.server,
             (Some(conn), None) => conn.route().server,
             (None, None) => self.pick_cluster_ip_endpoint(now, key, request.flow, request.client)?,
