@@ -318,10 +318,6 @@ pub struct DebugOptions {
     /// Schedule timers that are elided; the facts must stay the same.
     #[arg(long, value_name = "TIMER", value_delimiter = ',', hide = true)]
     pub explicit: Vec<Timer>,
-
-    /// Print wall time, memory and digests to stderr.
-    #[arg(long, hide = true)]
-    pub stats: bool,
 }
 
 /// The value of an on/off option.

@@ -19,6 +19,7 @@
 #![doc = include_str!("../docs/guides/library.md")]
 
 mod compat;
+mod observer;
 mod prepared_cluster;
 mod replays;
 mod run_source;
@@ -44,7 +45,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 pub use stopping_rule::StoppingRule;
 pub use store::{Header, Store, StoreError};
-use trial::{MultipleTestCorrection, RunContext, SamplingPolicy, Trial, ZoneResults, ZoneSamplers};
+use trial::{MIN_RUNS_PER_ZONE, MultipleTestCorrection, RunContext, SamplingPolicy, Trial, ZoneResults, ZoneSamplers};
 
 // Aliases that keep the type names of earlier releases working.
 #[doc(hidden)]
@@ -123,7 +124,7 @@ impl RunOptions<'_> {
 /// # Errors
 /// [`StudyError::Interrupted`] if `stop` was set, or another [`StudyError`] if the system or the simulator fails.
 pub fn study_model(model: Model, study: &RunOptions<'_>) -> Result<Report, StudyError> {
-    run_study(model, study, Purpose::Page, None)
+    run_study(model, study, Purpose::Page, Previews::default())
 }
 
 /// Like [`study_model`], but without [`Report::replays`], for callers that do not render the HTML report.
@@ -131,12 +132,16 @@ pub fn study_model(model: Model, study: &RunOptions<'_>) -> Result<Report, Study
 /// # Errors
 /// Fails in the same cases as [`study_model`].
 pub fn study_model_without_replays(model: Model, study: &RunOptions<'_>) -> Result<Report, StudyError> {
-    run_study(model, study, Purpose::Data, None)
+    run_study(model, study, Purpose::Data, Previews::default())
 }
 
 /// Like [`study_model_without_replays`], but each variant gets only the replications that its own verdict needs.
-pub(crate) fn study_alternatives(model: Model, study: &RunOptions<'_>) -> Result<Report, StudyError> {
-    run_study(model, study, Purpose::Alternatives, None)
+pub(crate) fn study_alternatives(
+    model: Model,
+    study: &RunOptions<'_>,
+    on_first_runs: Option<&dyn Fn(&mut Report)>,
+) -> Result<Report, StudyError> {
+    run_study(model, study, Purpose::Alternatives, Previews { on_first_runs, ..Previews::default() })
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -156,15 +161,38 @@ pub fn study_model_with_preview(
     study: &RunOptions<'_>,
     on_verdict: &dyn Fn(&mut Report),
 ) -> Result<Report, StudyError> {
-    run_study(model, study, Purpose::Page, Some(on_verdict))
+    study_model_observed(model, study, Previews { on_verdict: Some(on_verdict), ..Previews::default() })
+}
+
+/// The callbacks of [`study_model_observed`]. Not part of the API.
+#[doc(hidden)]
+#[derive(Clone, Copy, Default)]
+pub struct Previews<'a> {
+    /// Called with a report of the first few runs, which decide no objective.
+    pub on_first_runs: Option<&'a dyn Fn(&mut Report)>,
+    /// See [`study_model_with_preview`].
+    pub on_verdict: Option<&'a dyn Fn(&mut Report)>,
+    /// Called when all runs have finished.
+    pub before_replays: Option<&'a dyn Fn()>,
+}
+
+/// Like [`study_model_with_preview`], with further callbacks. Not part of the API.
+#[doc(hidden)]
+pub fn study_model_observed(
+    model: Model,
+    study: &RunOptions<'_>,
+    previews: Previews<'_>,
+) -> Result<Report, StudyError> {
+    run_study(model, study, Purpose::Page, previews)
 }
 
 fn run_study(
     model: Model,
     study: &RunOptions<'_>,
     purpose: Purpose,
-    mut on_verdict: Option<&dyn Fn(&mut Report)>,
+    previews: Previews<'_>,
 ) -> Result<Report, StudyError> {
+    let Previews { on_first_runs, mut on_verdict, before_replays } = previews;
     let analyses: Vec<_> = study.runs.interim_analyses(&model).iter().collect();
     let executor = RunContext::new(study, study.thread_count_for(&model));
     let variants: Vec<Arc<Model>> = model.variant_models().map(Arc::new).collect();
@@ -180,7 +208,7 @@ fn run_study(
     let rules = SamplingPolicy {
         stopping_rule: study.runs,
         correction: MultipleTestCorrection::SINGLE_PLAN,
-        stops_at_first_miss: false,
+        stops_at_first_miss: study.runs.ends_at_first_miss(&model),
         keeps_case_details: true,
         judges_all_by_placement: false,
     };
@@ -191,6 +219,16 @@ fn run_study(
         let model_count = if finished_runs == 0 { sources.iter().map(Vec::len).sum() } else { zone_trials.len() };
         executor.extend_progress_total((analysis.runs - finished_runs).saturating_mul(model_count as u32));
         if finished_runs == 0 {
+            // Fewer runs than threads would leave some idle.
+            let count = (study.max_threads() as u32).clamp(2, MIN_RUNS_PER_ZONE);
+            if let Some(on_first_runs) = on_first_runs.filter(|_| count < analysis.runs) {
+                let mut trials = Vec::new();
+                for zones in &mut zone_trials {
+                    zones.run_all_zones(count, &executor)?;
+                    trials.push(zones.clone().into_trial());
+                }
+                on_first_runs(&mut build_report(Model::clone(&model), trials, study.seed));
+            }
             zone_trials.iter_mut().try_for_each(|zones| zones.run_first_placements(&executor))?;
         }
         if variants.is_empty()
@@ -216,6 +254,7 @@ fn run_study(
         on_verdict(&mut report);
     }
     if let Some(replays) = replays {
+        before_replays.inspect(|announce| announce());
         (report.replays, report.replay_outages) = replays.record(study)?;
     }
     Ok(report)

@@ -1,123 +1,161 @@
 //! The progress display of a study. It is drawn on stderr, and only if stderr is a terminal.
 //!
-//! It starts as a bar that counts replications. A command that knows its verdict early replaces the bar with a preview
-//! of the result, followed by a line about the work that remains. A study with several phases names the current one,
-//! and gives the time so far instead of an estimate, because it cannot know how much remains.
+//! It starts as a bar that counts replications. A study with several phases names the current one, below its answer so
+//! far. A search cannot know all its runs, so its estimate of the time left covers only those that it has planned.
 
+use crate::run_log::{PhaseLog, Stopwatch};
 use crate::terminal;
+use ekssim::studies::Phase;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use sim_eks::quantity::counted;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
-const BAR_TEMPLATE: &str = "{pos}/{len} replications{msg} [{bar:30}] {eta} left";
-/// The text that follows the counter after the total has grown. The total grows when an inconclusive verdict requires
-/// more replications.
-const TOTAL_INCREASED_MESSAGE: &str = ", extended to decide";
 const PHASE_TEMPLATE: &str = "{msg}{prefix} … {elapsed}";
-const COUNTED_PHASE_TEMPLATE: &str = "{msg}{prefix}: {pos}/{len} runs [{bar:30}] {elapsed}";
+const PLANNED_RUNS_TEMPLATE: &str = "{msg}{prefix}: {pos}/{len} runs [{bar:30}] {eta} left";
+const SEARCH_TEMPLATE: &str = "{msg}{prefix}: {pos}/{len} runs [{bar:30}] at least {eta} left";
+/// The name of [`Phase::Running`] after its total has grown, because an inconclusive verdict requires more replications.
+const EXTENDED_NAME: &str = "Simulating more to decide";
+/// The time that must be left for a first estimate to be worth reading.
+const TIME_LEFT_FOR_ESTIMATE: Duration = Duration::from_secs(3);
 
 /// Shows how far a study has come. The bar is not drawn for a single replication.
 pub struct ProgressDisplay {
     bar: ProgressBar,
     is_visible: bool,
-    has_preview: AtomicBool,
-    has_phases: AtomicBool,
+    state: Mutex<State>,
+}
+
+struct State {
+    phase: Phase,
+    stopwatch: Stopwatch,
+    /// The runs that the phase has finished.
+    runs: u64,
+    /// The runs that it first planned.
+    first_total: Option<u32>,
+    log: PhaseLog,
 }
 
 impl ProgressDisplay {
     /// Creates a display whose total is not known yet. It is hidden if `quiet` is set or stderr is not a terminal.
     pub fn new(quiet: bool) -> Self {
-        let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden()).with_style(style(BAR_TEMPLATE));
-        ProgressDisplay {
-            bar,
-            is_visible: !quiet && terminal::stderr_is_terminal(),
-            has_preview: false.into(),
-            has_phases: false.into(),
+        let (phase, name) = (Phase::Running, name_of(Phase::Running));
+        let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden()).with_prefix(name.clone());
+        let state =
+            State { phase, stopwatch: Stopwatch::start(), runs: 0, first_total: None, log: PhaseLog::new(name) };
+        ProgressDisplay { bar, is_visible: !quiet && terminal::stderr_is_terminal(), state: state.into() }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Counts a finished run. `done` and `total` may belong to one step of the phase, so only their difference is used.
+    pub fn update(&self, done: u32, total: u32) {
+        let mut state = self.state();
+        if matches!(state.phase, Phase::PlacingPods | Phase::Simulating { .. }) {
+            return self.bar.tick();
+        }
+        state.runs += 1;
+        if state.runs == 1 {
+            let template = if state.phase == Phase::Running { PLANNED_RUNS_TEMPLATE } else { SEARCH_TEMPLATE };
+            self.bar.set_style(style(template));
+        }
+        if *state.first_total.get_or_insert(total) < total && state.phase == Phase::Running {
+            self.bar.set_prefix(EXTENDED_NAME);
+        }
+        self.count(state.runs, state.runs + u64::from(total.saturating_sub(done)));
+        if total > 1 {
+            self.reveal();
         }
     }
 
-    /// Sets the finished and total numbers of replications. The total grows while objectives are inconclusive.
-    pub fn update(&self, replications: u32, total: u32) {
-        let (done, total) = (u64::from(replications), u64::from(total));
-        match self.bar.length() {
-            _ if self.has_phases.load(Relaxed) => return self.bar.tick(),
-            _ if self.has_preview.load(Relaxed) => return self.count_run_of_step(),
-            None if total > 1 && self.is_visible => {
-                self.bar.set_length(total);
-                self.bar.set_draw_target(ProgressDrawTarget::stderr());
-            }
-            None => self.bar.set_length(total),
-            Some(before) if before < total => {
-                self.bar.set_length(total);
-                self.bar.set_message(TOTAL_INCREASED_MESSAGE);
-            }
-            Some(_) => {}
-        }
-        // Threads can report out of order, so never move the bar backwards.
-        if done > self.bar.position() {
-            self.bar.set_position(done);
-        }
+    fn count(&self, done: u64, planned: u64) {
+        self.bar.update(|bar| {
+            bar.set_len(planned);
+            bar.set_pos(done);
+        });
     }
 
-    /// Replaces the bar, or an earlier preview, with the lines that `preview` returns. `next_step` says what the
-    /// command does now. Does nothing unless the bar is being drawn.
-    pub fn show_preview(&self, next_step: &str, preview: impl FnOnce() -> String) {
-        if self.bar.is_hidden() {
-            return;
-        }
-        let preview = preview();
-        self.has_preview.store(true, Relaxed);
-        self.bar.set_style(style("{msg}{prefix}"));
-        self.bar.set_message(preview);
-        self.bar.set_prefix(format!("{next_step} …"));
-        self.bar.set_position(0);
-        self.bar.force_draw();
-    }
-
-    /// Names the current phase of a study. `runs` has the finished and the planned runs of the phase, if it counts
-    /// them. From now on, [`ProgressDisplay::update`] only refreshes the time.
-    pub fn show_phase(&self, name: &str, runs: Option<(u32, u32)>) {
-        if !self.has_phases.swap(true, Relaxed) && self.is_visible {
+    fn reveal(&self) {
+        if self.is_visible && self.bar.is_hidden() {
             self.bar.set_draw_target(ProgressDrawTarget::stderr());
         }
-        if let Some((done, planned)) = runs {
-            self.bar.update(|state| {
-                state.set_len(u64::from(planned));
-                state.set_pos(u64::from(done));
-            });
+    }
+
+    /// Names the current phase of a study.
+    pub fn show_phase(&self, phase: Phase) {
+        let (mut state, name) = (self.state(), name_of(phase));
+        let counts = if let Phase::Simulating { done, planned } = phase { Some((done, planned)) } else { None };
+        let (done, planned) = counts.unwrap_or_default();
+        let is_same_phase = counts.is_some() && matches!(state.phase, Phase::Simulating { .. });
+        if is_same_phase {
+            return self.count(done.into(), planned.into());
         }
-        if self.bar.prefix() != name {
-            self.bar.set_style(style(if runs.is_some() { COUNTED_PHASE_TEMPLATE } else { PHASE_TEMPLATE }));
-            self.bar.set_prefix(name.to_owned());
-            self.bar.force_draw();
+        (state.phase, state.stopwatch, state.runs, state.first_total) = (phase, Stopwatch::start(), 0, None);
+        state.log.start(name.clone());
+        // Each change can be drawn, and no phase may show the counts of another.
+        self.bar.set_style(style(PHASE_TEMPLATE));
+        self.bar.set_prefix(name);
+        self.count(done.into(), planned.into());
+        if counts.is_some() {
+            self.bar.set_style(style(SEARCH_TEMPLATE));
         }
+        self.bar.reset_eta();
+        // These follow the runs, so a command with a single replication stays silent.
+        if !matches!(
+            phase,
+            Phase::RecordingReplays | Phase::SearchingFix | Phase::CheckingAssumptions | Phase::WritingReport
+        ) {
+            self.reveal();
+        }
+        self.bar.force_draw();
     }
 
     /// Shows the lines that `findings` returns above the current phase. Does nothing unless the display is being drawn.
     pub fn show_findings(&self, findings: impl FnOnce() -> String) {
         if !self.bar.is_hidden() {
-            self.has_preview.store(true, Relaxed);
             self.bar.set_message(findings());
             self.bar.force_draw();
         }
     }
 
-    fn count_run_of_step(&self) {
-        if self.bar.position() == 0 {
-            self.bar.set_style(style("{msg}{prefix} run {pos}"));
+    /// Like [`Self::show_findings`], for an answer from the first few runs. It is skipped if a better one comes soon.
+    pub fn show_estimate(&self, findings: impl FnOnce() -> String) {
+        let (elapsed, runs) = {
+            let state = self.state();
+            (state.stopwatch.elapsed(), state.runs)
+        };
+        let left = self.bar.length().unwrap_or(0).saturating_sub(runs);
+        if elapsed.mul_f64(left as f64 / runs.max(1) as f64) >= TIME_LEFT_FOR_ESTIMATE {
+            self.show_findings(|| format!("First estimate, from {}:\n{}", counted(runs as usize, "run"), findings()));
         }
-        self.bar.inc(1);
     }
 
-    /// Ends the counting of runs. If the study is complete, a preview stays until [`ProgressDisplay::clear`].
+    /// Returns whether the study is making the runs that it has planned, so that any findings are an estimate.
+    pub fn is_running_planned(&self) -> bool {
+        self.state().phase == Phase::Running
+    }
+
+    /// Returns the lines of `--stats` on the phases so far.
+    pub fn format_phases(&self) -> String {
+        self.state().log.to_string()
+    }
+
+    fn has_findings(&self) -> bool {
+        !self.bar.message().is_empty()
+    }
+
+    /// Ends the counting of runs. If the study is complete, its findings stay until [`ProgressDisplay::clear`].
     pub fn end_runs(&self, is_complete: bool) {
-        if !(is_complete && self.has_preview.load(Relaxed)) {
+        if !(is_complete && self.has_findings()) {
             self.stop();
         }
     }
 
-    /// Erases the bar, but leaves a preview on the screen, because no result will replace it.
+    /// Erases the bar, but leaves the findings on the screen, because no result will replace them.
     fn stop(&self) {
-        if self.has_preview.load(Relaxed) && !self.bar.is_finished() {
+        if self.has_findings() && !self.bar.is_finished() {
             self.bar.set_style(style("{msg}{prefix} stopped\n"));
             self.bar.abandon();
         }
@@ -136,6 +174,26 @@ impl Drop for ProgressDisplay {
     fn drop(&mut self) {
         self.stop();
     }
+}
+
+fn name_of(phase: Phase) -> String {
+    let name = match phase {
+        Phase::ConfirmingFixes { changes } => return format!("Testing {}", counted(changes, "change")),
+        Phase::SizingAlternative { number, count } => return format!("Sizing alternative {number} of {count}"),
+        Phase::PlacingPods => "Placing pods",
+        Phase::Simulating { .. } => "Simulating incidents",
+        Phase::RecordingReplays => "Recording replays",
+        Phase::SearchingFix => "Searching for a fix",
+        Phase::CheckingAssumptions => "Checking the assumptions",
+        Phase::TestingReplicas => "Testing replica counts",
+        Phase::TestingSizes => "Testing sizes",
+        Phase::TestingOtherChoices => "Testing other choices",
+        Phase::FindingLimits => "Finding the limits",
+        Phase::FindingLoadStep => "Finding the largest sudden step",
+        Phase::WritingReport => "Writing the report",
+        _ => "Simulating",
+    };
+    name.to_owned()
 }
 
 fn style(template: &str) -> ProgressStyle {
@@ -191,23 +249,53 @@ mod tests {
         }
     }
 
-    fn display_with_preview() -> (ProgressDisplay, Screen) {
+    fn display() -> (ProgressDisplay, Screen) {
         let (display, screen) = (ProgressDisplay::new(true), Screen::default());
         display.bar.set_draw_target(ProgressDrawTarget::term_like(Box::new(screen.clone())));
+        (display, screen)
+    }
+
+    fn display_with_preview() -> (ProgressDisplay, Screen) {
+        let (display, screen) = display();
         display.update(18, 18);
-        display.show_preview("Searching for a fix", || "MISSED  web goes down.\n".to_owned());
+        display.show_findings(|| "MISSED  web goes down.\n".to_owned());
+        display.show_phase(Phase::SearchingFix);
         (display, screen)
     }
 
     #[test]
     fn preview_stays_until_the_result_replaces_it() {
         let (display, screen) = display_with_preview();
-        assert_eq!(screen.words(), "MISSED web goes down. Searching for a fix …");
-        display.update(1, 6);
+        assert!(screen.words().starts_with("MISSED web goes down. Searching for a fix … "), "{}", screen.words());
         display.end_runs(true);
-        assert_eq!(screen.words(), "MISSED web goes down. Searching for a fix … run 1");
+        assert!(screen.words().starts_with("MISSED web goes down."), "{}", screen.words());
         display.clear();
         assert_eq!(screen.words(), "");
+    }
+
+    #[test]
+    fn search_counts_the_runs_of_all_its_steps_and_gives_the_least_time_left() {
+        let (display, screen) = display_with_preview();
+        [(1, 2), (2, 2), (1, 6)].into_iter().for_each(|(done, total)| display.update(done, total));
+        assert!(screen.words().contains("Searching for a fix: 3/8 runs ["), "{}", screen.words());
+        assert!(screen.words().contains("] at least "), "{}", screen.words());
+    }
+
+    #[test]
+    fn planned_runs_have_an_estimate_and_say_when_they_grow() {
+        let (display, screen) = display();
+        display.update(1, 18);
+        assert!(screen.words().starts_with("Simulating: 1/18 runs ["), "{}", screen.words());
+        assert!(screen.words().ends_with(" left") && !screen.words().contains("at least"), "{}", screen.words());
+        display.update(2, 36);
+        assert!(screen.words().starts_with("Simulating more to decide: 2/36 runs ["), "{}", screen.words());
+    }
+
+    #[test]
+    fn first_estimate_is_skipped_if_no_run_is_left() {
+        let (display, _screen) = display();
+        display.update(1, 1);
+        display.show_estimate(|| unreachable!("the result comes at once"));
     }
 
     #[test]
@@ -215,7 +303,7 @@ mod tests {
         let (display, screen) = display_with_preview();
         display.end_runs(false);
         drop(display);
-        assert_eq!(screen.words(), "MISSED web goes down. Searching for a fix … stopped");
+        assert_eq!(screen.words(), "MISSED web goes down. Searching for a fix stopped");
     }
 
     #[test]
@@ -223,28 +311,24 @@ mod tests {
         let (display, screen) = display_with_preview();
         display.end_runs(true);
         drop(display);
-        assert_eq!(screen.words(), "MISSED web goes down. Searching for a fix … stopped");
+        assert_eq!(screen.words(), "MISSED web goes down. Searching for a fix stopped");
     }
 
     #[test]
     fn phases_count_only_their_own_runs_and_keep_the_findings_above_them() {
-        let (display, screen) = (ProgressDisplay::new(true), Screen::default());
-        display.bar.set_draw_target(ProgressDrawTarget::term_like(Box::new(screen.clone())));
-        display.show_phase("Simulating incidents", Some((3, 182)));
+        let (display, screen) = display();
+        display.show_phase(Phase::Simulating { done: 3, planned: 182 });
         display.update(700, 774);
         assert!(screen.words().starts_with("Simulating incidents: 3/182 runs ["), "{}", screen.words());
         display.show_findings(|| "MISSED  web goes down.\n".to_owned());
-        display.show_phase("Searching for fixes", None);
-        display.update(701, 774);
-        assert!(screen.words().starts_with("MISSED web goes down. Searching for fixes … "), "{}", screen.words());
+        display.show_phase(Phase::ConfirmingFixes { changes: 2 });
+        assert!(screen.words().starts_with("MISSED web goes down. Testing 2 changes … "), "{}", screen.words());
         display.end_runs(false);
-        assert_eq!(screen.words(), "MISSED web goes down. Searching for fixes stopped");
+        assert_eq!(screen.words(), "MISSED web goes down. Testing 2 changes stopped");
     }
 
     #[test]
     fn hidden_display_renders_no_preview() {
-        let display = ProgressDisplay::new(true);
-        display.show_preview("Searching for a fix", || unreachable!("nobody sees this preview"));
-        assert!(!display.has_preview.load(Relaxed));
+        ProgressDisplay::new(true).show_findings(|| unreachable!("nobody sees this preview"));
     }
 }

@@ -1,6 +1,7 @@
 //! `run.log`: the wall time and memory that a run took on this machine. These values are not in `record.json`, because
 //! that file must be identical on every machine.
 
+use sim_eks::internal::Effort;
 use std::fmt;
 use std::time::{Duration, Instant};
 
@@ -17,6 +18,40 @@ impl Stopwatch {
     /// Returns the time since the start.
     pub fn elapsed(&self) -> Duration {
         self.0.elapsed()
+    }
+}
+
+/// The wall time and the simulation of each phase of a study, for `--stats`.
+pub struct PhaseLog {
+    stopwatch: Stopwatch,
+    /// The name of each phase, with the time and the effort at its start.
+    starts: Vec<(String, Duration, Effort)>,
+}
+
+impl PhaseLog {
+    /// Starts the first phase.
+    pub fn new(name: String) -> Self {
+        PhaseLog { stopwatch: Stopwatch::start(), starts: vec![(name, Duration::ZERO, Effort::default())] }
+    }
+
+    /// Ends the current phase, and starts the next.
+    pub fn start(&mut self, name: String) {
+        self.starts.push((name, self.stopwatch.elapsed(), Effort::of_process()));
+    }
+}
+
+impl fmt::Display for PhaseLog {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let later = self.starts.iter().skip(1).map(|(_, time, effort)| (*time, *effort));
+        let ends = later.chain([(self.stopwatch.elapsed(), Effort::of_process())]);
+        for ((name, start, before), (end, after)) in self.starts.iter().zip(ends) {
+            let (runs, requests) = (after.runs - before.runs, after.requests - before.requests);
+            if runs > 0 {
+                let seconds = (end - *start).as_secs_f64();
+                writeln!(f, "phase         {name}: {seconds:.1} s, {runs} runs, {requests} requests")?;
+            }
+        }
+        Ok(())
     }
 }
 

@@ -16,7 +16,8 @@ pub fn current_command() -> String {
 /// The options that take a value and only control execution or output, so they do not affect the result.
 const EXECUTION_OPTIONS: [&str; 5] = ["--shard", "--out", "--threads", "--format", "--color"];
 /// The flags without a value that do not affect the result.
-const OUTPUT_FLAGS: [&str; 8] = ["--quiet", "-q", "--verbose", "-v", "-qv", "-vq", "--brief", "--fail-on-open"];
+const OUTPUT_FLAGS: [&str; 9] =
+    ["--stats", "--quiet", "-q", "--verbose", "-v", "-qv", "-vq", "--brief", "--fail-on-open"];
 
 /// The aliases of options, each with the option's canonical name.
 const OPTION_ALIASES: [(&str, &str); 3] =

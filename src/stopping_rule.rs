@@ -26,7 +26,8 @@ pub enum StoppingRule {
     /// rounded up to cover each placement equally often.
     ///
     /// The default limit is [`StoppingRule::TIMES`] times the plan's `replications`. A plan without objectives runs
-    /// exactly its `replications`. So does a very large plan, unless `limit` is given.
+    /// exactly its `replications`. So does a very large plan, unless `limit` is given. Without `limit`, a plan with
+    /// millions of requests stops at its first missed objective.
     UntilDecided {
         /// The maximum number of replications; `None` for the default.
         limit: Option<u32>,
@@ -61,6 +62,8 @@ impl StoppingRule {
     /// The minimum number of application and API requests per run that makes a scenario large. A large scenario gets no
     /// extra replications by default.
     const LARGE_REQUEST_COUNT: f64 = 1e7;
+    /// The number of such requests from which a miss ends the runs, although other objectives are still inconclusive.
+    const COSTLY_REQUEST_COUNT: f64 = 2e6;
     /// The assumed response time, in seconds. It is needed to estimate the request rate of closed-loop users and API
     /// clients, which wait for each response before they send the next request.
     const ASSUMED_RESPONSE_TIME_S: f64 = 0.1;
@@ -69,6 +72,12 @@ impl StoppingRule {
     /// unchanged.
     pub(crate) fn with_default_limit(self, limit: u32) -> StoppingRule {
         if self == StoppingRule::default() { StoppingRule::UntilDecided { limit: Some(limit) } } else { self }
+    }
+
+    /// Returns whether the runs of `plan` end once the verdict is MISSED. Deciding the other objectives can take several
+    /// times as many runs, which is worth it only if they are cheap or the user has set their number.
+    pub(crate) fn ends_at_first_miss(self, plan: &Plan) -> bool {
+        self == StoppingRule::default() && requests_per_run(plan) >= Self::COSTLY_REQUEST_COUNT
     }
 
     /// Returns the interim analyses for `plan`: the replication counts after which the verdict is evaluated.
@@ -111,18 +120,18 @@ pub(crate) fn is_expensive_to_simulate(plan: &Plan) -> bool {
     let [nodes_max, pods_max] = StoppingRule::LARGE_CLUSTER_THRESHOLDS;
     plan.cluster.nodes() >= nodes_max
         || pods >= u64::from(pods_max)
-        || requests_per_second(plan) * plan.duration.as_secs_f64() >= StoppingRule::LARGE_REQUEST_COUNT
+        || requests_per_run(plan) >= StoppingRule::LARGE_REQUEST_COUNT
 }
 
-/// Estimates the combined request rate of the application traffic and of the API clients in the cluster.
-fn requests_per_second(plan: &Plan) -> f64 {
+/// Estimates the requests of the application traffic and of the API clients in the cluster.
+fn requests_per_run(plan: &Plan) -> f64 {
     let response_time_s = StoppingRule::ASSUMED_RESPONSE_TIME_S;
     let api_rate = |client: &WorkloadClient| {
         let unthrottled = f64::from(client.workers) / (client.interval.as_secs_f64() + response_time_s);
         f64::from(client.replicas.unwrap_or(plan.cluster.nodes())) * unthrottled.min(client.qps as f64)
     };
     let application_rates = plan.traffic.sources.iter().map(|source| source.demand.rates(response_time_s)[0]);
-    application_rates.chain(plan.workloads.iter().map(api_rate)).sum()
+    application_rates.chain(plan.workloads.iter().map(api_rate)).sum::<f64>() * plan.duration.as_secs_f64()
 }
 
 #[cfg(test)]

@@ -22,10 +22,10 @@ mod size;
 mod sweep;
 
 pub use crate::compat::{advice, follow_up, incidents, remedies};
+#[doc(hidden)]
+pub use crate::observer::{Observer, Observer as AuditObserver, Phase, Phase as AuditPhase};
 pub use advice::{Advice, Advisor, advice_of, follow_up_report, runs_of_advice};
 pub use audit::{Audit, AuditReport, AuditWeakness};
-#[doc(hidden)]
-pub use audit::{AuditObserver, AuditPhase};
 pub use availability::{Availability, INCIDENTS, Incident, incidents_with_objects};
 pub use benchmark::Benchmark;
 pub use calibrate::Calibration;
@@ -69,6 +69,12 @@ pub trait StudyDefinition {
     /// # Errors
     /// Fails in the same cases as [`crate::study`].
     fn answer(&self, study: &RunOptions<'_>) -> Result<StudyResult, StudyError>;
+
+    /// Like [`StudyDefinition::answer`], for a caller that shows phases and early answers. Not part of the API.
+    #[doc(hidden)]
+    fn answer_observed(&self, study: &RunOptions<'_>, _observer: Observer<'_>) -> Result<StudyResult, StudyError> {
+        self.answer(study)
+    }
 }
 
 /// Returns whether an instance type is in the burstable T family: `t3.large`, but not `trn1.2xlarge`.

@@ -19,7 +19,7 @@ pub(crate) use outcomes::{
     ImpairedTime, Outage, Outcomes, ReportedOutages, RunOutcomes, ServiceOutcome, ZoneOutcomes, outages_by_root,
 };
 pub(crate) use sampler::RunContext;
-pub(crate) use zones::{SamplingPolicy, ZoneSamplers};
+pub(crate) use zones::{MIN_RUNS_PER_ZONE, SamplingPolicy, ZoneSamplers};
 
 use crate::prepared_cluster::PreparedCluster;
 use crate::run_source::RunSource;

@@ -54,6 +54,10 @@ pub struct CommonArgs {
     #[arg(help_heading = help::OUTPUT)]
     pub quiet: bool,
 
+    /// Print the time, runs and simulated requests of each phase to stderr. `run` adds its memory and digests.
+    #[arg(long, hide = true)]
+    pub stats: bool,
+
     /// The output options.
     #[command(flatten)]
     pub printing: OutputOptions,

@@ -1,10 +1,15 @@
 //! `ekssim compare SCENARIO --try ALTERNATIVE`: compares a scenario with other architectures and settings.
 
-use super::execution::execute_variant_study;
+use super::execution::{Execution, observed};
 use super::model_loader::ModelLoader;
+use super::next_step::Request;
 use crate::arguments::Compare;
 use crate::exit::{Completion, Failure};
+use crate::progress_bar::ProgressDisplay;
+use crate::signals::Signals;
+use ekssim::studies::Phase;
 use ekssim::what_if::Comparison;
+use ekssim::{PlannedRuns, RunOptions};
 use sim_eks::Model;
 use std::sync::Arc;
 
@@ -16,15 +21,18 @@ pub(super) fn compare_alternatives(arguments: &Compare) -> Result<Completion, Fa
     let first = arguments.first.to_string_lossy();
     let (common, base) = (&arguments.common, arguments.common.with_scenario(&first));
     let loader = ModelLoader::new(&base)?;
-    let comparison = Comparison::new(
-        loader.source(),
-        &first,
-        &arguments.alternative_settings,
-        &arguments.others,
-        &common.run_options(),
-    )?;
+    let (display, tried) = (ProgressDisplay::new(common.quiet), &arguments.alternative_settings);
+    let options = RunOptions { progress: &|done, total| display.update(done, total), ..common.run_options() };
+    let comparison = observed(common, &display, |observer| {
+        Comparison::new(loader.source(), &first, tried, &arguments.others, &options, observer)
+    })?;
     let (fit, models) = (loader.fit_check_for(&comparison.model)?, model_and_variants(&comparison.model));
-    execute_variant_study(common, &fit, &first, &models, |options| comparison.run(arguments.pairs, options))
+    let signals = Signals::install_handlers()?;
+    let mut execution = Execution::new(common, &signals, |options| PlannedRuns::of_models(&models, options))?;
+    display.show_phase(Phase::Running);
+    execution.progress = display;
+    let request = Request { scenario: Some(&first), ..Request::default() };
+    execution.execute(&fit, request, |options, observer| comparison.run(arguments.pairs, options, observer))
 }
 
 /// Returns a model and the models of its variants.

@@ -3,20 +3,18 @@
 mod environment;
 mod stored;
 
-use super::execution::Execution;
+use super::execution::{Execution, observed};
 use super::next_step::Request;
 use super::patch::{Change, Contents, PatchWriter};
 use crate::arguments::{self, CommonArgs, Inputs, env_lookup};
 use crate::exit::{Completion, Failure};
-use crate::progress_bar::ProgressDisplay;
 use crate::signals::Signals;
 use crate::{output, terminal};
 use ekssim::PlannedRuns;
-use ekssim::studies::{Audit, AuditObserver, AuditPhase, AuditReport, StudyDefinition, StudyResult, WeaknessPatch};
+use ekssim::studies::{Audit, AuditReport, Observer, StudyDefinition, StudyResult, WeaknessPatch};
 use environment::Environment;
 use reports::internal::audit::AuditData;
 use scenarios::internal::with_accepted_weaknesses;
-use sim_eks::quantity::counted;
 use std::io::ErrorKind;
 use std::path::Path;
 use std::time::Duration;
@@ -121,15 +119,13 @@ fn simulate<'e>(
     execution: &Execution<'_>,
     common: &CommonArgs,
 ) -> Result<(&'e str, AuditReport), Failure> {
-    let display = &execution.progress;
     execution.run_all(Duration::ZERO, |options| {
-        let on_phase = |phase| show_phase(display, phase);
-        let on_findings = |findings: &StudyResult| display.show_findings(|| output::format_preview(&findings.view()));
-        let has_preview = common.printing.is_brief() && terminal::stdout_is_terminal() && audits.len() == 1;
         let mut reports = Vec::new();
         for (environment, audit) in environments.iter().zip(audits) {
-            let observer = AuditObserver { on_phase: &on_phase, on_findings: has_preview.then_some(&on_findings) };
-            let mut report = audit.run_observed(options, observer)?;
+            let mut report = observed(common, &execution.progress, |observer| {
+                let on_findings = observer.on_findings.filter(|_| audits.len() == 1);
+                audit.run_observed(options, Observer { on_findings, ..observer })
+            })?;
             report.result = environment.loader.load_fit_check().add_to(report.result, options)?;
             reports.push((environment.name.as_str(), report));
         }
@@ -171,16 +167,4 @@ fn accept_all(file: &Path, names: &[String]) -> Result<(), Failure> {
         "Accepted {added} {noun} in {path}. Audit with -f {path} from now on."
     )));
     Ok(())
-}
-
-fn show_phase(display: &ProgressDisplay, phase: AuditPhase) {
-    let name = match phase {
-        AuditPhase::PlacingPods => "Placing pods".to_owned(),
-        AuditPhase::Simulating { done, planned } => {
-            return display.show_phase("Simulating incidents", Some((done, planned)));
-        }
-        AuditPhase::ConfirmingFixes { changes } => format!("Testing {}", counted(changes, "change")),
-        _ => return,
-    };
-    display.show_phase(&name, None);
 }

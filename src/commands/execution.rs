@@ -7,15 +7,13 @@ use crate::exit::{Completion, Failure};
 use crate::progress_bar::ProgressDisplay;
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
-use ekssim::studies::{FitCheck, StudyDefinition, StudyResult};
+use ekssim::studies::{FitCheck, Observer, StudyDefinition, StudyResult};
 use ekssim::{Header, PROGRAM, PlannedRuns, RunOptions, Shard, Store};
 use reports::internal::answer::Answer;
-use sim_eks::Model;
 use sim_eks::quantity::counted;
 use sim_study::StudyError;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -49,21 +47,8 @@ pub(super) fn execute_scenario_study(
         fit,
         Request { scenario, ..Request::default() },
         |options| definition.work(options),
-        |options, _| definition.answer(options),
+        |options, observer| definition.answer_observed(options, observer),
     )
-}
-
-/// Executes a study of a model and its variants.
-pub(super) fn execute_variant_study(
-    common: &CommonArgs,
-    fit: &FitCheck,
-    scenario: &str,
-    models: &[Arc<Model>],
-    compute_result: impl FnOnce(&RunOptions<'_>) -> Result<StudyResult, StudyError>,
-) -> Result<Completion, Failure> {
-    let plan_runs = |options: &RunOptions<'_>| PlannedRuns::of_models(models, options);
-    let request = Request { scenario: Some(scenario), ..Request::default() };
-    execute_custom_study(common, fit, request, plan_runs, |options, _| compute_result(options))
 }
 
 /// Executes a study that is defined by two closures: `plan_runs` lists its runs, and `compute_result` computes its
@@ -73,17 +58,21 @@ pub(super) fn execute_custom_study(
     fit: &FitCheck,
     request: Request<'_>,
     plan_runs: impl FnOnce(&RunOptions<'_>) -> PlannedRuns,
-    compute_result: impl FnOnce(&RunOptions<'_>, &ProgressDisplay) -> Result<StudyResult, StudyError>,
+    compute_result: impl FnOnce(&RunOptions<'_>, Observer<'_>) -> Result<StudyResult, StudyError>,
 ) -> Result<Completion, Failure> {
     let signals = Signals::install_handlers()?;
-    let execution = Execution::new(common, &signals, plan_runs)?;
-    if let Some(shard) = common.shard {
-        return execution.run_shard(shard);
-    }
-    common.out.as_deref().map(output::check_out_dir).transpose()?;
-    let result = execution
-        .run_all(Duration::ZERO, |options| fit.add_to(compute_result(options, &execution.progress)?, options))?;
-    execution.publish(result, request)
+    Execution::new(common, &signals, plan_runs)?.execute(fit, request, compute_result)
+}
+
+/// Calls `study` with an observer that shows its phases on `display`, and its early answers if the result will be a
+/// short summary in a terminal.
+pub(super) fn observed<T>(common: &CommonArgs, display: &ProgressDisplay, study: impl FnOnce(Observer<'_>) -> T) -> T {
+    let on_findings = |findings: &StudyResult| {
+        let text = || output::format_preview(&findings.view());
+        if display.is_running_planned() { display.show_estimate(text) } else { display.show_findings(text) }
+    };
+    let has_preview = common.printing.is_brief() && terminal::stdout_is_terminal();
+    study(Observer { on_phase: &|phase| display.show_phase(phase), on_findings: has_preview.then_some(&on_findings) })
 }
 
 /// A study that is ready to execute: its planned runs and the user's options.
@@ -135,6 +124,23 @@ impl<'a> Execution<'a> {
         })
     }
 
+    /// Executes the study, or the shard that the user has named, and publishes its result.
+    pub fn execute(
+        &self,
+        fit: &FitCheck,
+        request: Request<'_>,
+        compute_result: impl FnOnce(&RunOptions<'_>, Observer<'_>) -> Result<StudyResult, StudyError>,
+    ) -> Result<Completion, Failure> {
+        if let Some(shard) = self.common.shard {
+            return self.run_shard(shard);
+        }
+        self.common.out.as_deref().map(output::check_out_dir).transpose()?;
+        let result = self.run_all(Duration::ZERO, |options| {
+            fit.add_to(observed(self.common, &self.progress, |observer| compute_result(options, observer))?, options)
+        })?;
+        self.publish(result, request)
+    }
+
     /// Executes the whole study. Each finished run is saved, so that the study can be resumed. Runs that finish within
     /// `journal_delay` of the start are not saved.
     pub fn run_all<T>(
@@ -171,6 +177,9 @@ impl<'a> Execution<'a> {
             next_step::describe_input(screen, request.sides, &common.inputs, &self.study_hash);
         });
         self.progress.clear();
+        if common.stats {
+            terminal::print_stderr(self.progress.format_phases().trim_end());
+        }
         let out = self.out_dir(&result.study);
         let completion = output::print_and_write(&result, common.printing, Some(&out), common.quiet, self.signals)?;
         request.patch.map(|patch| patch.write(common.printing)).transpose()?;

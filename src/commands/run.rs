@@ -10,8 +10,8 @@ use crate::exit::{Completion, Failure};
 use crate::run_log::{RunLog, Stopwatch};
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
-use ekssim::studies::{AssumptionCheck, Depth};
-use ekssim::{PlannedRuns, study_model, study_model_with_preview};
+use ekssim::studies::{AssumptionCheck, Depth, Phase};
+use ekssim::{PlannedRuns, Previews, study_model_observed};
 use reports::{Report, WriteOptions};
 use sim_eks::Model;
 use sim_eks::plan::Modes;
@@ -59,25 +59,31 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     let simulation = Stopwatch::start();
     let threads = execution.run_options.threads_for(&Arc::new(model.plan.clone()));
     let has_preview = common.printing.is_brief() && terminal::stdout_is_terminal();
-    let preview = |report: &Report, next_step| {
-        let text = || if has_preview { output::format_preview(&report.view()) } else { String::new() };
-        execution.progress.show_preview(next_step, text);
+    let (display, text) = (&execution.progress, |report: &Report| output::format_preview(&report.view()));
+    let preview = |report: &Report, next_phase| {
+        if has_preview {
+            display.show_findings(|| text(report));
+        }
+        display.show_phase(next_phase);
     };
     let mut report = execution.run_all(JOURNAL_DELAY, |options| {
         let fit = fit.run(options)?;
+        let on_first_runs = |report: &mut Report| display.show_estimate(|| text(report));
         let on_verdict = |report: &mut Report| {
             report.fit.clone_from(&fit);
-            preview(report, "Finishing the runs");
+            display.show_findings(|| text(report));
         };
-        let mut report = match has_preview {
-            true => study_model_with_preview(model, options, &on_verdict)?,
-            false => study_model(model, options)?,
+        let previews = Previews {
+            on_first_runs: has_preview.then_some(&on_first_runs),
+            on_verdict: has_preview.then_some(&on_verdict),
+            before_replays: Some(&|| display.show_phase(Phase::RecordingReplays)),
         };
+        let mut report = study_model_observed(model, options, previews)?;
         report.fit = fit;
-        preview(&report, "Searching for a fix");
+        preview(&report, Phase::SearchingFix);
         add_follow_up_results(&loader, &mut report, options)?;
         if let Some(depth) = depth {
-            preview(&report, "Checking the assumptions");
+            preview(&report, Phase::CheckingAssumptions);
             AssumptionCheck::new(loader.source(), &arguments.scenario, &[]).add_to(&mut report, depth, options)?;
         }
         Ok(report)
@@ -100,7 +106,7 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
         simulation_time,
         total_time: total_stopwatch.elapsed(),
     };
-    preview(&report, "Writing the report");
+    preview(&report, Phase::WritingReport);
     if output::record_modified_time(&out) != modified_before {
         execution.progress.clear();
         warn_of_other_run(&out);
@@ -110,8 +116,8 @@ pub fn run(arguments: &Run) -> Result<Completion, Failure> {
     let files = output::write_report(&report, None, &out, write_options)
         .map_err(|failure| signals.interruption().unwrap_or(failure))?;
     execution.progress.clear();
-    if arguments.debug.stats {
-        terminal::print_stderr(&format_stats(&report, &log())?);
+    if common.stats {
+        terminal::print_stderr(&(display.format_phases() + &format_stats(&report, &log())?));
     }
     let completion = output::print_report(&report, common.printing, (!common.quiet).then_some((&out, &files)))?;
     output::end_log(common, &out, || report.view());

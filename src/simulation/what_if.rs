@@ -2,6 +2,7 @@
 
 use super::{Simulation, SimulationError};
 use crate::RunOptions;
+use crate::studies::Observer;
 use crate::studies::{FitCheck, SizingOptions, Source, StudyDefinition, StudyResult};
 use crate::what_if::{self, BenchmarkAlternatives, Comparison};
 use scenarios::Suite;
@@ -22,7 +23,11 @@ impl Simulation {
         alternatives: impl IntoIterator<Item = impl Into<String>>,
     ) -> Result<StudyResult, SimulationError> {
         self.study(|source, options| {
-            Ok(Comparison::new(source, &self.scenario, &owned(alternatives), &[], options)?.run(false, options)?)
+            Ok(Comparison::new(source, &self.scenario, &owned(alternatives), &[], options, Observer::NONE)?.run(
+                false,
+                options,
+                Observer::NONE,
+            )?)
         })
     }
 

@@ -43,7 +43,7 @@ mod table;
 mod weaknesses;
 mod wording;
 
-pub use progress::{AuditObserver, AuditPhase};
+use crate::observer::{Observer, Phase};
 pub use report::AuditWeakness;
 
 use super::shared::cluster_incidents::{InstancesInUse, SCENARIO, draw_placements};
@@ -174,17 +174,13 @@ impl<'a> Audit<'a> {
     /// # Errors
     /// Fails in the same cases as [`crate::study`].
     pub fn run(&self, options: &RunOptions<'_>) -> Result<AuditReport, StudyError> {
-        self.run_observed(options, AuditObserver { on_phase: &|_| {}, on_findings: None })
+        self.run_observed(options, Observer::NONE)
     }
 
     /// Like [`Audit::run`], and reports each phase. Not part of the API.
     #[doc(hidden)]
-    pub fn run_observed(
-        &self,
-        options: &RunOptions<'_>,
-        observer: AuditObserver<'_>,
-    ) -> Result<AuditReport, StudyError> {
-        (observer.on_phase)(AuditPhase::PlacingPods);
+    pub fn run_observed(&self, options: &RunOptions<'_>, observer: Observer<'_>) -> Result<AuditReport, StudyError> {
+        observer.start(Phase::PlacingPods);
         let progress = Progress::new(options.progress, observer.on_phase);
         let count_run = |_, _| progress.add_unplanned_run();
         let counting = RunOptions { progress: &count_run, ..*options };

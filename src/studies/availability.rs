@@ -15,6 +15,7 @@ use super::StudyDefinition;
 use super::shared::plan_study::PlanStudy;
 use super::shared::plan_study::impl_study_definition;
 use super::shared::runner::Runner;
+use crate::observer::Observer;
 use crate::trial::{Task, Trial};
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use downtime::Unavailability;
@@ -43,6 +44,7 @@ pub struct Availability {
 
 /// The metric for the fraction of application requests that succeed.
 const REQUEST_AVAILABILITY: &str = "traffic.availability";
+const DURATIONS_PER_INCIDENT: usize = 5;
 const VARIANT_SEED_STREAM: StreamId = StreamId::new("year/form");
 
 impl_study_definition!(Availability: "incident variants");
@@ -56,14 +58,48 @@ impl PlanStudy for Availability {
         PlannedRuns::of_independent_tasks(self.tasks(models, study))
     }
 
-    fn answer_on(&self, models: &[Arc<Model>], study: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+    fn answer_on(
+        &self,
+        models: &[Arc<Model>],
+        study: &RunOptions<'_>,
+        observer: Observer<'_>,
+    ) -> Result<StudyResult, StudyError> {
+        let (runner, tasks) = (Runner::new(study)?, self.tasks(models, study));
+        if observer.on_findings.is_some() && study.finished.is_some() {
+            let (sample, sampled_tasks) = self.first_sample(&tasks);
+            // The store keeps these runs, so they count again below, but cost nothing.
+            runner.expect(&tasks);
+            let mut estimate = sample.estimate(models, &sampled_tasks, &runner)?;
+            estimate.edit_answer(|answer| answer.screen.verdict = Some(sim_study::VerdictStatus::Open));
+            observer.preview(|| estimate);
+            runner.withdraw(&tasks);
+        }
+        self.estimate(models, &tasks, &runner)
+    }
+}
+
+impl Availability {
+    /// Returns the study with one variant of each incident, and a task for the first run of each.
+    fn first_sample(&self, mut tasks: &[Task]) -> (Availability, Vec<Task>) {
+        let (mut sample, mut sampled_tasks) = (self.clone(), Vec::new());
+        for incident in sample.incidents.iter_mut().filter(|it| !it.forms.is_empty()) {
+            let own = tasks.split_off(..incident.forms.len()).expect("each variant has a task");
+            // The variants are grouped by zone, and sorted by duration in a group.
+            let middle = own.len().min(DURATIONS_PER_INCIDENT) / 2;
+            incident.forms = vec![(1.0, Arc::clone(&incident.forms[middle].1))];
+            sampled_tasks.push(own[middle].clone().with_exact_runs(1));
+        }
+        (sample, sampled_tasks)
+    }
+
+    fn estimate(&self, models: &[Arc<Model>], tasks: &[Task], runner: &Runner<'_>) -> Result<StudyResult, StudyError> {
         let read = |task: &Task, trial: Trial| {
             let certain = Unavailability::of(&trial, self.run_metric(), |it| it.down.total);
             let guessed = Unavailability::of(&trial, self.run_metric(), |it| it.down_with_guesses);
             ((certain, guessed), RunWarning::of(&task.plan, &trial.findings, &trial.records))
         };
         let ((variants, with_guesses), warnings): ((Vec<_>, Vec<_>), Vec<_>) =
-            Runner::new(study)?.run_tasks(&self.tasks(models, study), read)?.into_iter().unzip();
+            runner.run_tasks(tasks, read)?.into_iter().unzip();
         let names = self.incidents.iter().flat_map(|incident| incident.forms.iter().map(|_| &incident.name));
         let named = names.zip(warnings).flat_map(|(name, all)| all.into_iter().map(|it| it.in_configuration(name)));
         let warnings: Vec<RunWarning> =
@@ -76,12 +112,11 @@ impl PlanStudy for Availability {
             .gaps
             .extend(baseline.and_then(|model| services::deciding_guess(self, model, services.first()?, &with_guesses)));
         let judged = judge(evidence);
-        let result = output::build_result(self, &by_metric, &services, &judged, study.empty_result("availability"));
+        let result =
+            output::build_result(self, &by_metric, &services, &judged, runner.options.empty_result("availability"));
         Ok(result.with_reasons(&judged, &warnings))
     }
-}
 
-impl Availability {
     /// The value of [`Availability::measure`] that estimates the downtime of each service, as the service graph defines
     /// it. The study's totals are then those of the service that is least likely to meet the target.
     pub const SERVICE_AVAILABILITY: &'static str = "service.availability";
@@ -120,12 +155,22 @@ impl Availability {
                 tasks.push(Task {
                     seed,
                     metric_collection: collection,
-                    ..Task::new(model, study).with_exact_runs(runs)
+                    ..Task::new(&without_latency_objectives(model), study).with_exact_runs(runs)
                 });
             }
         }
         tasks
     }
+}
+
+/// Downtime depends on no percentile, and a latency near its target would make every sample of the traffic longer.
+fn without_latency_objectives(model: &Arc<Model>) -> Arc<Model> {
+    let mut model = Arc::clone(model);
+    let is_on_latency = |objective: &sim_study::Objective| objective.measure.contains("latency.p");
+    if !model.traffic.sources.is_empty() && model.objectives.iter().any(is_on_latency) {
+        Arc::make_mut(&mut model).plan.objectives.retain(|objective| !is_on_latency(objective));
+    }
+    model
 }
 
 fn minutes_after_warm_up(plan: &Plan) -> f64 {

@@ -31,6 +31,7 @@ use super::shared::limits::tiers::{self, TIERS, TierReach};
 use super::shared::source::without_notes;
 use super::shared::{Runner, Source};
 use super::{StudyDefinition, StudyResult};
+use crate::observer::{Observer, Phase};
 use crate::{PlannedRuns, RunOptions};
 use cluster::GrowingCluster;
 use reports::diagnosis::Cause;
@@ -183,6 +184,10 @@ impl StudyDefinition for Headroom<'_> {
     fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
         Ok(self.run(options)?.result)
     }
+
+    fn answer_observed(&self, options: &RunOptions<'_>, observer: Observer<'_>) -> Result<StudyResult, StudyError> {
+        Ok(self.run_observed(options, observer)?.result)
+    }
 }
 
 impl Headroom<'_> {
@@ -191,6 +196,11 @@ impl Headroom<'_> {
     /// # Errors
     /// Fails in the same cases as [`crate::study`].
     pub fn run(&self, options: &RunOptions<'_>) -> Result<HeadroomReport, StudyError> {
+        self.run_observed(options, Observer::NONE)
+    }
+
+    fn run_observed(&self, options: &RunOptions<'_>, observer: Observer<'_>) -> Result<HeadroomReport, StudyError> {
+        observer.start(Phase::FindingLimits);
         let (runner, range, mut limits) = (Runner::new(options)?, [self.required_growth, self.horizon()], Vec::new());
         let mut samples = Vec::new();
         if self.has_own_pods() {
@@ -206,6 +216,12 @@ impl Headroom<'_> {
         Limit::sort(&mut limits);
         let margins = services::margins(self, &runner)?;
         let usd_today = samples.first().and_then(|today| today.usd_a_month);
+        let so_far = output::Findings { limits: &limits, margins: &margins, tiers: &tiers, fix: None, step: None };
+        // A required step is part of the verdict.
+        if self.required_step.is_none() {
+            observer.preview(|| output::build_result(self, so_far, options.empty_result("headroom")));
+        }
+        observer.start(Phase::SearchingFix);
         let fix = self
             .nearest(&limits)
             .map(|it| fix::find(self, it, &limits, &tiers, usd_today, &runner))
@@ -213,17 +229,12 @@ impl Headroom<'_> {
             .flatten();
         let reach = self.nearest(&limits).and_then(|it| it.breaks_at).map_or(self.horizon(), |it| it / JUST_ABOVE);
         let step = if self.has_own_pods() && reach > 1.0 {
+            observer.start(Phase::FindingLoadStep);
             load_step::find(self, reach, fix.as_ref(), &runner)?
         } else {
             None
         };
-        let findings = output::Findings {
-            limits: &limits,
-            margins: &margins,
-            tiers: &tiers,
-            fix: fix.as_ref(),
-            step: step.as_ref(),
-        };
+        let findings = output::Findings { fix: fix.as_ref(), step: step.as_ref(), ..so_far };
         let mut result = output::build_result(self, findings, options.empty_result("headroom"));
         result.pictures.extend(user_charts::charts(self, &samples, &runner)?);
         // Example pods and nodes are not judged.

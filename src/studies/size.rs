@@ -51,6 +51,7 @@ use super::StudyDefinition;
 use super::shared::Combination;
 use super::shared::plan_study::PlanStudy;
 use super::shared::plan_study::impl_study_definition;
+use crate::observer::Observer;
 use crate::{PlannedRuns, RunOptions};
 use config_edits::{ConfigEdits, ResizePlan};
 use reports::StudyResult;
@@ -96,8 +97,15 @@ impl PlanStudy for Size {
         self.new_search(models).planned_runs(study)
     }
 
-    fn answer_on(&self, models: &[Arc<Model>], study: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
-        self.new_search(models).run(study, None, None, None).map(|found| found.study_result)
+    fn answer_on(
+        &self,
+        models: &[Arc<Model>],
+        study: &RunOptions<'_>,
+        observer: Observer<'_>,
+    ) -> Result<StudyResult, StudyError> {
+        self.new_search(models)
+            .run(study, None, None, search::Replicas::Current(&|| Ok(None)), observer)
+            .map(|found| found.study_result)
     }
 }
 

@@ -9,6 +9,7 @@ use super::shared::Combination;
 use super::shared::plan_study::PlanStudy;
 use super::shared::plan_study::impl_study_definition;
 use super::shared::runner::Runner;
+use crate::observer::Observer;
 use crate::trial::{MultipleTestCorrection, Task};
 use crate::{PlannedRuns, RunOptions};
 use reports::internal::{Judged, RequestRows, with_sweep_tables};
@@ -65,7 +66,12 @@ impl PlanStudy for Sweep {
         PlannedRuns::of_independent_tasks(self.tasks(models, options))
     }
 
-    fn answer_on(&self, models: &[Arc<Model>], options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+    fn answer_on(
+        &self,
+        models: &[Arc<Model>],
+        options: &RunOptions<'_>,
+        _: Observer<'_>,
+    ) -> Result<StudyResult, StudyError> {
         let results = Runner::new(options)?.run_tasks(&self.tasks(models, options), |task, trial| {
             let point = SweepPoint {
                 row: trial.table_row(&task.plan, &self.measures),

@@ -40,7 +40,7 @@ use std::collections::BTreeMap;
 
 /// The minimum number of runs for each zone. These runs show whether a zone does worse than the worst zone so far. They
 /// are made even if an objective is already missed.
-const MIN_RUNS_PER_ZONE: u32 = 6;
+pub(crate) const MIN_RUNS_PER_ZONE: u32 = 6;
 /// The number of placements at which the other objectives are tested again, once one is missed. A clear miss then needs
 /// no full batch in every zone. The value is assumed.
 const PLACEMENTS_AFTER_A_MISS: u32 = 10;

@@ -1,7 +1,7 @@
 //! An alternative to the user's cluster: named architectures and settings, at the size that `ekssim size` gives it.
 
 use super::sizes::chosen_size;
-use crate::studies::{Source, why_requests_cannot_size};
+use crate::studies::{Observer, Phase, Source, why_requests_cannot_size};
 use crate::{RunOptions, SimulationError};
 use reports::StudyResult;
 use reports::internal::answer::{Entry, Topic, Weight};
@@ -126,6 +126,7 @@ impl Alternatives {
         scenario: &str,
         texts: &[String],
         options: &RunOptions<'_>,
+        observer: Observer<'_>,
     ) -> Result<Self, SimulationError> {
         for text in texts {
             let Request { mut names, settings } = Request::parse(text);
@@ -139,7 +140,10 @@ impl Alternatives {
                 .map_err(|problem| SimulationError::Question(format!("{text}: {problem}")))?;
         }
         let (today, mut all) = (source.model_variation(scenario, &[])?, Alternatives::default());
-        for text in texts {
+        for (number, text) in (1..).zip(texts) {
+            if Alternatives::is_named(text) {
+                observer.start(Phase::SizingAlternative { number, count: texts.len() });
+            }
             match Alternative::new(source, (scenario, &today), text, options)? {
                 Ok(alternative) => all.possible.push(alternative),
                 Err(reason) => all.impossible.push((text.clone(), reason)),

@@ -28,7 +28,7 @@ impl BenchmarkAlternatives {
         options: &RunOptions<'_>,
     ) -> Result<Self, SimulationError> {
         let alternatives = match suite.questions.first().filter(|_| !names.is_empty()) {
-            Some(first) => Alternatives::new(today, first.name, names, options)?,
+            Some(first) => Alternatives::new(today, first.name, names, options, crate::studies::Observer::NONE)?,
             None => Alternatives::default(),
         };
         let sets = alternatives.possible.iter().map(|it| [today.sets, &it.sets].concat()).collect();

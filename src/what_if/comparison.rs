@@ -1,8 +1,8 @@
 //! Compares a scenario with alternatives, on the same random numbers.
 
 use super::{Alternatives, with_equal_durations};
-use crate::studies::Source;
-use crate::{RunOptions, SimulationError, study_alternatives};
+use crate::studies::{Observer, Source};
+use crate::{Report, RunOptions, SimulationError, study_alternatives};
 use reports::StudyResult;
 use reports::internal::answer::{Label, NextStep};
 use scenarios::internal::{NamedArchitecture, adds_examples};
@@ -32,6 +32,7 @@ impl Comparison {
         tried: &[String],
         files: &[PathBuf],
         options: &RunOptions<'_>,
+        observer: Observer<'_>,
     ) -> Result<Self, SimulationError> {
         let count = tried.len() + files.len();
         if count == 0 {
@@ -44,7 +45,7 @@ impl Comparison {
             );
             return Err(SimulationError::Question(problem));
         }
-        let alternatives = Alternatives::new(source, scenario, tried, options)?;
+        let alternatives = Alternatives::new(source, scenario, tried, options, observer)?;
         if files.is_empty() {
             alternatives.require_one()?;
         }
@@ -83,8 +84,14 @@ impl Comparison {
     ///
     /// # Errors
     /// If the runs fail.
-    pub fn run(self, has_pairs: bool, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
-        let report = study_alternatives(self.model, options)?;
+    pub fn run(
+        self,
+        has_pairs: bool,
+        options: &RunOptions<'_>,
+        observer: Observer<'_>,
+    ) -> Result<StudyResult, StudyError> {
+        let on_first_runs = |report: &mut Report| observer.preview(|| report.compared());
+        let report = study_alternatives(self.model, options, observer.on_findings.map(|_| &on_first_runs as _))?;
         let mut result = report.compared();
         result.details.splice(..0, has_pairs.then(|| reports::pairs(&report)));
         self.alternatives.add_to(&mut result);

@@ -65,7 +65,7 @@ fn deciding_weaknesses(
             return Ok(Vec::from_iter((!sets.is_empty()).then(|| doubt("unknown", errors.to_string()))));
         }
     };
-    let report = audit.run(&RunOptions { progress: &|_, _| {}, ..*options })?;
+    let report = audit.run(options)?;
     let has_passed = report.result.verdict == Some(sim_study::VerdictStatus::Met);
     let doubt = (!has_passed).then(|| doubt("undecided", "its audit is OPEN".to_owned()));
     Ok(report

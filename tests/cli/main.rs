@@ -21,6 +21,7 @@ mod check;
 mod client_assumptions;
 mod command_line;
 mod comparison;
+mod costly_runs;
 mod create;
 mod data_safety;
 mod defects;

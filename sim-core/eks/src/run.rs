@@ -3,6 +3,7 @@
 mod baseline;
 mod blocked_changes;
 mod capacity_metrics;
+pub(crate) mod effort;
 mod hung_requests;
 pub(crate) mod object_counts;
 pub(crate) mod placement;
@@ -37,6 +38,7 @@ use crate::quantity::BYTES_PER_GB;
 use crate::record::Path;
 use crate::record::{Balance, CreationRecord, DetailedRecord, Details, EventKind, LastPod, PlacementRecord, Record};
 use baseline::{PodSnapshot, baseline_snapshot_time_of};
+use effort::Effort;
 use sim_kernel::{Digest, LivelockError, RunKey, SimDuration, SimTime, Simulation, StreamId};
 use sim_study::{Case, Metric, ReplicableModel, Series, Unit};
 use sim_traffic::Flow;
@@ -65,6 +67,8 @@ pub struct Run {
     baseline_snapshot_time: Option<SimTime>,
     baseline: Option<PodSnapshot>,
     splitter: Option<RunSplitter>,
+    /// The simulated requests of a past that another run has counted.
+    shared_requests: u64,
 }
 
 /// Performance counters of a run, for simulator developers.
@@ -203,12 +207,22 @@ impl Run {
         *simulation.future() = calendar;
         let case = placement.case(&plan);
         let (baseline_snapshot_time, splitter) = (baseline_snapshot_time_of(&plan), RunSplitter::for_model(&plan));
-        Run { simulation, replication, placement, case, baseline_snapshot_time, baseline: None, splitter }
+        Run {
+            simulation,
+            replication,
+            placement,
+            case,
+            baseline_snapshot_time,
+            baseline: None,
+            splitter,
+            shared_requests: 0,
+        }
     }
 
     /// Ends the run and returns its record together with the details that the diagnosis needs.
     pub fn finish_detailed(mut self) -> DetailedRecord {
         let work = self.work();
+        Effort::add_run(self.simulated_requests() - self.shared_requests);
         let (now, mut digest) = (self.simulation.now(), self.simulation.digest());
         self.simulation.act(|Engine(world), calendar| world.stop_batching_lease_requests(now, calendar));
         let mut world = self.simulation.model.0;
@@ -402,21 +416,27 @@ impl Run {
     /// The count also includes the events that the engine's fast paths skip, so it hardly depends on whether the fast
     /// paths are enabled. A study with a work limit therefore makes about the same number of runs either way.
     pub fn work(&mut self) -> u64 {
-        let now = self.simulation.now();
-        let attempts = self.simulation.model.0.traffic.stated.as_mut().map_or(0, |traffic| {
-            let traffic_simulation = traffic.simulation.at(now);
-            traffic_simulation
-                .flows()
-                .iter()
-                .flat_map(|flow| &flow.windows)
-                .map(|counts| counts.sent + counts.retries)
-                .sum()
-        });
+        let [sent, retried, _] = self.sent_retried_and_extrapolated();
         let saved = self.world().api_fast_path.fast_path_request_count * EVENTS_SKIPPED_PER_FAST_PATH_REQUEST;
         self.simulation.handled()
             + saved
-            + attempts
+            + sent
+            + retried
             + self.splitter.as_ref().map_or(0, |splitter| splitter.events_handled_by_copies)
+    }
+
+    fn simulated_requests(&mut self) -> u64 {
+        let [sent, _, extrapolated] = self.sent_retried_and_extrapolated();
+        sent - extrapolated
+    }
+
+    /// Returns the numbers of stated requests and calls so far.
+    fn sent_retried_and_extrapolated(&mut self) -> [u64; 3] {
+        let now = self.simulation.now();
+        let Some(traffic) = &mut self.simulation.model.0.traffic.stated else { return [0; 3] };
+        let reader = traffic.simulation.at(now);
+        let windows = || reader.flows().iter().flat_map(|flow| &flow.windows);
+        [windows().map(|counts| counts.sent).sum(), windows().map(|counts| counts.retries).sum(), reader.aggregated()]
     }
 
     /// Returns each workload's resource usage since the warm-up, keyed by `namespace/name`. The values are those that a

@@ -53,7 +53,7 @@ pub use verdict::{AnalysisSchedule, Decision, InterimAnalysis, VerdictStatus};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::latency_histogram::LatencyRecorder;
-    pub use crate::limit::misses_limit;
+    pub use crate::limit::{MIN_PASSING_RUNS_FOR_EARLY_VERDICT, misses_limit};
     pub use crate::pooling::{excess_metric, pooled_metric};
     pub use crate::rules::{
         FAILING_FRACTION_MAX, RunStatus, VERDICTS_WORST_FIRST, is_frequent, may_hide_miss, worst_verdict,

@@ -15,11 +15,11 @@
 
 use super::findings::Finding;
 use super::harm::Outcome;
-use super::progress::AuditPhase;
 use super::schedule::PlannedRun;
 use super::survey::{Cluster, Focus, Simulator, Survey};
 use super::weaknesses::{self, Weakness, expected_harm_s};
 use super::{defects, margins};
+use crate::observer::Phase;
 use crate::studies::shared::cluster_incidents::{Event, Kind, Scope, ZONE_OUTAGE};
 use crate::studies::shared::fixes::derivation::{DerivedFix, merged};
 use crate::studies::shared::fixes::modified_cluster::set_arguments_of;
@@ -80,7 +80,7 @@ impl Confirmation {
             cluster.cases.push(earlier.clone());
         }
         let tested: Vec<DerivedFix> = fixes.iter().filter(|fix| is_tested(fix)).cloned().collect();
-        (simulator.progress.on_phase)(AuditPhase::ConfirmingFixes { changes: tested.len() });
+        (simulator.progress.on_phase)(Phase::ConfirmingFixes { changes: tested.len() });
         let focus = focus(&tested, base, &cluster);
         let mut survey = Survey::run(&cluster, &Simulator { focus: Some(&focus), ..*simulator }, None)?;
         margins::test_fixes(base, &mut survey, simulator)?;

@@ -3,9 +3,10 @@
 use super::audience::Audience;
 use super::findings::{self, Finding};
 use super::harm::Outcome;
-use super::progress::{AuditPhase, Progress};
+use super::progress::Progress;
 use super::schedule::{Case, FIRST_PLACEMENTS, PlannedRun, SCREENED_PLACEMENTS, Schedule};
 use super::{dropped_requests, follow_up, lesser_harm, lost_data, margins, node_batches, spread_decay};
+use crate::observer::Phase;
 use crate::prepared_cluster::PreparedCluster;
 use crate::run_source::with_metric_collection;
 use crate::studies::shared::cluster_incidents::{
@@ -448,7 +449,7 @@ impl Survey {
             let mut done = done.lock().unwrap_or_else(PoisonError::into_inner);
             *done += 1;
             if simulator.focus.is_none() {
-                (simulator.progress.on_phase)(AuditPhase::Simulating { done: *done, planned: total });
+                (simulator.progress.on_phase)(Phase::Simulating { done: *done, planned: total });
             }
         };
         let mut by_sets: SortedMap<&[String], Vec<&PlannedRun>> = SortedMap::new();

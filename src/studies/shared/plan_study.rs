@@ -1,6 +1,7 @@
 //! Runs the studies whose public fields hold [`Plan`]s. A run needs a [`Model`], which is a plan together with its
 //! Kubernetes objects, so this module pairs each plan with its objects.
 
+use crate::observer::Observer;
 use crate::studies::{StudyDefinition, StudyResult};
 use crate::{PlannedRuns, RunOptions};
 use sim_eks::objects::Objects;
@@ -19,7 +20,12 @@ pub(crate) trait PlanStudy {
     fn work_on(&self, models: &[Arc<Model>], study: &RunOptions<'_>) -> PlannedRuns;
 
     /// Runs the study and returns its result. `models` has one model for each plan. See [`StudyDefinition::answer`].
-    fn answer_on(&self, models: &[Arc<Model>], study: &RunOptions<'_>) -> Result<StudyResult, StudyError>;
+    fn answer_on(
+        &self,
+        models: &[Arc<Model>],
+        study: &RunOptions<'_>,
+        observer: Observer<'_>,
+    ) -> Result<StudyResult, StudyError>;
 }
 
 pub(crate) struct StudyWithModels<'s> {
@@ -42,8 +48,12 @@ impl StudyDefinition for StudyWithModels<'_> {
     }
 
     fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+        self.answer_observed(options, Observer::NONE)
+    }
+
+    fn answer_observed(&self, options: &RunOptions<'_>, observer: Observer<'_>) -> Result<StudyResult, StudyError> {
         let specs = Vec::from_iter(self.models.iter().map(|model| sim_eks::spec::Spec::of(model)));
-        Ok(self.study.answer_on(&self.models, options)?.with_input_warnings(&specs))
+        Ok(self.study.answer_on(&self.models, options, observer)?.with_input_warnings(&specs))
     }
 }
 

@@ -26,9 +26,19 @@ impl<'s> Runner<'s> {
         Ok(Runner { options: study, pool, completed_runs: AtomicU32::new(0), expected_runs: AtomicU32::new(0) })
     }
 
+    /// Adds the first runs of `tasks` to the total of the progress bar.
+    pub fn expect(&self, tasks: &[Task]) {
+        self.expected_runs.fetch_add(first_runs_of_all(tasks), Relaxed);
+    }
+
+    /// Reverts [`Runner::expect`].
+    pub fn withdraw(&self, tasks: &[Task]) {
+        self.expected_runs.fetch_sub(first_runs_of_all(tasks), Relaxed);
+    }
+
     /// Runs one task.
     pub fn run_task(&self, task: &Task) -> Result<Trial, StudyError> {
-        self.expected_runs.fetch_add(task.first_batch_size(), Relaxed);
+        self.expected_runs.fetch_add(first_runs(task), Relaxed);
         match &self.pool {
             Some(pool) => pool.install(|| self.run_with_progress(task)),
             None => self.run_with_progress(task),
@@ -42,14 +52,13 @@ impl<'s> Runner<'s> {
         tasks: &[Task],
         read: impl Fn(&Task, Trial) -> T + Sync,
     ) -> Result<Vec<T>, StudyError> {
-        self.expected_runs.fetch_add(tasks.iter().map(Task::first_batch_size).fold(0, u32::saturating_add), Relaxed);
+        self.expect(tasks);
         self.parallel_map(tasks, |task| Ok(read(task, self.run_with_progress(task)?)))
     }
 
     /// Runs the first batch of all tasks in parallel, and returns the results of each task in each zone.
     pub fn run_tasks_in_each_zone(&self, tasks: &[Task]) -> Result<Vec<Vec<Trial>>, StudyError> {
-        let runs = tasks.iter().map(|task| task.first_batch_size().saturating_mul(task.plan.zones_judged() as u32));
-        self.expected_runs.fetch_add(runs.fold(0, u32::saturating_add), Relaxed);
+        self.expect(tasks);
         let progress = |_, _| {
             (self.options.progress)(self.completed_runs.fetch_add(1, Relaxed) + 1, self.expected_runs.load(Relaxed));
         };
@@ -75,18 +84,29 @@ impl<'s> Runner<'s> {
     }
 
     fn run_with_progress(&self, task: &Task) -> Result<Trial, StudyError> {
-        let first_batch_runs = task.first_batch_size();
-        let progress = |run: u32, _| {
-            let extra_runs = u32::from(run > first_batch_runs);
+        let (planned, done) = (AtomicU32::new(first_runs(task)), AtomicU32::new(0));
+        let progress = |run: u32, total: u32| {
+            done.fetch_max(run, Relaxed);
+            let total = total.max(run);
+            let extra_runs = total.saturating_sub(planned.fetch_max(total, Relaxed));
             let expected = self.expected_runs.fetch_add(extra_runs, Relaxed).saturating_add(extra_runs);
             (self.options.progress)(self.completed_runs.fetch_add(1, Relaxed) + 1, expected);
         };
         let trial = task.run(&RunOptions { progress: &progress, ..*self.options }, usize::from(self.pool.is_none()))?;
         // A task stops early if its first few runs clearly miss an objective. Count the skipped runs as completed, so
         // that the progress bar reaches its end.
-        self.completed_runs.fetch_add(first_batch_runs.saturating_sub(trial.findings.replications), Relaxed);
+        self.completed_runs.fetch_add(planned.into_inner().saturating_sub(done.into_inner()), Relaxed);
         Ok(trial)
     }
+}
+
+/// Returns the runs of a task's first batch in all zones.
+fn first_runs(task: &Task) -> u32 {
+    task.first_batch_size().saturating_mul(task.plan.zones_judged() as u32)
+}
+
+fn first_runs_of_all(tasks: &[Task]) -> u32 {
+    tasks.iter().map(first_runs).fold(0, u32::saturating_add)
 }
 
 /// Calls `work` for each index below `count` in parallel. It is not generic, so rayon's code is compiled only once.

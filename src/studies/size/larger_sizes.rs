@@ -9,6 +9,7 @@ use super::capacity_check::CapacityCheck;
 use super::failing_runs::FailingRuns;
 use super::run_analysis::{self, MissedObjective};
 use super::search::SearchState;
+use crate::StoppingRule;
 use crate::trial::{Task, Trial};
 use sim_study::{StudyError, VerdictStatus};
 
@@ -85,7 +86,9 @@ impl SearchState<'_> {
         let has_outages = self.search.judges_outages(self.candidate_states[at].candidate)
             && !run_analysis::avoidable_outages(trial).is_empty();
         if has_outages || !suspects.is_empty() {
-            if has_outages || !self.try_smaller_stand_in_for_largest(at, trial)? {
+            if has_outages
+                || !self.try_smaller_stand_in_for_largest(at, trial)? && !self.largest_misses_at_once(at, &suspects)?
+            {
                 self.run_largest(self.largest_of_family(at), has_outages && run_analysis::are_outages_rare(trial))?;
             }
             self.exempt_if_missed_by_largest(at, &suspects);
@@ -108,6 +111,27 @@ impl SearchState<'_> {
         Ok(result.is_some_and(|(_, trial)| !run_analysis::may_lack_capacity(trial)))
     }
 
+    /// Returns whether the largest size misses all `suspects` in the runs that `ekssim run` would make, for causes that
+    /// do not depend on size. If runs are costly, the other zones then need no full batch.
+    fn largest_misses_at_once(&mut self, at: usize, suspects: &[&String]) -> Result<bool, StudyError> {
+        let (largest, options) = (self.largest_of_family(at), self.runner.options);
+        let candidate = self.candidate_states[largest].candidate;
+        if !options.runs.ends_at_first_miss(&candidate.model) {
+            return Ok(false);
+        }
+        let stopping_rule = StoppingRule::UntilDecided { limit: Some(self.first_batch_size(largest)) };
+        let task = Task { stopping_rule, ..Task::new(&candidate.model, options) }.without_case_details();
+        let family = self.families.entry(candidate.family_id).or_default();
+        let trial = match family.largest.take_if(|(size, _)| *size == largest) {
+            Some((_, known)) => known,
+            None => self.runner.run_task(&task)?,
+        };
+        let misses = || run_analysis::missed_objectives(&trial).filter(MissedObjective::is_size_independent);
+        let misses_all = suspects.iter().all(|metric| misses().any(|miss| miss.objective.measure == **metric));
+        family.largest = Some((largest, trial));
+        Ok(misses_all)
+    }
+
     /// Runs the size `largest`, unless the family's earlier runs are enough. To show that it avoids a rare outage, it
     /// needs more runs than usual.
     fn run_largest(&mut self, largest: usize, is_outage_rare: bool) -> Result<(), StudyError> {
@@ -116,8 +140,8 @@ impl SearchState<'_> {
         let batches = if is_outage_rare { RARE_OUTAGE_RUNS_FACTOR } else { 1 };
         let runs = task.first_batch_size().saturating_mul(batches).min(task.max_runs());
         let is_known = |(size, known): &(usize, Trial)| {
-            *size >= largest
-                && (known.findings.replications >= runs || !run_analysis::avoidable_outages(known).is_empty())
+            let is_complete = run_analysis::results_by_zone(known).all(|(findings, _)| findings.replications >= runs);
+            *size >= largest && (is_complete || !run_analysis::avoidable_outages(known).is_empty())
         };
         let family = self.families.entry(candidate.family_id).or_default();
         if !family.largest.as_ref().is_some_and(is_known) {

@@ -24,6 +24,7 @@ use super::request_range::SizeRange;
 use super::running_nodes::RunningNodes;
 use super::size_sequence::has_zone_failure;
 use super::{output, run_analysis};
+use crate::observer::{Observer, Phase};
 use crate::stopping_rule::is_expensive_to_simulate;
 use crate::studies::shared::Runner;
 use crate::studies::shared::experience::Experience;
@@ -88,6 +89,25 @@ pub(super) enum ReplicaAdvice {
     More(String),
     /// Fewer would do, on this size.
     Fewer { text: String, size: output::ChosenSizeSummary, sets: Vec<String> },
+}
+
+/// The replicas that the candidates have.
+#[derive(Clone, Copy)]
+pub(super) enum Replicas<'a> {
+    /// More than today, as this sentence says.
+    Raised(&'a str),
+    /// Those of today. The function tests fewer, which can wait until the size is known.
+    Current(&'a dyn Fn() -> Result<Option<ReplicaAdvice>, StudyError>),
+}
+
+impl Replicas<'_> {
+    fn known_advice(self) -> Option<ReplicaAdvice> {
+        if let Replicas::Raised(text) = self { Some(ReplicaAdvice::More(text.to_owned())) } else { None }
+    }
+
+    fn advice(self) -> Result<Option<ReplicaAdvice>, StudyError> {
+        if let Replicas::Current(test_fewer) = self { test_fewer() } else { Ok(self.known_advice()) }
+    }
 }
 
 /// What a size must achieve.
@@ -169,6 +189,7 @@ pub(super) struct SearchState<'s> {
 }
 
 /// The results that are shown for comparison with the chosen size.
+#[derive(Default)]
 pub(super) struct ComparisonResults<'s> {
     pub current_cluster: Option<Trial>,
     pub fargate: Option<FargateResult<'s>>,
@@ -202,13 +223,21 @@ impl SizeSearch {
         study: &RunOptions<'_>,
         auditor: Option<Auditor<'_>>,
         peak: Option<&PeakLoad>,
-        replicas: Option<ReplicaAdvice>,
+        replicas: Replicas<'_>,
+        observer: Observer<'_>,
     ) -> Result<SearchResult<'_>, StudyError> {
         let runner = Runner::new(study)?;
+        observer.start(Phase::TestingSizes);
         let mut searcher = self.search(&runner, auditor)?;
-        searcher.evaluate_alternatives()?;
-        let comparisons = ComparisonResults { replicas, ..searcher.run_comparisons()? };
         let empty = StudyResult { title: self.title.clone(), ..study.empty_result("size") };
+        // Without the range for missing requests, the answer could claim too much.
+        if self.request_range.is_none() {
+            let so_far = ComparisonResults { replicas: replicas.known_advice(), ..ComparisonResults::default() };
+            observer.preview(|| output::build_result(&searcher, &so_far, peak, empty.clone()));
+        }
+        observer.start(Phase::TestingOtherChoices);
+        searcher.evaluate_alternatives()?;
+        let comparisons = ComparisonResults { replicas: replicas.advice()?, ..searcher.run_comparisons()? };
         let study_result = output::build_result(&searcher, &comparisons, peak, empty);
         let entry = searcher
             .chosen

@@ -10,9 +10,10 @@ use super::peak_load::PeakLoad;
 use super::rejection_reason::format_name_list;
 use super::replicas::{KnownLoads, ReplicaChange};
 use super::run_analysis::results_by_zone;
-use super::search::{FargateOption, Question, ReplicaAdvice, SearchResult, SizeCandidate, SizeSearch};
+use super::search::{FargateOption, Question, ReplicaAdvice, Replicas, SearchResult, SizeCandidate, SizeSearch};
 use super::size_sequence::{NodeCounts, SizeConstraints, SizeSequence, has_zone_failure};
 use super::usage_objectives;
+use crate::observer::{Observer, Phase};
 use crate::studies::shared::growth::{HOW_TO_MEASURE_LOAD, overloaded_services, unmeasured_services};
 use crate::studies::shared::missing_requests::MissingRequests;
 use crate::studies::shared::missing_requests::{ASSUMED_REQUESTS, AssumedRequests};
@@ -276,9 +277,14 @@ impl StudyDefinition for Sizing<'_> {
     }
 
     fn answer(&self, options: &RunOptions<'_>) -> Result<StudyResult, StudyError> {
+        self.answer_observed(options, Observer::NONE)
+    }
+
+    fn answer_observed(&self, options: &RunOptions<'_>, observer: Observer<'_>) -> Result<StudyResult, StudyError> {
+        observer.start(Phase::TestingReplicas);
         match self.with_enough_replicas(options)? {
-            Some((larger, text)) => larger.answer_with(Some(ReplicaAdvice::More(text)), options),
-            None => self.answer_with(self.advice_on_fewer_replicas(options)?, options),
+            Some((larger, text)) => larger.answer_with(Replicas::Raised(&text), options, observer),
+            None => self.answer_with(Replicas::Current(&|| self.advice_on_fewer_replicas(options)), options, observer),
         }
     }
 }
@@ -286,16 +292,19 @@ impl StudyDefinition for Sizing<'_> {
 impl Sizing<'_> {
     fn answer_with(
         &self,
-        replicas: Option<ReplicaAdvice>,
+        replicas: Replicas<'_>,
         options: &RunOptions<'_>,
+        observer: Observer<'_>,
     ) -> Result<StudyResult, StudyError> {
         let audit = self.auditor();
         let auditor = audit.as_ref().map(|audit| audit as Auditor<'_>);
         let SearchResult { study_result: mut result, candidate, passing_trial } =
-            self.search.run(options, auditor, self.peak_load.as_ref(), replicas)?;
+            self.search.run(options, auditor, self.peak_load.as_ref(), replicas, observer)?;
         self.peak_load.iter().for_each(|peak| peak.add_to(&mut result));
         // The check reloads the model from `--set` arguments, which lack the growth.
         if let Some((candidate, trial)) = candidate.zip(passing_trial).filter(|_| !self.search.has_growth) {
+            observer.preview(|| result.clone());
+            observer.start(Phase::CheckingAssumptions);
             let mut baseline = Baseline::new(&trial.model, &trial.findings, &trial.diagnoses, &trial.records);
             baseline.runs = results_by_zone(&trial).map(|(findings, _)| findings.replications).sum();
             let check = AssumptionCheck::new(self.source, self.scenario, &candidate.changes.sets);

@@ -8,9 +8,11 @@ use crate::diagnosis::{Judgement, Report, Verdict};
 use crate::results::comparison::{Comparison, VARIANT_NOUN};
 use crate::results::sentence_format::capitalized;
 use crate::results::short_answer::{ShortAnswer, Table, TableRow, Weight};
+use crate::results::summary::count_with_noun;
 use crate::results::{StudyResult, VerdictStatus};
 use sim_eks::record::SERVICES_OVER_LIMIT;
 use sim_kernel::internal::CompactSort;
+use sim_study::internal::MIN_PASSING_RUNS_FOR_EARLY_VERDICT as DECIDING_RUNS;
 
 pub(super) fn add_tables(answer: &mut ShortAnswer, report: &Report, verdict: &Verdict, focus: &Focus<'_>) {
     if !report.variants.is_empty() {
@@ -49,7 +51,19 @@ fn objectives_table(report: &Report, verdict: &Verdict, focus: &Focus<'_>) -> Ta
         let text = capitalized(&conclusion::describe_objective(report, judgement)) + ".";
         TableRow::new(Some(judgement.outcome), weight, vec![text])
     };
-    let mut rows: Vec<TableRow> = verdict.objectives.iter().filter(|it| !is_stated(it)).map(row).collect();
+    // A study with costly runs ends at its first miss.
+    let is_cut_short = |it: &&Judgement| {
+        let (missed, runs) = it.missed_runs;
+        verdict.missed && it.outcome == VerdictStatus::Open && missed == 0 && (1..DECIDING_RUNS).contains(&runs)
+    };
+    let (cut_short, others): (Vec<_>, Vec<_>) =
+        verdict.objectives.iter().filter(|it| !is_stated(it)).partition(is_cut_short);
+    let mut rows: Vec<TableRow> = others.into_iter().map(row).collect();
+    if !cut_short.is_empty() {
+        let count = count_with_noun(cut_short.len() as u64, "other objective");
+        let text = format!("{count} held in every run so far. To decide, use --replications {DECIDING_RUNS}.");
+        rows.push(TableRow::new(Some(VerdictStatus::Open), Weight::Important, vec![text]));
+    }
     rows.compact_sort_by_key(|row| (row.weight, row.verdict == Some(VerdictStatus::Met)));
     let met = rows.iter().filter(|row| row.weight == Weight::Useful).count();
     if met > 1 {

@@ -25,6 +25,7 @@ impl ModelRun {
     /// Replaces the run's model with one that differs only in the zone of its faults. No step may have started.
     fn switch_zone(&mut self, model: &Arc<Model>) {
         let ModelRun(run) = self;
+        run.shared_requests = run.simulated_requests();
         let world = &mut run.simulation.model.0;
         world.model = model_to_simulate(model);
         world.faults.replace_planned_steps(&world.model);
