@@ -185,3 +185,18 @@ def server_span(service: str, trace: int, depth: int, times_ns: tuple[int, int])
     }
     resource = {"attributes": [{"key": "service.name", "value": {"stringValue": service}}]}
     return {"resource": resource, "scopeSpans": [{"spans": [span]}]}
+
+
+def design(path: Path, tiers: int, rate: int) -> None:
+    """Writes a design whose services call each other in a row. Each uses half of the CPU that it requests, or less."""
+    replicas = max(6, rate * 12 // 1000)
+    group = f'name = "general", instance_type = "m6i.xlarge", desired = {replicas * tiers // 2}'
+    lines = [f'cluster = {{ region = "us-east-1", zones = ["a", "b", "c"], node_groups = [{{ {group} }}] }}']
+    lines += [f'traffic = [{{ name = "tier-1", rate = "{rate}/s" }}]']
+    lines += [f'objectives = {{ "traffic.latency.p99" = "<= {180 * tiers}ms", "traffic.availability" = ">= 99.9%" }}']
+    for tier in range(1, tiers + 1):
+        lines += ["[[deployments]]", f'name = "tier-{tier}"', f"replicas = {replicas}", 'cpu = "1"', 'memory = "2Gi"']
+        lines += ['service_time = "lognormal(median 40ms, p95 100ms)"', 'cpu_per_request = "6ms"']
+    for tier in range(1, tiers):
+        lines += ["[[calls]]", f'from = "tier-{tier}"', f'to = "tier-{tier + 1}"']
+    path.write_text("\n".join(lines) + "\n")
