@@ -142,7 +142,8 @@ def check(program: Path, seed: int) -> list[str]:
             problems.append(f"{name} is {mean:.4g} ±{error:.2g}, but {exact_mean:.4g} ±{exact_error:.2g} with --exact")
     kind = list(KINDS.values())[seed % len(KINDS)]
     # One connection for each client can pin too much of the load to one pod.
-    if kind.is_extrapolated and "multiplexed" not in scenario(seed) and default.simulated_requests >= exact.simulated_requests:
+    must_extrapolate = kind.is_extrapolated and "multiplexed" not in scenario(seed)
+    if must_extrapolate and default.simulated_requests >= exact.simulated_requests:
         problems.append("no request is extrapolated")
     return problems
 
