@@ -1,4 +1,4 @@
-"""Installs the archive and the wheel as docs/guides/install.md says, and runs `run` and `audit` with each.
+"""Installs the archive and the wheel as docs/guides/install.md says, and runs the first commands with each.
 
 Usage: packages.py DIR, where DIR holds the output of .ci/release.py.
 """
@@ -34,9 +34,11 @@ def check_licenses(folder: Path) -> None:
 
 def run_in_empty_folder(program: Path) -> None:
     with tempfile.TemporaryDirectory() as empty:
-        command = [str(program), "run", "zone-outage", "--quiet"]
-        subprocess.run(command, cwd=empty, env={}, stdout=subprocess.DEVNULL, check=True)
-        assert json.loads(Path(empty, "ekssim-out/zone-outage-1/result.json").read_bytes())["verdict"] == "met"
+        comparison = "compare zone-outage design.toml --try two-zones --replications 2 --out compared --quiet"
+        for command in ["init --replicas 12", "run zone-outage --quiet", comparison]:
+            subprocess.run([program, *command.split()], cwd=empty, env={}, stdout=subprocess.DEVNULL, check=True)
+        for out in ["ekssim-out/zone-outage-1", "compared"]:
+            assert json.loads(Path(empty, out, "result.json").read_bytes())["verdict"] == "met", out
 
 
 def audit_in_empty_folder(program: Path, shop: Path) -> list[Finding]:
