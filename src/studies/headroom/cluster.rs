@@ -73,6 +73,18 @@ impl GrowingCluster {
         (0..self.model.deployments.len()).filter(is_multiplied).map(|it| self.model.workload_full_name(it)).collect()
     }
 
+    /// Returns the workloads that get requests, and whose HPA can add pods.
+    pub fn autoscaled_servers(&self) -> Vec<usize> {
+        let mut workloads = Vec::new();
+        for (index, kind) in self.growing.kinds().iter().enumerate().take(self.model.deployments.len()) {
+            let can_scale = matches!(kind, WorkloadGrowth::Autoscaled { bounds: [min, max], .. } if min < max);
+            if can_scale && self.model.traffic.servers.iter().any(|server| server.deployment == index) {
+                workloads.push(index);
+            }
+        }
+        workloads
+    }
+
     /// Returns the workload with a known load whose pods are busiest after `growth`, and their utilization.
     pub fn busiest_workload(&self, growth: f64) -> Option<(usize, f64)> {
         self.busiest_with(&self.growing.replicas(&self.model, growth), growth)

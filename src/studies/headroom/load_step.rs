@@ -14,7 +14,6 @@ use crate::studies::shared::Runner;
 use crate::studies::shared::request_targets::missed_target;
 use crate::trial::{Task, Trial};
 use doubling::Doubling;
-use scenarios::internal::WorkloadGrowth;
 use serde_json::{Value, json};
 use sim_eks::Model;
 use sim_eks::plan::traffic::Demand;
@@ -62,54 +61,42 @@ impl<'s> SteppedCluster<'s> {
         model
     }
 
-    fn run(&self, model: Model) -> Result<Trial, StudyError> {
-        self.run_repeatedly(model, 1)
-    }
-
-    fn run_repeatedly(&self, model: Model, runs: u32) -> Result<Trial, StudyError> {
+    fn run(&self, model: Model, runs: u32) -> Result<Trial, StudyError> {
         let task = Task::new(&Arc::new(model), self.runner.options);
         self.runner.run_task(&task.with_exact_runs(self.cluster.stated_runs.unwrap_or(runs)))
     }
 
     fn takes(&self, factor: f64, runs: u32) -> Result<bool, StudyError> {
-        Ok(missed_target(&self.run_repeatedly(self.model_with_step(factor), runs)?).is_none())
+        Ok(missed_target(&self.run(self.model_with_step(factor), runs)?).is_none())
     }
 
     /// Returns whether further runs take a step that the first one has taken.
     fn confirms(&self, factor: f64) -> Result<bool, StudyError> {
-        if self.cluster.stated_runs.is_some() || self.autoscaled().is_empty() {
+        if self.cluster.stated_runs.is_some() || self.cluster.autoscaled_servers().is_empty() {
             return Ok(true);
         }
         self.takes(factor, CONFIRMING_RUNS)
     }
 
-    fn autoscaled(&self) -> Vec<usize> {
-        autoscaled(&self.cluster)
-    }
-
     /// Returns the largest step up to `reach` that works, and whether a larger one fails.
     fn largest_step(&self, reach: f64, required: Option<f64>) -> Result<(f64, bool), StudyError> {
-        let (largest, is_bounded) = self.search([reach, f64::INFINITY], required, 1)?;
+        let (largest, is_bounded) = self.search(reach, f64::INFINITY, required, 1)?;
         if largest <= 1.0 || self.confirms(largest)? {
             return Ok((largest, is_bounded));
         }
-        self.search([reach, largest], required, CONFIRMING_RUNS)
+        self.search(reach, largest, required, CONFIRMING_RUNS)
     }
 
     /// Searches with `runs` of each step, below one that `fails`.
-    fn search(
-        &self,
-        [reach, mut fails]: [f64; 2],
-        required: Option<f64>,
-        runs: u32,
-    ) -> Result<(f64, bool), StudyError> {
+    fn search(&self, reach: f64, mut fails: f64, required: Option<f64>, runs: u32) -> Result<(f64, bool), StudyError> {
         let mut works = 1.0_f64;
         if let Some(required) = required.filter(|it| *it <= reach && *it < fails) {
             *(if self.takes(required, runs)? { &mut works } else { &mut fails }) = required;
         }
         let passed = works;
         let settled = self.cluster.growing.settled_replicas(&self.cluster.model);
-        let busiest = self.cluster.busiest_with(&settled, 1.0).filter(|_| !self.autoscaled().is_empty());
+        let busiest =
+            self.cluster.busiest_with(&settled, 1.0).filter(|_| !self.cluster.autoscaled_servers().is_empty());
         let mut first = Some(busiest.map_or(reach, |(_, used)| reach.min(FIRST_UTILIZATION / used)));
         // Take growing steps away from the estimate until both ends are known, and then bisect.
         let mut ratio = RESOLUTION;
@@ -128,28 +115,9 @@ impl<'s> SteppedCluster<'s> {
     }
 }
 
-/// Returns the workloads that get requests, and whose HPA can add pods.
-fn autoscaled(cluster: &GrowingCluster) -> Vec<usize> {
-    let GrowingCluster { model, growing, .. } = cluster;
-    let can_scale =
-        |it: &usize| matches!(growing.kinds()[*it], WorkloadGrowth::Autoscaled { bounds: [min, max], .. } if min < max);
-    let mut workloads = Vec::from_iter(
-        model
-            .traffic
-            .servers
-            .iter()
-            .map(|it| it.deployment)
-            .filter(|it| *it < model.deployments.len())
-            .filter(can_scale),
-    );
-    workloads.sort_unstable();
-    workloads.dedup();
-    workloads
-}
-
 /// Returns the runs that decide a step, unless the user states another number.
 pub(super) fn default_runs(cluster: &GrowingCluster) -> u32 {
-    if is_load_known(cluster) && !autoscaled(cluster).is_empty() { CONFIRMING_RUNS } else { 1 }
+    if is_load_known(cluster) && !cluster.autoscaled_servers().is_empty() { CONFIRMING_RUNS } else { 1 }
 }
 
 /// Returns whether the input says enough about the load for [`find`].
@@ -174,7 +142,7 @@ pub(super) fn find(
         Some(fix) if factor <= fix.growth && !fix.sets.is_empty() => Some(Some(fix)),
         _ => None,
     };
-    let has_hpa = !today.autoscaled().is_empty();
+    let has_hpa = !today.cluster.autoscaled_servers().is_empty();
     let doubling = match holding(2.0).filter(|_| has_hpa) {
         Some(None) => Some(Doubling::measure(&today, false)?),
         Some(Some(fix)) => {

@@ -4,9 +4,10 @@ use super::cluster_incidents::{
     Event, Incident, Scope, incidents_of, node_failure_in, node_failure_of, rollout_of, running_workloads,
 };
 use super::margins::{Margin, Resource};
-use super::year::Nodes;
+use super::year::{Nodes, is_self_managed};
 use scenarios::internal::{QUIET_HOUR, is_application, replica_floors};
 use sim_eks::Model;
+use sim_eks::plan::NodeGroup;
 use sim_eks::spec::ServiceGraph;
 
 /// The names that come before any target, and what a cluster needs to have each incident.
@@ -78,7 +79,8 @@ fn find(name: &str, model: &Model) -> Result<(String, Vec<String>), String> {
         }
         ("spot-interruption", None) => single("a Spot interruption in one zone", "faults+=spot.reclaim,zone=every"),
         ("spot-interruption", Some(_)) => Err("expected spot-interruption without a target".to_owned()),
-        ("node-drain" | "node-expiry", _) => drain(kind, target, model),
+        ("node-drain", _) => drain(kind, target, model, is_self_managed),
+        ("node-expiry", _) => drain(kind, target, model, |group| group.pool.is_some()),
         ("quiet-hour", None) if replica_floors(model).is_empty() => Err(lacks(name)),
         ("quiet-hour", None) => single("the HPAs' minimum", QUIET_HOUR),
         ("node-failure" | "node-lost", None) => single("the failure of a random node", &node_failure_in(None)),
@@ -107,14 +109,17 @@ fn find(name: &str, model: &Model) -> Result<(String, Vec<String>), String> {
     }
 }
 
-/// Drains one node of the group or NodePool `target`, or else of each that has such nodes.
-fn drain(kind: &str, target: Option<&str>, model: &Model) -> Result<(String, Vec<String>), String> {
+/// Drains one node of the group or NodePool `target`, or else of each that `is_affected`.
+fn drain(
+    kind: &str,
+    target: Option<&str>,
+    model: &Model,
+    is_affected: fn(&NodeGroup) -> bool,
+) -> Result<(String, Vec<String>), String> {
     let mut names = Vec::new();
     for (index, _) in Nodes::of(model).instances {
         let group = &model.cluster.node_groups[index];
-        let is_of_kind =
-            if kind == "node-expiry" { group.pool.is_some() } else { group.pool.is_none() && !group.managed };
-        if is_of_kind && !names.contains(&group.name.as_str()) {
+        if is_affected(group) && !names.contains(&group.name.as_str()) {
             names.push(group.name.as_str());
         }
     }

@@ -3,7 +3,7 @@
 mod routine;
 
 pub use routine::ROUTINE_CHANGES;
-pub(crate) use routine::{NODE_UPGRADE, is_added_routine, is_routine};
+pub(crate) use routine::{NODE_UPGRADE, is_added_routine, is_routine, is_self_managed};
 
 use scenarios::applications;
 use scenarios::internal::is_add_on;

@@ -22,7 +22,7 @@ impl Doubling {
     pub(super) fn measure(cluster: &SteppedCluster<'_>, needs_fix: bool) -> Result<Doubling, StudyError> {
         let mut model = cluster.model_with_step(FACTOR);
         cluster.cluster.growing.stop_at_needed_replicas(&mut model, FACTOR);
-        let trial = cluster.run(model)?;
+        let trial = cluster.run(model, 1)?;
         let (model, hpas) = (&trial.model, trial.model.pod_autoscalers());
         // An HPA that has begun to add pods must have added all of them.
         let is_unfinished = |index: usize| {
@@ -30,7 +30,8 @@ impl Doubling {
             let peak = reports::Cell::measured(&trial.findings, &metric).value.unwrap_or(0.0) as u32;
             peak > model.deployments[index].replicas && hpas[index].as_ref().is_some_and(|hpa| peak < hpa.max_replicas)
         };
-        let record = trial.records.first().filter(|_| !cluster.autoscaled().into_iter().any(is_unfinished));
+        let record =
+            trial.records.first().filter(|_| !cluster.cluster.autoscaled_servers().into_iter().any(is_unfinished));
         Ok(Doubling { stages: record.and_then(|record| stages(model, record)), needs_fix })
     }
 

@@ -37,10 +37,10 @@ pub(super) fn cheapest(
     let load = |change: &Change| SteppedCluster::load(study, &[base, &change.sets].concat(), today.runner);
     let Some(holding) = load(&Change::default()) else { return Ok(None) };
     let cost = |trial: &Trial| reports::Cell::measured(&trial.findings, "cost.month.total").value;
-    let usd_today = cost(&today.run(today.model_with_step(1.0))?);
+    let usd_today = cost(&today.run(today.model_with_step(1.0), 1)?);
     let test = |change: Change| -> Result<Option<Fix>, StudyError> {
         let Some(changed) = load(&change) else { return Ok(None) };
-        let trial = changed.run(changed.model_with_step(required * TARGET_MARGIN))?;
+        let trial = changed.run(changed.model_with_step(required * TARGET_MARGIN), 1)?;
         let texts = Vec::from_iter(growth_fix.map(|fix| fix.text.clone()).into_iter().chain(change.texts));
         let briefs = growth_fix.map(|fix| fix.brief.as_str()).into_iter().chain([change.brief]);
         let works = missed_target(&trial).is_none() && changed.confirms(required)?;
@@ -95,7 +95,7 @@ fn spare_pods(today: &SteppedCluster<'_>, ratio: f64, lowers_target: bool) -> Op
         brief: if lowers_target { "a lower HPA target" } else { "a higher HPA minimum" },
         ..Change::default()
     };
-    for workload in today.autoscaled() {
+    for workload in today.cluster.autoscaled_servers() {
         let WorkloadGrowth::Autoscaled { wanted, bounds: [_, max] } = growing.kinds()[workload] else { continue };
         let pods = (loads[workload].fully_used_pods(model, workload) / busiest * ratio).ceil().min(max.into());
         if pods <= settled[workload].into() {

@@ -40,12 +40,16 @@ pub(crate) fn is_added_routine(name: &str) -> bool {
     [ASSUMED_ROLLOUT, NODE_DRAIN].contains(&name) || ROUTINE_CHANGES.contains(&name)
 }
 
+pub(crate) fn is_self_managed(group: &NodeGroup) -> bool {
+    group.pool.is_none() && !group.managed
+}
+
 impl Year<'_> {
     /// Returns those that the cluster has.
     pub fn routine_changes(&self) -> Vec<YearlyIncident> {
         let upgrade = self.node_upgrade();
         let self_managed = self.drains(NODE_DRAIN, DRAIN_SOURCE, &|group| {
-            if group.pool.is_none() && !group.managed { upgrade.rate.a_year() } else { 0.0 }
+            if is_self_managed(group) { upgrade.rate.a_year() } else { 0.0 }
         });
         // Karpenter drains an expired node without launching its replacement first.
         let expiry = self.drains("node-expiry", EXPIRY_SOURCE, &|group| {
