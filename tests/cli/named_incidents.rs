@@ -54,6 +54,20 @@ fn a_routine_change_of_the_year_runs_on_a_cluster_that_has_it() {
 }
 
 #[test]
+fn an_empty_spot_group_has_no_interruption() {
+    let dir = TestDir::new();
+    dir.write(
+        "cluster.toml",
+        "cluster.node_groups = [
+            { name = 'main', instance_type = 'm5.large', desired = 3 },
+            { name = 'batch', instance_type = 'm5.large', desired = 0, min = 0, max = 3, spot = true },
+        ]",
+    );
+    let (code, _, errors) = dir.run("check spot-interruption -f cluster.toml");
+    assert!(code == 2 && errors.contains("needs running Spot Instances"), "{errors}");
+}
+
+#[test]
 fn a_drain_without_a_target_takes_a_node_of_every_group() {
     let dir = TestDir::new();
     let group = |name, desired| {

@@ -40,9 +40,9 @@ const NAMES: [(&str, &str); 31] = [
     ("memory-growth", "measured memory usage"),
     ("slow-start", "a measured startup time and a probe"),
     ("quiet-hour", "an HPA that can scale in"),
-    ("node-drain", "self-managed nodes"),
-    ("node-expiry", "nodes of Karpenter or EKS Auto Mode"),
-    ("spot-interruption", "Spot Instances"),
+    ("node-drain", "running self-managed nodes"),
+    ("node-expiry", "running nodes of Karpenter or EKS Auto Mode"),
+    ("spot-interruption", "running Spot Instances"),
 ];
 
 fn need_of(name: &str) -> Option<&'static str> {
@@ -74,9 +74,7 @@ fn find(name: &str, model: &Model) -> Result<(String, Vec<String>), String> {
         ("zone-cut-off", None) => {
             single("a network partition of a zone", "faults+=zone.cut_off,zone=every,internet=false,duration=30m")
         }
-        ("spot-interruption", None) if !model.cluster.offerings().any(|(_, offering)| offering.spot) => {
-            Err(lacks(name))
-        }
+        ("spot-interruption", None) if !Nodes::of(model).has_spot() => Err(lacks(name)),
         ("spot-interruption", None) => single("a Spot interruption in one zone", "faults+=spot.reclaim,zone=every"),
         ("spot-interruption", Some(_)) => Err("expected spot-interruption without a target".to_owned()),
         ("node-drain", _) => drain(kind, target, model, is_self_managed),

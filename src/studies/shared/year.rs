@@ -103,6 +103,10 @@ const SERVER_FAILURE_SOURCE: &str =
     "2 % of instances a year (1 to 8 %), inferred from Vishwanath and Nagappan, SoCC 2010";
 
 impl Nodes {
+    pub fn has_spot(&self) -> bool {
+        self.instances.iter().any(|(_, is_spot)| *is_spot)
+    }
+
     pub fn of(model: &Model) -> Nodes {
         let duration = model.duration.min(model.warm_up + SimDuration::from_mins(2));
         let shortened = Arc::new(model.with_plan(Plan { duration, ..model.plan.clone() }));

@@ -86,7 +86,7 @@ impl Year<'_> {
 
     /// The instances of a type in one zone share a capacity pool, so they are interrupted together.
     fn spot_interruption(&self) -> YearlyIncident {
-        let has_spot = self.nodes.instances.iter().any(|(_, is_spot)| *is_spot);
+        let has_spot = self.nodes.has_spot();
         let zones = self.baseline.cluster.zones.iter().filter(|zone| zone.in_cluster && has_spot);
         let reclaim =
             |zone: &str| vec![format!(r#"faults=[{{ kind = "spot.reclaim", zone = "{zone}", at = "{START}" }}]"#)];
