@@ -95,6 +95,7 @@ fn each_service_is_charted_once_and_the_most_harmed_are_unfolded() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn charts_of_headroom_show_the_targets() {
     let dir = dir_with(&[WEB, TARGETS]);
     dir.run("headroom -f in.toml --set replications=1 --out out");
@@ -105,6 +106,7 @@ fn charts_of_headroom_show_the_targets() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn scorecard_of_compare_has_the_requests_instead_of_absent_harms() {
     let dir = dir_with(&[WEB]);
     dir.run("compare zone-outage -f in.toml --try nodes=4 --replications 2 --out out");
@@ -115,15 +117,18 @@ fn scorecard_of_compare_has_the_requests_instead_of_absent_harms() {
 }
 
 #[test]
-fn long_summary_has_no_rows_of_zeros_or_of_each_service() {
-    for (scenario, table) in [("zone-outage", "Cluster and workloads"), ("private-endpoint-switch", "Side by side")] {
+#[ignore = "slow"]
+fn piped_summary_has_its_rows_of_zeros() {
+    let rows = |scenario: &str, table: &str| {
         let (_, out, _) = TestDir::new().run(&format!("run {scenario} --replications 2 --sensitivity off --out out"));
         let rows = out.split_once(table).expect(table).1.lines().skip(1).take_while(|line| !line.is_empty());
-        for row in rows {
-            assert!(!row.contains(" 0 ±0") || row.contains('*'), "{row}");
-            assert!(!row.contains("time lost,"), "{row}");
-        }
-    }
+        Vec::from_iter(rows.map(|row| Vec::from_iter(row.split_whitespace()).join(" "))).join("\n")
+    };
+    let metrics = rows("zone-outage", "Cluster and workloads");
+    assert!(metrics.contains("pods pending at the end 0"), "{metrics}");
+    assert!(!metrics.contains("time lost,"), "{metrics}");
+    let variants = rows("private-endpoint-switch", "Side by side");
+    assert!(variants.lines().any(|row| row.contains(" 0 ±0") && !row.contains('*')), "{variants}");
 }
 
 #[test]

@@ -81,12 +81,13 @@ pub fn all_rows(results: &RunResults) -> Vec<Row> {
 /// 1. The metrics of the objectives, and API availability.
 /// 2. The availability and tail latency of each API client class, if they differ between variants.
 /// 3. The other metrics that differ between variants.
+///
+/// An objective whose metric is 0 everywhere has its row too, but does not count against the limit.
 pub fn key_rows(results: &RunResults, limit: usize) -> Vec<Row> {
     let has_objective = |name: &str| results.plan.objectives.iter().any(|objective| objective.measure == name);
     let is_per_class =
         |name: &str| ["api.availability.", "api.latency.p99.", "client."].iter().any(|family| name.starts_with(family));
     let rank = |row: &Row| match row.name.as_str() {
-        name if has_objective(name) && is_zero_in_all(results, name) => None,
         name if has_objective(name) || name == "api.availability" => Some(0),
         name if !row.differs || !row.is_shown || name.starts_with("api.latency.p50.") => None,
         name if is_superseded(name, &results.findings) => None,
@@ -96,14 +97,23 @@ pub fn key_rows(results: &RunResults, limit: usize) -> Vec<Row> {
     let ranked = all_rows(results).into_iter().filter_map(|row| Some((rank(&row)?, row)));
     let mut rows: Vec<(usize, (i32, Row))> = ranked.enumerate().collect();
     rows.compact_sort_by_key(|(at, (rank, _))| (*rank, *at));
-    rows.truncate(limit);
+    let mut counted = 0;
+    rows.retain(|(_, (_, row))| {
+        if has_objective(&row.name) && is_zero_in_all(results, &row.name) {
+            return true;
+        }
+        counted += 1;
+        counted <= limit
+    });
     rows.compact_sort_by_key(|(at, _)| *at);
     rows.into_iter().map(|(_, (_, row))| row).collect()
 }
 
+/// Returns whether a metric says only that nothing happened in any variant. An availability of zero says more.
 fn is_zero_in_all(results: &RunResults, metric: &str) -> bool {
     let all = std::iter::once(&results.findings).chain(results.variants.iter().map(|variant| &variant.findings));
-    all.filter_map(|findings| summary::find_estimate(&findings.total, metric)).all(summary::is_uneventful)
+    let mut estimates = all.filter_map(|findings| summary::find_estimate(&findings.total, metric));
+    estimates.all(|it| it.mean == Some(0.0) && it.unfinished == 0 && it.better != Better::Up)
 }
 
 fn comparison_row(results: &RunResults, column: usize) -> Option<Row> {

@@ -305,7 +305,7 @@ impl TerminalBuffer {
         self.write_newline();
     }
 
-    /// Writes the node, control plane and workload metrics in two columns.
+    /// Writes the node, control plane and workload metrics in two columns. Scripts read these rows, so a value of 0 has one too.
     fn write_cluster_metrics(&mut self, RunResults { plan, findings, .. }: &RunResults) {
         let is_listed = |estimate: &&Estimate| {
             summary::is_summary_metric(plan, &estimate.name)
@@ -313,7 +313,6 @@ impl TerminalBuffer {
                 && !estimate.name.starts_with("cost.")
                 && (!estimate.name.starts_with("traffic.") || estimate.name == "traffic.error_burst")
                 && (plan.autoscaler.is_some() || !AUTOSCALER_METRICS.contains(&estimate.name.as_str()))
-                && !summary::is_uneventful(estimate)
                 && estimate.mean.is_some()
         };
         let listed: Vec<&Estimate> = findings.total.iter().filter(is_listed).collect();

@@ -233,11 +233,6 @@ pub fn is_summary_metric(plan: &Plan, name: &str) -> bool {
     is_applicable && measures::find(name).is_some_and(|row| row.told == MetricVisibility::Summary)
 }
 
-/// Returns whether an estimate says only that nothing happened. An availability of zero says more.
-pub(crate) fn is_uneventful(estimate: &Estimate) -> bool {
-    estimate.mean == Some(0.0) && estimate.unfinished == 0 && estimate.better != Better::Up
-}
-
 /// Describes the control plane resource with the highest peak utilization, as a sentence with a trailing space. Returns
 /// an empty string if the results have no `limit.*` metric.
 pub fn describe_busiest_resource(findings: &Findings) -> String {
