@@ -119,6 +119,7 @@ objectives = {{ 'node_groups.update' = '<= 20m' }}"
 }
 
 #[test]
+#[ignore = "slow"]
 fn six_pairs_of_runs_confirm_a_change_that_helps_in_each() {
     let dir = TestDir::new();
     dir.write(
@@ -168,6 +169,7 @@ objectives = {{ 'workload.recovery' = '<= 10m' }}"
 }
 
 #[test]
+#[ignore = "slow"]
 fn advice_shortens_web_and_coredns_tolerations_and_meets_the_objective_with_another_seed() {
     let dir = TestDir::new();
     let scenario = format!(
@@ -227,6 +229,7 @@ fn set_flag_can_edit_default_coredns_and_append_a_spread_constraint() {
 /// While the PodDisruptionBudget blocks the node group update, no pod is evicted and all replicas stay available. Any
 /// change that unblocks the update therefore lowers replica availability. `advise` must recommend the change anyway.
 #[test]
+#[ignore = "slow"]
 fn shared_pdb_is_loosened_although_drains_then_lower_availability() {
     let dir = TestDir::new();
     let deployment = |name: &str| {

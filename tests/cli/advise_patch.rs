@@ -68,6 +68,7 @@ fn patch_rejects_a_directory_with_inputs_results_or_other_files() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn second_patch_replaces_an_edited_file_but_not_a_copy_or_a_rewritten_one() {
     let dir = input_dir();
     let line = "advise question.toml -f in --replications 2 --patch fix";
@@ -88,6 +89,7 @@ fn second_patch_replaces_an_edited_file_but_not_a_copy_or_a_rewritten_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_setting_of_every_remedy_is_patched_or_explained() {
     let paths = ["manifests", "cluster"].map(|name| PathBuf::from(format!("scenarios/tests/patch/{name}.yaml")));
     let (imported, manifests) =

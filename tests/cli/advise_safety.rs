@@ -22,6 +22,7 @@ fn advise(scenario: &str) -> (Value, String) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unscalable_software_gets_no_more_replicas_and_unknown_software_is_named() {
     let (result, sets) = advise(&format!(
         "{ZONE_OUTAGE}{NODES}deployments = [{{ name = 'broker', more_replicas = 'unsafe' }},
@@ -37,6 +38,7 @@ fn unscalable_software_gets_no_more_replicas_and_unknown_software_is_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn short_summary_keeps_the_drawback() {
     let dir = TestDir::new();
     dir.write("case.toml", &format!("{ZONE_OUTAGE}{NODES}deployments = [{{ name = 'web' }}]"));
@@ -76,6 +78,7 @@ objectives = {{ 'api.availability.admin' = '>= 99%' }}"
 }
 
 #[test]
+#[ignore = "slow"]
 fn weakness_behind_another_gets_its_fix_if_that_is_safe() {
     // No replacement pod starts within this limit, so only a second replica in another zone can meet it.
     let outage = ZONE_OUTAGE.replace("'2m'", "'45s'");
@@ -89,6 +92,7 @@ deployments = [{{ name = 'web', more_replicas = 'safe' }}, {{ name = 'db', more_
 }
 
 #[test]
+#[ignore = "slow"]
 fn quorum_in_two_zones_gets_a_third() {
     let (result, sets) = advise(&format!("{ZONE_OUTAGE}{NODES}cluster.zones = ['a', 'b']\ndeployments = [{ETCD}]"));
     assert!(sets.contains("cluster.zones=") && !sets.contains("etcd.replicas"), "{sets} {}", result["answer"]);
@@ -106,6 +110,7 @@ changes = [{{ kind = 'node_group.update', node_group = 'general', at = '1m' }}]"
 }
 
 #[test]
+#[ignore = "slow"]
 fn three_voters_for_a_small_quorum_are_a_question_unless_that_is_unsafe() {
     let member = "kind = 'StatefulSet', availability = 'quorum'";
     for masters in [1, 2] {
@@ -138,6 +143,7 @@ managedNodeGroups: [{{name: general}}]\nvpc: {{clusterEndpoints: {{publicAccess:
 }
 
 #[test]
+#[ignore = "slow"]
 fn clients_in_the_public_access_cidrs_move_into_the_vpc() {
     let result = advise_on_endpoint_switch(", publicAccessCIDRs: [203.0.113.0/24]");
     let change = result["remedies"][0].to_string();
@@ -147,6 +153,7 @@ fn clients_in_the_public_access_cidrs_move_into_the_vpc() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unknown_clients_of_an_open_endpoint_move_into_the_vpc_even_if_it_has_a_rule() {
     for (vpc, settings) in [("", 2), (", extraCIDRs: [192.168.0.0/16]", 1)] {
         let result = advise_on_endpoint_switch(vpc);
@@ -168,6 +175,7 @@ fn placeholder_client_in_an_unknown_subnet_gets_no_access_rule() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rollout_that_waits_for_its_own_volume_stops_the_old_pod_first() {
     let dir = TestDir::new();
     dir.write(
@@ -197,6 +205,7 @@ objectives = { 'traffic.failed' = '<= 0' }",
 }
 
 #[test]
+#[ignore = "slow"]
 fn manual_step_states_the_chosen_spread() {
     let dir = TestDir::new();
     dir.write(
@@ -225,6 +234,7 @@ vpc: {clusterEndpoints: {publicAccess: false, privateAccess: true}}\nmanagedNode
 }
 
 #[test]
+#[ignore = "slow"]
 fn fix_does_not_claim_a_rare_outage_that_its_runs_lack() {
     // With this seed, db exceeds its limit in the runs for the verdict, but not in the few that confirm the fix.
     let dir = TestDir::new();

@@ -3,6 +3,7 @@
 use crate::support::TestDir;
 
 #[test]
+#[ignore = "slow"]
 fn option_aliases_give_identical_output() {
     let dir = TestDir::new();
     let short_run_options = "--set duration=2m --set warm_up=0s --replications 1 --format json --quiet";

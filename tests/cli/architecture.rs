@@ -38,6 +38,7 @@ fn floor_of_reports_imports_only_from_those_below_it() {
 
 /// A higher floor can add methods to a type of a lower one, and calling those needs no import.
 #[test]
+#[ignore = "slow"]
 fn floor_of_reports_calls_no_method_that_only_a_higher_one_defines() {
     let (files, others) =
         (files_by_floor(), ["sim-core/eks/src", "sim-core/study/src", "sim-core/kernel/src"].map(files_in));

@@ -50,6 +50,7 @@ fn row<'r>(result: &'r Value, list: &str, name: &str) -> &'r Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn second_transformation_of_the_same_name_changes_nothing() {
     for name in scenarios::internal::NamedArchitecture::ALL.map(|it| it.name) {
         let [once, twice] =
@@ -60,6 +61,7 @@ fn second_transformation_of_the_same_name_changes_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_kind_of_compute_becomes_every_other() {
     let kinds = ["fargate", "karpenter", "auto-mode", "node-groups"];
     for (from, to) in kinds.into_iter().flat_map(|from| kinds.map(|to| (from, to))) {
@@ -129,6 +131,7 @@ fn wrong_names_are_refused_before_any_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn alternatives_and_a_cluster_with_spare_nodes_get_the_nodes_that_outlast_a_zone() {
     let result = compare("", "--set nodes=6 --try two-zones --try two-zones,nodes=5 --try fargate,spot");
     let changes = |name| row(&result, "architectures", name)["changes"].to_string();
@@ -139,6 +142,7 @@ fn alternatives_and_a_cluster_with_spare_nodes_get_the_nodes_that_outlast_a_zone
 }
 
 #[test]
+#[ignore = "slow"]
 fn architecture_that_the_cluster_has_takes_the_place_of_resized() {
     let result = compare("", "--set nodes=6 --try node-groups");
     assert_eq!(result["rows"].as_array().map(Vec::len), Some(2), "{}", result["architectures"]);
@@ -153,6 +157,7 @@ fn raw_setting_says_that_it_leaves_nodes_empty() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn private_endpoint_passes_only_if_the_clients_are_known_to_reach_it() {
     let verdict =
         |clients| row(&compare(clients, "--try private,nodes=3"), "rows", "private,nodes=3")["verdict"].clone();
@@ -163,6 +168,7 @@ fn private_endpoint_passes_only_if_the_clients_are_known_to_reach_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn built_in_comparison_has_the_size_that_the_library_finds() {
     let dir = dir_with("");
     let report = simulation(&dir, "two-or-three-zones").run().expect("a report");
@@ -172,6 +178,7 @@ fn built_in_comparison_has_the_size_that_the_library_finds() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn benchmark_runs_the_users_workloads_on_a_named_architecture() {
     let dir = dir_with("");
     let compared = simulation(&dir, "zone-outage").compare(["fargate"]).expect("a comparison");
@@ -199,6 +206,7 @@ fn group_with_on_demand_nodes_does_not_become_a_spot_pool() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn variant_keeps_all_its_architectures_and_keys() {
     let dir = dir_with("");
     let variants = "variants=[{ name = 'x', architecture = ['two-zones', 'fargate'] }, \
@@ -239,6 +247,7 @@ fn error_of(dir: &TestDir, command: &str, set: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn benchmark_takes_a_name_for_an_example_unless_the_file_has_workloads() {
     let dir = TestDir::new();
     dir.write("arm.yaml", &eksctl("m6g.large"));

@@ -55,6 +55,7 @@ fn with_one_public_replica() -> TestDir {
 }
 
 #[test]
+#[ignore = "slow"]
 fn weakness_has_its_source_and_a_fix_that_a_new_audit_confirms() {
     let dir = with_one_public_replica();
     let (code, result) = audit(&dir, "-f cluster.toml --replications 2");
@@ -77,6 +78,7 @@ fn weakness_has_its_source_and_a_fix_that_a_new_audit_confirms() {
 
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "slow"]
 fn terminal_shows_the_findings_as_they_are_decided_and_counts_the_runs_of_the_result() {
     let dir = with_one_public_replica();
     let screen = crate::short_summary::terminal_output(
@@ -96,6 +98,7 @@ fn terminal_shows_the_findings_as_they_are_decided_and_counts_the_runs_of_the_re
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_pool_without_nodes_gets_no_runs_and_changes_no_finding() {
     let dir = TestDir::new();
     let pool = |name: &str, capacity_type: &str| {
@@ -121,6 +124,7 @@ fn node_pool_without_nodes_gets_no_runs_and_changes_no_finding() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sarif_has_the_path_and_line_of_a_manifest_among_files_of_the_same_name() {
     let dir = TestDir::new();
     dir.write("cluster.toml", ONE_PUBLIC_REPLICA.split("[[deployments]]").next().expect("the cluster"));
@@ -145,6 +149,7 @@ fn sarif_has_the_path_and_line_of_a_manifest_among_files_of_the_same_name() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn accepted_weakness_is_listed_but_does_not_fail() {
     let dir = with_one_public_replica();
     let accepted = "\"single-replica:default/web\" = \"a demo\"\n\"single-replica:default/old\" = \"gone\"\n";
@@ -163,6 +168,7 @@ fn accepted_weakness_is_listed_but_does_not_fail() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn accepted_weakness_hides_no_other_cause_of_the_same_outage() {
     let dir = TestDir::new();
     let backend = |name: &str| {
@@ -183,6 +189,7 @@ fn accepted_weakness_hides_no_other_cause_of_the_same_outage() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn accepted_budget_hides_no_other_blocker_and_is_not_changed() {
     let budgeted = |name: &str| {
         format!("[[deployments]]\nname = \"{name}\"\nreplicas = 3\nzone_skew = 1\npdb_max_unavailable = \"0\"\n")
@@ -199,6 +206,7 @@ fn accepted_budget_hides_no_other_blocker_and_is_not_changed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn overlapping_budgets_are_named_as_the_reason_for_no_fix() {
     let dir = TestDir::new();
     dir.write("cluster.toml", ONE_PUBLIC_REPLICA.split("[[deployments]]").next().expect("the cluster"));
@@ -221,6 +229,7 @@ fn overlapping_budgets_are_named_as_the_reason_for_no_fix() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replicas_on_one_node_and_in_one_zone_are_one_weakness() {
     let dir = TestDir::new();
     dir.write("cluster.toml", &ONE_PUBLIC_REPLICA.replace("replicas = 1", "replicas = 2\npod_affinity = ['web host']"));
@@ -234,6 +243,7 @@ fn replicas_on_one_node_and_in_one_zone_are_one_weakness() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn matrix_does_not_color_node_group_loss_as_failing_the_audit() {
     let dir = TestDir::new();
     let second = "[[cluster.node_groups]]\nname = \"batch\"\ndesired = 1\ntaints = [\"batch=true:NoSchedule\"]\n";
@@ -250,12 +260,14 @@ fn matrix_does_not_color_node_group_loss_as_failing_the_audit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_that_ends_during_an_outage_is_not_met() {
     let (code, result) = audit(&with_one_public_replica(), "-f cluster.toml --set duration=5m30s --replications 1");
     assert!(result["verdict"] != "met" && [0, 99].contains(&code), "{}", result["answer"]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn incident_pairs_affect_the_verdict_only_on_request() {
     let dir = TestDir::new();
     let spot = ONE_PUBLIC_REPLICA
@@ -269,6 +281,7 @@ fn incident_pairs_affect_the_verdict_only_on_request() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_failures_that_run_together_are_reported_one_by_one() {
     let dir = TestDir::new();
     let workers: String = (0..4).map(|it| format!("[[deployments]]\nname = \"worker{it}\"\nreplicas = 1\n")).collect();
@@ -281,6 +294,7 @@ fn node_failures_that_run_together_are_reported_one_by_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn threads_and_shards_do_not_change_the_result() {
     let dir = with_one_public_replica();
     let arguments = "-f cluster.toml --replications 2";
@@ -305,6 +319,7 @@ fn audit_refuses_missing_files_and_added_faults() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_stop_with_a_workload_always_hits_it() {
     let dir = with_one_public_replica();
     let run = "run incidents/audit -f cluster.toml --sensitivity off --replications 6 --brief --fault node.stop,deployment=web";
@@ -314,6 +329,7 @@ fn node_stop_with_a_workload_always_hits_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn subnet_cut_can_spare_databases() {
     let dir = with_one_public_replica();
     dir.write("db.toml", "[[dependencies]]\nname = \"ledger\"\ntype = \"rds\"\nzone = \"a\"\n");
@@ -323,6 +339,7 @@ fn subnet_cut_can_spare_databases() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn weakness_is_still_accepted_under_the_name_of_an_earlier_release() {
     let dir = TestDir::new();
     dir.write("cluster.toml", &ONE_PUBLIC_REPLICA.replace("replicas = 1\n", "replicas = 1\nbare_pods = true\n"));

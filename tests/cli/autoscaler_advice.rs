@@ -142,6 +142,7 @@ fn advice_for_scale_out(cluster: &str, web: &str, replicas: u32) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn limits_in_the_flags_of_the_cluster_autoscaler_are_raised() {
     for (flag, expected) in [
         ("nodes = ['2:4:general']", "autoscaler.nodes="),

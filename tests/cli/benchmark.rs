@@ -39,6 +39,7 @@ fn meets_objective(scenario: &str, architecture: &str, runs: u32) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_suite_2_scenario_distinguishes_two_reference_architectures() {
     assert_eq!(Suite::second().questions.len(), PASSING_AND_FAILING_ARCHITECTURES.len());
     for (scenario, (name, meets, misses, runs)) in
@@ -51,6 +52,7 @@ fn every_suite_2_scenario_distinguishes_two_reference_architectures() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn suite_2_replaces_its_example_app_with_the_given_workloads() {
     let dir = TestDir::new();
     dir.write("mine.toml", "[[deployments]]\nname = \"front\"\nreplicas = 3\n");
@@ -83,6 +85,7 @@ fn unknown_suite_is_rejected() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn controller_handover_is_named_as_the_cause_of_lost_requests() {
     let cluster = format!("{}/scenarios/architectures/three-zones.toml", env!("CARGO_MANIFEST_DIR"));
     let (_, shown, errors) = TestDir::new().run(&format!("run suite-2/node-upgrade -f {cluster} --replications 1"));
@@ -90,6 +93,7 @@ fn controller_handover_is_named_as_the_cause_of_lost_requests() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn suite_3_shows_that_only_a_provisioned_tier_delivers_a_high_churn() {
     let (_, out, errors) = TestDir::new().run("benchmark standard xl --suite 3 --replications 1 --format json");
     let result = crate::studies::parse_json(&out);

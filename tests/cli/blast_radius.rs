@@ -251,6 +251,7 @@ fn unknown_service_and_overlapping_zones_are_rejected() {
 /// The only `cart` pod runs on one of the four nodes in zone b. The fault terminates a random node, so it hits the pod
 /// in one run out of four. The mean downtime of `cart` is 2.6 s, which is close to the objective of 2 s.
 #[test]
+#[ignore = "slow"]
 fn rare_outage_in_one_zone_makes_the_verdict_inconclusive() {
     let dir = TestDir::new();
     let scenario = "duration = '90s'

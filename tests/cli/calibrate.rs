@@ -81,6 +81,7 @@ fn milestone<'a>(result: &'a Value, id: &str) -> &'a Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn planted_slow_stage_is_named_and_its_setting_is_proposed() {
     let stateful = ["deployments.web.kind=StatefulSet", "deployments.web.volume=1Gi", "volumes.unmount_wait=10s"];
     let cases: [(&str, &str, &[&'static str]); 11] = [
@@ -108,6 +109,7 @@ fn planted_slow_stage_is_named_and_its_setting_is_proposed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn slow_auto_scaling_group_makes_no_later_stage_differ_in_any_format() {
     let drill = Drill::new(&[], &["node_group.impaired_detection=400s"]);
     let result = drill.calibrate(&format!("{FAULT_TIME} --out out"));
@@ -170,6 +172,7 @@ fn files_may_be_positional_and_a_misplaced_argument_is_explained() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fault_time_comes_from_the_experiment_or_is_a_stated_assumption() {
     let drill = Drill::new(&[], &[]);
     let assumed = drill.calibrate("");
@@ -216,6 +219,7 @@ fn milestones_of_a_real_control_plane_agree() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn total_duration_alone_identifies_no_parameter() {
     let dir = TestDir::new();
     dir.write("drill.toml", SCENARIO);

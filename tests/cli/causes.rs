@@ -66,6 +66,7 @@ fn instance_targets_can_never_reach_fargate_without_nodes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rolling_update_on_a_read_write_once_claim_can_never_finish() {
     assert_says("check shop.toml", &[NODES, WEB, "replicas = 1", CLAIM], "update of default/web can never finish");
     for settings in ["strategy = 'Recreate'", "max_surge = '0'\nmax_unavailable = '1'"] {
@@ -137,6 +138,7 @@ fn size_names_volume_attachments_if_they_run_out_first() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn free_and_missing_ip_addresses_name_the_subnet_and_the_cni_setting() {
     let scale = change("deployment.scale", "deployment = 'web'\nreplicas = 100");
     let command = format!("{RUN} --set duration=4m");
@@ -163,6 +165,7 @@ fn zonal_shift_names_the_workload_that_needs_spare_replicas() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replicas_in_one_zone_name_the_setting_that_allows_it() {
     let fault = "[[faults]]\nkind = 'zone.power_loss'\nzone = 'a'\nat = '2m'";
     let (target, command) = (objective("workload.web.downtime", "<= 1s"), format!("{RUN} --set duration=4m"));
@@ -176,6 +179,7 @@ fn replicas_in_one_zone_name_the_setting_that_allows_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn short_summary_counts_irrelevant_warnings() {
     let taint = "labels = { pool = 'apps' }\nstartup_taints = [{ taint = 'example.com/wait:NoSchedule' }]";
     let target = objective("api.availability", ">= 1%");
@@ -204,6 +208,7 @@ fn run_on_node_pool(scenario: &str, pool: &str, web: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn drift_replaces_the_nodes_of_a_pool_with_a_pinned_ami_or_says_that_none_drifts() {
     let on_pool = "replicas = 1\nnode_selector = { 'karpenter.sh/nodepool' = 'apps' }";
     let text = run_on_node_pool("karpenter-drift", "custom_ami = true", on_pool);

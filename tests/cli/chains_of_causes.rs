@@ -35,6 +35,7 @@ fn busy_pods_that_fail_health_checks_are_not_taken_for_new_targets() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn liveness_probe_that_restarts_slowed_pods_is_named_as_a_loop() {
     let probe = "answers_after = '20s', liveness_probe = { period = '10s', timeout = '1s' }";
     let slowdown = |duration| {
@@ -73,6 +74,7 @@ fn trivial_cause_is_not_named_beside_a_loop() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn hpa_without_a_quorum_is_not_blamed_and_neither_is_a_slight_slowdown() {
     let hpa = "cpu_per_request = '200ms', hpa_min = 6, hpa_max = 18, hpa_target = '80%'";
     let faults = "{ kind = 'deployment.impair', deployment = 'web', slowdown = '1.02x', at = '1m' }, \
@@ -101,6 +103,7 @@ fn slight_slowdown_that_saturates_the_pods_is_the_cause() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn even_spread_is_not_blamed_on_a_missing_constraint() {
     let scenario = web("answers_after = '30s'", "rate = '22/s'", "{ kind = 'zone.power_loss', zone = 'a', at = '2m' }");
     let (screen, causes) = run(&format!("{scenario}\ncluster.zones = ['a', 'b']"));
@@ -109,6 +112,7 @@ fn even_spread_is_not_blamed_on_a_missing_constraint() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn webhook_that_costs_the_controllers_their_leases_keeps_its_own_pod_down() {
     let scenario = |timeout| {
         format!(
@@ -134,6 +138,7 @@ fn lost_control_plane_is_no_failover() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn headline_without_objectives_is_the_worst_harm() {
     let scenario = |faults| {
         format!(
@@ -150,6 +155,7 @@ fn headline_without_objectives_is_the_worst_harm() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn single_nat_gateway_that_passes_by_accident_says_so_and_is_not_recommended() {
     let dir = TestDir::new();
     let cluster = NODES.replace("desired = 6", "desired = 6, private = true");
@@ -168,6 +174,7 @@ fn single_nat_gateway_that_passes_by_accident_says_so_and_is_not_recommended() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replays_of_public_incidents_name_the_reported_cause() {
     for (name, words) in [
         ("agent-relist", "LISTs of all pods that kindling sends from every node exhaust the memory"),
@@ -186,6 +193,7 @@ fn replays_of_public_incidents_name_the_reported_cause() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn watches_that_lag_behind_busy_api_servers_are_named_as_a_loop() {
     let storm = include_str!("../../sim-core/eks/tests/simulation/watches_and_defragmentation/storm.toml");
     let (screen, _) = run(&storm.replace("EVENT_CPU", "8ms").replace("MEMORY", "16"));

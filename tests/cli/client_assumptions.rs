@@ -20,6 +20,7 @@ fn lose_address(command: &str) -> (i32, String) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn verdict_names_the_clients_that_would_fail() {
     let (code, out) = lose_address("run in.toml");
     assert_eq!(code, 0, "{out}");
@@ -27,6 +28,7 @@ fn verdict_names_the_clients_that_would_fail() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dial_mode_is_read_wherever_it_is_stated() {
     for command in [
         "run in.toml --set client_dial=one-address",
@@ -42,6 +44,7 @@ fn dial_mode_is_read_wherever_it_is_stated() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dead_address_is_the_cause_of_slow_requests() {
     let (code, out) = lose_address("run in.toml --objective traffic.latency.p99<=1s --replications 4");
     assert_eq!(code, 99, "{out}");

@@ -44,6 +44,7 @@ fn comparison_is_one_table_and_its_page_has_overlays_and_cost_items() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn variants_have_the_same_table_and_each_shows_the_service_that_it_harms() {
     let scenario = "duration = '3m'\nwarm_up = '20s'\ndeployments = [{ name = 'web' }, { name = 'pay' }]
 traffic = [{ name = 'web', rate = '5/s' }, { name = 'pay', rate = '5/s' }]

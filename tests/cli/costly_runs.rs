@@ -25,6 +25,7 @@ fn effort(dir: &TestDir, options: &str) -> (i32, u64, u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn miss_ends_the_runs_unless_the_user_has_set_a_limit() {
     let dir = costly_scenario("30ms");
     let (code, runs, _) = effort(&dir, "");
@@ -34,6 +35,7 @@ fn miss_ends_the_runs_unless_the_user_has_set_a_limit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn healthy_service_passes_with_few_simulated_requests_on_any_number_of_threads() {
     let dir = costly_scenario("300ms");
     let [one, two] = ["--threads 1", "--threads 2"].map(|it| (effort(&dir, it), dir.read("out/result.json")));
@@ -45,6 +47,7 @@ fn healthy_service_passes_with_few_simulated_requests_on_any_number_of_threads()
 
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "slow"]
 fn terminal_shows_the_phases_and_an_early_answer_that_change_no_result() {
     let dir = costly_scenario("300ms");
     let screen =

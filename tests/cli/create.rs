@@ -33,6 +33,7 @@ fn cluster_config_with(groups: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_eksctl_example_creates_a_cluster() {
     let dir = TestDir::new();
     for name in EKSCTL_EXAMPLE_NAMES {

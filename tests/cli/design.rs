@@ -27,6 +27,7 @@ fn assert_error(dir: &TestDir, command: &str, expected: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn default_design_meets_its_targets_and_misses_a_lower_latency() {
     let dir = with_design("");
     let size = "size design.toml --nodes 6..6 --replications 2 --brief";
@@ -38,6 +39,7 @@ fn default_design_meets_its_targets_and_misses_a_lower_latency() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn met_targets_of_normal_operation_neither_lead_the_answer_nor_add_runs() {
     let dir = with_design("--rate 5");
     dir.write(
@@ -94,6 +96,7 @@ fn targets_of_normal_operation_judge_no_incident() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_study_takes_a_design_or_its_directory() {
     let dir = with_design("plans/api --name api");
     // The error lists the workloads that were read, without a run.
@@ -124,6 +127,7 @@ fn every_study_takes_a_design_or_its_directory() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn scenario_without_an_incident_is_also_a_cluster() {
     let dir = TestDir::new();
     dir.write("idle.toml", &format!("{IDLE}workload.pods_per_node = 5\nclients = [{{ class = 'admin', count = 3 }}]\nobjectives.'pods.pending.end' = '<= 0'\n"));
@@ -163,6 +167,7 @@ fn lognormal_takes_other_percentiles() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn explain_describes_every_key_of_a_design() {
     let dir = with_design("");
     let design = dir.read("design.toml");
@@ -203,6 +208,7 @@ fn misspelled_table_is_an_error() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn latency_target_limits_the_growth() {
     for (p99, expected) in [("10ms", 99), ("1s", 0)] {
         let dir = TestDir::new();

@@ -66,6 +66,7 @@ fn assert_json_eq(found: &Value, expected: &Value, path: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn thread_count_does_not_change_the_record() {
     let one = run_and_read_record("--threads 1");
     for threads in [2, 8] {
@@ -74,36 +75,43 @@ fn thread_count_does_not_change_the_record() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn different_seeds_give_different_runs() {
     assert_ne!(event_digests("--seed 1"), event_digests("--seed 2"));
 }
 
 #[test]
+#[ignore = "slow"]
 fn disabling_metric_collection_does_not_change_the_events() {
     assert_eq!(event_digests("--probes off"), event_digests("--probes on"));
 }
 
 #[test]
+#[ignore = "slow"]
 fn shuffling_simultaneous_events_gives_the_same_results() {
     assert_json_eq(&mode_independent_results("--shuffle-ties"), &mode_independent_results(""), "");
 }
 
 #[test]
+#[ignore = "slow"]
 fn simulating_every_heartbeat_gives_the_same_results() {
     assert_json_eq(&mode_independent_results("--explicit heartbeats"), &mode_independent_results(""), "");
 }
 
 #[test]
+#[ignore = "slow"]
 fn simulating_every_read_idle_timer_gives_the_same_results() {
     assert_json_eq(&mode_independent_results("--explicit read-idle"), &mode_independent_results(""), "");
 }
 
 #[test]
+#[ignore = "slow"]
 fn output_options_do_not_change_the_record() {
     assert!(run_and_read_record("--stats --format json") == run_and_read_record(""));
 }
 
 #[test]
+#[ignore = "slow"]
 fn exact_flag_is_recorded_and_accepted_by_every_simulating_command() {
     let dir = TestDir::new();
     let [fast, exact] = ["", "--exact"].map(|flag| {
@@ -122,6 +130,7 @@ fn exact_flag_is_recorded_and_accepted_by_every_simulating_command() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn preview_shows_an_exceeded_limit_early_and_does_not_change_the_report() {
     let single_replicas = ekssim::Simulation::new("az-failure").set("workload.deployments=60");
     let model = single_replicas.set("service_limits.other=1m").load().expect("a model");

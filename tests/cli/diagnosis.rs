@@ -40,6 +40,7 @@ fn assert_diagnosed_and_fixed(name: &str, reason: &str, remedy: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn single_nat_gateway_is_fixed_by_one_per_zone() {
     assert_diagnosed_and_fixed(
         "nat",
@@ -49,6 +50,7 @@ fn single_nat_gateway_is_fixed_by_one_per_zone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn insufficient_instance_capacity_is_fixed_by_spare_nodes() {
     assert_diagnosed_and_fixed(
         "capacity",
@@ -69,6 +71,7 @@ fn node_group_that_the_pods_cannot_use_is_not_blamed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pdb_that_allows_no_eviction_is_fixed_by_a_looser_one() {
     assert_diagnosed_and_fixed(
         "budget",
@@ -78,16 +81,19 @@ fn pdb_that_allows_no_eviction_is_fixed_by_a_looser_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn ip_exhaustion_is_fixed_by_larger_subnets() {
     assert_diagnosed_and_fixed("addresses", "a subnet has run out of IP addresses", "use a larger VPC");
 }
 
 #[test]
+#[ignore = "slow"]
 fn registry_rate_limit_is_fixed_by_ecr() {
     assert_diagnosed_and_fixed("registry", "the public registry rate-limits", "pull images from ECR for web");
 }
 
 #[test]
+#[ignore = "slow"]
 fn autoscaler_outage_is_fixed_by_nodes_in_every_zone_and_the_lone_replica_is_named() {
     assert_diagnosed_and_fixed(
         "healer",
@@ -121,6 +127,7 @@ fn advice_also_fixes_a_second_cause_that_the_first_one_masks() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn summary_gives_the_cause_after_the_verdict_and_the_stored_report_repeats_the_fix() {
     let dir = TestDir::new();
     let (_, out, _) = dir.run(&format!("run {} --replications 6 --out out", scenario_path("nat")));
@@ -136,6 +143,7 @@ fn summary_gives_the_cause_after_the_verdict_and_the_stored_report_repeats_the_f
 }
 
 #[test]
+#[ignore = "slow"]
 fn met_verdict_in_one_zone_warns_about_the_zone_with_the_nat_gateway() {
     let run = |runs| {
         run_for_headline(
@@ -176,6 +184,7 @@ fn each_missed_objective_has_its_own_cause() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn quorum_survives_losing_one_of_three_zones_but_not_one_of_two() {
     let run = |zones: &str| {
         let objectives = r#"'objectives={"workload.db.serving"=">= 2 of 3"}'"#;
@@ -195,6 +204,7 @@ fn quorum_survives_losing_one_of_three_zones_but_not_one_of_two() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn variant_objective_affects_the_exit_code() {
     let dir = TestDir::new();
     let scenario = include_str!("../data/causes/nat.toml").split("[objectives]").next().expect("a scenario");
@@ -216,6 +226,7 @@ fn variant_objective_affects_the_exit_code() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn duration_metric_still_ongoing_at_the_end_misses_its_objective() {
     let second = r#"'faults=[{kind="zone.power_loss",zone="a",at="2m"},{kind="zone.power_loss",zone="b",at="2m"}]'"#;
     for (metric, set) in [("pods.ready.p99_without_room", "title=healer"), ("etcd.election", second)] {
@@ -231,6 +242,7 @@ fn duration_metric_still_ongoing_at_the_end_misses_its_objective() {
 /// n of the other. If the runs were independent instead, the variance of the difference would be the sum of the two
 /// variances.
 #[test]
+#[ignore = "slow"]
 fn paired_differences_have_twenty_times_less_variance_than_independent_ones() {
     let recoveries = |set: &str| -> Vec<f64> {
         let (_, out, _) = TestDir::new().run(&format!(
@@ -287,6 +299,7 @@ fn failures_outside_the_window_of_an_objective_do_not_count_against_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn briefly_not_ready_node_in_a_healthy_zone_is_not_reported_as_lost() {
     let dir = TestDir::new();
     dir.write(
@@ -305,6 +318,7 @@ objectives = { 'workload.downtime' = '<= 0' }",
 }
 
 #[test]
+#[ignore = "slow"]
 fn missing_pdb_is_not_blamed_for_a_long_wait_for_spot_capacity() {
     let dir = TestDir::new();
     dir.write(

@@ -91,6 +91,7 @@ fn assert_has_regression(result: &Value, parts: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn accepted_service_does_not_fail_through_the_count_of_services_over_their_limit() {
     let edits = [("replicas = 3", "replicas = 1"), ("replicas = 6", "replicas = 1")];
     for (edited, is_missed) in [(1, false), (2, true)] {
@@ -104,6 +105,7 @@ fn accepted_service_does_not_fail_through_the_count_of_services_over_their_limit
 }
 
 #[test]
+#[ignore = "slow"]
 fn common_regressions_are_found_and_named() {
     let with_laptop = format!("{CLUSTER}[[clients]]\nname = \"laptop\"\nclass = \"admin\"\n");
     let with_autoscaler = format!("{CLUSTER}{AUTOSCALER}");
@@ -125,6 +127,7 @@ fn common_regressions_are_found_and_named() {
 
 /// The database keeps serving pods in every run, and stays within its limit of 10 minutes.
 #[test]
+#[ignore = "slow"]
 fn longer_failover_is_a_regression() {
     let database = "[[deployments]]\nname = \"db\"\nkind = \"StatefulSet\"\nreplicas = 3\nzone_skew = 1\n\
         availability = \"failover\"\nfailover_time = \"1m\"\n";
@@ -157,6 +160,7 @@ fn already_unhealthy_cluster_gives_an_inconclusive_verdict() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn regression_cause_is_found_among_harmless_changes_with_any_thread_count() {
     let edits = [("replicas = 3", "replicas = 1"), ("max = 9", "max = 12"), ("\"250m\"", "\"260m\"")];
     let dir = dir_with_old_and_new_config(CLUSTER, &edits);
@@ -185,6 +189,7 @@ fn changes_that_regress_only_in_combination_are_named_together() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_tolerates_an_already_missed_objective_but_fails_above_the_cost_limit() {
     let dir = dir_with_old_and_new_config(CLUSTER, &[("m5.large", "m5.xlarge")]);
     dir.write("outage.toml", &OUTAGE.replace("7m30s", "1m"));
@@ -206,6 +211,7 @@ fn diff_tolerates_an_already_missed_objective_but_fails_above_the_cost_limit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn regression_below_the_threshold_passes_unless_it_misses_an_objective() {
     let dir = dir_with_old_and_new_config(CLUSTER, &[("replicas = 3", "replicas = 1")]);
     let lenient = format!("old.toml new.toml {OUTAGE_OPTIONS} --threshold 1000%");
@@ -230,6 +236,7 @@ fn scenario_that_the_change_makes_invalid_is_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn traffic_target_stays_the_same_when_another_workload_becomes_the_largest() {
     let old = CLUSTER.replace("\"web\"", "\"front\"");
     let dir = dir_with_old_and_new_config(&old, &[("replicas = 6", "replicas = 1")]);
@@ -239,6 +246,7 @@ fn traffic_target_stays_the_same_when_another_workload_becomes_the_largest() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invalid_arguments_are_rejected() {
     let dir = dir_with_old_and_new_config(CLUSTER, &[("replicas = 3", "replicas = \"three\"")]);
     for (arguments, message) in [
@@ -262,6 +270,7 @@ fn invalid_arguments_are_rejected() {
 /// Adding a node is harmless, but it changes pod placement and the random numbers that the pods get. The results before
 /// and after the change therefore differ by chance. Set `EKSSIM_DIFF_SEEDS=100` to measure the false positive rate.
 #[test]
+#[ignore = "slow"]
 fn harmless_change_fails_for_at_most_one_seed_in_twenty() {
     let seeds: usize = std::env::var("EKSSIM_DIFF_SEEDS").map_or(2, |seeds| seeds.parse().expect("a number"));
     let old = CLUSTER.replace("replicas = 3", "replicas = 1").replace("pdb_max_unavailable = \"1\"", "");

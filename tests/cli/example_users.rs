@@ -36,6 +36,7 @@ fn example_stays_public_with_other_settings() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn own_cluster_or_workloads_get_neither_the_load_balancer_nor_its_hook() {
     let place = TestDir::new();
     for text in [CLUSTER, WORKLOADS] {

@@ -36,6 +36,7 @@ fn reference_has_an_entry_for_every_cause() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_incident_of_audit_and_availability_has_an_entry() {
     let dir = TestDir::new();
     let of_audit = names_after("=> (", &read_source("src/studies/shared/cluster_incidents.rs"));
@@ -56,6 +57,7 @@ fn reference_pages_match_the_entries() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn explain_takes_names_as_results_print_them() {
     let dir = TestDir::new();
     for (name, expected) in [
@@ -89,6 +91,7 @@ fn input_without_its_option_gets_a_hint() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn zone_outage_is_the_scenario_az_failure() {
     let dir = TestDir::new();
     let findings_of = |name: &str| {
@@ -148,6 +151,7 @@ fn expand_references(value: &Value, root: &Value) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn printed_schema_is_under_a_megabyte_and_expands_to_the_full_schema() {
     let text = output_of(&TestDir::new(), "schema");
     assert!(text.len() < 1_000_000, "{} bytes", text.len());

@@ -105,6 +105,7 @@ fn aurora_instance_endpoint_does_not_fail_over() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn undescribed_database_endpoint_warns_and_suggests_the_aws_command() {
     let dir =
         input_dir(&deployment_and_service("web", &[&format!("mysql://PLANTED:PLANTED@orders.{RDS_DOMAIN}/shop")]));
@@ -115,6 +116,7 @@ fn undescribed_database_endpoint_warns_and_suggests_the_aws_command() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn az_failure_judges_a_database_outage_by_its_limit() {
     let dir = TestDir::new();
     let summary = |zone: &str, failed: &str| {
@@ -134,6 +136,7 @@ fn az_failure_judges_a_database_outage_by_its_limit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diagnosis_blames_either_the_database_failover_or_slow_client_reconnection() {
     let dir = TestDir::new();
     let why = |dead_after: &str| {

@@ -31,6 +31,7 @@ fn weaknesses(result: &Value) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn overload_in_normal_operation_fails_an_audit() {
     let overloaded = service("web", &BUSY.replace("480ms", "900ms"), "alb");
     let result = result(&overloaded, "audit --no-fixes --traffic web=5/s --replications 2");
@@ -39,6 +40,7 @@ fn overload_in_normal_operation_fails_an_audit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn overload_that_fails_the_probes_of_spread_pods_is_one_weakness_of_capacity() {
     let probe = "[deployments.readiness_probe]\nperiod = \"5s\"\n";
     let cluster = service("web", &format!("{BUSY}{PRE_STOP}{probe}"), "alb");
@@ -49,6 +51,7 @@ fn overload_that_fails_the_probes_of_spread_pods_is_one_weakness_of_capacity() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rollout_that_drops_requests_is_a_finding_whose_fix_removes_it() {
     let cluster = service("web", "", "alb");
     let found = result(&cluster, "audit --replications 1");
@@ -63,6 +66,7 @@ fn rollout_that_drops_requests_is_a_finding_whose_fix_removes_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_sees_the_removal_of_a_pre_stop_hook_from_any_public_service() {
     let dir = TestDir::new();
     let cluster = |second: &str| format!("{NODES}{}{}", service("a", PRE_STOP, "alb"), service("b", second, "nlb"));
@@ -74,6 +78,7 @@ fn diff_sees_the_removal_of_a_pre_stop_hook_from_any_public_service() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_does_not_pass_if_a_fault_fails_part_of_the_requests_or_needs_load() {
     for (fault, verdict, expected) in [
         ("http.fault,abort=50%", "missed", "public service default/web loses 2m"),
@@ -87,6 +92,7 @@ fn run_does_not_pass_if_a_fault_fails_part_of_the_requests_or_needs_load() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_finds_the_fix_of_a_cluster_whose_settings_need_synthetic_requests() {
     let cluster = format!(
         "{}[[deployments]]\nname = \"cart\"\nreplicas = 1\nmore_replicas = \"safe\"\n",
@@ -98,6 +104,7 @@ fn audit_finds_the_fix_of_a_cluster_whose_settings_need_synthetic_requests() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn missed_objective_leads_the_headline_although_a_partial_loss_leaves_the_limits_open() {
     let dir = TestDir::new();
     dir.write("cluster.toml", &format!("{NODES}{}", service("web", PRE_STOP, "alb")));

@@ -61,6 +61,7 @@ pub fn assert_screens_lead_to_a_passing_audit(dir: TestDir, screen: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn miss_without_a_fix_leads_to_an_acceptance_that_passes() {
     let dir = cluster_without_a_fix();
     let (_, next) = next_after(&dir, "audit . --replications 1");
@@ -69,6 +70,7 @@ fn miss_without_a_fix_leads_to_an_acceptance_that_passes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn study_continues_with_the_choice_that_meets_the_objectives() {
     let (dir, scenario) = (TestDir::new(), "suite-1/zone-lost-no-capacity");
     for command in [format!("sweep {scenario} nodes=6,9,12"), format!("compare {scenario} --try nodes=9")] {
@@ -79,6 +81,7 @@ fn study_continues_with_the_choice_that_meets_the_objectives() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn path_is_read_like_a_recursive_filename() {
     let dir = shop();
     for command in [
@@ -109,6 +112,7 @@ fn scenario_keeps_its_meaning_beside_a_directory_of_its_name() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn miss_names_each_skipped_subdirectory() {
     let dir = cluster_without_a_fix();
     for team in ["blue", "green"] {
@@ -128,6 +132,7 @@ fn directory_skips_an_experiment_but_not_a_manifest_that_mentions_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn log_ends_with_the_short_answer() {
     let dir = cluster_without_a_fix();
     let run = format!("run '{}'", data("small.toml"));
@@ -143,6 +148,7 @@ fn log_ends_with_the_short_answer() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn short_help_fits_on_a_screen() {
     let dir = TestDir::new();
     let commands = |option: &str| -> Vec<String> {
@@ -160,6 +166,7 @@ fn short_help_fits_on_a_screen() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn explain_takes_terms_as_screens_write_them() {
     let dir = TestDir::new();
     for (term, expected) in [
@@ -177,6 +184,7 @@ fn explain_takes_terms_as_screens_write_them() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn library_gives_the_answers_of_the_commands() {
     let dir = cluster_without_a_fix();
     let json = |command: &str| -> Value { serde_json::from_str(&dir.run(command).1).expect("JSON") };

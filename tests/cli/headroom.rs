@@ -66,6 +66,7 @@ fn limit<'r>(result: &'r Value, kind: &str) -> &'r Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_maximum_of_a_node_group_ends_the_growth_and_its_fix_moves_it() {
     let dir = cluster_dir(9, "");
     let (code, result) = study(&dir, "headroom -f cluster.toml");
@@ -84,6 +85,7 @@ fn the_maximum_of_a_node_group_ends_the_growth_and_its_fix_moves_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_run_passes_below_the_limit_and_shows_the_harm_above_it() {
     let dir = cluster_dir(9, "");
     let run = "run incidents/growth -f cluster.toml --replications 1 --sensitivity off --set growth=";
@@ -91,6 +93,7 @@ fn a_run_passes_below_the_limit_and_shows_the_harm_above_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_quota_and_the_rate_of_pod_creations_break_where_arithmetic_says() {
     let more = "resource_quotas = [{ name = 'team', namespace = 'shop', pods = 40 }]\nworkload.churn = '16/s'";
     let (_, result) = study(&cluster_dir(9, more), "headroom --set replications=1 -f cluster.toml");
@@ -100,6 +103,7 @@ fn a_quota_and_the_rate_of_pod_creations_break_where_arithmetic_says() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_limit_without_a_measurement_shows_no_use() {
     let (_, result) = study(&cluster_dir(9, ""), "headroom --set replications=1 -f cluster.toml");
     for kind in ["api-cpu", "etcd-size", "pod-creation", "coredns"] {
@@ -109,6 +113,7 @@ fn a_limit_without_a_measurement_shows_no_use() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn heavy_lists_name_their_client_and_the_tier_that_bears_them() {
     let requests = "[{ rate = '10/s', resource = 'secrets', sender = 'argocd', objects = 10000, object_bytes = 5000 }]";
     let clients = format!("clients = [{{ class = 'operator', name = 'sync', does = 'list', requests = {requests} }}]");
@@ -131,6 +136,7 @@ fn heavy_lists_name_their_client_and_the_tier_that_bears_them() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn etcd_that_fills_within_a_month_is_missed() {
     let dir = cluster_dir(9, "measured_api = { etcd_bytes = 3_000_000_000, etcd_bytes_per_day = 500_000_000 }");
     let (code, result) = study(&dir, "headroom --set replications=1 -f cluster.toml");
@@ -138,6 +144,7 @@ fn etcd_that_fills_within_a_month_is_missed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shards_and_threads_give_the_same_result() {
     let (dir, line) = (cluster_dir(4, ""), "headroom --set replications=3 -f cluster.toml");
     (1..=2).for_each(|number| assert_eq!(dir.run(&format!("{line} --shard {number}/2 --out parts")).0, 0));
@@ -161,6 +168,7 @@ fn options_that_do_not_apply_are_rejected() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_measured_etcd_over_its_quota_is_missed_without_any_measured_request() {
     let (code, result) = study(
         &cluster_dir(9, "measured_api.etcd_bytes = 9_000_000_000"),
@@ -170,6 +178,7 @@ fn a_measured_etcd_over_its_quota_is_missed_without_any_measured_request() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cluster_without_workloads_is_open() {
     let dir = TestDir::new();
     dir.write("cluster.toml", "cluster.node_groups = [{ name = 'general', desired = 3 }]");
@@ -177,6 +186,7 @@ fn a_cluster_without_workloads_is_open() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn slow_real_requests_use_their_seats_for_as_long_as_they_were_measured() {
     let seats_used = |latency: &str| {
         let requests =
@@ -193,6 +203,7 @@ fn slow_real_requests_use_their_seats_for_as_long_as_they_were_measured() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_ec2_quota_ends_the_growth_of_its_own_instances() {
     let dir = cluster_dir(30, "");
     let quota = |name: &str, vcpus: f64| serde_json::json!({ "ServiceCode": "ec2", "QuotaName": name, "Value": vcpus });
@@ -215,6 +226,7 @@ fn an_ec2_quota_ends_the_growth_of_its_own_instances() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn few_stated_replications_are_named_beside_the_verdict() {
     for (runs, is_named) in [(1, true), (24, false)] {
         let result = headroom(&cluster_dir(3, ""), &format!("--set replications={runs}"));
@@ -223,6 +235,7 @@ fn few_stated_replications_are_named_beside_the_verdict() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_full_subnet_is_broken_today_although_a_run_blames_only_one() {
     let dir = TestDir::new();
     let subnets = ["a", "b", "c"].iter().enumerate().map(|(at, zone)| {

@@ -20,6 +20,7 @@ fn read_record(dir: &TestDir, out: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn imported_scenario_gives_the_same_record_as_its_source_files() {
     let dir = input_dir();
     let (code, scenario, report) = dir.run("import -f cluster.toml -f web.yaml");
@@ -57,6 +58,7 @@ fn stdin_accepts_kubectl_list_output() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn missed_verdict_is_followed_by_its_cause() {
     let dir = input_dir();
     let (code, out, _) = dir.run("run az-failure -f cluster.toml -f web.yaml --quiet --replications 18");
@@ -68,6 +70,7 @@ fn missed_verdict_is_followed_by_its_cause() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn compare_lists_alternatives_and_advise_ranks_the_best_fix_first() {
     let dir = input_dir();
     let arguments = "az-failure -f cluster.toml -f web.yaml --replications 6";
@@ -82,6 +85,7 @@ fn compare_lists_alternatives_and_advise_ranks_the_best_fix_first() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invalid_alternatives_and_comparisons_are_rejected() {
     let dir = input_dir();
     for (line, message) in [

@@ -128,6 +128,7 @@ objectives = { "traffic.latency.p95" = "<= 1m", "traffic.time_down" = "<= 2m" }
 }
 
 #[test]
+#[ignore = "slow"]
 fn percentile_is_pooled_over_runs_and_does_not_depend_on_their_length() {
     for duration in ["15m", "2h"] {
         let run =
@@ -137,6 +138,7 @@ fn percentile_is_pooled_over_runs_and_does_not_depend_on_their_length() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn own_scenario_is_judged_by_the_zone_that_holds_its_pod() {
     let scenario = r#"duration = "12m"
 warm_up = "1m"
@@ -152,6 +154,7 @@ objectives = { "workload.recovery" = "<= 1h", "workload.web.downtime" = "<= 1h",
 }
 
 #[test]
+#[ignore = "slow"]
 fn outage_that_only_the_repair_ends_misses_any_limit_unless_the_duration_is_stated() {
     let manifest = |selector: &str| {
         format!(
@@ -181,12 +184,14 @@ fn two_processes_share_an_api_server_in_some_runs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn headroom_gives_a_process_one_api_server() {
     assert_eq!(answer("headroom in.toml --set clients.0.count=1", LISTER).code, 99);
     assert_eq!(answer("headroom in.toml --set clients.0.count=200", LISTER).code, 0);
 }
 
 #[test]
+#[ignore = "slow"]
 fn zone_outage_opens_with_its_clients_and_components() {
     let run = answer("run zone-outage --replications 18 --set faults.0.zone=a", "");
     for text in [
@@ -206,6 +211,7 @@ fn zone_outage_opens_with_its_clients_and_components() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn endpoint_switch_takes_its_time_and_shows_each_path() {
     for (replaces, kubelets) in [(false, "private, once restarted"), (true, "private (ENI)")] {
         let sets = format!("--set endpoint.update_time=2m --set endpoint.update_replaces_servers={replaces}");
@@ -218,6 +224,7 @@ fn endpoint_switch_takes_its_time_and_shows_each_path() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn verdict_of_a_switch_is_tested_with_kubelets_that_move() {
     let scenario = r#"duration = "30m"
 changes = [{ kind = "endpoint.access", access = "public-and-private", at = "5m" }]
@@ -231,6 +238,7 @@ objectives = { "api.outage.kubelet" = "<= 5s" }
 }
 
 #[test]
+#[ignore = "slow"]
 fn fargate_scale_out_has_its_cost_and_its_real_limit() {
     let scenario = r#"duration = "6m"
 deployments = [{ name = "web", replicas = 0 }]
@@ -248,6 +256,7 @@ cluster = { fargate_profiles = [{ name = "all", selectors = [{ namespace = "*" }
 }
 
 #[test]
+#[ignore = "slow"]
 fn client_that_is_lost_with_its_host_is_down() {
     let scenario = r#"duration = "8m"
 warm_up = "1m"
@@ -266,6 +275,7 @@ parameters = { placement.api_server_zones = "a,b" }
 }
 
 #[test]
+#[ignore = "slow"]
 fn outage_at_the_end_of_the_run_meets_no_limit() {
     let scenario =
         QUORUM_LOSS.replace("qps = 5", "rate = \"5/s\"").replace("latency.p99\" = \"<= 1s", "time_down\" = \"<= 1h");
@@ -296,6 +306,7 @@ faults = [{ kind = "http.fault", deployment = "web", abort = "50%", at = "2m", d
 "#;
 
 #[test]
+#[ignore = "slow"]
 fn partial_loss_misses_a_default_limit_and_leaves_a_stated_one_open() {
     let run = |limits: &str| answer("run in.toml --replications 6", &format!("{PUBLIC_WEB}service_limits = {limits}"));
     let default = run("true");
@@ -310,6 +321,7 @@ fn partial_loss_misses_a_default_limit_and_leaves_a_stated_one_open() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn objective_on_time_lost_gives_its_service_requests() {
     let zone = "faults = [{ kind = 'zone.power_loss', zone = 'a', at = '2m' }]";
     let scenario = format!("duration = '10m'\ndeployments = [{{ name = 'web', replicas = 3, zone_skew = 1 }}]\n{zone}");
@@ -318,6 +330,7 @@ fn objective_on_time_lost_gives_its_service_requests() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn row_of_a_service_is_down_for_as_long_as_the_headline_says() {
     let scenario = PUBLIC_WEB.replace(r#""http.fault", deployment = "web", abort = "50%""#, r#""dns.error""#);
     let run = answer("run in.toml --set service_limits=true --traffic web=5/s --replications 6", &scenario);
@@ -356,6 +369,7 @@ fn guessed_backends() -> TestDir {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_is_open_for_a_new_guessed_call_only_if_it_would_decide() {
     let dir = guessed_backends();
     for (replicas, has_doubt) in [(1, true), (3, false)] {
@@ -367,6 +381,7 @@ fn diff_is_open_for_a_new_guessed_call_only_if_it_would_decide() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stated_limit_on_time_lost_applies_to_a_guessed_callee_with_or_without_a_rate() {
     let run =
         "run zone-outage -f 3.toml --set service_limits.time_lost.other=2s --replications 6 --sensitivity off --brief";

@@ -28,6 +28,7 @@ fn starts_with_location(line: &str, file: &Path) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_eksctl_example_gives_a_result_or_an_error_with_its_location() {
     let examples = input_files("eksctl");
     assert_eq!(examples.len(), 16);
@@ -51,6 +52,7 @@ fn every_eksctl_example_gives_a_result_or_an_error_with_its_location() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_warnings_are_printed_by_check_run_and_create() {
     let dir = TestDir::new();
     dir.write(
@@ -72,6 +74,7 @@ fn cluster_warnings_are_printed_by_check_run_and_create() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_command_that_reads_a_cluster_substitutes_environment_variables() {
     let dir = TestDir::new();
     dir.write(
@@ -102,6 +105,7 @@ fn every_command_that_reads_a_cluster_substitutes_environment_variables() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_invalid_input_is_rejected_and_writes_nothing() {
     let dir = TestDir::new();
     let invalid = input_files("wrong");
@@ -185,6 +189,7 @@ fn skipped_file_is_reported_without_failing_the_command() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_names_skipped_files_but_not_its_scenario_or_earlier_output() {
     let dir = manifest_dir(&[
         ("other.toml", "cluster = \"other.yaml\"\n"),

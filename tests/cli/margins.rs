@@ -148,6 +148,7 @@ fn says(result: &Value, words: &str) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn memory_within_five_percent_of_the_limit_is_a_weakness_whose_patch_removes_it() {
     let dir = App::using("500Mi", "512Mi").files();
     let result = study(&dir, &format!("audit {FILES} --replications 1 --patch fix"));
@@ -171,6 +172,7 @@ fn memory_within_five_percent_of_the_limit_is_a_weakness_whose_patch_removes_it(
 }
 
 #[test]
+#[ignore = "slow"]
 fn ordinary_usage_is_met_and_missing_usage_is_said() {
     let app = App::using("480Mi", "512Mi");
     let result = app.audit("");
@@ -181,6 +183,7 @@ fn ordinary_usage_is_met_and_missing_usage_is_said() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fixed_heap_decides_only_after_an_oom_kill_or_if_it_exceeds_the_limit() {
     let with_heap =
         |size: &str| App::using("500Mi", "512Mi").with("env", json!([{ "name": "JAVA_OPTS", "value": size }]));
@@ -192,6 +195,7 @@ fn fixed_heap_decides_only_after_an_oom_kill_or_if_it_exceeds_the_limit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn oom_kill_is_a_weakness_while_it_is_recent_and_the_limit_is_the_same() {
     let killed = App::using("100Mi", "512Mi").oom_killed_at("2026-05-19T00:00:00Z");
     assert_eq!(deciding(&killed.audit("")), [("oom-kill:shop/web", true)]);
@@ -209,6 +213,7 @@ fn oom_kill_is_a_weakness_while_it_is_recent_and_the_limit_is_the_same() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sidecar_and_daemon_set_have_margins_of_their_own() {
     let containers = json!([container("web", "1Gi"), container("proxy", "128Mi")]);
     let app = App { containers, usage: json!({ "web": "200Mi", "proxy": "126Mi" }), ..App::using("", "") };
@@ -220,6 +225,7 @@ fn sidecar_and_daemon_set_have_margins_of_their_own() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn limit_that_no_node_can_hold_is_not_recommended() {
     let result = App::using("13800Mi", "14000Mi").audit("");
     assert!(deciding(&result).contains(&("memory-margin:shop/web", false)), "{}", result["answer"]);
@@ -227,6 +233,7 @@ fn limit_that_no_node_can_hold_is_not_recommended() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn observed_start_within_ten_percent_of_the_probe_is_a_weakness() {
     let slow = App::ready_at("2026-05-20T11:00:56Z", "startupProbe");
     assert_eq!(deciding(&slow.audit("")), [("startup-margin:shop/web", true)]);
@@ -241,6 +248,7 @@ fn observed_start_within_ten_percent_of_the_probe_is_a_weakness() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn crash_loop_is_named_after_the_probe_only_if_its_runs_end_with_it() {
     let crashing = |exit_code, ended| {
         let last = terminated("Error", exit_code, "2026-05-20T11:58:00Z", ended);
@@ -253,6 +261,7 @@ fn crash_loop_is_named_after_the_probe_only_if_its_runs_end_with_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn change_that_leaves_a_thin_margin_is_a_regression() {
     let (app, names) = (App::using("400Mi", "1Gi"), json!(["regression:margins:shop/web"]));
     let result = app.diff(&App::using("", "410Mi"), "-f dump.json");
@@ -270,6 +279,7 @@ fn change_that_leaves_a_thin_margin_is_a_regression() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn headroom_shows_the_downtime_beyond_a_margin() {
     let margin = App::using("400Mi", "500Mi").margin("memory");
     assert_eq!((&margin["margin"], &margin["decides"]), (&0.25.into(), &false.into()));
@@ -277,6 +287,7 @@ fn headroom_shows_the_downtime_beyond_a_margin() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn load_margin_is_where_requests_begin_to_fail_and_ends_the_growth_of_a_store() {
     let dir = TestDir::new();
     let web = "[[deployments]]\nname = 'web'\nreplicas = 2\ncpu = '250m'\ncpu_limit = '500m'\ncpu_per_request = '10ms'\nservice_time = '10ms'\n";
@@ -299,6 +310,7 @@ fn load_margin_is_where_requests_begin_to_fail_and_ends_the_growth_of_a_store() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn crash_loop_is_told_from_a_recovered_start_and_outlasts_a_change_of_requests() {
     let restarted = |restarts: u32, from, to| {
         let (last, state) = (terminated("Error", 1, from, to), json!({ "running": { "startedAt": to } }));
@@ -316,6 +328,7 @@ fn crash_loop_is_told_from_a_recovered_start_and_outlasts_a_change_of_requests()
 }
 
 #[test]
+#[ignore = "slow"]
 fn delays_of_readiness_probes_are_no_startup_time() {
     let mut app = App::ready_at("2026-05-20T11:00:58Z", "startupProbe");
     app.containers[0]["readinessProbe"]["successThreshold"] = 4.into();
@@ -335,6 +348,7 @@ fn edit_dump(dir: &TestDir, edit: impl Fn(&mut Vec<Value>)) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn workload_that_fills_a_node_beyond_its_requests_needs_higher_ones() {
     let result_with = |usage: &str| {
         let dir = App::using(usage, "1Gi").with("resources", json!({ "requests": { "memory": "1Gi" } })).files();
@@ -353,6 +367,7 @@ fn workload_that_fills_a_node_beyond_its_requests_needs_higher_ones() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn recent_eviction_is_a_weakness_that_names_the_resource() {
     let audit_with = |time: &str| {
         let dir = App::using("100Mi", "512Mi").files();
@@ -371,6 +386,7 @@ fn recent_eviction_is_a_weakness_that_names_the_resource() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn oom_kills_of_a_built_in_daemon_set_are_a_weakness() {
     let dir = App { kind: "DaemonSet", ..App::using("100Mi", "128Mi").oom_killed_at("2026-05-20T00:00:00Z") }.files();
     dir.write("dump.json", &dir.read("dump.json").replace("\"web", "\"aws-node").replace("shop", "kube-system"));

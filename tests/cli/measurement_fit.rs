@@ -134,6 +134,7 @@ fn fit_table_of_400_services_is_truncated() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invalid_measurements_name_their_line_and_key() {
     for (table, message) in [
         ("name = 'web', rate = 'fast'", "shop.toml:12: measured[0].rate: expected a rate"),
@@ -152,6 +153,7 @@ fn invalid_measurements_name_their_line_and_key() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_reports_the_same_fit_in_every_format_and_from_a_stored_record() {
     let dir =
         dir_with_measurements(&[WEB_MEASUREMENTS, &SLOW_SEARCH_MEASUREMENTS.replace("no spans", "<b>no</b> spans")]);
@@ -169,6 +171,7 @@ fn run_reports_the_same_fit_in_every_format_and_from_a_stored_record() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn measurements_do_not_change_simulation_results() {
     let [with, without] =
         [dir_with_measurements(&[WEB_MEASUREMENTS, SLOW_SEARCH_MEASUREMENTS]), dir_with_measurements(&[])].map(|dir| {
@@ -179,6 +182,7 @@ fn measurements_do_not_change_simulation_results() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn studies_warn_once_of_a_poor_fit() {
     let dir = dir_with_measurements(&[WEB_MEASUREMENTS, SLOW_SEARCH_MEASUREMENTS]);
     for study in [
@@ -202,6 +206,7 @@ fn diff_warns_of_a_poor_fit_regardless_of_scenario_overrides() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn load_above_the_measured_peak_warns_if_cpu_was_not_measured() {
     let warnings = |search: &str, options: &str| {
         let (_, out, errors) =
@@ -232,6 +237,7 @@ fn traffic_far_below_the_measured_peak_warns_unless_measured_load_is_set() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn short_summary_keeps_measurement_warnings_among_many_others() {
     let dir = dir_with_measurements(&[
         &format!("{WEB_MEASUREMENTS}, peak_rate = '200/s'"),

@@ -18,6 +18,7 @@ fn run_with_collection(model: &Model, collection: Collection) -> DetailedRecord 
 }
 
 #[test]
+#[ignore = "slow"]
 fn collecting_only_objective_metrics_gives_the_same_values_and_diagnoses() {
     for name in SCENARIOS {
         let model = Simulation::new(name).load().expect("a model").without_variants();

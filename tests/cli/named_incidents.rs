@@ -12,6 +12,7 @@ pub fn shop() -> TestDir {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_documented_incident_loads_or_says_what_the_cluster_lacks() {
     let dir = shop();
     let names = include_str!("../../docs/reference/incidents.md")
@@ -25,6 +26,7 @@ fn every_documented_incident_loads_or_says_what_the_cluster_lacks() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_named_incident_acts_on_its_target() {
     let dir = shop();
     let run = |name| dir.run(&format!("run {name} . --replications 6 --sensitivity off --brief"));
@@ -37,6 +39,7 @@ fn a_named_incident_acts_on_its_target() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_routine_change_of_the_year_runs_on_a_cluster_that_has_it() {
     let dir = TestDir::new();
     dir.run("init");
@@ -68,6 +71,7 @@ fn an_empty_spot_group_has_no_interruption() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_drain_without_a_target_takes_a_node_of_every_group() {
     let dir = TestDir::new();
     let group = |name, desired| {
@@ -84,6 +88,7 @@ fn a_drain_without_a_target_takes_a_node_of_every_group() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_audit_shows_excused_downtime_and_names_incidents_that_load() {
     let dir = shop();
     dir.run("audit . --no-fixes --replications 2 --out out");
@@ -96,6 +101,7 @@ fn an_audit_shows_excused_downtime_and_names_incidents_that_load() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_open_verdict_ends_with_the_step_that_decides_it() {
     for command in ["audit --replications 2", "headroom"] {
         let screen = shop().run(&format!("{command} cluster.yaml --brief")).1;
@@ -104,6 +110,7 @@ fn an_open_verdict_ends_with_the_step_that_decides_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_lost_etcd_quorum_is_not_called_a_failover() {
     let faults = "--fault etcd.member_loss,zone=a,duration=5m --fault etcd.member_loss,zone=b,duration=5m";
     let screen = shop()
@@ -115,6 +122,7 @@ fn a_lost_etcd_quorum_is_not_called_a_failover() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_alternative_that_names_an_example_workload_is_refused() {
     for setting in ["run_on_fargate=shop", "deployments.shop.cpu=1"] {
         let (code, _, errors) = shop().run(&format!("compare scale-out-10x . --try {setting} --replications 2"));

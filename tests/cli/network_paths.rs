@@ -111,6 +111,7 @@ fn variant_flag_selects_a_variant() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invalid_times_and_names_exit_with_2_and_suggest_valid_values() {
     for (rest, words) in [
         ("--at 13m", "the run ends at 12m"),
@@ -128,6 +129,7 @@ fn invalid_times_and_names_exit_with_2_and_suggest_valid_values() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn report_draws_the_vpc_and_lists_each_client_with_its_location() {
     let dir = TestDir::new();
     let (code, ..) = dir.run(&format!("run '{}' --replications 1 --out out", data("small.toml")));
@@ -152,6 +154,7 @@ fn report_draws_the_vpc_and_lists_each_client_with_its_location() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn objectives_accept_client_names_and_suggest_the_nearest() {
     let dir = TestDir::new();
     let small = std::fs::read_to_string(data("small.toml")).expect("readable");

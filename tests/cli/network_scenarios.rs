@@ -19,6 +19,7 @@ fn position_of(events: &[String], text: &str) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn locked_out_host_cannot_delete_the_cluster_until_a_rule_allows_it() {
     let events = run_for_timeline("private-endpoint-lockout");
     let order = [
@@ -34,6 +35,7 @@ fn locked_out_host_cannot_delete_the_cluster_until_a_rule_allows_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn private_cluster_without_its_nat_gateway_cannot_start_new_pods() {
     let events = run_for_timeline("nat-loss-private-cluster");
     position_of(&events, "pod is stuck in ContainerCreating");

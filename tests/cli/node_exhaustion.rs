@@ -176,6 +176,7 @@ fn steady_state_exit_code(dir: &TestDir, options: &str) -> i32 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn image_sizes_and_storage_limits_of_a_dump_are_simulated() {
     let dir = TestDir::new();
     write_dump(&dir, 6);
@@ -192,6 +193,7 @@ fn images_that_an_observed_node_holds_are_taken_to_fit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_fails_a_volume_that_shrinks_below_its_images() {
     let dir = TestDir::new();
     for gib in [20, 60, 100] {

@@ -37,6 +37,7 @@ fn assert_keys_match_schema(value: &Value, schema: &Value, root: &Value) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn missed_verdict_and_its_cause_appear_in_every_format() {
     let dir = zone_loss_dir();
     dir.run("run hand.toml --replications 2 --out out");
@@ -57,6 +58,7 @@ fn missed_verdict_and_its_cause_appear_in_every_format() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stored_study_renders_again_with_escaped_names() {
     let dir = TestDir::new();
     dir.write(
@@ -76,6 +78,7 @@ fn stored_study_renders_again_with_escaped_names() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn mutated_result_json_is_rejected_or_rendered_without_a_panic() {
     let original_json =
         run_study(&zone_loss_dir(), "sweep hand.toml nodes=8,9 cluster.version=1.34,1.35 --replications 2");

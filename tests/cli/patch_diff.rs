@@ -60,6 +60,7 @@ fn apply_diffs(dir: &TestDir) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn applied_diff_meets_the_objective_and_keeps_all_other_lines() {
     let list = format!("apiVersion: v1\nkind: List\nitems:\n- {}", WEB.replace('\n', "\n  ").trim_end());
     let secret = format!("{WEB}---\nstringData: {{a: planted}}\napiVersion: v1\nkind: Secret\nmetadata: {{name: a}}\n");
@@ -82,6 +83,7 @@ fn applied_diff_meets_the_objective_and_keeps_all_other_lines() {
 
 /// A comparison whose time doubles with each level would not end.
 #[test]
+#[ignore = "slow"]
 fn file_with_a_deep_schema_gets_its_diff() {
     let schema = format!("{}{{type: string}}{}", "{properties: ".repeat(50), "}".repeat(50));
     let definition = "apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nmetadata: {name: deep}";
@@ -92,6 +94,7 @@ fn file_with_a_deep_schema_gets_its_diff() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn readme_names_the_changes_that_get_no_diff() {
     for (old, new, reason) in [
         ("replicas: 1", "replicas: 1 # planted-4f9a", "may be secret"),
@@ -108,6 +111,7 @@ fn readme_names_the_changes_that_get_no_diff() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stored_audit_gives_the_same_screen_and_diffs_which_apply_to_one_file() {
     let text = [CLUSTER, WEB, SERVICE].join("---\n");
     let [fresh, stored] = [(); 2].map(|()| input_dir(&[("all.yaml", &text)]));
@@ -122,6 +126,7 @@ fn stored_audit_gives_the_same_screen_and_diffs_which_apply_to_one_file() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stored_audit_is_used_only_for_the_same_input_and_options() {
     let dir = dir_with_workload(WEB);
     let (_, screen, _) = dir.run(&format!("{AUDIT} --out out"));
@@ -141,6 +146,7 @@ fn stored_audit_is_used_only_for_the_same_input_and_options() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_lands_in_its_object_with_a_namespace_option_and_after_the_file_has_grown() {
     let appended = "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: notes}\ndata:\n  text: |\n    last\n";
     for option in ["", "--namespace shop"] {

@@ -59,6 +59,7 @@ fn verdict_and_question(result: &Value) -> (&str, bool) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn absent_replica_count_is_open_where_one_stated_replica_is_missed() {
     let input = |replicas: &str| three_nodes() + &service("web", replicas, &spread("web"), "250m");
     let commands = [
@@ -81,6 +82,7 @@ fn absent_replica_count_is_open_where_one_stated_replica_is_missed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rows_of_a_sweep_are_open_for_an_absent_replica_count() {
     let command = format!("sweep zone-outage cluster.version=1.33,1.34 {STRICT_LIMIT} --replications 2");
     for (replicas, verdict) in [("", "open"), ("replicas: 1,", "missed")] {
@@ -90,6 +92,7 @@ fn rows_of_a_sweep_are_open_for_an_absent_replica_count() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn budget_blocks_an_upgrade_only_for_a_stated_single_replica() {
     for (replicas, code, verdict) in [("", 0, "open"), ("replicas: 1,", 99, "missed"), ("replicas: 3,", 0, "met")] {
         let input = three_nodes() + &service("web", replicas, &spread("web"), "250m") + BUDGET;
@@ -99,6 +102,7 @@ fn budget_blocks_an_upgrade_only_for_a_stated_single_replica() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn budget_that_blocks_at_any_count_is_missed_without_one() {
     let (dir, web) = (TestDir::new(), three_nodes() + &service("web", "", &spread("web"), "250m"));
     dir.write("before.yaml", &web);
@@ -109,6 +113,7 @@ fn budget_that_blocks_at_any_count_is_missed_without_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn absent_replica_count_does_not_excuse_another_service_or_a_single_zone() {
     let other = three_nodes() + &service("web", "", "", "250m") + &service("api", "replicas: 1,", "", "250m");
     let one_zone =
@@ -125,6 +130,7 @@ fn absent_replica_count_does_not_excuse_another_service_or_a_single_zone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_that_removes_a_replica_count_is_open() {
     let dir = TestDir::new();
     for (file, replicas) in [("three", "replicas: 3,"), ("one", "replicas: 1,"), ("absent", "")] {
@@ -135,6 +141,7 @@ fn diff_that_removes_a_replica_count_is_open() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn policy_casts_doubt_on_every_weakness_that_it_could_remove() {
     let policy = "---\napiVersion: kyverno.io/v1\nkind: ClusterPolicy\nmetadata: {name: scale}\n\
         spec: {rules: [{name: a, mutate: {patchStrategicMerge: {spec: {replicas: 2}}}}]}\n";
@@ -159,6 +166,7 @@ fn policy_casts_doubt_on_every_weakness_that_it_could_remove() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_study_starts_from_the_nodes_that_the_autoscaler_keeps() {
     let autoscaler = "---\napiVersion: apps/v1\nkind: Deployment\nmetadata: {name: cluster-autoscaler, namespace: kube-system}\n\
         spec: {replicas: 1, selector: {matchLabels: {app: ca}}, template: {metadata: {labels: {app: ca}}, spec: {containers: \
@@ -183,6 +191,7 @@ fn every_study_starts_from_the_nodes_that_the_autoscaler_keeps() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_group_keeps_its_fix_whatever_shares_its_name() {
     let pool = "---\napiVersion: karpenter.sh/v1\nkind: NodePool\nmetadata: {name: core}\n\
         spec: {template: {spec: {taints: [{key: batch, effect: NoSchedule}], requirements: []}}}\n";

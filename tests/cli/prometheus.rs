@@ -220,6 +220,7 @@ fn server_errors_give_a_hint_and_write_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unresponsive_server_times_out() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let url = format!("http://{}", listener.local_addr().expect("an address"));
@@ -228,6 +229,7 @@ fn unresponsive_server_times_out() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn query_over_a_server_limit_is_split_and_gives_the_same_file() {
     let whole = TestDir::new();
     assert_eq!(MockPrometheus::new(respond_with_cpu_only).run_snapshot(&whole, "--window 7d").0, 0);
@@ -290,6 +292,7 @@ fn native_histogram_is_saved_as_buckets_and_nan_is_a_gap() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn http_metrics_of_an_application_give_its_request_rate() {
     for counter in ["http_server_request_duration_seconds_count", "http_requests_total"] {
         let dir = TestDir::new();

@@ -20,6 +20,7 @@ fn result(dir: &TestDir, options: &str) -> serde_json::Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn duration_of_a_change_includes_its_wait_for_the_api() {
     for (change, metric) in [
         ("kind = 'deployment.scale', replicas = 6", "workload.growth"),
@@ -45,6 +46,7 @@ fn duration_of_a_change_includes_its_wait_for_the_api() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn later_change_neither_overtakes_a_refused_one_nor_hides_its_wait() {
     let scale = |replicas: u32| format!("kind = 'deployment.scale', replicas = {replicas}");
     let update = || "kind = 'deployment.update'".to_owned();

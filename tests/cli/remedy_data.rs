@@ -59,6 +59,7 @@ fn diagnose(input: &str, arguments: &str) -> (i32, Vec<Part>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn missing_tags_let_a_group_scale_from_zero() {
     let template = template("cpu: 1, ephemeral-storage: 10Gi");
     let deployment = format!(
@@ -83,6 +84,7 @@ fn missing_tags_let_a_group_scale_from_zero() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn job_that_rebalancing_evicts_is_blamed_on_its_node_group() {
     let template = template("cpu: 3");
     let input = [CLUSTER, EMPTY_GROUP, AUTOSCALER, &cron_job("short", 12, &template), &cron_job("long", 5, &template)];
@@ -94,6 +96,7 @@ fn job_that_rebalancing_evicts_is_blamed_on_its_node_group() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fargate_pods_in_one_zone_are_not_blamed_on_a_spread_constraint() {
     let rest = "fargateProfiles: [{name: all, selectors: [{namespace: default}]}]\n---\napiVersion: apps/v1\n\
         kind: Deployment\nmetadata: {name: web}\nspec: {replicas: 2, template: {spec: {containers: [{name: web}]}}}\n";

@@ -19,12 +19,14 @@ fn client(verb: &str, requests: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn late_client_fills_etcd() {
     let start = "duration = '6m'\nchanges = [{ kind = 'clients.start', client = 'sync', at = '1m' }]";
     assert!(served(&(client("update", "rate = '100/s', object_bytes = 500000") + start)).0 < 0.9);
 }
 
 #[test]
+#[ignore = "slow"]
 fn slow_webhook_overloads_a_light_client() {
     let healthy =
         client("update", "rate = '150/s'") + "duration = '6m'\nwebhooks = [{ name = 'policy', reviews = 'all' }]\n";

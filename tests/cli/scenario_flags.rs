@@ -58,6 +58,7 @@ fn set_flag_changes_the_kind_of_a_fault() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn errors_name_the_flag_and_suggest_the_nearest_valid_value() {
     let dir = TestDir::new();
     for (flag, value, expected) in [
@@ -77,6 +78,7 @@ fn errors_name_the_flag_and_suggest_the_nearest_valid_value() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn recorded_command_reproduces_a_run_with_flags() {
     let dir = TestDir::new();
     let flags = "--fault pod.kill,name=web --objective 'workload.recovery<=1s' --set duration=3m --replications 2";

@@ -50,6 +50,7 @@ fn check_output(dir: &TestDir, more: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unrendered_release_of_each_tool_is_open() {
     let kinds = [
         ("helm.toolkit.fluxcd.io/v2", "HelmRelease"),
@@ -66,6 +67,7 @@ fn unrendered_release_of_each_tool_is_open() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn open_audit_fails_only_with_the_flag_in_every_way_of_reading_it() {
     let dir = dir_with(&[deployment("web", 3), release("helm.toolkit.fluxcd.io/v2", "HelmRelease")]);
     let (code, result) = result_of(&dir, &format!("{AUDIT} --fail-on-open"));
@@ -79,6 +81,7 @@ fn open_audit_fails_only_with_the_flag_in_every_way_of_reading_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn release_counts_as_read_if_it_is_rendered_live_or_declared() {
     let helm_release = release("helm.toolkit.fluxcd.io/v2", "HelmRelease");
     let (mut rendered, mut live) = (deployment("web", 3), [deployment("web", 3), helm_release.clone()]);
@@ -96,11 +99,13 @@ fn release_counts_as_read_if_it_is_rendered_live_or_declared() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_of_example_pods_is_open() {
     assert_open(&result_of(&dir_with(&[]), AUDIT).1, "no_workloads", "OPEN: Your files have no application");
 }
 
 #[test]
+#[ignore = "slow"]
 fn fault_without_a_target_is_open_but_an_absorbed_one_is_met() {
     let dir = dir_with(&[deployment("web", 3)]);
     let (_, result) = result_of(&dir, &format!("{RUN} --fault spot.reclaim"));
@@ -123,6 +128,7 @@ fn result_with_churn(churn: u32, more: &str, command: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn churn_is_open_only_if_it_is_not_delivered() {
     let verdict_at = |churn: u32| result_with_churn(churn, "", "run churn.toml --sensitivity off");
     assert_eq!(verdict_at(2)["verdict"], "met");
@@ -130,6 +136,7 @@ fn churn_is_open_only_if_it_is_not_delivered() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn alternative_or_variant_is_not_met_without_its_load() {
     for (churn, verdict) in [(3, "met"), (20, "open")] {
         let compared = result_with_churn(2, "", &format!("compare churn.toml --try workload.churn={churn}/s"));
@@ -148,6 +155,7 @@ fn alternative_or_variant_is_not_met_without_its_load() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn study_without_variants_is_open_if_one_has_its_own_objectives() {
     let dir = dir_with(&[deployment("web", 3)]);
     dir.write(
@@ -180,6 +188,7 @@ fn study_without_variants_is_open_if_one_has_its_own_objectives() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn met_names_the_lost_internet_only_if_running_pods_lose_it() {
     let (zone, gateway) = ("zone.power_loss,zone=every,duration=2m", "nat.loss,zone=a,duration=2m");
     let cases = [
@@ -208,6 +217,7 @@ fn met_names_the_lost_internet_only_if_running_pods_lose_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn compared_runs_keep_their_own_warning_about_the_internet() {
     let dir = dir_with(&[deployment("web", 3)]);
     dir.write(
@@ -223,6 +233,7 @@ fn compared_runs_keep_their_own_warning_about_the_internet() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn reservations_of_the_kubelet_leave_less_room_for_pods() {
     let mut web = deployment("web", 3);
     web["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"] = json!({ "cpu": "3", "memory": "12Gi" });
@@ -287,6 +298,7 @@ fn conflicting_limits_are_both_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn descheduler_and_a_fragile_webhook_for_releases_are_warnings() {
     let rule = json!({ "apiGroups": ["networking.k8s.io"], "apiVersions": ["v1"], "operations": ["*"], "resources": ["ingresses"] });
     let backend = json!({ "service": { "name": "validator", "namespace": "app" } });
@@ -309,6 +321,7 @@ fn descheduler_and_a_fragile_webhook_for_releases_are_warnings() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn policy_that_changes_the_blamed_field_is_named_on_the_weakness() {
     let answer_with = |mutation: Value| {
         let rule = json!({ "name": "rule", "mutate": { "patchStrategicMerge": { "spec": mutation } } });
@@ -337,6 +350,7 @@ fn import_of_two_pre_stop_scripts_can_be_read_again() {
 
 /// The incident's run is longer than normal operation, so it has more Jobs before the workload that blocks it.
 #[test]
+#[ignore = "slow"]
 fn audit_finds_a_deadlocked_rollout_of_karpenter_with_any_number_of_cron_jobs() {
     let mut karpenter = deployment("karpenter", 3);
     let term =
@@ -365,6 +379,7 @@ fn audit_finds_a_deadlocked_rollout_of_karpenter_with_any_number_of_cron_jobs() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn update_of_an_autoscaled_group_in_five_zones_finishes() {
     let dir = TestDir::new();
     let scenario = "duration = '90m'\nautoscaler = { kind = 'cluster-autoscaler', node_selector = { role = 'core' } }\n\

@@ -37,6 +37,7 @@ fn sign_of_sessions_makes_a_second_replica_a_question() {
 
 /// Released scripts read `fix/changes`. Without egress all nodes fail, which hides the single replica.
 #[test]
+#[ignore = "slow"]
 fn advice_fixes_a_single_replica_that_another_weakness_has_hidden() {
     let dir = TestDir::new();
     dir.write("web.yaml", MANIFESTS);

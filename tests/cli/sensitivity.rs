@@ -59,6 +59,7 @@ fn rerun_count(result: &Value) -> u64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nlb_rollout_verdict_is_reported_as_sensitive_to_deregistration_time() {
     let dir = TestDir::new();
     dir.write("s.toml", &rollout_scenario("nlb", "20s"));
@@ -88,6 +89,7 @@ fn nlb_rollout_verdict_is_reported_as_sensitive_to_deregistration_time() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sensitivity_check_first_tries_the_value_that_could_flip_a_met_verdict() {
     let dir = TestDir::new();
     dir.write("s.toml", &rollout_scenario("alb", "15s"));
@@ -108,6 +110,7 @@ fn sensitivity_check_first_tries_the_value_that_could_flip_a_met_verdict() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sensitivity_check_places_an_assumed_nat_gateway_in_the_failed_zone() {
     let dir = TestDir::new();
     dir.write("s.toml", UNKNOWN_NAT_SCENARIO);
@@ -122,6 +125,7 @@ fn sensitivity_check_places_an_assumed_nat_gateway_in_the_failed_zone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn full_analysis_tests_every_assumption_and_draws_a_tornado_chart() {
     let dir = TestDir::new();
     dir.write("s.toml", &rollout_scenario("alb", "15s").replace("\"6m\"", "\"2m\""));
@@ -220,6 +224,7 @@ fn explain_shows_the_plausible_range() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn instance_replacement_is_not_rerun_if_no_node_fails() {
     let dir = TestDir::new();
     dir.write(

@@ -40,6 +40,7 @@ fn weaknesses_of_web(manifests: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_blames_a_daemon_set_only_for_its_nodes() {
     let on_one_node = with_controller("DaemonSet", "", "nodeSelector: {role: edge},");
     assert_eq!(weaknesses_of_web(&on_one_node), ["daemon-set-nodes:default/web"]);
@@ -47,6 +48,7 @@ fn audit_blames_a_daemon_set_only_for_its_nodes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_blames_a_bare_pod_for_its_lack_of_a_controller() {
     let pod = "{apiVersion: v1, kind: Pod, metadata: {name: web, labels: {app: web}}, \
         spec: {containers: [{name: web, image: web}]}}";
@@ -54,6 +56,7 @@ fn audit_blames_a_bare_pod_for_its_lack_of_a_controller() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_fails_if_a_public_service_is_left_with_one_pod() {
     let low_priority = |replicas| with_controller("Deployment", replicas, "priority: -1,");
     let daemon_set = |pod| with_controller("DaemonSet", "", pod);

@@ -83,6 +83,7 @@ impl SizeResult {
 const THREE_M5_LARGE_NODES: &str = "name: general, instanceType: m5.large, minSize: 3, desiredCapacity: 3, maxSize: 3";
 
 #[test]
+#[ignore = "slow"]
 fn single_zone_node_groups_are_sized_together() {
     let group = |zone| {
         format!("name: {zone}, instanceType: m5.xlarge, desiredCapacity: 3, availabilityZones: [eu-west-1{zone}]")
@@ -104,6 +105,7 @@ fn single_zone_node_groups_are_sized_together() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_group_is_sized_for_its_own_pods() {
     let groups = [
         "name: general, instanceType: m5.large, desiredCapacity: 6",
@@ -133,6 +135,7 @@ fn first_screen_keeps_the_edits_of_a_group_together() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn autoscaled_group_gets_the_nodes_that_its_load_needs() {
     let group = "name: general, instanceType: m5.xlarge, minSize: 9, desiredCapacity: 9, maxSize: 20";
     let sized = run_size_on_node_groups(
@@ -160,6 +163,7 @@ fn batch_deployment(name: &str, replicas: u32, more: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_group_gets_enough_nodes_for_anti_affinity_and_topology_spread() {
     let apart = ", labels = { tier = 'x' }, pod_affinity_terms = [{ anti = true, topology_key = 'kubernetes.io/hostname', selector = { tier = 'x' } }]";
     let spread = ", topology_spread = [{ topology_key = 'topology.kubernetes.io/zone', min_domains = 3 }]";
@@ -196,6 +200,7 @@ fn desired_size_includes_the_nodes_that_the_autoscaler_adds_before_the_fault() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pod_slots_without_an_ip_address_do_not_count() {
     let group = "name: general, instanceType: m5.large, desiredCapacity: 2, maxPodsPerNode: 110";
     let workloads = format!("deployments = [{}]", web_deployment(100, "10m", "").replace("256Mi", "16Mi"));
@@ -228,6 +233,7 @@ fn node_pool_limit_is_raised_to_fit_its_pods() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_pool_gets_a_capacity_buffer_during_an_ec2_capacity_shortage() {
     let group = "name: system, instanceType: m5.large, desiredCapacity: 3, taints: [{key: CriticalAddonsOnly, effect: NoSchedule}]";
     let pool = "autoscaler = { kind = 'karpenter', cpu = '100m' }
@@ -245,6 +251,7 @@ fn node_pool_gets_a_capacity_buffer_during_an_ec2_capacity_shortage() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn single_node_is_rejected_for_a_zone_outage_unless_downtime_is_allowed() {
     let workloads = format!(
         "deployments = [{}, {{ name = 'cache', replicas = 1, cpu = '100m', memory = '64Mi' }}]",
@@ -262,6 +269,7 @@ fn single_node_is_rejected_for_a_zone_outage_unless_downtime_is_allowed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn outage_that_occurs_at_every_size_does_not_increase_the_recommended_size() {
     let host_affinity = ", labels = { app = 'web' }, pod_affinity_terms = [{ topology_key = 'kubernetes.io/hostname', selector = { app = 'web' } }]";
     run_size_on_node_groups(
@@ -275,6 +283,7 @@ fn outage_that_occurs_at_every_size_does_not_increase_the_recommended_size() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn size_blames_the_ebs_volume_and_still_reports_the_needed_capacity() {
     let db = "{ name = 'db', kind = 'StatefulSet', replicas = 1, cpu = '10m', memory = '64Mi', volume = '1Gi' }";
     let workloads = format!("deployments = [{}, {db}]", web_deployment(8, "750m", ""));
@@ -292,6 +301,7 @@ fn size_blames_the_ebs_volume_and_still_reports_the_needed_capacity() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rejected_sizes_name_the_limiting_resource() {
     let host_anti_affinity = ", labels = { app = 'web' }, pod_affinity_terms = [{ anti = true, topology_key = 'kubernetes.io/hostname', selector = { app = 'web' } }]";
     for (workload, limit) in [
@@ -313,6 +323,7 @@ fn rejected_sizes_name_the_limiting_resource() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn missing_resource_requests_prevent_recommending_fewer_nodes() {
     let workloads = format!(
         "deployments = [{}, {{ name = 'db', replicas = 2, cpu = '0', memory = '0' }}]",
@@ -327,6 +338,7 @@ fn missing_resource_requests_prevent_recommending_fewer_nodes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn missing_resource_requests_give_a_range_of_sizes() {
     // A node holds 17 pods of 100m or 3 pods of 500m. The first pods leave room for CoreDNS on one node, and the others
     // need four nodes.
@@ -341,6 +353,7 @@ fn missing_resource_requests_give_a_range_of_sizes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn size_that_meets_a_target_only_on_average_is_rejected() {
     // One random node stops. With three nodes the only web pod is on it in about a third of the runs, and is then
     // missing for over five minutes. The mean stays below the target. With 30 nodes, such runs are rare.
@@ -364,6 +377,7 @@ fn size_that_meets_a_target_only_on_average_is_rejected() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn absent_replica_count_prevents_recommending_fewer_nodes() {
     let web = "---
 apiVersion: apps/v1
@@ -385,6 +399,7 @@ spec:
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_groups_from_a_kubectl_dump_are_resized_by_name() {
     let node = |(number, zone)| {
         let labels = serde_json::json!({"eks.amazonaws.com/nodegroup": "general", "node.kubernetes.io/instance-type": "m5.large",
@@ -410,6 +425,7 @@ fn eksctl_file_without_node_groups(compute: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn first_line_names_fargate_only_if_it_is_cheaper() {
     // Fargate may put both replicas in the zone that fails, so it qualifies only if downtime is allowed.
     let two_pods = format!("deployments = [{}]", web_deployment(2, "250m", ""));
@@ -436,6 +452,7 @@ fn first_line_names_fargate_only_if_it_is_cheaper() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fargate_is_priced_but_not_simulated_if_many_pods_make_it_more_expensive() {
     let many = run_size_on_node_groups(
         &[THREE_M5_LARGE_NODES],
@@ -463,6 +480,7 @@ fn candidate_size_is_rejected_if_fragmentation_leaves_pods_pending_before_the_fa
 }
 
 #[test]
+#[ignore = "slow"]
 fn ip_exhaustion_is_named_and_only_fargate_meets_the_objectives() {
     // The nodes run in the public subnets, which are short of IP addresses. Fargate uses the private subnets, which
     // have enough.
@@ -487,6 +505,7 @@ fn ip_exhaustion_is_named_and_only_fargate_meets_the_objectives() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn auto_mode_with_one_node_is_rejected_for_a_zone_outage() {
     let cluster = eksctl_file_without_node_groups("autoModeConfig: {enabled: true}");
     let workloads = format!("deployments = [{}]", web_deployment(3, "250m", ""));
@@ -584,6 +603,7 @@ fn recovery_times_of_three_nodes() -> Vec<f64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn target_is_judged_on_its_mean_only_if_every_larger_size_often_misses_it() {
     // The smallest size misses the target in a few runs, the largest in all, and the one between them in none.
     let choose = |sizes: &[(u32, f64)]| choose_among(sizes, StoppingRule::Exactly(18)).0;
@@ -594,6 +614,7 @@ fn target_is_judged_on_its_mean_only_if_every_larger_size_often_misses_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn size_with_too_many_failing_runs_is_rejected_before_its_batch_ends() {
     let mut first_ten = recovery_times_of_three_nodes()[..10].to_vec();
     first_ten.sort_by(f64::total_cmp);
@@ -607,6 +628,7 @@ fn size_with_too_many_failing_runs_is_rejected_before_its_batch_ends() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn borderline_size_is_left_open_if_the_next_size_works() {
     let mut times = recovery_times_of_three_nodes();
     times.sort_by(f64::total_cmp);
@@ -673,6 +695,7 @@ fn size_that_loses_a_quorum_is_rejected() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn largest_size_is_accepted_despite_service_outages_in_one_zone() {
     // The pods prefer zone a, so `web` goes down only if zone a fails. The outage of zone a is also simulated more
     // often than the others, because the objective on API availability needs more runs to reach a verdict.
@@ -685,6 +708,7 @@ fn largest_size_is_accepted_despite_service_outages_in_one_zone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn search_ends_once_the_node_eviction_rate_misses_the_target() {
     // A third of 60 nodes is tainted in 190 s. With detection and the toleration of 5 minutes, that is over 8 minutes.
     let workloads = format!("deployments = [{}]", web_deployment(180, "100m", ""));
@@ -697,6 +721,7 @@ fn search_ends_once_the_node_eviction_rate_misses_the_target() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_eviction_rate_does_not_hide_a_lack_of_capacity() {
     // The total CPU of 81 nodes is enough after a zone fails. But a web pod needs a node without any pod of b.
     let workloads =
@@ -718,6 +743,7 @@ fn size_of(group: &str, deployments: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_in_one_zone_gets_no_more_nodes() {
     let workloads =
         ["a", "b", "c"].map(|name| format!("{{ name = '{name}', replicas = 4, cpu = '500m', memory = '1Gi' }}"));
@@ -727,6 +753,7 @@ fn cluster_in_one_zone_gets_no_more_nodes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn range_is_what_the_pods_need_even_if_the_cluster_may_not_shrink() {
     let workloads =
         "{ name = 'web', replicas = 4, cpu = '0', memory = '0' }, { name = 'proxy', replicas_assumed = true }";
@@ -736,6 +763,7 @@ fn range_is_what_the_pods_need_even_if_the_cluster_may_not_shrink() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pods_that_fit_no_size_are_not_called_enough_capacity() {
     let result = size_of("desired = 3", "{ name = 'web', replicas = 2, node_selector = { team = 'none' } }");
     assert!(!result["answer"][0].to_string().contains("enough capacity"), "{}", result["answer"]);

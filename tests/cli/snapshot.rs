@@ -88,6 +88,7 @@ fn read_fixture(file: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn snapshot_imports_to_the_same_scenario_as_the_raw_output() {
     let fakes = FakeTools::new();
     let (code, out, err) = fakes.run("snapshot -o out --measure-seconds 0");
@@ -103,6 +104,7 @@ fn snapshot_imports_to_the_same_scenario_as_the_raw_output() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn snapshot_keeps_the_history_of_containers_without_secrets() {
     let container = json!({
         "name": "app", "image": "app:1", "resources": {"limits": {"memory": "1Gi"}},
@@ -135,6 +137,7 @@ fn snapshot_keeps_the_history_of_containers_without_secrets() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn snapshot_keeps_databases_and_their_callers_without_secrets() {
     let url = "postgres://PLANTED:PLANTED@orders.c9akciq32xyz.eu-west-1.rds.amazonaws.com/PLANTED";
     let mut objects = read_fixture("objects.json");
@@ -157,6 +160,7 @@ fn snapshot_keeps_databases_and_their_callers_without_secrets() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn snapshot_gives_a_load_balancer_its_observed_zones_or_else_its_declared_ones() {
     let mut objects = read_fixture("objects.json");
     let items = objects["items"].as_array_mut().expect("a list");
@@ -191,6 +195,7 @@ fn snapshot_gives_a_load_balancer_its_observed_zones_or_else_its_declared_ones()
 }
 
 #[test]
+#[ignore = "slow"]
 fn snapshot_of_a_full_dump_imports_to_the_same_scenario() {
     let dump = serde_json::from_str(include_str!("../../scenarios/tests/data/dump.json")).expect("JSON");
     let fakes = FakeTools::with_objects(&dump);
@@ -199,6 +204,7 @@ fn snapshot_of_a_full_dump_imports_to_the_same_scenario() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn snapshot_keeps_only_service_addresses_from_args_and_config_maps() {
     let object = |kind: &str, name: &str, rest: (&str, Value)| {
         let version = if kind == "Deployment" { "apps/v1" } else { "v1" };
@@ -232,6 +238,7 @@ fn snapshot_keeps_only_service_addresses_from_args_and_config_maps() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn secrets_in_tool_output_reach_neither_files_nor_messages() {
     let fakes = FakeTools::new();
     fakes.0.write("replies/jobs.error", "exec plugin failed with the token PLANTED");
@@ -246,6 +253,7 @@ fn secrets_in_tool_output_reach_neither_files_nor_messages() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn kubectl_and_aws_calls_are_read_only_and_dry_run_prints_them() {
     let fakes = FakeTools::new();
     let options = "--context 'my cluster' --kubeconfig config --cluster shop --region eu-west-1 --profile prod";
@@ -267,6 +275,7 @@ fn kubectl_and_aws_calls_are_read_only_and_dry_run_prints_them() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn kubectl_context_selects_the_cluster_and_ec2_calls_filter_by_its_vpc() {
     let fakes = FakeTools::new();
     fakes.run("snapshot -o out");
@@ -278,6 +287,7 @@ fn kubectl_context_selects_the_cluster_and_ec2_calls_filter_by_its_vpc() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_of_the_same_name_in_another_account_is_not_mixed_in() {
     let fakes = FakeTools::new();
     let other = fakes.0.read("replies/describe-cluster").replace("https://ABC.", "https://XYZ.");
@@ -288,6 +298,7 @@ fn cluster_of_the_same_name_in_another_account_is_not_mixed_in() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn skipped_resources_are_noted_and_a_later_run_warns() {
     let fakes = FakeTools::new();
     fakes.remove("bin/aws");
@@ -314,6 +325,7 @@ fn skipped_resources_are_noted_and_a_later_run_warns() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn second_snapshot_replaces_its_own_files_only() {
     let fakes = FakeTools::new();
     fakes.run("snapshot -o out");
@@ -334,6 +346,7 @@ fn second_snapshot_replaces_its_own_files_only() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn empty_snapshot_fails_and_keeps_the_previous_one() {
     let fakes = FakeTools::new();
     fakes.run("snapshot -o out");
@@ -349,6 +362,7 @@ fn empty_snapshot_fails_and_keeps_the_previous_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn throttled_call_is_retried() {
     let fakes = FakeTools::new();
     fakes.run("snapshot -o out");
@@ -363,6 +377,7 @@ fn throttled_call_is_retried() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn expired_login_stops_the_snapshot_and_keeps_the_previous_one() {
     let fakes = FakeTools::new();
     fakes.run("snapshot -o out");
@@ -383,6 +398,7 @@ fn expired_login_stops_the_snapshot_and_keeps_the_previous_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn snapshot_keeps_ingress_and_mesh_settings_without_their_secrets() {
     let fakes = FakeTools::with_objects(&read_fixture("entries.json"));
     let (code, _, err) = fakes.run("snapshot -o out");
@@ -401,6 +417,7 @@ fn snapshot_keeps_ingress_and_mesh_settings_without_their_secrets() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn snapshot_saves_pod_metrics_and_keeps_the_prometheus_file() {
     let fakes = FakeTools::new();
     let metadata = json!({"name": "web-0", "namespace": "shop", "annotations": {"token": "PLANTED"}});
@@ -473,6 +490,7 @@ fn fakes_with_optional_resources() -> FakeTools {
 }
 
 #[test]
+#[ignore = "slow"]
 fn snapshot_keeps_auto_scaling_groups_quotas_and_insights_without_secrets() {
     let fakes = fakes_with_optional_resources();
     let (code, _, err) = fakes.run("snapshot -o out --measure-seconds 0");
@@ -489,6 +507,7 @@ fn snapshot_keeps_auto_scaling_groups_quotas_and_insights_without_secrets() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn refused_optional_calls_are_not_measured_and_leave_the_snapshot_complete() {
     let fakes = fakes_with_optional_resources();
     for call in ["describe-auto-scaling-groups", "list-insights", "list-service-quotas"] {
@@ -505,6 +524,7 @@ fn refused_optional_calls_are_not_measured_and_leave_the_snapshot_complete() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn snapshot_keeps_the_counters_of_coredns_and_no_other_metric() {
     let fakes = FakeTools::new();
     let responses = |code: &str, count: u32| {

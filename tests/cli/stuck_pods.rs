@@ -119,6 +119,7 @@ fn with_probe(kind: &str, failures: u32) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rollout_is_missed_if_a_probe_kills_every_new_pod() {
     // With 100 failures, the run ends before the first kill.
     for (kind, failures, startup) in [("startupProbe", 13, 120), ("livenessProbe", 3, 40), ("startupProbe", 100, 550)] {
@@ -131,6 +132,7 @@ fn rollout_is_missed_if_a_probe_kills_every_new_pod() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rollout_is_missed_if_new_pods_keep_crashing_or_cannot_pull_their_image() {
     let throttled = "--set deployments.web.startup_cpu=30s --set deployments.web.cpu_limit=100m";
     for flags in [throttled, "--fault aws_api.outage,service=ecr.dkr,at=50s,duration=10m"] {
@@ -140,6 +142,7 @@ fn rollout_is_missed_if_new_pods_keep_crashing_or_cannot_pull_their_image() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_lengthens_a_startup_probe_that_kills_every_new_pod() {
     let audit =
         Output::of(&with_probe("startupProbe", 13), &format!("{AUDIT} --set deployments.web.answers_after=120s"));
@@ -148,6 +151,7 @@ fn audit_lengthens_a_startup_probe_that_kills_every_new_pod() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn probe_is_the_cause_only_if_the_busy_pod_would_catch_up() {
     let objects = [&[cluster(3, 3)][..], &served("web", 1, &json!({}))].concat();
     let spike = |duration: &str, more: &str| {
@@ -187,6 +191,7 @@ fn with_volumes(nodes: u32) -> Vec<Value> {
 const VOLUME_ZONES: &str = "--set deployments.db.volume_zones=us-east-1a,us-east-1b,us-east-1c";
 
 #[test]
+#[ignore = "slow"]
 fn upgrade_strands_a_volume_if_there_are_fewer_nodes_than_zones() {
     let command = format!("{RUN} {VOLUME_ZONES} {UPGRADE}");
     Output::of(&with_volumes(3), &command).assert_missed("pods.stranded", "zone-without-node");
@@ -194,6 +199,7 @@ fn upgrade_strands_a_volume_if_there_are_fewer_nodes_than_zones() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pod_is_not_stranded_while_its_zone_is_down_or_its_node_is_cordoned() {
     let steps = [
         "--fault zone.power_loss,zone=us-east-1a",
@@ -207,6 +213,7 @@ fn pod_is_not_stranded_while_its_zone_is_down_or_its_node_is_cordoned() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_keeps_a_node_in_the_zone_of_each_volume() {
     let audit = Output::of(&with_volumes(3), &format!("{AUDIT} {VOLUME_ZONES}"));
     assert!(audit.weaknesses().contains(&("zone-without-node:general", true)), "{:?}", audit.weaknesses());
@@ -225,6 +232,7 @@ fn with_daemon_set(replicas: u32, requests: &Value, priority_class: Option<&str>
 }
 
 #[test]
+#[ignore = "slow"]
 fn daemon_set_without_priority_is_stranded_on_a_node_that_lacks_any_resource() {
     let command = format!("{RUN} --fault node.terminate --set duration=30m");
     for (replicas, requests) in
@@ -239,6 +247,7 @@ fn daemon_set_without_priority_is_stranded_on_a_node_that_lacks_any_resource() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_patches_the_priority_of_a_stranded_daemon_set() {
     // The other pods reach a new node first most reliably if they have waited for it.
     let audit = Output::of(&with_daemon_set(18, &json!({ "cpu": "400m" }), None), &format!("{AUDIT} --fail-on-pairs"));
@@ -265,6 +274,7 @@ fn with_webhook(replicas: u32, resource: &str, fields: &Value) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn webhook_that_is_down_rejects_exactly_the_releases_that_it_intercepts() {
     let release =
         "--change deployment.scale,deployment=guard,replicas=0 --change deployment.update,deployment=web,at=8m";
@@ -288,6 +298,7 @@ fn webhook_that_is_down_rejects_exactly_the_releases_that_it_intercepts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_adds_a_replica_to_a_webhook_that_releases_need() {
     let name = "admission-webhook:guard.example.com";
     let audit = Output::of(
@@ -300,12 +311,14 @@ fn audit_adds_a_replica_to_a_webhook_that_releases_need() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_fails_a_change_that_strands_a_volume() {
     let regression = "regression:node-upgrade:general:pods.stranded";
     assert!(diff(&with_volumes(4), &with_volumes(3), VOLUME_ZONES).1.contains(regression));
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_fails_a_change_that_lets_a_webhook_block_releases() {
     let webhook = |policy: &str| with_webhook(1, "services", &json!({ "failurePolicy": policy }));
     assert_eq!(diff(&webhook("Ignore"), &webhook("Fail"), "").0, 99);

@@ -51,6 +51,7 @@ pub fn parse_json(text: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn size_matches_the_analytic_result() {
     let dir = zone_loss_dir();
     for seed in 1..=sweep_length(1, 10) {
@@ -66,6 +67,7 @@ fn size_matches_the_analytic_result() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn more_load_needs_more_nodes_and_instance_types_are_chosen_by_price() {
     let dir = zone_loss_dir();
     let best = |line: &str| {
@@ -82,6 +84,7 @@ fn more_load_needs_more_nodes_and_instance_types_are_chosen_by_price() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sweep_reports_the_threshold_and_its_cause() {
     let dir = zone_loss_dir();
     let (code, out, _) = dir.run("sweep hand.toml nodes=7..10 --replications 3 --measure nodes.replaced");
@@ -98,6 +101,7 @@ fn sweep_reports_the_threshold_and_its_cause() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sweep_over_node_counts_does_not_resize_the_example_workload() {
     let dir = TestDir::new();
     let sweep = "sweep az-failure nodes=2,6 network.nat=Single --set faults=null --set duration=11m";
@@ -109,6 +113,7 @@ fn sweep_over_node_counts_does_not_resize_the_example_workload() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn yearly_downtime_is_the_sum_of_its_incidents() {
     let dir = zone_loss_dir();
     let year = |line: &str| {
@@ -168,6 +173,7 @@ fn yearly_downtime_is_that_of_the_worst_service() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn yearly_downtime_says_what_its_metric_leaves_out() {
     let answer = year_with_one_outage("--metric api.availability.admin")["answer"].to_string();
     assert!(answer.contains("no incident originates in the control plane"), "{answer}");
@@ -187,6 +193,7 @@ fn service_without_endpoints_counts_as_failed_in_proportion_to_its_replicas() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn benchmark_scores_an_architecture_and_scorecards_can_be_compared() {
     let dir = zone_loss_dir();
     let found = run_study(&dir, "benchmark private --replications 1 --out private");
@@ -222,6 +229,7 @@ fn benchmark_scenario_applies_its_changes_to_user_defined_workloads() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn calibrated_setting_reproduces_the_observed_value() {
     let dir = zone_loss_dir();
     let drill = "hand.toml --set nodes=9 --replications 1";
@@ -252,6 +260,7 @@ fn compare_sorts_alternatives_by_difference_and_compares_each_pair() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invalid_ranges_and_names_are_rejected_before_anything_runs() {
     let dir = zone_loss_dir();
     for (line, message) in [

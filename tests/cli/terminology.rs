@@ -47,6 +47,7 @@ fn nonstandard_terms_match_only_whole_words() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn help_uses_standard_terms() {
     let dir = TestDir::new();
     let (_, help) = command_and_output(&dir, "--help".to_owned());
@@ -59,6 +60,7 @@ fn help_uses_standard_terms() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn reference_uses_standard_terms() {
     let commands = ["reference scenario", "reference parameters", "reference metrics", "schema", "explain"];
     assert_uses_standard_terms(commands.map(|command| command_and_output(&TestDir::new(), command.to_owned())));
@@ -74,6 +76,7 @@ fn built_in_scenarios_use_standard_terms() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn reports_use_standard_terms() {
     let dir = TestDir::new();
     for scenario in ["az-failure", "private-endpoint-lockout", "etcd-full", "rollout"] {

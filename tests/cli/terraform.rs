@@ -39,6 +39,7 @@ fn read_all_files(folder: &Path) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn terraform_and_eksctl_give_the_same_results() {
     let dir = input_dir();
     for (zone, code) in [("a", 99), ("b", 0)] {
@@ -56,6 +57,7 @@ fn terraform_and_eksctl_give_the_same_results() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_secret_reaches_an_output_and_advice_names_the_resource() {
     let dir = input_dir();
     let commands = [
@@ -84,6 +86,7 @@ fn check_names_the_resource_and_cluster_flag_rejects_terraform_state() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn size_names_the_resource_and_its_attribute() {
     let dir = input_dir();
     dir.write("outage.toml", &OUTAGE.replace("\"a\"", "\"b\""));

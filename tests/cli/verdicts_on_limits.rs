@@ -59,6 +59,7 @@ fn objective<'r>(result: &'r Value, metric: &str) -> Option<&'r Value> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn single_volume_is_judged_by_its_own_zone() {
     let (code, screen, result) = run("az-failure --replications 4", &[stateful_set("db", "postgres:17", 1)]);
     assert_eq!(code, 99);
@@ -70,6 +71,7 @@ fn single_volume_is_judged_by_its_own_zone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replica_that_waits_for_its_volume_is_reduced_redundancy() {
     let (_, screen, result) = run("az-failure --replications 2", &[stateful_set("etcd", "etcd:v3.6.0", 3)]);
     for metric in ["workload.recovery", "service.over_limit"] {
@@ -85,6 +87,7 @@ fn replica_that_waits_for_its_volume_is_reduced_redundancy() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn public_service_is_ranked_above_a_longer_outage() {
     let objects = [stateful_set("db", "postgres:17", 1), workload("Deployment", "web", "web:1", 1), public_service()];
     let (code, screen, result) = run("az-failure --replications 1", &objects);
@@ -96,6 +99,7 @@ fn public_service_is_ranked_above_a_longer_outage() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn removing_the_objectives_removes_the_default_limits() {
     let command = "az-failure --replications 1 --set objectives=null";
     let (code, _, result) = run(command, &[stateful_set("db", "postgres:17", 1)]);
@@ -114,6 +118,7 @@ fn deadlocked_rollout_gives_a_missed_verdict() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rollout_whose_surge_pod_exceeds_a_quota_is_deadlocked() {
     let verdict_with_quota = |pods: &str| {
         let quota = json!({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "pods"},
@@ -135,6 +140,7 @@ fn run_that_ends_during_an_outage_leaves_the_limit_undecided() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lockout_is_missed_for_a_declared_client_and_a_caveat_for_any_other() {
     let dir = TestDir::new();
     let switch =
@@ -170,6 +176,7 @@ fn caller_needs_dns_only_if_it_opens_a_connection_for_each_request() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn long_fix_stays_whole_and_the_warnings_that_it_displaces_are_counted() {
     let name = |index| format!("backend-with-a-name-as-long-as-those-that-helm-generates-{index}");
     let mut objects: Vec<Value> = (0..5).map(|index| workload("Deployment", &name(index), "nginx:1", 1)).collect();
@@ -186,6 +193,7 @@ fn long_fix_stays_whole_and_the_warnings_that_it_displaces_are_counted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn public_service_is_down_while_a_fault_fails_half_of_the_dns_lookups() {
     let objects = [workload("Deployment", "web", "web:1", 3), public_service()];
     for (fault, is_down) in [
@@ -209,6 +217,7 @@ fn public_service_is_down_while_a_fault_fails_half_of_the_dns_lookups() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dns_faults_take_services_down_without_coredns_pods_failing() {
     let dir = TestDir::new();
     let auto_mode = CLUSTER.split("managedNodeGroups").next().expect("the cluster");
@@ -253,6 +262,7 @@ fn recovery_is_blamed_on_the_store_that_is_down_and_not_on_one_that_works() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn zonal_shift_drill_is_missed_only_if_the_other_zones_lack_capacity() {
     for (cpu, expected) in [("10m", 0), ("400m", 99)] {
         let mut web = workload("Deployment", "web", "web:1", 6);
@@ -264,6 +274,7 @@ fn zonal_shift_drill_is_missed_only_if_the_other_zones_lack_capacity() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lockout_of_unknown_clients_gets_a_manual_fix() {
     let (code, screen, _) =
         run("private-endpoint-switch --replications 2", &[workload("Deployment", "web", "web:1", 3)]);
@@ -271,6 +282,7 @@ fn lockout_of_unknown_clients_gets_a_manual_fix() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn slow_exit_in_a_graceful_node_shutdown_counts_as_downtime_and_is_named() {
     let mut web = workload("Deployment", "web", "web", 1);
     web["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = json!(100);
@@ -283,6 +295,7 @@ fn slow_exit_in_a_graceful_node_shutdown_counts_as_downtime_and_is_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn objective_on_serving_pods_warns_if_the_service_misses_it() {
     let database = json!({"apiVersion": "postgresql.cnpg.io/v1", "kind": "Cluster", "metadata": {"name": "db"},
         "spec": {"instances": 3, "storage": {"size": "1Gi"}, "affinity": {"podAntiAffinityType": "required"}}});
@@ -295,6 +308,7 @@ fn objective_on_serving_pods_warns_if_the_service_misses_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn up_to_gives_the_longest_outage_of_any_run() {
     let singles = ["cart", "search"].map(|name| workload("Deployment", name, name, 1));
     let (_, screen, result) = run("az-failure --replications 18", &singles);

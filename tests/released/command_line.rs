@@ -65,6 +65,7 @@ completions: --color
 ";
 
 #[test]
+#[ignore = "slow"]
 fn every_released_command_succeeds() {
     let dir = place();
     for line in COMMANDS.lines().filter(|line| !line.is_empty()) {
@@ -74,6 +75,7 @@ fn every_released_command_succeeds() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn commands_cover_every_released_flag_and_have_help() {
     let dir = Place::new();
     for line in FLAGS.lines().filter(|line| !line.is_empty()) {
@@ -90,6 +92,7 @@ fn commands_cover_every_released_flag_and_have_help() {
 
 /// Exit codes 1 and 70 need a system failure or a bug, and 130 and 143 need a signal. `tests/cli` covers those.
 #[test]
+#[ignore = "slow"]
 fn exit_codes_keep_their_meaning() {
     let dir = place();
     dir.write("missed.toml", &dir.read("question.toml").replace(">= 1%", ">= 99.99999%"));

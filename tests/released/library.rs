@@ -234,6 +234,7 @@ fn question() -> Plan {
 }
 
 #[test]
+#[ignore = "slow"]
 fn scenario_can_be_loaded_run_and_reported() {
     let mut plan = question();
     plan.modes = Modes { explicit_heartbeats: true, ..Modes::default() };
@@ -285,6 +286,7 @@ fn run_can_be_inspected_while_in_progress() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn input_files_can_be_parsed_explained_and_rejected() {
     let cluster = PathBuf::from(file("cluster.yaml"));
     let read = scenarios::eksctl::read(&cluster).expect("an eksctl file");

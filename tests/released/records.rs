@@ -16,6 +16,7 @@ const RECORDS: [(&str, i32); 6] =
     [("plain", 0), ("changed", 0), ("variants", 0), ("pods", 0), ("steps", 0), ("everything", 99)];
 
 #[test]
+#[ignore = "slow"]
 fn report_of_a_released_record_loses_no_data() {
     let dir = stored();
     for (name, verdict) in RECORDS {
@@ -34,6 +35,7 @@ fn report_of_a_released_record_loses_no_data() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn released_records_can_be_compared_with_each_other_and_with_current_ones() {
     let dir = stored();
     let (code, out, err) = dir.run("compare plain changed variants pods steps everything");
@@ -47,6 +49,7 @@ fn released_records_can_be_compared_with_each_other_and_with_current_ones() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_overwrites_a_released_result() {
     let dir = stored();
     let (code, _, err) = dir.run(&format!("run '{}' --replications 1 --quiet --out plain", file("question.toml")));

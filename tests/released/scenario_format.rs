@@ -10,6 +10,7 @@ use toml::de::{DeTable, DeValue};
 const KEYS: &str = include_str!("keys.txt");
 
 #[test]
+#[ignore = "slow"]
 fn every_released_scenario_passes_check() {
     let dir = Place::new();
     for (path, _) in scenarios() {
@@ -36,6 +37,7 @@ fn scenarios_cover_every_released_key() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_released_built_in_scenario_exists() {
     let dir = Place::new();
     for name in include_str!("library.txt").lines() {

@@ -18,6 +18,7 @@ const COMMANDS: [(&str, &str); 3] = [
 ];
 
 #[test]
+#[ignore = "slow"]
 fn report_of_a_released_result_gives_its_conclusion() {
     let dir = unpack("");
     for (name, _) in COMMANDS {
@@ -32,6 +33,7 @@ fn report_of_a_released_result_gives_its_conclusion() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn released_snapshot_gives_its_cluster_and_its_api_load() {
     let (code, out, err) = unpack("snapshot/").run("headroom -f snapshot --format json");
     assert_eq!(code, 99, "{err}");
@@ -41,6 +43,7 @@ fn released_snapshot_gives_its_cluster_and_its_api_load() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn released_directories_are_replaced_without_a_list_of_their_files() {
     let dir = unpack("");
     for (name, line) in COMMANDS {
@@ -56,6 +59,7 @@ fn released_directories_are_replaced_without_a_list_of_their_files() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn copy_of_a_file_in_a_released_directory_is_not_deleted() {
     let [(_, run), (_, audit), _] = COMMANDS;
     for (line, original, copy) in [

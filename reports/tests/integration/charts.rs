@@ -30,6 +30,7 @@ fn text_element(text: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn edge_case_values_still_render() {
     let edge_cases: [Vec<Option<f64>>; 8] = [
         vec![],

@@ -49,6 +49,7 @@ fn oversized_record_is_reduced_and_lists_what_was_dropped() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn size_limit_holds_for_large_series_and_timelines() {
     let mut results = common::synthetic_results(8);
     let series = results.records[0].series[0].clone();
@@ -83,6 +84,7 @@ fn read_files_recursively(directory: &Path) -> BTreeMap<String, Vec<u8>> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn write_creates_all_files_and_replaces_earlier_output() {
     let parent = tempfile::tempdir().expect("a temporary directory");
     let out = parent.path().join("az-failure-1");

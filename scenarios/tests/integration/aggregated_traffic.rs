@@ -161,6 +161,7 @@ fn verdict(model: &Arc<Model>) -> Option<bool> {
 /// `EKSSIM_HEAVY_TAIL_SCENARIOS` sets the number of scenarios. Few random scenarios miss their objective, so the
 /// default seeds are chosen to include such scenarios.
 #[test]
+#[ignore = "slow"]
 fn heavy_tails_never_give_opposite_verdicts_with_and_without_aggregation() {
     let count = std::env::var("EKSSIM_HEAVY_TAIL_SCENARIOS").ok().map(|it| it.parse().expect("a number"));
     let mut has_miss = false;

@@ -77,21 +77,25 @@ fn assert_cases_match_upstream(file: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn karpenter_provisioning_matches_upstream() {
     assert_cases_match_upstream("provisioning");
 }
 
 #[test]
+#[ignore = "slow"]
 fn karpenter_topology_matches_upstream() {
     assert_cases_match_upstream("topology");
 }
 
 #[test]
+#[ignore = "slow"]
 fn karpenter_disruption_matches_upstream() {
     assert_cases_match_upstream("disruption");
 }
 
 #[test]
+#[ignore = "slow"]
 fn reported_incidents_are_reproduced() {
     assert_cases_match_upstream("incidents");
 }

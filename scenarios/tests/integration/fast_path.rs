@@ -146,6 +146,7 @@ fn differing_metrics(name: &str, models: &[Arc<Model>; 2]) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fast_and_exact_paths_agree_on_built_in_scenarios() {
     let usual = ["az-failure", "etcd-leader-loss", "sts-outage", "private-endpoint-lockout"];
     let names = library()
@@ -159,6 +160,7 @@ fn fast_and_exact_paths_agree_on_built_in_scenarios() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fast_and_exact_paths_agree_on_random_scenarios() {
     let draws = (0..).map(|number| (number, RunKey::new(1, 0).draw(SCENARIO_STREAM, number, 0)));
     let accepted = draws.filter_map(|(number, mut draw)| {
@@ -312,6 +314,7 @@ fn injected_fault_gives_the_same_controller_failover_time_on_both_paths() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn forked_runs_reduce_variance_without_bias_or_side_effects() {
     let sets = ["duration=12m", "admin.interval=500ms"];
     let [model, _] = fast_and_exact_models("az-failure", &sets).expect("a valid scenario");

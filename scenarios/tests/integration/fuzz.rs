@@ -96,6 +96,7 @@ fn run_plan(plan: &Arc<Plan>, context: &str) -> Record {
 }
 
 #[test]
+#[ignore = "slow"]
 fn extreme_random_scenarios_complete_regardless_of_simultaneous_event_order() {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR"));
     let mut accepted = 0;

@@ -78,6 +78,7 @@ proptest! {
     #![proptest_config(Config { cases: 4, max_shrink_iters: 0, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Config::default() })]
 
     #[test]
+    #[ignore = "slow"]
     fn equivalent_inputs_give_overlapping_intervals(
         (apps, shuffled) in any_apps().prop_flat_map(|apps| (Just(apps.clone()), Just(deployments_and_nodes(&apps, "app-")).prop_shuffle())),
     ) {

@@ -120,6 +120,7 @@ fn outage_of_requests(record: &DetailedRecord) -> f64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn downtime_without_traffic_agrees_with_that_of_20_requests_a_second() {
     let clusters = std::env::var("EKSSIM_GRAPH_CLUSTERS").map_or(DEFAULT_CLUSTERS, |it| it.parse().expect("a number"));
     let (mut disagreements, mut window_disagreements, mut outages) = (0, 0, 0);

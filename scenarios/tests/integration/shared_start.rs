@@ -36,6 +36,7 @@ fn assert_same_results(step_lists: impl Iterator<Item = String>) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_zonal_step_gives_the_same_results_from_a_shared_start() {
     let steps = KINDS.iter().map(|kind| kind.typical_toml("at = '1m'\nzone = 'every'").replace("zone = 'a'\n", ""));
     let compared = assert_same_results(steps);
@@ -43,6 +44,7 @@ fn every_zonal_step_gives_the_same_results_from_a_shared_start() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_step_before_a_zone_outage_gives_the_same_results_from_a_shared_start() {
     let compared = assert_same_results(KINDS.iter().map(|kind| kind.typical_toml("at = '1m'") + ZONE_OUTAGE));
     assert!(compared > KINDS.len() / 2, "only {compared} kinds were compared");

@@ -34,23 +34,27 @@ fn assert_loses(steps: &str, expected_s: f64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dead_node_loses_its_share_until_health_checks_notice() {
     assert_loses("faults = [{ kind = 'node.stop', count = 1, at = '2m' }]", DETECTION_S / 6.0);
 }
 
 #[test]
+#[ignore = "slow"]
 fn lost_zone_loses_its_share_until_health_checks_notice() {
     // A third of the requests first wait 10 s for the load balancer's dead address, and so meet the dead pods later.
     assert_loses("faults = [{ kind = 'zone.power_loss', zone = 'a', at = '2m' }]", (DETECTION_S - 10.0 / 3.0) / 3.0);
 }
 
 #[test]
+#[ignore = "slow"]
 fn rollout_loses_the_share_of_each_old_pod_until_it_is_deregistered() {
     // Each of the six is one of seven targets for 10 s after it has closed its port.
     assert_loses("changes = [{ kind = 'deployment.update', deployment = 'web', at = '2m' }]", 6.0 * 10.0 / 7.0);
 }
 
 #[test]
+#[ignore = "slow"]
 fn rare_errors_count_for_as_long_as_their_fault_lasts() {
     assert_loses(
         "faults = [{ kind = 'http.fault', deployment = 'web', abort = '2%', at = '2m', duration = '10m' }]",

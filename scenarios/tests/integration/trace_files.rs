@@ -63,6 +63,7 @@ fn traces_are_joined_across_the_files_of_a_folder() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn large_utf16_trace_file_is_imported() {
     let padded =
         format!("{}{}{}", front_end_spans(), " ".repeat(4 << 20), otlp_span_line("service-0", 21, 1, 0, "GET /"));

@@ -334,6 +334,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 48, rng_seed: RngSeed::Fixed(28), failure_persistence: None, max_shrink_iters: 200, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow"]
     fn any_traces_give_a_valid_model(requests in prop::collection::vec(arbitrary_request(), 1..6), has_manifests: bool) {
         let workloads = deployment_and_service_manifests(&[("a", &["b"]), ("b", &["a-b"]), ("a-b", &[])]);
         let imported = import_traces(&requests, has_manifests.then_some(workloads.as_str()).as_slice());

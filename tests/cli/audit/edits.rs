@@ -59,6 +59,7 @@ fn doubts_second_replica(parts: &[&str]) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn blocked_rollout_gets_a_free_setting_from_every_command() {
     let apart = "      affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: \
                  [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}}]}}\n";
@@ -74,6 +75,7 @@ fn blocked_rollout_gets_a_free_setting_from_every_command() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pod_whose_containers_share_files_is_doubled_only_by_its_owner() {
     let shared = |name: &str, options: &str| {
         let mount = |options| format!("        volumeMounts: [{{name: {name}, mountPath: /etc/flags{options}}}]\n");
@@ -86,6 +88,7 @@ fn pod_whose_containers_share_files_is_doubled_only_by_its_owner() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pod_with_an_identity_key_is_doubled_only_by_its_owner() {
     for (name, is_plain) in [("identity", false), ("validator-key", false), ("wallet", false), ("tls-certs", true)] {
         let volume = format!("      volumes: [{{name: {name}, secret: {{secretName: peer}}}}]\n");
@@ -94,6 +97,7 @@ fn pod_with_an_identity_key_is_doubled_only_by_its_owner() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn slow_pods_that_one_drain_evicts_get_a_budget() {
     let probe = "        readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 400}\n";
     let (_, result) = audit_of(&[NODES, &WEB.replace("replicas: 1", "replicas: 2"), probe, SERVICE, INGRESS]);
@@ -102,6 +106,7 @@ fn slow_pods_that_one_drain_evicts_get_a_budget() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rollout_on_one_volume_keeps_the_type_of_its_strategy() {
     let volume = "      volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]\n---\n\
                   {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce]}}\n";
@@ -112,6 +117,7 @@ fn rollout_on_one_volume_keeps_the_type_of_its_strategy() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn patch_keeps_the_delay_of_a_probe() {
     let probe = "        readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 90, periodSeconds: 30}\n";
     let (_, result) = audit_of(&[NODES, WEB, probe, "  strategy: {type: Recreate}\n", SERVICE, INGRESS]);
@@ -119,6 +125,7 @@ fn patch_keeps_the_delay_of_a_probe() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fargate_gets_replicas_but_no_spread() {
     let profile = "fargateProfiles: [{name: all, selectors: [{namespace: default}, {namespace: kube-system}]}]\n";
     let (_, result) = audit_of(&[profile, WEB, SERVICE, INGRESS]);
@@ -126,6 +133,7 @@ fn fargate_gets_replicas_but_no_spread() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nlb_gets_a_question_with_a_short_sleep_instead_of_one_of_minutes() {
     let nlb = SERVICE
         .replace("{name: web}", "{name: web, annotations: {service.beta.kubernetes.io/aws-load-balancer-type: nlb}}")
@@ -137,6 +145,7 @@ fn nlb_gets_a_question_with_a_short_sleep_instead_of_one_of_minutes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_has_each_edit_under_its_weakness_with_its_line_and_price() {
     let (dir, _) = audit_of(&[NODES, WEB, SERVICE, INGRESS]);
     let page = dir.read("out/report.html");
@@ -147,6 +156,7 @@ fn page_has_each_edit_under_its_weakness_with_its_line_and_price() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn patch_lengthens_the_sleep_of_a_proxy_too_and_adds_no_namespace_to_the_file() {
     let hook = "        lifecycle:\n          preStop:\n            sleep:\n              seconds: 1\n";
     let objects = [

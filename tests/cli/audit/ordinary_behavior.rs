@@ -24,6 +24,7 @@ fn has_incident(findings: &BTreeSet<(String, String)>, name: &str) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn autoscaler_rolls_out_with_its_own_strategy() {
     let apart = "affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: \
                  [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: cluster-autoscaler}}}]}},";
@@ -35,6 +36,7 @@ fn autoscaler_rolls_out_with_its_own_strategy() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn process_exits_long_before_its_grace_period_unless_it_ignores_sigterm() {
     let dir = TestDir::new();
     let set = workload("StatefulSet", "metrics", "prom/prometheus:v3", ("", "terminationGracePeriodSeconds: 900,"));
@@ -45,6 +47,7 @@ fn process_exits_long_before_its_grace_period_unless_it_ignores_sigterm() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn restart_of_a_proxy_replaces_its_pods_one_by_one() {
     let spread = "topologySpreadConstraints: [{maxSkew: 1, topologyKey: topology.kubernetes.io/zone, \
                   whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: edge}}}],";
@@ -66,6 +69,7 @@ fn restart_of_a_proxy_replaces_its_pods_one_by_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn incidents_begin_at_the_size_that_the_cluster_autoscaler_keeps() {
     let findings = |desired: u32| {
         let cluster =

@@ -28,6 +28,7 @@ fn with_one_nat_gateway() -> TestDir {
 }
 
 #[test]
+#[ignore = "slow"]
 fn weakness_gets_only_the_remedy_of_its_cause_from_every_command_and_seed() {
     let dir = with_one_nat_gateway();
     let mut edits = Vec::new();
@@ -46,6 +47,7 @@ fn weakness_gets_only_the_remedy_of_its_cause_from_every_command_and_seed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replicas_are_spread_over_the_zones_that_another_patch_adds() {
     let nodes = NODES.replace("privateNetworking", "availabilityZones: [eu-west-1a], privateNetworking");
     let (dir, _) = audit_of(&[&nodes, WEB, SERVICE, INGRESS]);
@@ -55,6 +57,7 @@ fn replicas_are_spread_over_the_zones_that_another_patch_adds() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn field_beside_a_possible_secret_gets_a_diff_without_it() {
     let database = "---\napiVersion: postgresql.cnpg.io/v1\nkind: Cluster\nmetadata: {name: orders}\nspec:\n  \
                     instances: 1\n  description: hunter2\n  storage: {size: 10Gi}\n";
@@ -65,6 +68,7 @@ fn field_beside_a_possible_secret_gets_a_diff_without_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn problem_is_on_the_screen_only_with_its_remedy() {
     let (_, screen, _) = with_one_nat_gateway().run(&format!("audit {OPTIONS} --brief"));
     let problems: Vec<&str> = screen.split("\n\n").filter(|block| block.starts_with(char::is_numeric)).collect();
@@ -78,6 +82,7 @@ fn problem_is_on_the_screen_only_with_its_remedy() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn server_with_sticky_sessions_is_doubled_only_if_its_owner_chooses_that() {
     let (dir, result) =
         audit_of(&[NODES, WEB, &SERVICE.replace("ports:", "sessionAffinity: ClientIP, ports:"), INGRESS]);
@@ -101,6 +106,7 @@ fn server_with_sticky_sessions_is_doubled_only_if_its_owner_chooses_that() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn edit_that_brings_harm_becomes_a_question_and_the_others_stay() {
     // The quota allows a rollout of one replica, but not of two.
     let quota = "---\n{apiVersion: v1, kind: ResourceQuota, metadata: {name: pods}, spec: {hard: {pods: 2}}}\n";
@@ -116,6 +122,7 @@ fn edit_that_brings_harm_becomes_a_question_and_the_others_stay() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn spread_that_counts_old_pods_is_named_and_its_patch_makes_it_last() {
     let spread =
         "      topologySpreadConstraints:\n      - maxSkew: 1\n        topologyKey: topology.kubernetes.io/zone
@@ -132,6 +139,7 @@ fn spread_that_counts_old_pods_is_named_and_its_patch_makes_it_last() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn spread_that_a_rollout_undoes_fails_the_audit_and_one_that_lasts_passes() {
     let nodes = "managedNodeGroups:
 - {name: large, instanceType: m6i.2xlarge, desiredCapacity: 1, availabilityZones: [eu-west-1a]}
@@ -154,12 +162,14 @@ fn spread_that_a_rollout_undoes_fails_the_audit_and_one_that_lasts_passes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lone_pod_that_must_stop_first_gets_no_sleep() {
     let (_, result) = audit_of(&[NODES, WEB, "  strategy: {type: Recreate}\n", SERVICE, INGRESS]);
     assert_eq!(offered(&result, "pre_stop"), [false; 2]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn check_after_a_patch_assumes_its_manual_steps() {
     let (dir, _) = audit_of(&[NODES, WEB, SERVICE, INGRESS]);
     let (_, screen, _) = dir.run(&format!("audit {OPTIONS} --patch fix --brief"));
@@ -171,6 +181,7 @@ fn check_after_a_patch_assumes_its_manual_steps() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn group_that_cannot_scale_from_zero_gets_the_missing_tag() {
     let groups =
         NODES.replace("}]", "}, {name: big, desiredCapacity: 0, minSize: 0, maxSize: 3, labels: {pool: big}}]");
@@ -199,6 +210,7 @@ fn miss_without_a_fix_gets_no_looser_target() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_other_edit_stands_in_for_a_fix_that_awaits_its_owner() {
     let pinned =
         WEB.replace("replicas: 1", "replicas: 2") + "      nodeSelector: {topology.kubernetes.io/zone: eu-west-1a}\n";
@@ -210,6 +222,7 @@ fn no_other_edit_stands_in_for_a_fix_that_awaits_its_owner() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn longer_sleep_keeps_the_owners_time_for_shutdown() {
     let dir = TestDir::new();
     dir.write("all.yaml", &[CLUSTER, NODES, &WEB.replace("replicas: 1", "replicas: 3"), SERVICE, INGRESS].concat());

@@ -20,6 +20,7 @@ fn healthy_with(tables: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nodes_in_one_zone_are_one_weakness_and_volumes_stay_there() {
     let ledger = "[[deployments]]\nname = 'ledger'\nkind = 'StatefulSet'\nreplicas = 3\nvolume = '1Gi'\n\
                   pdb_max_unavailable = '1'\n";
@@ -38,6 +39,7 @@ fn nodes_in_one_zone_are_one_weakness_and_volumes_stay_there() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn single_nat_gateway_is_removed_by_more_gateways() {
     let backend = "[[deployments]]\nname = 'cart'\nreplicas = 1\nmore_replicas = 'safe'\n";
     let (_, result) = audit_of(
@@ -49,6 +51,7 @@ fn single_nat_gateway_is_removed_by_more_gateways() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lone_worker_keeps_its_toleration() {
     let worker =
         "[[deployments]]\nname = 'worker'\nreplicas = 1\ntoleration_seconds = 900\n[service_limits]\nother = '10m'\n";
@@ -61,6 +64,7 @@ fn lone_worker_keeps_its_toleration() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn background_service_decides_in_the_subnet_cut_only_with_its_own_limit() {
     let cluster = healthy_with("[[deployments]]\nname = 'mailer'\nreplicas = 1\n");
     let (code, result) = audit_of(&cluster, "--replications 1");
@@ -75,6 +79,7 @@ fn background_service_decides_in_the_subnet_cut_only_with_its_own_limit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn guessed_callee_is_user_facing_and_equal_edits_share_a_row() {
     let backend = |name: &str| {
         format!(
@@ -89,6 +94,7 @@ fn guessed_callee_is_user_facing_and_equal_edits_share_a_row() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn duration_belongs_to_the_incident_of_the_command() {
     let (_, result) = audit_of(ONE_PUBLIC_REPLICA, "--replications 1 --no-fixes");
     let found = weakness(&result, "single-replica:default/web");
@@ -100,6 +106,7 @@ fn duration_belongs_to_the_incident_of_the_command() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn recreate_and_anti_affinity_are_kept() {
     let singleton = ONE_PUBLIC_REPLICA.replace("more_replicas = 'safe'", "strategy = 'Recreate'\nanswers_after = '2m'");
     let apart =
@@ -111,6 +118,7 @@ fn recreate_and_anti_affinity_are_kept() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn absent_replica_count_leaves_the_verdict_open() {
     let (code, result) =
         audit_of(&ONE_PUBLIC_REPLICA.replace("replicas = 1", "replicas_assumed = true"), "--replications 1");

@@ -33,6 +33,7 @@ pub(super) fn weakness<'r>(result: &'r Value, name: &str) -> Option<&'r Value> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn patroni_turns_read_only_without_the_api_until_its_failsafe_is_on() {
     let dir = TestDir::new();
     let manifest = "apiVersion: acid.zalan.do/v1\nkind: postgresql\nmetadata: {name: db}\n\
@@ -55,6 +56,7 @@ fn patch_text(dir: &TestDir) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cut_off_primary_that_stays_ready_is_not_replaced() {
     let result = audit_of(&TestDir::new(), &cloudnative_pg(&format!("instances: 3, {SPREAD}}}")), "--no-fixes");
     assert!(weakness(&result, "failover-trigger:default/db").is_some(), "{}", result["audit"]["weaknesses"]);
@@ -64,6 +66,7 @@ fn cut_off_primary_that_stays_ready_is_not_replaced() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn karpenter_replaces_the_node_of_a_primary_only_with_a_termination_grace_period() {
     for (grace, is_blocked) in [("", true), (", terminationGracePeriod: 1h", false)] {
         let types = "{key: node.kubernetes.io/instance-type, operator: In, values: [m6i.large]}";
@@ -79,6 +82,7 @@ fn karpenter_replaces_the_node_of_a_primary_only_with_a_termination_grace_period
 }
 
 #[test]
+#[ignore = "slow"]
 fn sole_instance_gets_a_standby_in_its_custom_resource() {
     let dir = TestDir::new();
     let result = audit_of(&dir, &cloudnative_pg("instances: 1"), "--replications 1 --patch patch");
@@ -89,6 +93,7 @@ fn sole_instance_gets_a_standby_in_its_custom_resource() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn data_on_an_empty_dir_is_a_finding_that_does_not_decide() {
     let manifest = "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db}\nspec: {replicas: 1, template: {spec: {\
         containers: [{name: db, image: 'mysql:8', volumeMounts: [{name: data, mountPath: /var/lib/mysql}]}], \

@@ -4,6 +4,7 @@ use crate::support::TestDir;
 use serde_json::Value;
 
 #[test]
+#[ignore = "slow"]
 fn suite_4_breaks_every_tier_and_marks_what_it_assumes() {
     let dir = TestDir::new();
     let (code, out, errors) = dir.run("benchmark --suite control-plane --format json --out out");

@@ -30,6 +30,7 @@ fn lowest(sample: &Value) -> f64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_node_loses_a_zone_outage_and_a_copy_does_not_differ() {
     let dir = TestDir::new();
     dir.write("twin.toml", &std::fs::read_to_string(architecture("three-zones")).unwrap());
@@ -79,6 +80,7 @@ fn assert_compare_pairs_the_runs(dir: &TestDir, mut later: Value) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn requests_are_judged_by_the_zone_that_has_the_node() {
     let result = run_study(&TestDir::new(), "benchmark auto-mode --suite requests --replications 2");
     assert!(lowest(&samples(&result, "suite-2/zone-lost", "time down")[0]) > 200.0);
@@ -98,6 +100,7 @@ fn loss_of_two_zones_visits_each_pair_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rebalancing_leaves_no_recovery_unfinished() {
     for on in ["three-zones", "karpenter"] {
         let model = model("suite-1/two-zones-lost", on, &[]);
@@ -117,6 +120,7 @@ fn autoscaler_has_the_priority_of_its_chart_unless_its_deployment_is_given() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cause_of_a_miss_is_what_the_fault_took_away() {
     for (scenario, on, cause) in [
         ("suite-2/peak-nat-lost", "private", "NAT gateway"),

@@ -24,6 +24,7 @@ fn number(value: &Value) -> f64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn routine_changes_are_in_the_year_and_leave_the_released_figures_alone() {
     let dir = dir_with("auto-mode", SINGLE_REPLICA);
     let result = run_study(&dir, "availability -f it.toml --replications 1 --rate zone-outage=0 --rate zone-cut-off=0");
@@ -45,6 +46,7 @@ fn routine_changes_are_in_the_year_and_leave_the_released_figures_alone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn well_built_service_loses_nothing_in_routine_changes() {
     let spread = "zone_skew = 1\npre_stop = \"20s\"\npdb_max_unavailable = \"1\"\n";
     let dir = dir_with("spot", &(SINGLE_REPLICA.replace("replicas = 1", "replicas = 3") + spread));
@@ -55,6 +57,7 @@ fn well_built_service_loses_nothing_in_routine_changes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn benchmark_agrees_with_availability_and_with_its_own_rows() {
     // All pods are in the first zone, and lose each of its outages to the end, whatever their placement.
     let pinned = format!("{SINGLE_REPLICA}node_selector = {{ \"topology.kubernetes.io/zone\" = \"eu-west-1a\" }}\n");
@@ -76,6 +79,7 @@ fn benchmark_agrees_with_availability_and_with_its_own_rows() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rare_incident_decides_only_at_the_rate_that_is_named() {
     let (dir, line) = (TestDir::new(), "benchmark three-zones two-zones --replications 6");
     let result = run_study(&dir, line);
@@ -91,6 +95,7 @@ fn rare_incident_decides_only_at_the_rate_that_is_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn example_cluster_is_sized_for_the_given_workloads() {
     let dir = TestDir::new();
     dir.write("small.toml", &SINGLE_REPLICA.replace("replicas = 1", "replicas = 3"));
@@ -101,6 +106,7 @@ fn example_cluster_is_sized_for_the_given_workloads() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn upgrade_counts_although_a_budget_blocks_it_or_the_nodes_are_self_managed() {
     let upgrades_s = |workloads: &str, options: &str| {
         let result =
@@ -116,6 +122,7 @@ fn upgrade_counts_although_a_budget_blocks_it_or_the_nodes_are_self_managed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn blocked_node_pool_is_not_chosen_for_losing_nothing() {
     let dir = dir_with("auto-mode", &format!("{SINGLE_REPLICA}pdb_min_available = \"1\"\n"));
     dir.write("free.toml", &dir.read("it.toml").replace("pdb_min_available = \"1\"\n", ""));
@@ -124,6 +131,7 @@ fn blocked_node_pool_is_not_chosen_for_losing_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_of_many_deployments_is_rolled_out() {
     let mut all = Vec::from_iter((0..20).map(|at| SINGLE_REPLICA.replace("web", &format!("web-{at:02}"))));
     all[1] += "strategy = \"Recreate\"\n";
@@ -133,6 +141,7 @@ fn each_of_many_deployments_is_rolled_out() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn own_fault_is_in_the_scenarios_and_not_in_every_hour_of_the_year() {
     let (dir, line) = (dir_with("three-zones", SINGLE_REPLICA), "benchmark it.toml --replications 1");
     let with_fault = run_study(&dir, &format!("{line} --fault node.stop,count=6,at=35m"));

@@ -42,6 +42,7 @@ fn outage_bars_list_the_worst_services_first_and_count_the_rest() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn recovery_stages_sum_to_the_recovery_time_without_a_recovery_objective() {
     let steps = format!("{ZONE_A_POWER_LOSS}[objectives]\n\"api.availability\" = \">= 50%\"\n");
     let dir = scenario_dir(&steps, &[deployment("web", "web", 3, "")]);

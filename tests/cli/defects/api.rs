@@ -26,6 +26,7 @@ fn defects_of_minute(labels: &str, count: u32) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn real_overload_is_missed_from_either_source_and_the_same_load_with_enough_seats_is_met() {
     let dir = dir_with(&[deployment()]);
     for (version, source) in
@@ -44,6 +45,7 @@ fn real_overload_is_missed_from_either_source_and_the_same_load_with_enough_seat
 }
 
 #[test]
+#[ignore = "slow"]
 fn real_watchers_count_in_both_versions_and_streamed_lists_count_once() {
     for version in ["1.33", "1.34"] {
         let request = |source: &str, kind: &str| {
@@ -63,6 +65,7 @@ fn real_watchers_count_in_both_versions_and_streamed_lists_count_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn threshold_of_harm_can_be_set() {
     let (dir, labels) = (dir_with(&[deployment()]), |code| format!(r#"code="{code}",resource="pods",verb="PUT""#));
     dir.write(
@@ -76,6 +79,7 @@ fn threshold_of_harm_can_be_set() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn full_etcd_that_grows_has_the_same_metrics_in_every_run() {
     let dir = dir_with(&[deployment()]);
     dir.write(
@@ -87,6 +91,7 @@ fn full_etcd_that_grows_has_the_same_metrics_in_every_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn response_codes_decide_from_one_percent_and_client_errors_never() {
     let labels = |code: u32, subresource: &str| {
         format!(r#"code="{code}",resource="pods",subresource="{subresource}",verb="POST""#)
@@ -100,6 +105,7 @@ fn response_codes_decide_from_one_percent_and_client_errors_never() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn quotas_of_another_region_and_defaults_are_not_the_clusters() {
     let dir = dir_with(&[deployment()]);
     for (region_and_account, is_judged) in

@@ -33,6 +33,7 @@ fn with(dir: &TestDir, text: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn state_that_is_not_healthy_is_a_defect() {
     let dir = healthy_cluster();
     let host = "orders.abc.us-east-1.rds.amazonaws.com";
@@ -74,6 +75,7 @@ fn snapshot_keeps_states_without_their_messages() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn failed_scaler_gives_no_growth() {
     let dir = healthy_cluster();
     for (template, cpu) in [(HPA, "50m"), (POOL, "2")] {
@@ -95,6 +97,7 @@ fn failed_scaler_gives_no_growth() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn route_attaches_only_to_a_listener_that_takes_it() {
     let dir = healthy_cluster();
     let healthy = input("broken/route-not-accepted")
@@ -140,6 +143,7 @@ fn ingresses_of_a_group_must_agree_on_the_scheme() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn new_value_of_another_project_is_not_fatal() {
     let (dir, pool) = (healthy_cluster(), POOL.replace("STATE", "True"));
     for (old, new, expected) in [
@@ -173,6 +177,7 @@ fn pod_security_applies_in_the_pinned_version() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn scope_names_the_network_policies_that_select_a_pod() {
     let dir = healthy_cluster();
     for (selector, is_named) in

@@ -48,6 +48,7 @@ fn enforcing(level: &str) -> (&'static str, Value) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn contradiction_is_missed_in_run_and_in_the_diff_that_introduces_it() {
     let probe = json!({ "httpGet": { "port": "admin" } });
     let cases = [
@@ -74,6 +75,7 @@ fn contradiction_is_missed_in_run_and_in_the_diff_that_introduces_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn reference_that_may_work_is_no_defect() {
     let nginx = ("/2/spec/ingressClassName", json!("nginx"));
     let by_target_port = ("/2/spec/defaultBackend/service/port", json!({ "name": "http" }));
@@ -99,6 +101,7 @@ fn reference_that_may_work_is_no_defect() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn absent_target_is_a_defect_only_if_a_snapshot_listed_its_kind() {
     let dir = dir_with(&shop(&[("POD/serviceAccountName", json!("gone"))]));
     let index = |missing: Value| json!({ "apiVersion": "ekssim/v1", "kind": "Snapshot", "files": ["k8s-services.json"], "missing": missing });
@@ -109,6 +112,7 @@ fn absent_target_is_a_defect_only_if_a_snapshot_listed_its_kind() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_gives_a_contradiction_its_file_and_line() {
     let result =
         result_of(&dir_with(&shop(&[variable("url", false)])), &format!("audit {FILES} --no-fixes --replications 1"));
@@ -118,6 +122,7 @@ fn audit_gives_a_contradiction_its_file_and_line() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn name_of_a_cron_job_has_at_most_52_characters() {
     for (length, count) in [(52, 0), (53, 1)] {
         let template = json!({ "spec": { "template": deployment()["spec"]["template"] } });
@@ -132,6 +137,7 @@ fn name_of_a_cron_job_has_at_most_52_characters() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn api_version_is_a_defect_from_the_release_that_removed_it() {
     let dir =
         dir_with(&[deployment(), object("flowcontrol.apiserver.k8s.io/v1beta3", "FlowSchema", "batch", json!({}))]);

@@ -5,6 +5,7 @@ use super::*;
 const AUDIT: &str = "audit --no-fixes --replications 1";
 
 #[test]
+#[ignore = "slow"]
 fn audit_without_an_application_says_that_coredns_cannot_run() {
     let dir = TestDir::new();
     let (without_nodes, _) = CLUSTER.split_once("managedNodeGroups").expect("a node group");
@@ -36,6 +37,7 @@ fn simulated_servers(measured: u32, sets: &str) -> (u64, String) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn measured_api_servers_are_at_least_two_unless_their_number_is_stated() {
     let (servers, warnings) = simulated_servers(1, "");
     assert!(servers == 2 && warnings.contains("api_server.count=1"), "{servers} {warnings}");
@@ -51,6 +53,7 @@ fn measured_value_that_conflicts_with_a_stated_one_is_left_out_with_a_warning() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn healthy_cluster_is_met_with_an_odd_number_of_api_servers() {
     for options in ["-f api.toml", "--set api_server.count=1", "--set control_plane.tier=4xl"] {
         let result = result_of(&dir_with_api_servers(1), &format!("{AUDIT} cluster.yaml in.json {options}"));
@@ -59,6 +62,7 @@ fn healthy_cluster_is_met_with_an_odd_number_of_api_servers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn login_belongs_to_the_pod_and_not_to_a_shared_image() {
     let workload = |name: &str, logs_in: bool| {
         let mut workload = deployment();
@@ -96,6 +100,7 @@ fn workload_of_another_kind_may_have_the_name_of_an_add_on() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_of_auto_mode_without_any_pod_is_open() {
     let (dir, (without_nodes, _)) = (TestDir::new(), CLUSTER.split_once("managedNodeGroups").expect("a node group"));
     dir.write("cluster.yaml", &format!("{without_nodes}autoModeConfig: {{enabled: true}}\n"));

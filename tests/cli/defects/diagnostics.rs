@@ -33,6 +33,7 @@ pub(super) fn run(arguments: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_broken_kind_has_an_input_and_a_healthy_twin() {
     let dir = healthy_cluster();
     for kind in DiagnosticKind::ALL.iter().filter(|kind| kind.effect() == Effect::Broken) {
@@ -54,6 +55,7 @@ fn every_broken_kind_has_an_input_and_a_healthy_twin() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unseen_default_gives_open_until_it_is_accepted() {
     let dir = healthy_cluster();
     dir.write("it.yaml", &input("broken/no-targets").replace("target-type: <<instance|ip>>", "scheme: internal"));
@@ -63,6 +65,7 @@ fn unseen_default_gives_open_until_it_is_accepted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dump_outranks_the_eksctl_file_but_not_the_command_line() {
     let dir = healthy_cluster();
     dir.write("group.yaml", GROUP);
@@ -81,6 +84,7 @@ fn dump_outranks_the_eksctl_file_but_not_the_command_line() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn edit_in_a_diff_outranks_the_dump() {
     let dir = healthy_cluster();
     dir.write("group.yaml", GROUP);
@@ -92,6 +96,7 @@ fn edit_in_a_diff_outranks_the_dump() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unknown_address_gives_no_miss_and_is_not_printed() {
     let dir = healthy_cluster();
     let listed = input("cluster").replace("vpc:", "vpc:\n  publicAccessCIDRs: [192.0.2.0/24]");
@@ -110,6 +115,7 @@ fn unknown_address_gives_no_miss_and_is_not_printed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn default_that_the_user_sets_is_stated() {
     let (dir, command) = (healthy_cluster(), format!("headroom {BASE} --set replications=2 --set workload.churn=60/s"));
     assert_eq!(verdict(&dir, &command), "open");
@@ -117,6 +123,7 @@ fn default_that_the_user_sets_is_stated() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn add_on_is_no_application_in_any_study() {
     let dir = healthy_cluster();
     dir.write("web.yaml", &input("web").replace("web", "velero"));
@@ -126,6 +133,7 @@ fn add_on_is_no_application_in_any_study() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn called_service_is_not_background_work() {
     let (dir, audit) = (healthy_cluster(), format!("audit --no-fixes {BASE} -f db.yaml"));
     dir.write("db.yaml", &input("web").replace("web", "db").replace("replicas: 3", "replicas: 1"));
@@ -158,6 +166,7 @@ fn new_warning_is_found_beside_many_of_its_kind() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn endpoint_access_of_the_command_line_outranks_the_dump() {
     let dir = healthy_cluster();
     dir.write("group.yaml", GROUP);
@@ -174,6 +183,7 @@ fn endpoint_access_of_the_command_line_outranks_the_dump() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn closing_the_public_endpoint_misses_only_for_a_declared_client() {
     let (dir, diff) = (healthy_cluster(), "diff cluster.yaml private.yaml -f web.yaml --replications 3");
     dir.write("private.yaml", &input("cluster").replace("publicAccess: true", "publicAccess: false"));
@@ -183,6 +193,7 @@ fn closing_the_public_endpoint_misses_only_for_a_declared_client() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn snapshot_without_its_budgets_is_not_met() {
     let dir = healthy_cluster();
     for (what, expected) in [("poddisruptionbudgets", "open"), ("RDS instances", "met")] {

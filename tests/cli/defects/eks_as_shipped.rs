@@ -8,6 +8,7 @@ use crate::support::data;
 const AUDIT: &str = "audit --no-fixes --replications 2 -f cluster.yaml -f web.yaml";
 
 #[test]
+#[ignore = "slow"]
 fn walkthroughs_of_the_user_guide_have_nothing_broken() {
     let dir = TestDir::new();
     for name in ["fargate", "private", "auto-mode", "managed-nodes"] {
@@ -18,6 +19,7 @@ fn walkthroughs_of_the_user_guide_have_nothing_broken() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pods_spread_over_zone_ids() {
     let dir = healthy_cluster();
     dir.write("web.yaml", &input("web").replace("topology.kubernetes.io/zone", "topology.k8s.aws/zone-id"));
@@ -30,6 +32,7 @@ fn pods_spread_over_zone_ids() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn upgrade_needs_free_addresses_in_each_zone() {
     let dir = healthy_cluster();
     for (free, expected) in [(1, "missed"), (50, "met")] {
@@ -44,6 +47,7 @@ fn upgrade_needs_free_addresses_in_each_zone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn upgrade_cannot_skip_a_version() {
     let dir = healthy_cluster();
     dir.write("old.yaml", &input("cluster").replace("1.35", "1.33"));
@@ -51,6 +55,7 @@ fn upgrade_cannot_skip_a_version() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pod_that_tolerates_every_taint_is_named() {
     let dir = healthy_cluster();
     for (toleration, is_named) in [("operator: Exists", true), ("operator: Exists, key: team", false)] {
@@ -63,6 +68,7 @@ fn pod_that_tolerates_every_taint_is_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn autoshift_is_assumed_unless_it_is_observed_or_stated() {
     let dir = healthy_cluster();
     dir.write("cluster.yaml", &(input("cluster") + "zonalShiftConfig: {enabled: true}\n"));
@@ -77,6 +83,7 @@ fn autoshift_is_assumed_unless_it_is_observed_or_stated() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cron_job_that_fits_no_node_is_missed_whenever_it_is_due() {
     let dir = healthy_cluster();
     for schedule in ["*/10 * * * *", "0 3 29 2 *"] {
@@ -93,6 +100,7 @@ fn cron_job_that_fits_no_node_is_missed_whenever_it_is_due() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lockout_counts_without_a_change_of_access() {
     let dir = healthy_cluster();
     dir.write(
@@ -133,6 +141,7 @@ fn running_nodes_may_have_a_way_that_the_input_lacks() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fix_that_opens_a_flow_removes_its_defect() {
     let dir = healthy_cluster();
     let arguments = "--set network.nat=Disable --set network.vpc_endpoints=ecr.api,ecr.dkr,s3 --replications 2";

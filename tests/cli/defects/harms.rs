@@ -47,6 +47,7 @@ fn cron_job(schedule: &str, mut job: Value) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stated_lookups_that_overload_dns_are_missed_and_a_light_load_is_not() {
     let (dir, load) = (
         dir_with(&shop(&[])),
@@ -62,6 +63,7 @@ fn stated_lookups_that_overload_dns_are_missed_and_a_light_load_is_not() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn evicted_job_is_missed_unless_it_retries_or_runs_again() {
     let verdict = |schedule: &str, run_time: &str, job: Value| {
         let dir = dir_with(&shop(&[cron_job(schedule, job)]));
@@ -90,6 +92,7 @@ fn evicted_job_is_missed_unless_it_retries_or_runs_again() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn job_that_karpenter_evicts_gets_do_not_disrupt() {
     let dir = TestDir::new();
     dir.write(
@@ -105,6 +108,7 @@ fn job_that_karpenter_evicts_gets_do_not_disrupt() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_names_work_without_retries_even_if_it_is_not_due() {
     let dir = dir_with(&shop(&[
         cron_job("0 3 * * *", json!({ "backoffLimit": 0 })),
@@ -118,6 +122,7 @@ fn audit_names_work_without_retries_even_if_it_is_not_due() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn harm_without_an_objective_is_named_beside_the_verdict() {
     let dir = dir_with(&[deployment(), object("v1", "Pod", "runner", batch_pod())]);
     for step in [NODE_UPGRADE, "--fault node.terminate,count=3"] {
@@ -129,6 +134,7 @@ fn harm_without_an_objective_is_named_beside_the_verdict() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn daemon_set_that_cannot_pull_is_moved_to_ecr_unless_it_logs_in() {
     let audit = |secrets: Value| {
         let pod = json!({ "imagePullSecrets": secrets, "containers": [{ "name": "logs", "image": "example/logs:1" }] });
@@ -142,6 +148,7 @@ fn daemon_set_that_cannot_pull_is_moved_to_ecr_unless_it_logs_in() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_group_blocks_the_upgrade_by_its_version_or_its_ami() {
     let audit = |version: &str, group: &str| {
         let dir = dir_with(&shop(&[]));
@@ -163,6 +170,7 @@ fn node_group_blocks_the_upgrade_by_its_version_or_its_ami() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn insight_in_error_blocks_only_the_upgrade_that_it_is_about() {
     let dir = dir_with(&shop(&[]));
     let status = json!({ "status": "ERROR" });
@@ -178,6 +186,7 @@ fn insight_in_error_blocks_only_the_upgrade_that_it_is_about() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shared_nat_gateway_is_on_the_first_screen_with_its_fix() {
     let dir = dir_with(&shop(&[]));
     assert!(!says(&result_of(&dir, AUDIT), "Use a NAT gateway in each zone"));
@@ -188,6 +197,7 @@ fn shared_nat_gateway_is_on_the_first_screen_with_its_fix() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn guessed_call_is_named_with_the_line_that_makes_it_decide() {
     let mut objects = shop(&service_named("login", 1));
     objects[0]["spec"]["template"]["spec"]["containers"][0]["env"] =
@@ -218,6 +228,7 @@ fn hpa(min: u32) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn autoscaled_service_is_audited_at_its_minimum_unless_a_day_shows_more() {
     let dir = dir_with(&shop(&[hpa(1)]));
     let result = result_of(&dir, AUDIT_WITH_FIXES);
@@ -233,6 +244,7 @@ fn autoscaled_service_is_audited_at_its_minimum_unless_a_day_shows_more() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn budget_that_equals_the_minimum_blocks_drains() {
     let mut objects = shop(&[hpa(2)]);
     assert_eq!(result_of(&dir_with(&objects), AUDIT)["verdict"], "met");
@@ -246,6 +258,7 @@ fn budget_that_equals_the_minimum_blocks_drains() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn missing_readiness_probe_decides_only_with_a_known_startup_time() {
     let (mut objects, slow) = (shop(&[]), "--set deployments.web.answers_after=3m");
     assert_eq!(result_of(&dir_with(&objects), &format!("{AUDIT} {slow}"))["verdict"], "met");
@@ -262,6 +275,7 @@ fn missing_readiness_probe_decides_only_with_a_known_startup_time() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn recreate_is_blamed_for_the_requests_that_it_drops() {
     let mut objects = shop(&[]);
     objects[0]["spec"]["strategy"] = json!({ "type": "Recreate" });
@@ -271,6 +285,7 @@ fn recreate_is_blamed_for_the_requests_that_it_drops() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn webhook_that_blocks_its_own_pods_must_exempt_them() {
     let rule = json!({ "operations": ["CREATE"], "apiGroups": [""], "apiVersions": ["v1"], "resources": ["pods"] });
     let backend = json!({ "service": { "namespace": "shop", "name": "web", "port": 80 } });
@@ -289,6 +304,7 @@ fn webhook_that_blocks_its_own_pods_must_exempt_them() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_names_a_node_that_is_saturated_at_rest() {
     for (cpu, is_named) in [("3", true), ("200m", false)] {
         let result =

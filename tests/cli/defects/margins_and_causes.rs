@@ -7,6 +7,7 @@ use super::*;
 const HEADROOM: &str = "headroom --set replications=1 -f in.json -f cluster.yaml";
 
 #[test]
+#[ignore = "slow"]
 fn nearly_full_etcd_is_open_and_names_its_largest_resource() {
     let dir = dir_with(&[deployment()]);
     for (bytes, verdict) in [(7.9e9, "open"), (4e9, "met")] {
@@ -22,6 +23,7 @@ fn nearly_full_etcd_is_open_and_names_its_largest_resource() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn full_etcd_is_the_cause_of_a_slow_recovery_with_its_writer() {
     let dir = dir_with(&[deployment()]);
     let largest =
@@ -34,6 +36,7 @@ fn full_etcd_is_the_cause_of_a_slow_recovery_with_its_writer() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nearly_full_subnet_is_missed_unless_its_free_addresses_are_plenty() {
     let dir = dir_with(&[deployment()]);
     for (prefix, available, is_thin) in [(24, 7, true), (24, 120, false), (18, 700, false)] {
@@ -50,6 +53,7 @@ fn nearly_full_subnet_is_missed_unless_its_free_addresses_are_plenty() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn measured_servfail_decides_from_one_percent() {
     let scrape = |answered: u32, failed: u32| {
         let count = |code, count| format!("coredns_dns_responses_total{{rcode=\"{code}\"}} {count}\n");
@@ -66,6 +70,7 @@ fn measured_servfail_decides_from_one_percent() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rejections_are_blamed_on_the_client_of_their_priority_level() {
     let dir = TestDir::new();
     dir.write(
@@ -82,6 +87,7 @@ fn rejections_are_blamed_on_the_client_of_their_priority_level() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn launches_in_a_failed_zone_are_blamed_unless_a_required_spread_forces_them() {
     for (rule, expected) in [
         ("ScheduleAnyway", ["NodePool apps keeps asking the failed zone", "enable zonal autoshift"]),

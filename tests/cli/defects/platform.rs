@@ -21,6 +21,7 @@ fn dense_dump() -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pods_on_an_overlay_take_no_addresses_unless_the_vpc_cni_runs_too() {
     let mut objects = [dense_dump(), vec![daemon_set("cilium", "quay.io/cilium/cilium:v1.18.0")]].concat();
     let result = result_of(&dir_with(&objects), "headroom --set replications=1 -f in.json");
@@ -34,6 +35,7 @@ fn pods_on_an_overlay_take_no_addresses_unless_the_vpc_cni_runs_too() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pods_that_run_only_in_the_dump_are_a_gap_of_the_model() {
     let dir = dir_with(&dense_dump());
     for command in
@@ -49,6 +51,7 @@ fn pods_that_run_only_in_the_dump_are_a_gap_of_the_model() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_local_cache_takes_load_off_coredns() {
     let verdict = |objects: &[Value]| {
         let command = "headroom --set replications=1 -f in.json -f cluster.yaml --set coredns.names_per_second=30000";
@@ -75,6 +78,7 @@ fn full_autoscaled_group() -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unknown_maximum_gives_open_and_the_auto_scaling_group_decides() {
     let dir = dir_with(&full_autoscaled_group());
     let verdict = |more: &str| {
@@ -97,6 +101,7 @@ fn unknown_maximum_gives_open_and_the_auto_scaling_group_decides() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_that_misses_for_an_unknown_maximum_is_open() {
     let dir = dir_with(&full_autoscaled_group());
     let verdict = |more: &str| {

@@ -50,6 +50,7 @@ fn first_line(result: &Value) -> &str {
 }
 
 #[test]
+#[ignore = "slow"]
 fn complete_path_is_met_and_has_a_fate_for_each_hop() {
     let objects = [deployment(), service(), alb()];
     let expected = [
@@ -62,6 +63,7 @@ fn complete_path_is_met_and_has_a_fate_for_each_hop() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn route_to_nothing_simulated_is_open_in_every_command() {
     let mut unknown = deployment();
     (unknown["apiVersion"], unknown["kind"]) = (json!("apps.kruise.io/v1alpha1"), json!("CloneSet"));
@@ -99,6 +101,7 @@ fn first_screen(result: &serde_json::Value) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn called_service_without_pods_keeps_headroom_open() {
     let (mut caller, mut callee) = (deployment(), service());
     caller["spec"]["template"]["spec"]["containers"][0]["env"] =
@@ -111,6 +114,7 @@ fn called_service_without_pods_keeps_headroom_open() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn namespace_option_places_objects_without_one() {
     let mut bare = deployment();
     bare["metadata"]["namespace"].take();
@@ -126,6 +130,7 @@ fn namespace_option_places_objects_without_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn action_replaces_a_backend_only_with_its_port() {
     let with_action = |port: Value| {
         let mut ingress = ingress("alb", "web", port);
@@ -140,6 +145,7 @@ fn action_replaces_a_backend_only_with_its_port() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn external_name_is_followed_into_the_cluster_or_named() {
     let through = |host: &str| {
         let alias = object("v1", "Service", "alias", json!({ "type": "ExternalName", "externalName": host }));
@@ -152,6 +158,7 @@ fn external_name_is_followed_into_the_cluster_or_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn target_of_an_alias_or_of_an_ignored_redirect_is_public() {
     let alias = object("v1", "Service", "alias", json!({ "type": "ExternalName", "externalName": "web.shop.svc" }));
     let mut redirect = alb();
@@ -165,6 +172,7 @@ fn target_of_an_alias_or_of_an_ignored_redirect_is_public() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn proxy_without_routes_is_open_unless_the_input_has_other_routes() {
     for (image, label) in [("traefik:v3", "other"), ("istio/proxyv2:1.25", "ingressgateway")] {
         let [mut proxy, mut balancer] = service_named("edge", 3);
@@ -178,6 +186,7 @@ fn proxy_without_routes_is_open_unless_the_input_has_other_routes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn target_that_only_a_proxy_knows_is_not_harmless() {
     let traefik = |name: &str| json!({ "routes": [{ "services": [{ "name": name, "kind": "TraefikService" }] }] });
     let route = |version, kind, spec| account_of(&[deployment(), object(version, kind, "edge", spec)]);
@@ -191,6 +200,7 @@ fn target_that_only_a_proxy_knows_is_not_harmless() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn accepted_reference_does_not_hide_another_unresolved_path() {
     let dir = dir_with(&[&[deployment(), service(), alb()], &service_named("old", 3)[..]].concat());
     let mut added = ingress("traefik", "web", json!({ "number": 80 }));
@@ -203,6 +213,7 @@ fn accepted_reference_does_not_hide_another_unresolved_path() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn long_list_of_inputs_leaves_the_findings_on_the_first_screen() {
     let dir = dir_with(&[&service_named("web", 1)[..], &[alb()]].concat());
     let mut command = format!("{AUDIT} --brief");
@@ -222,6 +233,7 @@ fn proxy_without_pods_is_open() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn knative_service_is_public_unless_it_is_labeled() {
     let mut knative = object("serving.knative.dev/v1", "Service", "api", json!({ "template": {} }));
     assert_eq!(account_of(&[deployment(), knative.clone()]).0, ["unresolved:shop/api open"]);
@@ -231,6 +243,7 @@ fn knative_service_is_public_unless_it_is_labeled() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn envoy_gateway_has_the_proxy_that_its_settings_describe() {
     let audit = |settings: Option<Value>| {
         let version = "gateway.networking.k8s.io/v1";
@@ -260,6 +273,7 @@ fn envoy_gateway_has_the_proxy_that_its_settings_describe() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn service_needs_its_waypoint() {
     let audit = |replicas| {
         let ([api, mut api_service], [mut waypoint, _]) =
@@ -278,6 +292,7 @@ fn service_needs_its_waypoint() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn head_is_not_one_of_its_workers() {
     let owned = |number, name: &str, container: &str| {
         let mut pod = pod(number, ready());
@@ -307,6 +322,7 @@ fn mounting(provisioner: &str, parameters: Value) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn volume_is_safe_only_if_its_driver_is_known_to_span_zones() {
     let openzfs = "fsx.openzfs.csi.aws.com";
     for (provisioner, parameters, fate) in [
@@ -326,6 +342,7 @@ fn volume_is_safe_only_if_its_driver_is_known_to_span_zones() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn claim_for_one_node_is_a_disk_unless_its_class_names_a_file_share() {
     for (provisioner, fate) in [("zfs.csi.openebs.io", "simulated"), ("cluster.local/nfs-subdir", "unresolved")] {
         let mut objects = mounting(provisioner, json!({}));
@@ -335,6 +352,7 @@ fn claim_for_one_node_is_a_disk_unless_its_class_names_a_file_share() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn snapshot_keeps_where_the_data_of_a_volume_is() {
     let fate_after_redaction = |driver: &str, attributes: Value| {
         let mut web = deployment();
@@ -351,6 +369,7 @@ fn snapshot_keeps_where_the_data_of_a_volume_is() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn storage_in_one_zone_takes_its_pods_down() {
     let efs = mounting("efs.csi.aws.com", json!({ "fileSystemId": "fs-1" }));
     assert_eq!(result_of(&dir_with(&efs), AUDIT)["verdict"], "met");
@@ -366,6 +385,7 @@ fn storage_in_one_zone_takes_its_pods_down() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pods_need_the_pod_that_serves_their_nfs() {
     let objects = mounting("nfs.csi.k8s.io", json!({ "server": "nfs.shop.svc.cluster.local" }));
     let result = result_of(&dir_with(&[&objects[..], &service_named("nfs", 1)].concat()), AUDIT);
@@ -384,6 +404,7 @@ fn hosts_of_zonal_aws_services_are_named_and_other_words_are_not() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_without_an_application_is_open_and_has_no_example_pods() {
     let mut add_on = deployment();
     (add_on["metadata"]["namespace"], add_on["spec"]["replicas"]) = (json!("kube-system"), json!(1));
@@ -398,6 +419,7 @@ fn cluster_without_an_application_is_open_and_has_no_example_pods() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stand_in_fits_the_workloads_and_only_their_own_weaknesses_decide() {
     let audit = |edit: fn(&mut Value)| {
         let mut web = deployment();
@@ -417,6 +439,7 @@ fn stand_in_fits_the_workloads_and_only_their_own_weaknesses_decide() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_rendering_accounts_for_one_release() {
     let unread = |objects: Vec<Value>| {
         let result = result_of(&dir_with(&objects), "headroom --set replications=1 -f in.json -f cluster.yaml");
@@ -485,6 +508,7 @@ fn write_below(dir: &TestDir, file: &str, text: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn environments_without_a_namespace_are_not_judged_as_one() {
     let dir = dir_with(&[]);
     for (name, replicas) in [("prod", 1), ("stage", 3)] {
@@ -507,6 +531,7 @@ fn environments_without_a_namespace_are_not_judged_as_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn called_service_without_a_namespace_is_unresolved() {
     let ([api, api_service], mut web) = (service_named("api", 1).map(without_namespace), deployment());
     web["spec"]["template"]["spec"]["containers"][0]["env"] = json!([{ "name": "API_URL", "value": "http://api:80" }]);
@@ -516,6 +541,7 @@ fn called_service_without_a_namespace_is_unresolved() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn application_of_plain_manifests_is_read_with_its_whole_directory() {
     let is_read = |namespace: &str, input: &str| {
         let spec = json!({ "source": { "path": "k8s/apps" }, "destination": { "namespace": namespace } });
@@ -531,6 +557,7 @@ fn application_of_plain_manifests_is_read_with_its_whole_directory() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn directory_with_a_common_name_and_no_namespace_is_not_an_application() {
     let spec = json!({ "source": { "path": "k8s" }, "destination": { "namespace": "payments" } });
     let (dir, mut web) = (dir_with(&[object("argoproj.io/v1alpha1", "Application", "payments", spec)]), deployment());

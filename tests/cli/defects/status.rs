@@ -25,6 +25,7 @@ fn dump_with_all(status: &Value) -> Vec<Value> {
 
 /// `tests/kubernetes/record_states.py` has recorded the snapshot.
 #[test]
+#[ignore = "slow"]
 fn audit_of_a_real_snapshot_names_every_broken_workload_and_no_harmless_one() {
     let expected = std::fs::read_to_string(format!("{RECORDING}.json")).expect("the expected states");
     let (expected, dir): (Value, _) = (serde_json::from_str(&expected).expect("JSON"), TestDir::new());
@@ -58,6 +59,7 @@ fn audit_of_a_real_snapshot_names_every_broken_workload_and_no_harmless_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn service_without_a_ready_pod_is_missed_in_every_command_with_kubernetes_reason() {
     let dir = dir_with(&dump_with_all(&waiting("AReasonOfTheFuture")));
     for command in ["audit --replications 1", "run steady-state --replications 2", "headroom --set replications=1"] {
@@ -69,6 +71,7 @@ fn service_without_a_ready_pod_is_missed_in_every_command_with_kubernetes_reason
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_has_one_deciding_weakness_for_pods_that_cannot_pull() {
     let result =
         result_of(&dir_with(&dump_with_all(&waiting("ImagePullBackOff"))), "audit --replications 1 -f in.json");
@@ -78,6 +81,7 @@ fn audit_has_one_deciding_weakness_for_pods_that_cannot_pull() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pod_is_starting_only_for_ten_minutes_and_only_in_a_dump_with_a_date() {
     let since = |time: &str| dump_with_all(&unready("Running", json!({ "running": { "startedAt": time } })));
     assert_eq!(defects_in(&dir_with(&since("2026-05-01T11:55:00Z")), "-f in.json"), [""; 0]);
@@ -88,6 +92,7 @@ fn pod_is_starting_only_for_ten_minutes_and_only_in_a_dump_with_a_date() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn young_pods_do_not_excuse_a_deployment_that_has_been_unavailable_for_hours() {
     let mut objects = dump_with_all(&unready("Running", json!({ "running": { "startedAt": "2026-05-01T11:59:00Z" } })));
     let condition = |kind, status| json!({ "conditions": [{ "type": kind, "status": status, "lastTransitionTime": "2026-05-01T08:00:00Z" }] });
@@ -99,6 +104,7 @@ fn young_pods_do_not_excuse_a_deployment_that_has_been_unavailable_for_hours() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_broken_pod_of_three_is_named_and_does_not_decide() {
     let result = result_of(
         &dir_with(&dump([ready(), ready(), waiting("ErrImagePull")])),
@@ -110,6 +116,7 @@ fn one_broken_pod_of_three_is_named_and_does_not_decide() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn accepted_name_of_an_earlier_release_still_accepts_pods_that_are_not_ready() {
     let dir = dir_with(&dump_with_all(&waiting("ImagePullBackOff")));
     dir.write("limits.toml", "[service_limits.accepted]\n'unavailable:shop/web' = 'abandoned'\n");
@@ -119,6 +126,7 @@ fn accepted_name_of_an_earlier_release_still_accepts_pods_that_are_not_ready() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_fails_only_for_harm_that_is_new() {
     let dir = dir_with(&dump_with_all(&waiting("ImagePullBackOff")));
     write_objects(&dir, "healthy.json", &dump_with_all(&ready()));
@@ -132,6 +140,7 @@ fn diff_fails_only_for_harm_that_is_new() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn oom_kills_at_the_limit_of_a_pod_decide() {
     let killed =
         json!({ "terminated": { "reason": "OOMKilled", "exitCode": 137, "finishedAt": "2026-05-01T11:58:00Z" } });

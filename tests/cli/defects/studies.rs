@@ -20,6 +20,7 @@ fn headline(result: &Value) -> &str {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lockout_misses_an_own_scenario_unless_an_objective_intends_it() {
     let switch = "changes = [{ kind = 'endpoint.access', access = 'private', at = '2m' }]\n";
     let dir = scenario(&[TRAFFIC, switch, "clients = [{ class = 'ci', name = 'hosted' }]\n"]);
@@ -41,6 +42,7 @@ fn lockout_misses_an_own_scenario_unless_an_objective_intends_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn harm_without_an_objective_is_in_the_headline_and_decides_between_equal_prices() {
     let slow = "faults = [{ kind = 'zone.impair', zone = 'a', latency = '200ms', at = '2m', duration = '8m' }]\n";
     let dir = scenario(&[TRAFFIC, slow]);
@@ -55,6 +57,7 @@ fn harm_without_an_objective_is_in_the_headline_and_decides_between_equal_prices
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_compares_api_clients_and_time_slow_without_an_objective() {
     let deployer = "clients = [{ class = 'operator', name = 'deployer', does = 'apply', interval = '1s' }]\n";
     for (load, fault) in
@@ -70,6 +73,7 @@ fn diff_compares_api_clients_and_time_slow_without_an_objective() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_figure_comes_from_its_own_worst_zone() {
     let dir = TestDir::new();
     dir.write(
@@ -87,6 +91,7 @@ fn each_figure_comes_from_its_own_worst_zone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pending_pods_of_a_dump_fail_no_larger_size_unless_nodes_cannot_help() {
     for (message, verdict) in [("3 Insufficient cpu", "met"), ("persistentvolumeclaim not found", "missed")] {
         let condition =

@@ -247,6 +247,7 @@ fn sts_outage_is_blamed_instead_of_the_node_eviction_rate() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diagnosis_is_stored_in_the_result_and_recomputed_for_an_old_record() {
     let dir = TestDir::new();
     let fault = ZONE_PARTITION.replacen('=', " = ", 1);

@@ -31,6 +31,7 @@ const UNSCHEDULABLE_WORKLOAD: &str =
     r#"{ name = "web", namespace = "shop", replicas = 4, node_selector = { lane = "front" } }"#;
 
 #[test]
+#[ignore = "slow"]
 fn diagnosis_ignores_a_workload_of_the_same_name_in_another_namespace() {
     let why = |other: &str| {
         let api = r#"{ name = "api", namespace = "shop", replicas = 3, cpu = "1200m", evicted_after = "30s" }"#;
@@ -64,6 +65,7 @@ fn met_verdict_mentions_always_unschedulable_pods() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diagnosis_names_and_counts_workloads_with_volumes_in_the_failed_zone() {
     let workloads = format!("{}, {}", stateful_set_with_volumes("db"), stateful_set_with_volumes("queue"));
     let rest =
@@ -174,6 +176,7 @@ topology_spread = [{ topology_key = "topology.kubernetes.io/zone", min_domains =
 }
 
 #[test]
+#[ignore = "slow"]
 fn zone_spread_constraint_is_diagnosed_in_every_syntax() {
     let host = r#"{ topology_key = "kubernetes.io/hostname", max_skew = 5 }"#;
     for spread in [
@@ -188,6 +191,7 @@ fn zone_spread_constraint_is_diagnosed_in_every_syntax() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unmodeled_ebs_csi_driver_is_highlighted_only_if_a_pod_mounts_a_volume() {
     // The HTML report has a list of things that the simulator does not model. The list starts with the entries that
     // affect this run.

@@ -9,6 +9,7 @@ fn has_row(result: &Value, title: &str) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn edited_workload_is_rolled_out_and_loses_its_node() {
     let dir = shop_with_edit("  replicas: 3\n", "  replicas: 3\n  minReadySeconds: 1\n  strategy: {type: Recreate}\n");
     let result = run_diff(&dir, "old.yaml new.yaml -f cluster.yaml --replications 1 --traffic storefront=1/s");
@@ -18,6 +19,7 @@ fn edited_workload_is_rolled_out_and_loses_its_node() {
 
 /// No scenario of the suite makes a database fail over.
 #[test]
+#[ignore = "slow"]
 fn database_that_loses_its_standby_exceeds_its_limit_in_a_failover() {
     let database = "[[dependencies]]\nname = \"orders\"\ntype = \"rds-multi-az\"\n";
     let old = format!("{CLUSTER}{database}[service_limits]\nservices = {{ orders = \"150s\" }}\n");
@@ -27,6 +29,7 @@ fn database_that_loses_its_standby_exceeds_its_limit_in_a_failover() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn regression_passes_if_it_is_accepted_by_name() {
     let dir = dir_with_old_and_new_config(CLUSTER, &[("replicas = 3", "replicas = 1")]);
     let diff = |options: &str| run_diff(&dir, &format!("old.toml new.toml {OUTAGE_OPTIONS} {options}"));

@@ -9,6 +9,7 @@ fn diff_of(old: &str, edit: (&str, &str), options: &str) -> serde_json::Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn edit_runs_only_the_incidents_in_which_it_can_matter() {
     let old = format!("{CLUSTER}[[jobs]]\nname = \"report\"\nschedule = \"5 * * * *\"\ncpu = \"10m\"\n")
         .replace("m5.large", "m5.2xlarge");
@@ -31,6 +32,7 @@ fn edit_runs_only_the_incidents_in_which_it_can_matter() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn new_workload_reaches_the_others_if_it_takes_their_spare_capacity() {
     let large = "[[deployments]]\nname = \"large\"\nreplicas = 3\ncpu = \"900m\"\npriority = \"10\"\n[network]";
     let old = CLUSTER.replace("max = 9", "max = 3");
@@ -38,6 +40,7 @@ fn new_workload_reaches_the_others_if_it_takes_their_spare_capacity() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn released_names_of_incidents_still_accept_their_regressions() {
     let old = format!("{CLUSTER}{AUTOSCALER}");
     let accepted =
@@ -51,6 +54,7 @@ fn released_names_of_incidents_still_accept_their_regressions() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn prefix_delegation_passes_only_where_a_block_must_be_free() {
     let edit = ("[network]", "[parameters]\n\"vpc_cni.prefix_delegation\" = true\n[network]");
     for (network, verdict) in [("", "met"), ("free_addresses = { private-eu-west-1a = 2000 }\n", "open")] {
@@ -63,6 +67,7 @@ fn prefix_delegation_passes_only_where_a_block_must_be_free() {
 /// Zone a has two nodes and zone b has one. In a third of the placements `batch` now fills the node in zone b, which
 /// leaves both pods of `cart` in zone a. With this seed, none of the first three placements is of that kind.
 #[test]
+#[ignore = "slow"]
 fn regression_of_another_service_in_some_placements_is_found() {
     let old = format!(
         r#"

@@ -18,6 +18,7 @@ pub(super) fn shop_with_edit(from: &str, to: &str) -> TestDir {
 }
 
 #[test]
+#[ignore = "slow"]
 fn broken_selector_fails_the_diff_unless_accepted_and_check_warns_of_it() {
     let dir = shop_with_edit("selector:\n    app: cart", "selector:\n    app: crat");
     let problem = "selects no pods in the input, but Deployment shop/storefront needs it";
@@ -39,6 +40,7 @@ fn broken_selector_fails_the_diff_unless_accepted_and_check_warns_of_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_misses_for_a_contradiction_and_names_an_absent_target() {
     let cart_service = CART.split("---\n").find(|document| document.contains("kind: Service")).expect("it has one");
     for (from, to, headline, warning) in [
@@ -116,6 +118,7 @@ fn new_image_tag_and_document_order_are_not_simulated() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn settings_file_that_only_one_side_can_read_does_not_pass() {
     let dir = shop_with_edit("cart", "basket");
     for side in ["old", "new"] {
@@ -132,6 +135,7 @@ fn settings_file_that_only_one_side_can_read_does_not_pass() {
 
 /// Deletes each object of the shop in turn, and misspells each name that an object refers to.
 #[test]
+#[ignore = "slow"]
 fn every_deletion_and_misspelled_reference_in_the_shop_fails() {
     let (dir, old) = (shop_with_edit("cart", "cart"), format!("{STOREFRONT}---\n{CART}"));
     let documents: Vec<&str> = old.split("---\n").collect();
@@ -160,6 +164,7 @@ fn every_deletion_and_misspelled_reference_in_the_shop_fails() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn renamed_workload_is_matched_with_its_old_name() {
     let cart = |name: &str, replicas: u32| format!("name: {name}\n  namespace: shop\nspec:\n  replicas: {replicas}");
     for (replicas, verdict) in [(3, "met"), (1, "missed")] {

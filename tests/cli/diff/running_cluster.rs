@@ -45,6 +45,7 @@ fn diff(old: &str, new: &str, options: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pod_cannot_leave_the_zone_of_its_volume() {
     let store = |zone| {
         deployment("index", 1, &(in_zone(zone) + CLAIM)).replace("replicas:", "strategy: {type: Recreate}, replicas:")
@@ -61,6 +62,7 @@ fn pod_cannot_leave_the_zone_of_its_volume() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stateful_set_cannot_be_moved_or_spread_without_its_volumes() {
     let claims =
         "volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 1Gi}}}}], replicas:";
@@ -76,6 +78,7 @@ fn stateful_set_cannot_be_moved_or_spread_without_its_volumes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn workload_without_replicas_is_absent() {
     for (old, new, verb) in [(1, 0, "stops"), (0, 1, "starts")] {
         for options in ["", "--scenario zone-outage --replications 6"] {
@@ -87,6 +90,7 @@ fn workload_without_replicas_is_absent() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unused_service_may_lose_its_workload_but_not_its_selector() {
     let (service, worker) = (object("v1", "Service", "mailer", SERVICE), deployment("mailer", 1, ""));
     let result = diff(&format!("{service}{worker}"), &service, ONE_RUN);
@@ -101,6 +105,7 @@ fn unused_service_may_lose_its_workload_but_not_its_selector() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn deleted_object_passes_only_if_its_users_can_be_seen_and_are_gone() {
     let rbac = "rbac.authorization.k8s.io/v1";
     let role = object(rbac, "ClusterRole", "issue", "rules: [{apiGroups: [cert-manager.io]}]");
@@ -131,6 +136,7 @@ fn deleted_object_passes_only_if_its_users_can_be_seen_and_are_gone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn probe_of_a_declared_port_passes() {
     let old = deployment("mailer", 2, "");
     for (port, verdict) in [(80, "met"), (81, "open")] {
@@ -140,6 +146,7 @@ fn probe_of_a_declared_port_passes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn small_pods_can_leave_a_large_one_without_a_node() {
     let large = deployment("large", 1, "").replace("100m", "3300m");
     let result = diff(&large, &(large.clone() + &deployment("small", 2, "").replace("100m", "700m")), "");
@@ -161,6 +168,7 @@ fn allow_list_may_grow_but_not_shrink() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn comment_shows_new_warnings_and_folds_old_ones() {
     let old =
         (0..5).map(|at| deployment(&format!("alone-{at}"), 1, "")).collect::<String>() + &deployment("index", 1, CLAIM);

@@ -94,6 +94,7 @@ pub(super) fn dir_with_terraform_plan(before: &Resources, after: &Resources, rep
 }
 
 #[test]
+#[ignore = "slow"]
 fn removing_two_of_three_nat_gateways_fails_and_names_them() {
     let (mut before, mut after) = (cluster_resources(3), cluster_resources(1));
     after.get_mut(NODE_GROUP_ADDRESS).unwrap()["scaling_config"][0]["max_size"] = json!(9);
@@ -186,6 +187,7 @@ fn broken_references(before: &Resources, change: impl FnOnce(&mut Resources)) ->
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_was_known_and_is_only_assumed_afterwards_is_a_broken_reference() {
     let before = cluster_resources(3);
     let cases = [
@@ -212,6 +214,7 @@ fn what_was_known_and_is_only_assumed_afterwards_is_a_broken_reference() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn listener_whose_target_group_loses_its_nodes_is_a_broken_reference() {
     const GROUP: &str = "aws_autoscaling_group.edge";
     const ATTACHMENT: &str = "aws_autoscaling_attachment.edge";

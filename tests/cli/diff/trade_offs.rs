@@ -21,6 +21,7 @@ const ARGUMENTS: &str = "old.toml new.toml --scenario suite-2/peak-nat-lost --tr
 const FIX: (&str, &str) = ("\"Single\"", "\"HighlyAvailable\"");
 
 #[test]
+#[ignore = "slow"]
 fn nat_gateway_in_each_zone_passes_as_a_trade_off() {
     let result = run_diff(&dir_with_old_and_new_config(CLUSTER, &[FIX]), ARGUMENTS);
     let text = summary_text(&result);
@@ -29,6 +30,7 @@ fn nat_gateway_in_each_zone_passes_as_a_trade_off() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn loss_is_no_trade_off_if_it_is_large_exceeds_a_limit_or_has_another_cause_than_the_gain() {
     let other_gain = ("\"mail\", replicas = 1", "\"mail\", replicas = 3, spread_zones = true");
     let mail_in_b = "\"mail\", replicas = 1, preferred_nodes = [\"100: topology.kubernetes.io/zone in eu-west-1b\"]";

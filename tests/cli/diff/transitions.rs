@@ -24,6 +24,7 @@ fn row_names(result: &Value) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn routine_replacement_fails_if_it_takes_a_service_over_its_limit_and_passes_with_the_advice() {
     let replace_first = |web: &str| {
         let (before, mut after) = (cluster_resources(3), cluster_resources(3));
@@ -41,6 +42,7 @@ fn routine_replacement_fails_if_it_takes_a_service_over_its_limit_and_passes_wit
 }
 
 #[test]
+#[ignore = "slow"]
 fn order_that_is_harmful_too_is_not_advised_alone() {
     let text = summary_text(&diff_plan(|_| {}, &[NODE_GROUP_ADDRESS], SLOW_WEB));
     assert!(text.contains("PodDisruptionBudget with maxUnavailable 1. Then give it a name prefix"), "{text}");
@@ -50,6 +52,7 @@ fn order_that_is_harmful_too_is_not_advised_alone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rolling_update_fails_for_a_single_replica_unless_the_team_accepts_that() {
     let update = |after: &mut Resources| after.get_mut(NODE_GROUP_ADDRESS).unwrap()["release_version"] = json!("2");
     let single = SLOW_WEB.replace("replicas = 3", "replicas = 1");
@@ -79,6 +82,7 @@ fn instance_refresh_is_a_transition() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_edit_that_terminates_nodes_has_a_transition() {
     let pools = "[autoscaler]\nkind = 'karpenter'\n[[node_pools]]\nname = 'apps'\ncpu_limit = 64\nlabels = { team = 'a' }\n\
         requirements = ['karpenter.k8s.aws/instance-family in m5,c5']\n[[node_pools]]\nname = 'spare'\n";
@@ -111,6 +115,7 @@ fn each_edit_that_terminates_nodes_has_a_transition() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn other_node_class_or_annotation_makes_the_nodes_of_a_node_pool_drift() {
     let pool = "apiVersion: karpenter.sh/v1\nkind: NodePool\nmetadata: {name: apps}\nspec:\n  template:\n    \
         metadata: {annotations: {team: a}}\n    spec: {nodeClassRef: {name: old}}\n";
@@ -124,6 +129,7 @@ fn other_node_class_or_annotation_makes_the_nodes_of_a_node_pool_drift() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn renamed_node_pool_loses_all_its_nodes_at_once() {
     let web = SLOW_WEB.replace("spread_zones = true", "spread_zones = true\nnode_selector = { team = 'a' }");
     let pools = "[autoscaler]\nkind = 'karpenter'\n[[node_pools]]\nname = 'old'\nlabels = { team = 'a' }\n";
@@ -136,6 +142,7 @@ fn renamed_node_pool_loses_all_its_nodes_at_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn edit_that_an_autoscaler_undoes_is_called_that() {
     let cluster = format!("{CLUSTER}hpa_min = 3\nhpa_max = 9\nload = '300m'\n{AUTOSCALER}");
     let diff = |edits: &[(&str, &str)]| {

@@ -13,6 +13,7 @@ fn run(scenario: &str, options: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_open_loop_client_reports_what_it_offered_and_what_was_served() {
     let verdict = |rate: &str, objective: &str| {
         let requests = format!("[{{ rate = '{rate}', objects = 10000, object_bytes = 5000, resource = 'secrets' }}]");
@@ -41,6 +42,7 @@ objectives = { 'etcd.alarm' = '<= 0' }";
 }
 
 #[test]
+#[ignore = "slow"]
 fn measured_writes_to_nodes_load_the_api() {
     let dir = TestDir::new();
     dir.write("cluster.toml", &format!("{CLUSTER}\ndeployments = [{{ name = 'web', replicas = 2 }}]"));

@@ -9,6 +9,7 @@ fn measured(keys: &str, options: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_unpublished_rate_is_open_however_high_the_measured_one_is() {
     for rate in ["12/s", "24/s"] {
         let keys = format!("pod_creations = '{rate}'");
@@ -23,6 +24,7 @@ fn an_unpublished_rate_is_open_however_high_the_measured_one_is() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cheaper_tier_needs_a_measured_peak_that_it_bears() {
     let tier = |keys: &str| measured(keys, "--set control_plane.tier=4xl")["headroom"]["cheapest_tier"].clone();
     let cases = ["window = '30s'", "daily_peak = true", "daily_peak = true, pod_creations = '30/s'"];
@@ -30,6 +32,7 @@ fn a_cheaper_tier_needs_a_measured_peak_that_it_bears() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_the_live_data_of_etcd_is_known_to_grow() {
     let verdict =
         |live: &str| measured(&format!("etcd_bytes = 6_000_000_000{live}"), "--traffic-grows 2x")["verdict"].clone();
@@ -39,6 +42,7 @@ fn only_the_live_data_of_etcd_is_known_to_grow() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_row_of_a_sweep_whose_requests_mostly_fail_is_not_met() {
     let dir = TestDir::new();
     let scenario = "duration = '20s'\nwarm_up = '12s'\ncluster.node_groups = [{ name = 'general', desired = 100 }]

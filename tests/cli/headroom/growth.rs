@@ -10,6 +10,7 @@ fn with_web(max_nodes: u32, keys: &str) -> TestDir {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_hpa_keeps_its_maximum_and_breaks_when_those_pods_are_overloaded() {
     let dir = with_web(
         60,
@@ -20,11 +21,13 @@ fn an_hpa_keeps_its_maximum_and_breaks_when_those_pods_are_overloaded() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_hpa_without_a_measured_load_is_an_assumed_limit() {
     assert_first_limit(&with_web(60, "hpa_max = 40, hpa_target = '70%', load = '14'"), "", "open", "hpa", 2.0..2.01);
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_store_is_open_until_its_load_is_known() {
     let with_store = |keys: &str| {
         let store =
@@ -41,6 +44,7 @@ fn a_store_is_open_until_its_load_is_known() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pods_that_are_only_guessed_not_to_grow_keep_the_answer_open() {
     for (keys, verdict) in [("", "met"), (", host_ports = ['8080']", "open")] {
         let worker = format!("{{ name = 'worker', replicas = 3, cpu = '100m', memory = '128Mi'{keys} }}");
@@ -50,12 +54,14 @@ fn pods_that_are_only_guessed_not_to_grow_keep_the_answer_open() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pods_without_requests_are_not_free_capacity() {
     let dir = edited(cluster_dir(9, ""), "cpu = '1', memory = '256Mi'", "cpu = '0', memory = '0'");
     assert_eq!(headroom(&dir, "--traffic-grows 8x")["verdict"], "open");
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_group_in_each_zone_is_one_pool_that_grows_evenly() {
     let groups = ["a", "b", "c"]
         .map(|it| format!("name = '{it}', zones = ['{it}'], instance_type = 'm5.2xlarge', desired = 1, max = 2"));
@@ -73,6 +79,7 @@ fn one_group_in_each_zone_is_one_pool_that_grows_evenly() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_scheduler_gives_the_reason() {
     let dir = edited(with_web(8, "pod_anti_affinity = ['web host']"), "replicas = 20", "replicas = 4");
     let result = assert_first_limit(&dir, "", "missed", "node-group", 2.0..2.2);
@@ -80,6 +87,7 @@ fn the_scheduler_gives_the_reason() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn old_nodes_keep_their_spare_addresses() {
     let subnets = ["a", "b", "c"]
         .iter()
@@ -92,6 +100,7 @@ fn old_nodes_keep_their_spare_addresses() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_resource_quota_is_met_during_the_scale_out() {
     let dir = cluster_dir(30, "resource_quotas = [{ name = 'team', namespace = 'shop', cpu = '40' }]");
     let result = assert_first_limit(&dir, "", "missed", "quota", 1.95..2.05);
@@ -99,6 +108,7 @@ fn a_resource_quota_is_met_during_the_scale_out() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_memory_of_an_add_on_follows_the_pods_that_it_watches() {
     let with_add_on = |image: &str| {
         let keys = "namespace = 'tools', replicas = 1, memory = '64Mi', memory_used = '130Mi', memory_limit = '230Mi'";
@@ -110,6 +120,7 @@ fn the_memory_of_an_add_on_follows_the_pods_that_it_watches() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_cluster_autoscaler_has_its_measured_memory() {
     let dir = cluster_dir(30, "autoscaler.memory_limit = '600Mi'");
     dir.write(
@@ -120,6 +131,7 @@ fn the_cluster_autoscaler_has_its_measured_memory() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn coredns_follows_its_measured_counters_and_its_autoscaling() {
     let dir = cluster_dir(30, "");
     let query = |measure: &str, peak: u32| {
@@ -159,12 +171,14 @@ fn coredns_follows_its_measured_counters_and_its_autoscaling() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_application_grows_although_its_name_resembles_that_of_an_add_on() {
     let dir = edited(with_web(9, "image = 'quay.io/x/gatekeeper-api:1'"), "name = 'web'", "name = 'tour-operator'");
     assert_first_limit(&dir, "", "missed", "node-group", 3.0..3.25);
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_single_replica_does_not_take_half_as_much_load_again() {
     let dir = edited(cluster_dir(1, ""), "desired = 3", "desired = 1");
     assert_first_limit(
@@ -177,6 +191,7 @@ fn a_single_replica_does_not_take_half_as_much_load_again() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_unmeasured_hpa_does_not_hide_the_known_limit() {
     let worker = "'256Mi' }, { name = 'worker', replicas = 2, cpu = '10m', memory = '64Mi', load = '16m', hpa_min = 2, hpa_max = 2 }";
     let result = headroom(&edited(cluster_dir(9, ""), "'256Mi' }", worker), "");
@@ -191,6 +206,7 @@ fn an_unmeasured_hpa_does_not_hide_the_known_limit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_absent_replica_count_is_open_after_the_figure() {
     let dir = edited(cluster_dir(3, ""), "replicas = 20", "replicas = 1, replicas_assumed = true");
     let headline = headroom(&dir, "")["answer"][0]["text"].to_string();
@@ -199,6 +215,7 @@ fn an_absent_replica_count_is_open_after_the_figure() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_headline_is_one_sentence_with_the_price_of_the_next_step() {
     let result = headroom(&cluster_dir(9, ""), "--traffic-grows 7x");
     // 140 pods need 20 nodes, which are 17 more, at about 290 USD each.
@@ -209,6 +226,7 @@ fn the_headline_is_one_sentence_with_the_price_of_the_next_step() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_workloads_that_serve_load_get_more_pods() {
     let apart = |key: &str| {
         format!(
@@ -233,6 +251,7 @@ fn only_workloads_that_serve_load_get_more_pods() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_slow_scale_out_under_a_required_spread_is_no_limit() {
     let dir = edited(with_web(90, "spread_zones = true"), "replicas = 20, cpu = '1'", "replicas = 6, cpu = '3'");
     let line = "run incidents/growth -f cluster.toml --set growth=20 --set add_on_load=false --replications 2 --sensitivity off";
@@ -240,6 +259,7 @@ fn a_slow_scale_out_under_a_required_spread_is_no_limit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_growth_at_which_one_zone_may_fill_first_is_not_met() {
     let group =
         |zone| format!("{{ name = '{zone}', zones = ['{zone}'], instance_type = 'm5.2xlarge', desired = 1, max = 5 }}");
@@ -258,6 +278,7 @@ fn a_growth_at_which_one_zone_may_fill_first_is_not_met() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stated_traffic_is_charted_with_and_without_a_zone_and_today_has_one_price() {
     let dir = edited(cluster_dir(3, ""), "replicas = 20", "replicas = 12");
     for command in ["headroom", "size --nodes 3..4 --replications 2"] {

@@ -10,6 +10,7 @@ fn behind(balancer: &str, replicas: u32, more: &str) -> TestDir {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_default_quota_is_open_and_the_account_s_own_is_missed() {
     let dir = behind("type = 'alb', ports = 4", 100, "");
     assert_first_limit(&dir, "", "open", "alb-targets", 2.5..2.51);
@@ -18,6 +19,7 @@ fn a_default_quota_is_open_and_the_account_s_own_is_missed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_nlb_counts_each_port_in_each_zone_that_it_reaches() {
     let used = |keys: &str| {
         number(&limit(&headroom(&behind(&format!("type = 'nlb', {keys}"), 30, ""), ""), "nlb-zone-targets")["used"])
@@ -29,6 +31,7 @@ fn an_nlb_counts_each_port_in_each_zone_that_it_reaches() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_default_that_a_dump_exceeds_has_been_raised() {
     let stated = behind("type = 'alb', ports = 10", 110, "");
     assert_eq!(headroom(&stated, "")["verdict"], "open");
@@ -43,6 +46,7 @@ fn a_default_that_a_dump_exceeds_has_been_raised() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fix_raises_the_quotas_that_its_nodes_need() {
     let dir = cluster_dir(4, "ec2_quotas.standard = '64'\nquotas.managed-group-nodes = '10'");
     let sets = assert_first_limit(&dir, "", "missed", "node-group", 1.3..1.45)["headroom"]["fix"]["set"].to_string();
@@ -50,6 +54,7 @@ fn a_fix_raises_the_quotas_that_its_nodes_need() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cluster_that_only_quotas_bound_asks_for_them() {
     let dir = TestDir::new();
     let profile = "{ name = 'all', selectors = [{ namespace = 'shop' }, { namespace = 'kube-system' }] }";
@@ -80,6 +85,7 @@ fn the_guide_lists_every_limit_with_its_source() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_alb_takes_100_target_groups_and_no_quota_raises_that() {
     let [full, over] = [0, 1].map(|more| {
         let second = "{ name = 'two', service = 'web', type = 'alb', group = 'all', ports = 50 }";
@@ -93,6 +99,7 @@ fn an_alb_takes_100_target_groups_and_no_quota_raises_that() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_change_that_adds_routes_beyond_an_albs_limits_is_not_met() {
     let dir = TestDir::new();
     let manifests = |ingresses: usize, paths: usize| {

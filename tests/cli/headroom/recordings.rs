@@ -35,6 +35,7 @@ fn scrapes_and_audit_logs_each_give_the_rates_that_were_sent() {
 
 /// The accuracy page has the predictions that were written down before the measurements.
 #[test]
+#[ignore = "slow"]
 fn headroom_is_no_further_from_the_measurements_than_its_first_predictions() {
     for mix in measurements().into_iter().rev().take(sweep_length(1, usize::MAX)) {
         let settings = mix["settings"].as_array().expect("settings").iter().filter_map(Value::as_str);

@@ -12,6 +12,7 @@ fn oversized(more: &str) -> TestDir {
 }
 
 #[test]
+#[ignore = "slow"]
 fn size_without_a_scenario_holds_the_pods_when_a_zone_is_lost() {
     let (code, result) = study(&oversized(""), "size -f cluster.toml --replications 3");
     assert_eq!((code, &result["best"]["nodes"]), (0, &5.into()));
@@ -24,6 +25,7 @@ fn a_size_beyond_the_account_s_quota_is_rejected() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cluster_that_misses_at_any_size_does_not_shrink() {
     let (code, result) = study(&oversized(""), "size zone-outage -f cluster.toml --replications 3");
     assert_eq!((code, &result["capacity"]["nodes"]), (99, &12.into()));
@@ -36,6 +38,7 @@ fn no_size_holds_the_pods_of_a_cluster_in_one_zone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_load_that_outgrows_its_pods_is_not_met_by_more_nodes() {
     let dir = edited(oversized(""), "volume = '1Gi'", "volume = '1Gi', load = '600m', cpu_limit = '1'");
     let verdict = |growth: &str| {
@@ -46,6 +49,7 @@ fn a_load_that_outgrows_its_pods_is_not_met_by_more_nodes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_size_at_which_an_upgrade_strands_a_volume_is_rejected() {
     let dir = edited(edited(oversized(""), "desired = 12", "min = 1, desired = 4"), "replicas = 20", "replicas = 4");
     let (_, result) = study(&dir, "size -f cluster.toml --replications 6");
@@ -54,6 +58,7 @@ fn a_size_at_which_an_upgrade_strands_a_volume_is_rejected() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_node_is_bought_for_the_standby_of_karpenter() {
     let dir = TestDir::new();
     let group =

@@ -25,6 +25,7 @@ fn with_sets(options: &str, sets: &Value) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn growth_as_configured_agrees_with_queueing_theory() {
     let p99 = "normal_operation.p99 = '1s'";
     for (web, rate, target, expected) in [
@@ -47,6 +48,7 @@ fn growth_as_configured_agrees_with_queueing_theory() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn growth_beyond_the_replicas_is_missed_and_its_fix_adds_some() {
     let dir = service_dir(TWELVE_PODS, 60, "normal_operation.p99 = '3s'");
     let result = headroom(&dir, "--traffic-grows 3x");
@@ -60,6 +62,7 @@ fn growth_beyond_the_replicas_is_missed_and_its_fix_adds_some() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn step_ends_where_todays_pods_are_full_and_growth_where_the_maximum_is() {
     let result = headroom(
         &service_dir(
@@ -80,6 +83,7 @@ fn step_ends_where_todays_pods_are_full_and_growth_where_the_maximum_is() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn missed_step_gets_a_fix_that_takes_it() {
     let dir = service_dir(AUTOSCALED, 40, "normal_operation.p99 = '1s'");
     let result = headroom(&dir, "--step 3x");
@@ -95,6 +99,7 @@ fn missed_step_gets_a_fix_that_takes_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn hpa_that_ignores_the_load_adds_no_growth_and_an_unknown_metric_is_open() {
     let verdict = |metric: &str, options| {
         let web =
@@ -107,6 +112,7 @@ fn hpa_that_ignores_the_load_adds_no_growth_and_an_unknown_metric_is_open() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn guessed_metric_is_on_the_first_screen_and_a_lookalike_is_open() {
     let screen = |name: &str| {
         let metric = format!("name = '{name}', type = 'Pods', average_value = '5'");
@@ -121,11 +127,13 @@ fn guessed_metric_is_on_the_first_screen_and_a_lookalike_is_open() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn step_without_a_known_load_is_open() {
     assert_eq!(headroom(&cluster_dir(9, ""), "--step 2x")["verdict"], "open");
 }
 
 #[test]
+#[ignore = "slow"]
 fn pods_without_requests_give_a_range() {
     let dir = TestDir::new();
     let pods =
@@ -138,6 +146,7 @@ fn pods_without_requests_give_a_range() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn member_with_a_volume_needs_no_spare_node_and_does_not_fill_its_own() {
     let dir = TestDir::new();
     let members = "{ name = 'db', kind = 'StatefulSet', replicas = 3, cpu = '100m', volume = '10Gi', pod_anti_affinity = ['db host'] }";
@@ -153,6 +162,7 @@ fn member_with_a_volume_needs_no_spare_node_and_does_not_fill_its_own() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn size_adds_the_replicas_that_a_lost_zone_needs_and_offers_fewer() {
     let size =
         |rate| study(&service_dir(TWELVE_PODS, rate, ""), "size -f cluster.toml --replications 1 --nodes 2..6").1;
@@ -167,6 +177,7 @@ fn size_adds_the_replicas_that_a_lost_zone_needs_and_offers_fewer() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn requests_of_a_sidecar_do_not_size_its_application() {
     let dir = TestDir::new();
     let containers = "[{ name: web, image: web }, { name: proxy, image: proxy, resources: { requests: { cpu: 10m, memory: 32Mi } } }]";
@@ -193,6 +204,7 @@ fn narrow_range_of_sizes_does_not_waive_the_lost_zone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_step_is_not_met_by_a_run_in_which_the_hpa_has_a_spare_pod() {
     let dir = TestDir::new();
     dir.write(

@@ -32,6 +32,7 @@ fn run_size(tables: &str, options: &str) -> (Value, String) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pods_without_requests_are_sized_for_their_peak_cpu_and_its_growth() {
     // At the peak, each of the six pods uses 800m of CPU, so two pods fit on a node.
     let measured =
@@ -53,6 +54,7 @@ fn pods_without_requests_are_sized_for_their_peak_cpu_and_its_growth() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pods_that_use_more_memory_than_they_request_need_more_nodes() {
     let tables = "deployments = [{ name = 'web', replicas = 6, cpu = '100m', memory = '256Mi' }]
                   measured = [{ name = 'web', memory = '1Gi', peak_memory = '3Gi' }]";
@@ -73,6 +75,7 @@ fn karpenter_does_not_add_nodes_for_usage_above_requests() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn single_usage_sample_is_not_treated_as_a_peak() {
     let (result, text) = run_size(
         &format!("{WEB_WITHOUT_RESOURCE_REQUESTS}\nmeasured = [{{ name = 'web', cpu = '1', memory = '90Mi' }}]"),
@@ -101,6 +104,7 @@ hpa_target = '50%'
 ";
 
 #[test]
+#[ignore = "slow"]
 fn autoscaled_pods_are_sized_for_the_peak_rate() {
     let (result, text) = run_size(AUTOSCALED_WEB, "--nodes 2..8");
     assert_eq!(

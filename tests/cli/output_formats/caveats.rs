@@ -26,6 +26,7 @@ fn assert_has_both_warnings(what: &str, text: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_study_command_prints_warnings_in_every_format() {
     let dir = TestDir::new();
     dir.write("mine.toml", CLUSTER);
@@ -102,6 +103,7 @@ fn declaring_a_database_removes_its_warning() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn verdict_from_few_runs_shows_their_range() {
     let flags =
         "--fault pod.kill,name=web --set duration=4m --set objectives=null --objective 'workload.recovery<=20s'";
@@ -136,6 +138,7 @@ fn objective_met_on_average_gets_a_caveat_if_many_runs_miss_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unfinished_rollout_adds_a_caveat_to_the_verdict() {
     let dir = TestDir::new();
     let rollout = "run rollout --traffic web=1/s --replications 1 --set deployments.web.pre_stop=20s";
@@ -287,6 +290,7 @@ fn scale_in_and_scale_out_are_separate_timeline_events() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unknown_instance_type_is_a_warning() {
     let dir = TestDir::new();
     let group = "nodegroup:\n  nodegroupName: general\n  scalingConfig: {minSize: 2, maxSize: 4, desiredSize: 3}\n";

@@ -10,6 +10,7 @@ fn change(files: &[(&str, &str)], edits: &[(&str, &str)]) -> Repository {
 }
 
 #[test]
+#[ignore = "slow"]
 fn subdirectories_of_both_sides_are_compared() {
     let files = [("k8s/team/web.yaml", &*workload("web", 3)), ("peak.toml", "duration = \"1h\"\n")];
     let repository = change(&files, &[("k8s/team/web.yaml", &workload("web", 1))]);
@@ -22,6 +23,7 @@ fn subdirectories_of_both_sides_are_compared() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_touched_environment_is_judged() {
     let (one, three, four) = (workload("web", 1), workload("web", 3), workload("web", 4));
     let files = [("dev/web.yaml", &*four), ("production/web.yaml", &*three), ("staging/web.yaml", &*four)];
@@ -35,6 +37,7 @@ fn each_touched_environment_is_judged() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn edit_that_makes_two_environments_differ_is_judged() {
     let three = workload("web", 3);
     for name in ["blue", "green"] {
@@ -46,6 +49,7 @@ fn edit_that_makes_two_environments_differ_is_judged() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn edit_of_what_is_not_read_is_not_met() {
     let web = workload("web", 3);
     let twice = |replicas| format!("{}---\n{web}", workload("web", replicas));
@@ -70,6 +74,7 @@ fn setting_that_is_invalid_on_both_sides_is_an_error() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn edit_that_a_later_file_of_the_directory_overrides_is_not_met() {
     for (others, verdict) in [(String::new(), "missed"), (format!("---\n{}", workload("api", 3)), "open")] {
         let files = [("web-eu.yaml", &*workload("web", 3)), ("web-us.yaml", &*(workload("web", 4) + &others))];

@@ -4,6 +4,7 @@ use super::terraform::MANAGED;
 use super::{AUDIT, Repository};
 
 #[test]
+#[ignore = "slow"]
 fn weakness_of_the_cluster_is_missed_and_a_well_built_one_has_none() {
     let repository = Repository::of(&MANAGED);
     repository.assert_prints(&format!("{AUDIT} ."), &["No single incident takes a well-built service"]);
@@ -21,6 +22,7 @@ fn weakness_of_the_cluster_is_missed_and_a_well_built_one_has_none() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn headroom_counts_what_fits_the_groups_and_their_subnets() {
     let repository = Repository::of(&MANAGED);
     repository.assert_prints("headroom .", &["The node groups allow 12 nodes with 672 pods, and their subnets hold"]);

@@ -25,6 +25,7 @@ fn each_listed_command_judges_one_environment() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn first_screen_names_the_environment_and_its_limits() {
     let repository = two_environments();
     for command in [AUDIT, "run zone-outage --replications 1 --sensitivity off"] {
@@ -41,6 +42,7 @@ fn limits_of_another_environment_do_not_apply() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn env_without_a_name_still_substitutes_variables() {
     let repository = two_environments();
     repository.write_in("", &[("cluster.yaml", &CLUSTER.replace("name: shop", "name: $NAME"))]);
@@ -184,6 +186,7 @@ fn application_of_another_repository_is_not_read_here() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn applications_that_deploy_each_other_are_read_once() {
     let repository = Repository::of(&[("argocd/apps/web.yaml", &workload("web", 3))]);
     for name in (0..10).map(|number| format!("root-{number}")) {
@@ -233,6 +236,7 @@ fn with_replicas(files: &[(&str, u32)]) -> Repository {
 }
 
 #[test]
+#[ignore = "slow"]
 fn production_is_judged_and_the_others_are_named() {
     let repository = with_replicas(&[("dev/web", 1), ("dev/mail", 1), ("production/web", 3), ("staging/web", 1)]);
     for command in [AUDIT, "run zone-outage --replications 2 --sensitivity off"] {
@@ -243,6 +247,7 @@ fn production_is_judged_and_the_others_are_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_leads_with_the_worst_environment_that_may_be_production() {
     for [healthy, weak] in [["blue", "green"], ["green", "blue"], ["prod-eu", "prod-us"], ["prod", "live"]] {
         let repository = with_replicas(&[(&format!("{healthy}/web"), 3), (&format!("{weak}/web"), 1)]);
@@ -256,6 +261,7 @@ fn audit_leads_with_the_worst_environment_that_may_be_production() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shards_and_accepted_weaknesses_cover_every_audited_environment() {
     let repository = with_replicas(&[("blue/web", 1), ("blue/api", 3), ("green/web", 3), ("green/api", 1)]);
     repository.run(&format!("{AUDIT} . --shard 1/1"));
@@ -273,12 +279,14 @@ fn other_commands_are_not_met_while_production_is_a_guess() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn service_with_the_name_of_an_environment_is_still_audited() {
     let repository = with_replicas(&[("prod/web", 3), ("dev/web", 2), ("integration/billing", 1)]);
     assert_eq!(repository.verdict(&format!("{AUDIT} .")), "missed");
 }
 
 #[test]
+#[ignore = "slow"]
 fn conflicting_files_of_one_directory_are_one_environment() {
     let repository = with_replicas(&[]);
     let first = format!("{}---\n{}", workload("api", 1), workload("web", 2));

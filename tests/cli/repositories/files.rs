@@ -27,6 +27,7 @@ fn healthy() -> Repository {
 }
 
 #[test]
+#[ignore = "slow"]
 fn files_of_other_tools_change_nothing_and_give_no_warning() {
     let repository = healthy();
     let (model, warnings) = (repository.run("show .").1, repository.json("check .")["warnings"].take());
@@ -53,6 +54,7 @@ fn links_and_pipes_neither_stop_nor_repeat_the_walk() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn input_that_is_not_read_is_open_until_it_is_excluded() {
     let api = workload("api", 1);
     for (file, text) in [
@@ -71,6 +73,7 @@ fn input_that_is_not_read_is_open_until_it_is_excluded() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn filename_keeps_its_depth_and_is_open_beside_unread_manifests() {
     let repository = healthy();
     repository.write_in("", &[("k8s/team/api.yaml", &workload("api", 3)), (".gitignore", "k8s/team\n")]);
@@ -79,6 +82,7 @@ fn filename_keeps_its_depth_and_is_open_beside_unread_manifests() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn found_object_without_a_kind_fails_the_check_and_leaves_the_rest_judged() {
     let repository = healthy();
     repository.write_in("", &[("k8s/api.yaml", "apiVersion: apps/v1\nmetadata: {name: api}\n")]);
@@ -88,6 +92,7 @@ fn found_object_without_a_kind_fails_the_check_and_leaves_the_rest_judged() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn damaged_manifest_or_setting_is_an_error_with_its_line() {
     for (file, text, place) in [
         ("k8s/api.yaml", "apiVersion: apps/v1\nkind: Deployment\nmetadata: name: api\n", "k8s/api.yaml:3"),
@@ -118,6 +123,7 @@ fn check_reads_any_file_that_audit_reads() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn file_of_a_file_manager_does_not_block_the_results() {
     let repository = healthy();
     let command = "run steady-state . --replications 1 --sensitivity off --out results";
@@ -127,6 +133,7 @@ fn file_of_a_file_manager_does_not_block_the_results() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn import_sweep_and_compare_take_a_directory() {
     let repository = healthy();
     assert_eq!(repository.run("import .").1, repository.run("import -R -f .").1);

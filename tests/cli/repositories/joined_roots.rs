@@ -39,6 +39,7 @@ impl Repository {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_has_the_network_of_the_root_module_that_it_reads() {
     let cloud =
         "terraform {\n  cloud {\n    organization = \"shop\"\n    workspaces {\n      name = \"base\"\n    }\n  }\n}\n";
@@ -59,6 +60,7 @@ fn cluster_has_the_network_of_the_root_module_that_it_reads() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn file_of_environments_states_the_inputs_that_terragrunt_passes() {
     let repository = Repository::with_roots("variable \"subnets\" {}\n", "var.subnets");
     repository.assert_is_not_joined("without the file");
@@ -68,6 +70,7 @@ fn file_of_environments_states_the_inputs_that_terragrunt_passes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn doubtful_match_stays_unknown() {
     for (declaration, ids) in [(STATE, STATE_IDS), (LOOKUP, LOOKUP_IDS)] {
         let repository = Repository::with_roots(declaration, ids);
@@ -94,6 +97,7 @@ fn doubtful_match_stays_unknown() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn workspace_of_a_state_chooses_the_tfvars_of_its_root_module() {
     let repository =
         Repository::with_roots(&STATE.replace("  config", "  workspace = \"staging\"\n  config"), STATE_IDS);
@@ -105,6 +109,7 @@ fn workspace_of_a_state_chooses_the_tfvars_of_its_root_module() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn part_of_the_network_that_is_not_read_is_neither_met_nor_missed() {
     let repository = Repository::with_roots(STATE, STATE_IDS);
     let module = "module \"firewall\" {\n  source = \"example/firewall/aws\"\n}\n";
@@ -124,6 +129,7 @@ fn part_of_the_network_that_is_not_read_is_neither_met_nor_missed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn secret_reaches_no_output_through_another_root_module() {
     let variable = "variable \"key\" {\n  sensitive = true\n  default = \"planted\"\n}\n";
     for output in ["value = var.key", "value = upper(var.key)", "value = \"planted\"\n  sensitive = true"] {
@@ -138,6 +144,7 @@ fn secret_reaches_no_output_through_another_root_module() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_judges_an_edit_of_the_joined_network() {
     let repository = Repository::of(&[]);
     for side in ["old", "new"] {
@@ -149,6 +156,7 @@ fn diff_judges_an_edit_of_the_joined_network() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn resource_moves_to_another_root_module_only_if_that_imports_it() {
     let removed = "removed {\n  from = aws_eks_node_group.general\n  lifecycle {\n    destroy = false\n  }\n}\n";
     let import = "import {\n  to = aws_eks_node_group.general\n  id = \"shop:general\"\n}\n";

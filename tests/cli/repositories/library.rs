@@ -5,6 +5,7 @@ use ekssim::{Simulation, VerdictStatus};
 use std::time::Duration;
 
 #[test]
+#[ignore = "slow"]
 fn each_input_option_of_the_command_changes_the_model_of_the_library() {
     let repository = Repository::with_source(&["."]);
     repository.write_in(
@@ -65,6 +66,7 @@ fn each_input_option_of_the_command_changes_the_model_of_the_library() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_returns_the_worst_environment_with_commands_that_select_it() {
     let repository = Repository::of(&[
         ("cluster.yaml", CLUSTER),

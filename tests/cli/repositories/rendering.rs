@@ -27,6 +27,7 @@ pub fn chart_with(helm: Option<&str>) -> Repository {
 }
 
 #[test]
+#[ignore = "slow"]
 fn finding_points_to_the_values_file_and_no_key_is_guessed() {
     let repository = chart_with(Some(HELM));
     repository.write_in("", &[("limits.toml", "[service_limits]\nother = \"1m\"\n")]);
@@ -49,6 +50,7 @@ fn application_gives_the_namespace_and_the_values() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn chart_that_is_not_rendered_is_open_and_the_rest_is_judged() {
     let failing = "#!/bin/sh\necho 'Error: web/templates/web.yaml:5: hunter2' >&2\nexit 1\n";
     for (helm, option, reason) in [

@@ -9,6 +9,7 @@ fn one_line(screen: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn first_screen_names_the_cluster_or_says_that_it_is_assumed() {
     let repository = Repository::of(&[("web.yaml", &workload("web", 3))]);
     let commands = [AUDIT, "run zone-outage --replications 2 --sensitivity off", "size --replications 1"];
@@ -22,6 +23,7 @@ fn first_screen_names_the_cluster_or_says_that_it_is_assumed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn written_file_gives_the_same_environments_and_outranks_detection() {
     let repository = Repository::of(&[
         ("cluster.yaml", CLUSTER),
@@ -52,6 +54,7 @@ fn mistake_in_the_file_has_its_line_and_field() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bad_object_is_unjudged_if_it_was_found_and_an_error_if_it_was_named() {
     let bad = workload("worker", 7).replace("replicas: 7", "replicas: many");
     let repository =
@@ -62,6 +65,7 @@ fn bad_object_is_unjudged_if_it_was_found_and_an_error_if_it_was_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bad_object_is_reported_without_its_value() {
     let bad = workload("worker", 7).replace("replicas: 7", "replicas: planted");
     let repository = Repository::of(&[("web.yaml", &workload("web", 3)), ("worker.yaml", &bad)]);

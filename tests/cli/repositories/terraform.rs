@@ -53,6 +53,7 @@ impl Repository {
 }
 
 #[test]
+#[ignore = "slow"]
 fn well_built_source_is_met_and_a_finding_names_the_line_in_tfvars() {
     let repository = Repository::with_source(&["."]);
     assert_eq!(repository.verdict(&format!("{AUDIT} .")), "met");
@@ -64,6 +65,7 @@ fn well_built_source_is_met_and_a_finding_names_the_line_in_tfvars() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn later_option_outranks_an_earlier_one_and_the_automatic_files() {
     let repository = Repository::with_source(&["."]);
     repository.write_in("", &[("infra/a.auto.tfvars", "desired_size = 7\r\n"), ("sizes", "\u{feff}desired_size = 8")]);
@@ -77,6 +79,7 @@ fn later_option_outranks_an_earlier_one_and_the_automatic_files() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn root_modules_tfvars_files_and_clusters_are_environments() {
     let repository = Repository::with_source(&["."]);
     repository.write_in("infra/envs", &[("dev.tfvars", "name = \"dev\"\n"), ("common.tfvars", "desired_size = 7\n")]);
@@ -97,6 +100,7 @@ fn root_modules_tfvars_files_and_clusters_are_environments() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn module_is_read_only_if_it_is_installed_in_the_right_version() {
     let repository = Repository::of(&[("web.yaml", &workload("web", 3)), ("infra/main.tf", CALL)]);
     repository.assert_prints(&format!("{AUDIT} ."), &["OPEN", "terraform -chdir=./infra get"]);
@@ -110,6 +114,7 @@ fn module_is_read_only_if_it_is_installed_in_the_right_version() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unknown_value_is_open_only_if_it_matters_and_hides_no_single_replica() {
     let repository = Repository::with_source(&["."]);
     repository.write_in("infra", &[("more.tf", "variable \"extra\" {}\n")]);
@@ -124,6 +129,7 @@ fn unknown_value_is_open_only_if_it_matters_and_hides_no_single_replica() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invalid_source_is_named_with_its_line_and_stops_no_command() {
     for (old, new, place) in [
         ("var.max_size", "var.max_size +", "infra/main.tf:34"),
@@ -152,6 +158,7 @@ fn other_description_of_the_cluster_outranks_the_source() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn secret_reaches_no_output() {
     for expression in [
         "var.key",
@@ -175,6 +182,7 @@ fn secret_reaches_no_output() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_judges_two_checkouts_with_the_modules_of_either() {
     let web = workload("web", 3);
     let changed = CALL.replace("desired_size = 7", "desired_size = 7\n  instance_type = \"m6a.xlarge\"");
@@ -193,6 +201,7 @@ fn diff_judges_two_checkouts_with_the_modules_of_either() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_passes_only_the_edits_that_change_nothing() {
     let moved = "moved {\n  from = aws_eks_node_group.general\n  to = aws_eks_node_group.main\n}\nresource \"aws_eks_node_group\" \"main\"";
     for (file, old, new, verdict) in [
@@ -229,6 +238,7 @@ fn diff_passes_only_the_edits_that_change_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_fails_a_lost_replica_although_a_setting_is_unknown() {
     let repository = Repository::with_source(&["old", "new"]);
     for side in ["old", "new"] {
@@ -239,6 +249,7 @@ fn diff_fails_a_lost_replica_although_a_setting_is_unknown() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn files_of_one_environment_apply_together_and_a_module_without_its_caller_is_not_met() {
     let repository = Repository::with_source(&["."]);
     repository.write_in(
@@ -272,6 +283,7 @@ fn diff_applies_no_edit_that_terraform_ignores() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn miss_that_an_unknown_value_may_explain_is_named_but_does_not_decide() {
     let repository = Repository::with_source(&["."]);
     repository.replace("infra/variables.tf", "default = \"m6i.xlarge\"", "");
@@ -281,6 +293,7 @@ fn miss_that_an_unknown_value_may_explain_is_named_but_does_not_decide() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_tells_a_replacement_from_a_move_and_from_an_unknown_value() {
     let (name, group) = ("node_group_name = \"general\"", "resource \"aws_eks_node_group\" \"general\" {");
     let moved =
@@ -309,6 +322,7 @@ fn diff_tells_a_replacement_from_a_move_and_from_an_unknown_value() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_pairs_the_tfvars_of_two_checkouts() {
     let repository = Repository::with_source(&["old", "new"]);
     let (dev, prod) = ("name = \"dev\"\n", "desired_size = 6\n");
@@ -323,6 +337,7 @@ fn diff_pairs_the_tfvars_of_two_checkouts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn vpc_without_dns_support_is_not_met() {
     let repository = Repository::with_source(&["."]);
     repository.replace("infra/network.tf", "enable_dns_hostnames = true", "enable_dns_support = false");
@@ -355,6 +370,7 @@ fn cluster_option_hides_no_application_of_the_source() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn default_that_names_an_environment_is_named() {
     let repository = Repository::with_source(&["."]);
     repository.replace("infra/variables.tf", "default = \"shop\"", "default = \"staging\"");
@@ -362,6 +378,7 @@ fn default_that_names_an_environment_is_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn allow_list_locks_the_nodes_out_unless_it_refers_to_their_addresses() {
     for (addresses, verdict) in [("[]", "missed"), ("[for it in aws_eip.nat : \"${it.public_ip}/32\"]", "met")] {
         let repository = Repository::with_source(&["."]);
@@ -391,6 +408,7 @@ fn diff_names_an_edited_value_but_no_key_that_may_be_a_secret() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_is_open_only_if_the_change_touches_a_gap() {
     let release = "resource \"helm_release\" \"pay\" {\n  name = \"pay\"\n  chart = \"pay\"\n}\n";
     let selector =

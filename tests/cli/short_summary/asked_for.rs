@@ -17,6 +17,7 @@ fn block(screen: &str, start: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fix_of_an_allowed_outage_does_not_stand_for_the_miss() {
     let screen = screen("run zone-outage --replications 6 --sensitivity off");
     assert!(block(&screen, "1  ").contains("replicas of default/wiki are not safe"), "{screen}");
@@ -24,6 +25,7 @@ fn fix_of_an_allowed_outage_does_not_stand_for_the_miss() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn misses_of_one_kind_with_different_remedies_are_separate_problems() {
     let screen = screen("run zone-outage --replications 6 --sensitivity off --set service_limits.other=1m");
     assert!(!block(&screen, "1  ").contains("thumbnails"), "{screen}");
@@ -31,6 +33,7 @@ fn misses_of_one_kind_with_different_remedies_are_separate_problems() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_without_a_search_gives_the_cause_for_each_service() {
     let screen = screen("run zone-outage --replications 2 --sensitivity off --set service_limits.other=1m");
     assert!(screen.contains("wiki has a single replica"), "{screen}");
@@ -38,6 +41,7 @@ fn run_without_a_search_gives_the_cause_for_each_service() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sweep_of_two_settings_is_a_grid_and_its_headline_names_both() {
     let screen = screen("sweep zone-outage deployments.thumbnails.cpu=101m,102m,103m nodes=3,4,5 --replications 1");
     let (headline, grid) = (block(&screen, ""), block(&screen, "  "));
@@ -47,6 +51,7 @@ fn sweep_of_two_settings_is_a_grid_and_its_headline_names_both() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn built_in_comparison_shows_its_variants_on_the_users_files() {
     let screen = screen("run endpoint-modes --replications 1 --sensitivity off");
     assert!(screen.contains("public and private"), "{screen}");

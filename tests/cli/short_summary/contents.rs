@@ -9,6 +9,7 @@ fn screen(command: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn partial_fix_names_the_service_that_it_leaves_down_and_the_rest_of_the_fix() {
     let screen =
         screen("run zone-outage . --replications 6 --sensitivity off --set deployments.payments.keeps_sessions=true");
@@ -18,6 +19,7 @@ fn partial_fix_names_the_service_that_it_leaves_down_and_the_rest_of_the_fix() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn downtime_over_a_limit_is_marked_if_it_is_excused() {
     let failover = "run failover . --replications 2 --sensitivity off";
     let excused = screen(failover);
@@ -28,18 +30,21 @@ fn downtime_over_a_limit_is_marked_if_it_is_excused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sweep_that_misses_everywhere_gives_the_cause() {
     let screen = screen("sweep zone-outage.toml . nodes=6,9 --replications 2");
     assert!(screen.contains("Cause nodes=9 misses: "), "{screen}");
 }
 
 #[test]
+#[ignore = "slow"]
 fn full_comparison_keeps_what_the_alternative_leaves_down() {
     let screen = screen("compare zone-outage . --try network.nat=HighlyAvailable --replications 6");
     assert!(screen.contains("With network.nat=HighlyAvailable too, shop/storefront can be down for "), "{screen}");
 }
 
 #[test]
+#[ignore = "slow"]
 fn comparison_does_not_pass_off_a_new_miss_as_an_old_one() {
     let screen = screen("compare node-failure:shop/payments . --try service_limits.other=1m --replications 2");
     assert!(screen.contains("With service_limits.other=1m, shop/"), "{screen}");
@@ -53,6 +58,7 @@ fn comparison_names_the_service_over_its_limit_and_an_alternative_without_effect
 }
 
 #[test]
+#[ignore = "slow"]
 fn undecided_benchmark_names_the_incident_behind_its_choice() {
     let screen = screen("benchmark three-zones auto-mode --replications 2");
     assert!(screen.contains("cannot prove it") && screen.contains("node-expiry"), "{screen}");

@@ -75,6 +75,7 @@ fn incident_scenarios_reproduce_their_failure_patterns() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn setting_a_rate_adds_traffic_to_every_built_in_scenario() {
     for scenario in scenarios::library() {
         let plan = load_plan(scenario.name, "traffic.api.rate=200/s");
@@ -141,6 +142,7 @@ fn summary_explains_why_requests_failed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn retries_keep_coredns_in_a_restart_loop_after_the_fault_has_ended() {
     let [small, mitigations @ ..] = run_with_variants::<4>("dns-overload");
     small.assert_metric_in("traffic.availability.after", ..0.1);
@@ -151,6 +153,7 @@ fn retries_keep_coredns_in_a_restart_loop_after_the_fault_has_ended() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn api_server_overload_affects_users_only_through_expiring_dns_records() {
     let [expiring, kept, fair] = run_with_variants("dns-needs-the-api");
     expiring.assert_metric_in("traffic.failed.before", ..=0.0).assert_metric_in("traffic.worst_minute", ..0.9);

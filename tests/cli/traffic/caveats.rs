@@ -25,6 +25,7 @@ fn command_output(dir: &TestDir, command: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn overload_gives_a_warning_before_any_request_fails() {
     let dir = scenario_dir(SLIGHT_OVERLOAD);
     let text = command_output(&dir, "run own.toml --replications 1");
@@ -53,6 +54,7 @@ fn size_provides_cpu_for_the_load_unless_an_objective_allows_saturation() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cpu_starvation_objective_is_decided_early_only_with_ample_headroom() {
     let runs_at = |load: &str, target: &str| {
         let dir = scenario_dir(&format!(

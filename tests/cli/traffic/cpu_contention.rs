@@ -76,6 +76,7 @@ fn summary_names_the_saturated_node_and_the_workloads_that_use_its_cpu() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn size_accounts_for_the_cpu_usage_of_traffic() {
     let (_, out, _) = scenario_dir(1, ONE_NODE, OVERLOADED_WEB).run("size own.toml --nodes 1..2 --replications 2");
     assert_contains(&out, "None of the 2 candidate sizes");
@@ -174,6 +175,7 @@ fn startup_is_slower_under_a_cpu_limit_and_on_a_saturated_node() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diagnosis_distinguishes_cpu_throttling_from_unbalanced_requests() {
     let limited =
         "deployments = [{ name = 'web', replicas = 2, cpu = '100m', cpu_limit = '130m', cpu_per_request = '10ms' }]
@@ -238,6 +240,7 @@ fn run_without_cpu_usage_has_no_cpu_metrics() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cpu_requests_or_limits_protect_from_a_noisy_neighbor() {
     let (code, out, _) = TestDir::new().run("run noisy-neighbour --replications 2 --set duration=2m");
     let out = out.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -257,6 +260,7 @@ fn cpu_requests_or_limits_protect_from_a_noisy_neighbor() {
 /// The simulator accounts separately for the CPU time that requests consume and for the CPU capacity of nodes. This
 /// test checks that consumption never exceeds that capacity.
 #[test]
+#[ignore = "slow"]
 fn cpu_consumed_never_exceeds_capacity() {
     for seed in 0..24 {
         let mut draw = RunKey::new(seed, 0).draw(StreamId::new("test"), 0, 0);

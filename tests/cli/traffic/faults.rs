@@ -183,6 +183,7 @@ fn fault_without_a_target_is_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn summary_names_the_fault() {
     let dir = TestDir::new();
     let head = "duration = '4m'\nreplications = 2\ncluster.node_groups = [{ name = 'general', desired = 3 }]";

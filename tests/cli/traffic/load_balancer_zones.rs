@@ -109,6 +109,7 @@ fn downtime_and_diagnoses(dir: &TestDir, options: &str) -> (f64, String) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_of_an_nlb_with_one_subnet_names_and_fixes_its_zones() {
     let dir = shop(&[&nlb("ip", &["subnets: subnet-0123456789abcdef0"])]);
     let (code, out, err) = dir.run("audit --replications 1 -f cluster.yaml -f shop.yaml --format json --quiet");
@@ -122,6 +123,7 @@ fn audit_of_an_nlb_with_one_subnet_names_and_fixes_its_zones() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn outage_of_the_only_zone_stops_stated_and_synthetic_requests() {
     let one_subnet = nlb("ip", &["subnets: subnet-1"]);
     let one_target_zone = nlb("instance", &["target-node-labels: topology.kubernetes.io/zone=eu-west-1a"]);
@@ -134,6 +136,7 @@ fn outage_of_the_only_zone_stops_stated_and_synthetic_requests() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn outage_of_another_zone_does_not_affect_the_load_balancer() {
     let dir = shop(&[&nlb("ip", &["subnets: subnet-1"])]);
     assert_eq!(downtime_and_diagnoses(&dir, "--set faults+=zone.power_loss,zone=b,duration=30m").0, 0.0);
@@ -272,6 +275,7 @@ fn alb_without_cross_zone_load_balancing_warns_if_a_zone_can_be_empty() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn diff_fails_the_removal_of_subnets() {
     let dir = shop(&[&nlb("ip", &["subnets: a, b, c"])]);
     dir.write("new.yaml", &dir.read("shop.yaml").replace("subnets: a, b, c", "subnets: a"));

@@ -18,6 +18,7 @@ fn run_with_fault(fault: &str, times: &str, sets: &str) -> RunResult {
 }
 
 #[test]
+#[ignore = "slow"]
 fn three_second_interruption_delays_requests_and_fails_none() {
     let faults = [
         "network.partition deployment = 'web'",

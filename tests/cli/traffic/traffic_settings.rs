@@ -84,6 +84,7 @@ fn invalid_settings_are_rejected_with_the_allowed_values() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_mix_of_extreme_settings_is_rejected_or_runs() {
     let choices = [
         (

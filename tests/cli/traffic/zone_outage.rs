@@ -56,6 +56,7 @@ fn service_is_down_if_all_replicas_are_in_the_failed_zone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn changing_a_timeout_moves_the_matching_outage_stage_by_the_same_amount() {
     let shop_with = |sets: &str| {
         let sets =

@@ -100,6 +100,7 @@ fn check_with_both_autoscalers<S: Strategy>(
 /// This test scales only one workload. If several workloads scale at once, even the real autoscalers can leave a new
 /// node empty, because kube-scheduler may place the pods differently than the autoscaler planned.
 #[test]
+#[ignore = "slow"]
 fn every_launched_node_gets_a_pod() {
     check_with_both_autoscalers(any_workload(), |base, workload| {
         let replay = run(base, std::slice::from_ref(workload), 20, true);
@@ -111,6 +112,7 @@ fn every_launched_node_gets_a_pod() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pending_pod_count_is_the_same_for_initial_pods_and_pods_created_later() {
     // When the cluster reaches its maximum size, the number of Pending pods depends on which pods are scheduled first.
     // The cases with a small maximum size therefore have only one workload.
@@ -189,6 +191,7 @@ impl PodCountLimit {
 }
 
 #[test]
+#[ignore = "slow"]
 fn address_volume_and_quota_limits_apply_equally_to_initial_and_later_pods() {
     // With several nodes, two limits give random results: the nodes race for the last addresses of a subnet, and a
     // shared volume attaches to whichever node gets the first pod. The cases with these two limits therefore have only

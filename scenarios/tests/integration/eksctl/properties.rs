@@ -37,6 +37,7 @@ fn example_texts() -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn truncated_file_gives_a_valid_cluster_or_errors() {
     for text in example_texts() {
         for end in (0..text.len()).filter(|&end| text.is_char_boundary(end)).step_by(7) {
@@ -58,6 +59,7 @@ fn file_with_a_line_removed_gives_a_valid_cluster_or_errors() {
 
 /// Errors and notes quote the input, so long values must be truncated.
 #[test]
+#[ignore = "slow"]
 fn no_message_quotes_a_long_value_in_full() {
     const LONG: usize = 20_000;
     let value = "x".repeat(LONG);

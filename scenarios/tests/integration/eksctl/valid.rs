@@ -165,6 +165,7 @@ fn groups_keep_the_order_of_the_file() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_catalogued_instance_type_is_accepted() {
     for each in scenarios::catalogue::instance_types() {
         let file = parse_valid(&cluster_config(

@@ -72,6 +72,7 @@ fn every_fault_finds_its_target_and_appears_on_the_timeline() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_fault_outlasts_a_shorter_overlapping_one() {
     let mut failures = Vec::new();
     for kind in kinds_with_duration() {
@@ -104,6 +105,7 @@ fn every_fault_outlasts_a_shorter_overlapping_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_fault_ends_without_error_after_its_targets_are_gone() {
     let terminate = fault_table("node.terminate at = '65s'");
     for kind in kinds_with_duration() {

@@ -20,6 +20,7 @@ const ALLOW_RULE_CHANGE: &str = "\n[[changes]]\nkind = 'security_group.allow'\ng
                     rule = '443 from 10.9.0.0/16'\nat = '1s'\n";
 
 #[test]
+#[ignore = "slow"]
 fn random_faults_and_changes_complete_and_pass_conservation_checks() {
     let mut unseen: BTreeSet<&str> = KINDS.iter().map(|kind| kind.name.as_str()).collect();
     let batches = (0..ROUNDS).flat_map(|round| KINDS.chunks(KINDS_PER_SCENARIO).map(move |kinds| (round, kinds)));

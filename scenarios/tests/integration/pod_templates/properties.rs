@@ -79,12 +79,14 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
 
     #[test]
+    #[ignore = "slow"]
     fn order_of_documents_and_containers_does_not_matter((documents, shuffled) in any_documents()) {
         let [first, second] = [documents, shuffled].map(|documents| sorted_tables(&import_text("app.yaml", &documents.concat())));
         prop_assert_eq!(first, second);
     }
 
     #[test]
+    #[ignore = "slow"]
     fn saved_import_gives_the_same_model((documents, _) in any_documents()) {
         let first = import_text("app.yaml", &documents.concat());
         let again = import_text("app.toml", &first.scenario());

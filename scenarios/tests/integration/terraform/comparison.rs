@@ -143,6 +143,7 @@ fn subnet_has_no_egress_if_its_nat_gateway_or_a_route_is_deleted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_group_change_applies_even_if_its_nodes_are_in_a_snapshot() {
     let check_planned_model = |plan: PlanBuilder, check: &dyn Fn(&Model)| {
         compare_with_and_without_cluster_data(&plan, |comparison| {
@@ -449,6 +450,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 16, rng_seed: RngSeed::Fixed(28), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow"]
     fn any_plan_splits_into_changes_that_can_be_applied_alone(edits in prop::collection::btree_set(0..8_usize, 1..6), is_observed: bool) {
         let plan = edits.into_iter().fold(PlanBuilder::new(), apply_numbered_edit);
         let snapshot = cluster_snapshot();

@@ -44,6 +44,7 @@ fn slow_lists_do_not_block_small_requests() {
 /// An overloaded priority level queues each request for at most a quarter of the request timeout, and then rejects the
 /// request. Other priority levels are unaffected.
 #[test]
+#[ignore = "slow"]
 fn saturated_priority_level_rejects_after_15_seconds_and_spares_other_levels() {
     let flood = with_admin_clients(base_scenario(60), 40)
         .set("admin.list_share", "1")

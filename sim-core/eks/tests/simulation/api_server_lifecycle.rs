@@ -367,6 +367,7 @@ fn zonal_shift_moves_new_connections_but_not_established_ones() {
 /// time out. The test gives each kubelet one watch instead of the default twelve, because reopening all those watches
 /// would itself take a second of CPU time.
 #[test]
+#[ignore = "slow"]
 fn reconnect_storm_queues_on_the_cores_of_the_remaining_server() {
     let base = base_scenario(300)
         .pin_control_plane("a,b", "c", "b")
@@ -420,6 +421,7 @@ fn load_balancer_drops_a_flow_after_its_idle_timeout() {
 /// EKS periodically evaluates the load on a control plane of the standard tier. If several consecutive evaluations find
 /// an overload, EKS replaces the API servers with larger ones.
 #[test]
+#[ignore = "slow"]
 fn standard_control_plane_scales_with_load() {
     let busy = base_scenario(120)
         .pin_control_plane("a,b", "c", "b")

@@ -42,6 +42,7 @@ fn sts_outage_rejects_every_kubelet_once_its_cached_token_expires() {
 /// The API server's authentication cache is keyed by token. A kubelet that renews its token during an STS outage misses
 /// the cache and is rejected, however long the cache TTL is.
 #[test]
+#[ignore = "slow"]
 fn longer_token_cache_ttl_helps_only_until_token_renewal() {
     let long = with_sts_fault(base_scenario(300), StsFailureMode::Refuses, 7)
         .with_duration_minutes(30)

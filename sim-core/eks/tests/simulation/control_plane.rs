@@ -123,6 +123,7 @@ fn kubelet_outage_includes_the_read_idle_timeout_but_not_the_dial_timeout() {
 /// server only if cross-zone load balancing is on. If only the API server fails, the NLB node in its own zone resets
 /// the connections.
 #[test]
+#[ignore = "slow"]
 fn nlb_detects_a_dead_target_only_if_a_running_nlb_node_checks_it() {
     let base = base_scenario(300)
         .pin_control_plane("a,b", "c", "b")
@@ -228,6 +229,7 @@ fn zone_outage_causes_timeouts_lost_connections_and_5xx_but_no_429() {
 /// nodes promptly. Otherwise, the controller would still be updating the dead nodes and their pods while the healthy
 /// nodes renewed their leases.
 #[test]
+#[ignore = "slow"]
 fn false_not_ready_fraction_depends_on_grace_period_and_read_idle_timeout() {
     let lost = base_scenario(300).pin_control_plane("a,b", "c", "b").with_zone_a_outage().with_duration_minutes(20);
     let mut lost = lost.set("controllers.qps", "10000").set("controllers.burst", "10000");

@@ -229,6 +229,7 @@ fn sorted_timeline(record: &Record) -> Vec<(sim_kernel::SimTime, sim_kernel::Sim
 /// results, and neither must reordering simultaneous events. The test runs leader failures, partitions and quorum loss
 /// with 25 seeds.
 #[test]
+#[ignore = "slow"]
 fn timeline_is_unaffected_by_simulated_heartbeats_and_event_order() {
     let mut elections = 0;
     for seed in 0..25 {

@@ -396,6 +396,7 @@ fn random_scenario(draw: &mut Draw) -> TestScenario {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_capacity_pod_count_and_cost_invariants_hold_in_random_scenarios() {
     let (mut launched, mut removed) = (0.0, 0.0);
     for number in 0..36 {

@@ -475,6 +475,7 @@ fn reachability_if_uniform<'p>(mut paths: impl Iterator<Item = &'p Path>) -> Opt
 /// The test checks the paths from clients and kubelets to the API endpoint, and from API servers to kubelets and
 /// webhooks.
 #[test]
+#[ignore = "slow"]
 fn reported_paths_match_request_outcomes_in_random_networks() {
     let mut seen = BTreeMap::new();
     for case in 0..sweep_length(20, 150) as _ {

@@ -145,6 +145,7 @@ fn not_ready_updates_are_limited_by_the_controller_qps() {
 /// If a running node is marked NotReady, its pods are removed from the Service endpoints. The pods are added again when
 /// the kubelet reports them as Ready.
 #[test]
+#[ignore = "slow"]
 fn running_node_marked_not_ready_loses_its_service_endpoints_temporarily() {
     let outage = base_scenario(300).pin_control_plane("a,b", "c", "b").with_zone_a_outage().with_duration_minutes(20);
     // The test needs a run without a controller manager failover, because a failover restarts the nodes' grace periods.

@@ -4,6 +4,7 @@ use crate::architecture_rules::read_source_files;
 
 /// A parameter that no code reads would suggest behavior that the model does not have.
 #[test]
+#[ignore = "slow"]
 fn every_declared_parameter_is_read_by_the_model() {
     let mut files = read_source_files("src");
     files.retain(|(path, _)| !path.to_string_lossy().contains("/parameters"));

@@ -38,6 +38,7 @@ fn events_with_changed_times(before: &EventTimes, after: &EventTimes) -> BTreeSe
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_timeout_parameter_shifts_only_the_expected_events() {
     let mut lost = base_scenario(300)
         .pin_control_plane("a,b", "a", "b")

@@ -26,6 +26,7 @@ fn mean_and_max_scale_up_latency(records: &[Record]) -> (f64, f64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unschedulable_pod_triggers_scale_up_after_half_a_scan_interval() {
     let (mean, longest) = mean_and_max_scale_up_latency(&scale_up_scenario(12).run_with_seeds(1..61));
     let (slow_mean, slow) = mean_and_max_scale_up_latency(

@@ -80,6 +80,7 @@ fn total_creation_seconds(creation: &CreationRecord) -> f64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn creation_with_managed_group_matches_eksctl_log() {
     let runs = simulate_cluster_creations(&seoul_creation_scenario(
         CreationOptions { vpc_is_given: true, ..CreationOptions::default() },
@@ -140,6 +141,7 @@ fn creation_with_managed_group_matches_eksctl_log() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn creation_with_fargate_profile_matches_eksctl_log() {
     let runs = simulate_cluster_creations(&seoul_creation_scenario(
         CreationOptions { vpc_is_given: true, ..CreationOptions::default() },

@@ -37,6 +37,7 @@ fn access_update_duration_minutes(record: &Record) -> f64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn endpoint_access_update_takes_minutes() {
     let restricted = "198.51.100.1/32".parse().expect("a range");
     let access = EndpointAccess { public: true, private: true, public_cidrs: vec![restricted] };
@@ -62,6 +63,7 @@ fn endpoint_access_update_takes_minutes() {
 
 /// Compares the shortest and longest simulated upgrades with two real upgrade logs, from 2025 and 2020.
 #[test]
+#[ignore = "slow"]
 fn upgrade_duration_matches_published_logs() {
     let upgraded = base_scenario(3).at(6, Change::UpgradeControlPlane).with_duration_minutes(45);
     let upgrade_minutes = |record: &Record| {

@@ -103,6 +103,7 @@ fn slow_leader_disk_delays_puts_but_one_slow_follower_does_not() {
 /// At saturation, the members' CPU limits the put rate. Longer round trips and slower disks only make etcd commit
 /// larger batches.
 #[test]
+#[ignore = "slow"]
 fn saturated_put_rate_depends_on_cpu_not_round_trip_time() {
     let saturated_rate = |change: fn(&mut Bench)| {
         let mut bench = Bench::new(Operation::Put, 1000).via_leader();

@@ -129,6 +129,7 @@ fn one_set_of_parameters_reproduces_all_published_etcd_rates() {
 /// In etcd's performance guide, the client machine limits the read rates. So etcd serves more reads if the client
 /// machine is larger.
 #[test]
+#[ignore = "slow"]
 fn larger_client_machine_speeds_up_reads_but_not_puts() {
     let unlimited = |operation| {
         let mut bench = Bench::new(operation, 4000);

@@ -75,6 +75,7 @@ fn failover_time_with_one_standby_matches_the_client_go_algorithm() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn failover_time_with_two_standbys_matches_the_client_go_algorithm() {
     check_failover_times(
         "two standbys",

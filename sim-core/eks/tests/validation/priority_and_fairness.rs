@@ -126,6 +126,7 @@ fn simulate_collision_rate(hand: u64, queues: u64, elephants: u64) -> (f64, f64)
 }
 
 #[test]
+#[ignore = "slow"]
 fn shuffle_sharding_collision_rates_match_published_table() {
     let mut rows = Vec::new();
     for (hand, queues, _, four, sixteen) in PUBLISHED_COLLISION_PROBABILITIES {

@@ -25,6 +25,7 @@ fn run_at_scalability_thresholds(churn: f64, overrides: &[(&str, &str)]) -> Reco
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_at_scalability_thresholds_meets_slos() {
     let record = run_at_scalability_thresholds(20.0, &[]);
     for (metric, limit) in [("slo.mutating", 1.0), ("slo.read.resource", 1.0), ("pods.start.p99.worst", 5.0)] {

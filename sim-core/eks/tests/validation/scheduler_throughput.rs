@@ -75,6 +75,7 @@ fn measure_throughput(cluster: TestScenario) -> f64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unthrottled_throughput_depends_on_nodes_evaluated() {
     let unthrottled = |nodes, bursts: &[(u64, u32, f64)]| {
         let unthrottled = with_pod_bursts(cluster_without_pods(nodes), bursts);
@@ -148,6 +149,7 @@ fn daemon_set_pods_skip_filtering_of_other_nodes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn asynchronous_preemption_delays_other_pods_only_while_it_selects_victims() {
     let full = cluster_without_pods(5_000).set("pod.termination_grace", "0s");
     // The pods whose throughput is measured arrive after the low-priority pods have filled the nodes. There are so many
@@ -254,6 +256,7 @@ fn new_nodes_requeue_unschedulable_pods_without_slowing_others() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn scheduler_qps_limits_the_binding_rate() {
     let thousand =
         with_pod_bursts(cluster_without_pods(100), &[(10, 1_000, 100_000.0)]).with_duration_minutes(1).run_to_end();

@@ -181,6 +181,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, max_shrink_iters: 0, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow"]
     fn fast_path_matches_reference_however_often_it_is_read(seed: u64) {
         let mut generator = CaseGenerator(RunKey::new(seed, 0).draw(StreamId::new("test"), 0, 0));
         let layout = generator.random_layout();

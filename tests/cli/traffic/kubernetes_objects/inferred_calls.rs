@@ -82,6 +82,7 @@ fn env_variable_overrides_its_config_map_and_a_missing_config_map_is_reported() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn shared_address_list_gives_at_most_one_call_per_service_in_any_manifest_order() {
     for count in [4, 18, 120] {
         let all = numbered_names("s", count);

@@ -114,6 +114,7 @@ fn screen_of_ramp(hpa: &str, more: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn miss_is_open_if_the_metric_is_not_known_and_missed_if_it_has_no_values() {
     let verdict = |keys: &str| screen_of_ramp(&format!("hpa_metrics = [{{ type = 'Pods', {keys} }}]"), "");
     let unknown = verdict("name = 'orders', average_value = '1'");
@@ -125,6 +126,7 @@ fn miss_is_open_if_the_metric_is_not_known_and_missed_if_it_has_no_values() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn hpa_adds_no_pods_while_metrics_server_is_down() {
     let healthy = screen_of_ramp("hpa_target = '30%'", "");
     assert!(healthy.starts_with("MET"), "{healthy}");

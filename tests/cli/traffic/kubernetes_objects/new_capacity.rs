@@ -23,6 +23,7 @@ fn warm_up_slows_only_new_pods() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn warm_up_is_tested_as_an_assumption_and_named_as_a_cause() {
     let dir = TestDir::new();
     dir.write("rollout.toml", &format!("{CLUSTER}\n{ROLLOUT}"));

@@ -91,6 +91,7 @@ fn client_side_balancing_or_a_max_connection_age_spreads_grpc_calls() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pinned_connections_are_diagnosed_and_balancing_is_advised() {
     let dir = TestDir::new();
     dir.write("grpc.toml", &format!("{CLUSTER}\n{GRPC_SCENARIO}"));

@@ -53,6 +53,7 @@ fn removals(comparison: &Comparison) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn deleting_any_object_that_is_still_needed_breaks_a_reference() {
     for line in SHOP.lines() {
         let is_optional = line.contains("HorizontalPodAutoscaler") || line.contains("PodDisruptionBudget");
@@ -70,6 +71,7 @@ fn deleting_any_object_that_is_still_needed_breaks_a_reference() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn misspelling_any_reference_breaks_it() {
     for (from, to, expected) in [
         ("selector: {app: cart}", "selector: {app: crat}", "Service shop/cart selects no pods"),

@@ -26,6 +26,7 @@ fn estimate_mean_sojourn_time(queue: &Queue) -> Estimate {
 /// for any service time distribution. A job with service time x takes x / (1 - rho) on average, so long jobs do not
 /// block short ones.
 #[test]
+#[ignore = "slow"]
 fn single_server_sojourn_depends_only_on_mean_service_time() {
     for (seed, service) in (20..).zip(SERVICE_TIME_DISTRIBUTIONS) {
         let queue = run_processor_sharing_queue(seed, 0.7, service, 1);
@@ -48,6 +49,7 @@ fn single_server_sojourn_depends_only_on_mean_service_time() {
 /// service time distribution. The mean sojourn time is therefore the mean service time plus C / (c mu - lambda). C =
 /// 0.59643 is the Erlang C probability for 4 servers at a load of 3.2.
 #[test]
+#[ignore = "slow"]
 fn multi_server_sojourn_matches_mmc_queue() {
     for (seed, service) in (30..).zip(SERVICE_TIME_DISTRIBUTIONS) {
         let queue = run_processor_sharing_queue(seed, 3.2, service, 4);

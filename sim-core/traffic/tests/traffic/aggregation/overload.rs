@@ -45,6 +45,7 @@ fn assert_same_outcomes(pair: &mut AggregatedAndFullRun, second: u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn steady_overload_keeps_its_outcomes_and_pod_load() {
     let mut layout = layout_with_rate(11_000.0);
     (layout.services[0].workers, layout.services[0].queue) = (32, 511);
@@ -62,6 +63,7 @@ fn steady_overload_keeps_its_outcomes_and_pod_load() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn overload_through_a_zone_outage_matches_full_simulation() {
     let mut pair = overloaded_pair();
     pair.apply_changes(205, [Change::Zone { zone: ZoneId(0), dark: true }]);

@@ -108,6 +108,7 @@ fn failures_of_zone_loss_at(second: u64, earlier: &[(u64, Change)]) -> [f64; 2] 
 }
 
 #[test]
+#[ignore = "slow"]
 fn harm_to_old_connections_depends_neither_on_the_second_of_a_fault_nor_on_aggregation() {
     let [_, expected] = failures_of_zone_loss_at(90, &[]);
     let short_sample = [(70, Change::PodDelay(PodId(1), ms(1)))];

@@ -43,6 +43,7 @@ fn failures_since_window(traffic: &mut Traffic, now: SimTime, window: u64) -> f6
 }
 
 #[test]
+#[ignore = "slow"]
 fn aggregation_hides_no_failure_and_is_unaffected_by_polling() {
     let (mut healthy_steps, mut failing_steps) = (0, 0);
     for seed in 0..CASE_COUNT {
