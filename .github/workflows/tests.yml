@@ -33,8 +33,13 @@ jobs:
           cargo fmt --all --check
           cargo clippy --workspace --all-targets --locked -- -D warnings
 
-      - name: Run the tests and the long sweeps
-        run: cargo test --release --workspace --locked --no-fail-fast -- --include-ignored --skip long_runs
+      - name: Build the program that users install
+        run: cargo build --release --locked
+
+      - name: Run the tests, the slow tests and the long sweeps
+        env:
+          EKSSIM_PROGRAM: ${{ github.workspace }}/target/release/ekssim
+        run: cargo test --workspace --locked --no-fail-fast -- --include-ignored --skip long_runs
 
       # Each commit tries other clusters. A failure prints its seed, which belongs in tests/generated/failing_seeds.txt.
       - name: Run the swarm on the kept seeds and on new ones

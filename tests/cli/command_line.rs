@@ -1,6 +1,6 @@
 //! The command line: exit codes, stdout and stderr, and output files.
 
-use crate::support::{TestDir, capture_output, data};
+use crate::support::{TestDir, capture_output, data, program};
 use crate::sweeps::sweep_length;
 use std::fs;
 use std::process::{Command, Stdio};
@@ -23,6 +23,7 @@ fn run_prints_a_summary_and_writes_its_files() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn default_output_directory_is_named_after_scenario_and_seed() {
     let dir = TestDir::new();
     let (code, ..) = dir.run(&format!("run '{}' --seed 7", data("small.toml")));
@@ -37,6 +38,7 @@ fn default_output_directory_is_named_after_scenario_and_seed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn second_run_overwrites_the_output_of_the_first() {
     let dir = TestDir::new();
     dir.run(&small_run_command());
@@ -55,6 +57,7 @@ fn missed_objective_exits_with_99_and_writes_all_files() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn variants_are_shown_side_by_side_and_can_be_rendered_again() {
     let dir = TestDir::new();
     let (code, out, err) = dir.run(&format!("run '{}' --out out", data("variants.toml")));
@@ -77,6 +80,7 @@ fn variants_are_shown_side_by_side_and_can_be_rendered_again() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pod_trace_run_reports_pod_startup_latency() {
     let trace = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/pods.csv");
     let (_, with, err) = TestDir::new().run(&format!("run az-failure --replications 1 --quiet --pods '{trace}'"));
@@ -87,6 +91,7 @@ fn pod_trace_run_reports_pod_startup_latency() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn compare_shows_the_differing_settings_of_stored_results() {
     let dir = TestDir::new();
     let run = |out: &str, options: &str| {
@@ -104,6 +109,7 @@ fn compare_shows_the_differing_settings_of_stored_results() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn quiet_flag_omits_the_list_of_files() {
     let dir = TestDir::new();
     let (_, normal, _) = dir.run(&small_run_command());
@@ -113,6 +119,7 @@ fn quiet_flag_omits_the_list_of_files() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn json_output_equals_the_record_file() {
     let dir = TestDir::new();
     let (code, out, _) = dir.run(&format!("{} --format json", small_run_command()));
@@ -120,6 +127,7 @@ fn json_output_equals_the_record_file() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn recorded_command_reproduces_the_record() {
     let dir = TestDir::new();
     let set = "'etcd.fsync=uniform(1ms, 2ms)'";
@@ -154,6 +162,7 @@ fn bad_usage_exits_with_2() {
 
 /// Each test case is a command line and a text that its error message must contain.
 #[test]
+#[ignore = "slow"]
 fn invalid_input_exits_with_2_and_writes_nothing() {
     let dir = TestDir::new();
     dir.write("noise.toml", "\u{0}\u{1}\u{7f} = [[[");
@@ -210,6 +219,7 @@ fn unrelated_files_are_not_overwritten() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stored_record_renders_to_the_same_files() {
     let dir = TestDir::new();
     let (_, summary, _) = dir.run(&format!("{} --quiet", small_run_command()));
@@ -238,6 +248,7 @@ fn record_with_an_unknown_schema_version_is_rejected() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn color_is_used_only_on_terminals_or_on_request() {
     let dir = TestDir::new();
     let is_colored = |line: &str, variables: &[(&str, &str)]| {
@@ -256,12 +267,13 @@ fn color_is_used_only_on_terminals_or_on_request() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn broken_pipe_is_not_an_error() {
     let dir = TestDir::new();
     for line in
         [small_run_command() + " --quiet", "schema".to_owned(), "explain".to_owned(), "show az-failure".to_owned()]
     {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
+        let mut command = Command::new(program());
         let words = line.replace('\'', "");
         command.args(words.split_whitespace()).current_dir(dir.path());
         let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program starts");
@@ -277,7 +289,7 @@ fn broken_pipe_is_not_an_error() {
 #[test]
 fn full_disk_exits_with_1() {
     let full = fs::File::create("/dev/full").expect("/dev/full exists on Linux");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
+    let mut command = Command::new(program());
     let output = command.arg("scenarios").stdout(full).output().expect("the program starts");
     assert_eq!(output.status.code(), Some(1));
 }
@@ -288,7 +300,7 @@ fn full_disk_exits_with_1() {
 fn interrupted_run_writes_nothing() {
     for (signal, code) in [("INT", 130), ("TERM", 143)] {
         let dir = TestDir::new();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
+        let mut command = Command::new(program());
         command.args(["run", &data("small.toml"), "--replications", "100000"]).current_dir(dir.path());
         let child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("the program starts");
         wait_for_signal_handlers(child.id());
@@ -346,6 +358,7 @@ fn every_subcommand_has_help() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn read_only_commands_write_no_files() {
     let dir = TestDir::new();
     for (line, word) in [
@@ -371,6 +384,7 @@ fn read_only_commands_write_no_files() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_built_in_scenario_passes_check() {
     let dir = TestDir::new();
     for scenario in

@@ -2,7 +2,7 @@
 //! stored results unchanged, and no output contains secrets.
 
 use crate::studies::{ZONE_LOSS_SCENARIO, zone_loss_dir};
-use crate::support::{TestDir, data};
+use crate::support::{TestDir, data, program};
 use std::fs;
 
 /// Returns whether the first entry of a journal is complete. A process that is killed during a write leaves a partial
@@ -17,6 +17,7 @@ fn has_whole_entry(journal: &std::path::Path) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 #[cfg(unix)]
 fn killed_study_resumes_and_gives_identical_output() {
     use std::process::{Command, Stdio};
@@ -24,7 +25,7 @@ fn killed_study_resumes_and_gives_identical_output() {
     let expected = zone_loss_dir().run(study).1;
     for signal in ["KILL", "HUP"] {
         let dir = zone_loss_dir();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
+        let mut command = Command::new(program());
         command.args(study.split(' ')).current_dir(dir.path()).stdout(Stdio::null()).stderr(Stdio::null());
         let mut child = command.spawn().expect("the program starts");
         let journal = loop {
@@ -57,6 +58,7 @@ fn killed_study_resumes_and_gives_identical_output() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn report_opens_large_files_and_leaves_them_unchanged() {
     let dir = zone_loss_dir();
     dir.run("sweep hand.toml nodes=9 --replications 1 --out study");
@@ -71,6 +73,7 @@ fn report_opens_large_files_and_leaves_them_unchanged() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn errors_do_not_quote_secret_values() {
     const SECRET: &str = "apiVersion: v1\nkind: Secret\nmetadata: {name: db}\nstringData:\n";
     const EKSCTL: &str =
@@ -108,6 +111,7 @@ fn files_below(directory: &std::path::Path) -> Vec<(String, String)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn secrets_in_unneeded_fields_reach_no_output_of_any_command() {
     let (dir, edited) = (TestDir::new(), TestDir::new());
     let [cluster, manifests] =
@@ -162,6 +166,7 @@ fn secrets_in_unneeded_fields_reach_no_output_of_any_command() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_log_and_import_contain_no_control_characters() {
     let (dir, name) = (TestDir::new(), "a\u{1b}[31m\u{202e}b.yaml");
     let labels = "metadata: {labels: {team: \"x\u{202e}y\"}}";
@@ -176,6 +181,7 @@ fn run_log_and_import_contain_no_control_characters() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn traffic_rate_is_rejected_if_its_queued_requests_would_exceed_memory() {
     let dir = zone_loss_dir();
     for (options, problem) in [

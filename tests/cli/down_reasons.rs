@@ -21,8 +21,15 @@ macro_rules! test_reasons {
         }
 
         $(mod $module {
-            test_reasons!(@tests $reason: weak_cluster_has_the_reason, run, audit, diff, size, advise);
-            test_reasons!(@tests $reason: #[ignore = "a long sweep"] availability);
+            test_reasons!(@tests $reason: weak_cluster_has_the_reason);
+            test_reasons!(@tests $reason: #[ignore = "slow"] run, #[ignore = "slow"] audit, #[ignore = "slow"] diff);
+            test_reasons!(@tests $reason: #[ignore = "slow"] size, #[ignore = "slow"] advise);
+
+            #[test]
+            #[ignore = "a long sweep"]
+            fn long_sweep_of_availability() {
+                super::availability(&super::Clusters::of(super::DownReasonKind::$reason));
+            }
         })+
     };
     (@tests $reason:ident: $($(#[$attribute:meta])* $check:ident),+) => {$(
@@ -48,6 +55,7 @@ test_reasons! {
 }
 
 #[test]
+#[ignore = "slow"]
 fn availability_counts_the_downtime_of_a_service() {
     availability(&Clusters::of(DownReasonKind::QuorumLost));
 }

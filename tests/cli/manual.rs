@@ -55,7 +55,7 @@ fn run_script(dir: &TestDir, script: &str) -> String {
     let mut output = None;
     for line in script.lines() {
         let command = line.split_once(" # ").map_or(line, |(command, _)| command).trim();
-        let command = command.replace("cargo run --profile light --", "ekssim");
+        let command = command.replace("cargo run --", "ekssim");
         match command.split_once(' ') {
             Some(("ekssim", arguments)) => output = Some(output_of(dir, arguments)),
             // The README's other command runs these tests.
@@ -123,12 +123,14 @@ fn recommended_size(dir: &TestDir, folder: &str) -> serde_json::Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn readme_shows_real_output_that_leads_to_a_passing_audit() {
     let (dir, outputs) = run_page("README.md", "examples/shop");
     crate::first_use::assert_screens_lead_to_a_passing_audit(dir, outputs.last().expect("an audit"));
 }
 
 #[test]
+#[ignore = "slow"]
 fn guides_on_input_show_real_output() {
     run_guide("your-cluster");
     run_guide("measured-load");
@@ -137,29 +139,34 @@ fn guides_on_input_show_real_output() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn design_guide_meets_its_targets() {
     let (_, outputs) = run_guide("design");
     assert!(outputs[0].starts_with("MET"), "{}", outputs[0]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn results_guide_shows_real_output() {
     run_guide("results");
 }
 
 #[test]
+#[ignore = "slow"]
 fn verdicts_guide_shows_an_open_verdict() {
     let (_, outputs) = run_guide("verdicts");
     assert!(outputs[0].starts_with("OPEN"), "{}", outputs[0]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn scenarios_guide_loses_the_etcd_quorum() {
     let (_, outputs) = run_guide("scenarios");
     assert!(outputs[0].starts_with("MISSED") && outputs[0].contains("etcd cluster has no leader"), "{}", outputs[0]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn ci_guide_shows_a_regression() {
     let (_, outputs) = run_guide("ci");
     assert!(outputs[0].starts_with("MISSED"), "{}", outputs[0]);
@@ -250,6 +257,7 @@ fn resolve_link(page: &Path, link: &str) -> Option<PathBuf> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn relative_links_lead_to_existing_files_and_headings() {
     let root = project_root();
     let mut pages = pages_in(&root.join("docs"));

@@ -2,7 +2,7 @@
 //! the changes from `ekssim advise` must make the cluster meet every objective. Without the defects, the cluster must
 //! get no advice, and the diagnosis must report no problem.
 //!
-//! By default, only a few cases run. `PLANTED_CASES=0..200 cargo test --test cli planted -- --nocapture` runs the full
+//! By default, only a few cases run. `PLANTED_CASES=0..200 cargo test --workspace --test cli planted -- --include-ignored --nocapture` runs the full
 //! test.
 
 mod cluster;
@@ -149,6 +149,7 @@ fn case_numbers() -> Vec<usize> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn injected_defects_are_diagnosed_and_fixed() {
     let numbers = case_numbers();
     let mut failed = Vec::new();

@@ -1,7 +1,7 @@
 //! Tests robustness against bad input and bad timing: terminal escape sequences in names, output directories that
 //! already hold other files, endless input such as `/dev/zero`, and signals at any point of a run.
 
-use crate::support::{TestDir, capture_output, data};
+use crate::support::{TestDir, capture_output, data, program};
 use std::fs;
 use std::process::{Command, Stdio};
 use std::thread;
@@ -26,6 +26,7 @@ fn malicious_scenario() -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn scenario_names_cannot_inject_escape_sequences_or_html() {
     let dir = TestDir::new();
     dir.write("evil.toml", &malicious_scenario());
@@ -86,6 +87,7 @@ fn occupied_output_path_is_rejected_before_anything_runs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn concurrent_runs_into_one_directory_leave_one_complete_output() {
     let dir = TestDir::new();
     let line = format!("run '{}' --replications 1 --quiet --out out", data("small.toml"));
@@ -118,6 +120,7 @@ fn errors_truncate_very_long_values() {
 
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "slow"]
 fn non_utf8_scenario_name_is_rejected_with_a_hint() {
     use std::os::unix::ffi::OsStrExt;
     let dir = TestDir::new();
@@ -178,10 +181,11 @@ fn oversized_record_is_rejected_without_being_read() {
 /// No matter when `ekssim run` is interrupted, it writes either all its output files or none.
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "slow"]
 fn interruption_at_any_moment_writes_all_files_or_none() {
     for moment in 0..12 {
         let dir = TestDir::new();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
+        let mut command = Command::new(program());
         command.args(["run", &data("small.toml"), "--quiet", "--out", "out"]).current_dir(dir.path());
         let child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the program starts");
         thread::sleep(Duration::from_millis(30 + 40 * moment));

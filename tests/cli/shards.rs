@@ -2,7 +2,7 @@
 //! resumed, as when it runs in one process.
 
 use crate::studies::{ZONE_LOSS_SCENARIO, zone_loss_dir};
-use crate::support::TestDir;
+use crate::support::{TestDir, program};
 use std::fs;
 
 fn run(dir: &TestDir, line: &str) -> String {
@@ -18,6 +18,7 @@ fn assert_rejected(dir: &TestDir, line: &str, message: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn merged_shards_match_a_single_process_after_a_missing_shard_is_rerun() {
     let dir = zone_loss_dir();
     let study = "sweep hand.toml nodes=8..9 --replications 8";
@@ -36,6 +37,7 @@ fn merged_shards_match_a_single_process_after_a_missing_shard_is_rerun() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn studies_with_an_adaptive_number_of_runs_can_be_sharded() {
     for study in [
         "run hand.toml --set nodes=9 --max-replications 36",
@@ -87,6 +89,7 @@ fn shards_from_a_different_build_of_the_same_version_are_rejected() {
 }
 
 #[test]
+#[ignore = "slow"]
 #[cfg(unix)]
 fn interrupted_study_resumes_from_its_finished_runs() {
     use std::process::{Command, Stdio};
@@ -94,7 +97,7 @@ fn interrupted_study_resumes_from_its_finished_runs() {
     // The study is resumable only if SIGINT arrives when some runs, but not all, have finished. Double the delay before
     // the signal until that happens.
     let is_resumable = (0..9).any(|doublings| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
+        let mut command = Command::new(program());
         command.args(study.split(' ')).current_dir(dir.path()).stdout(Stdio::null()).stderr(Stdio::piped());
         let child = command.spawn().expect("the program starts");
         std::thread::sleep(std::time::Duration::from_millis(20 << doublings));

@@ -4,7 +4,7 @@ mod asked_for;
 mod contents;
 mod rules;
 
-use crate::support::TestDir;
+use crate::support::{TestDir, program};
 
 const SCENARIO: &str = r#"
 title = "A zone is down"
@@ -46,12 +46,13 @@ pub(crate) fn terminal_output(dir: &TestDir, columns: usize, arguments: &str) ->
     let line = format!("stty rows 25 cols {columns}; \"$EKSSIM\" {arguments}");
     let mut script = std::process::Command::new("script");
     script.args(["--quiet", "--command", &line, "/dev/null"]).current_dir(dir.path());
-    script.env("EKSSIM", env!("CARGO_BIN_EXE_ekssim")).env("SHELL", "/bin/sh").env("TERM", "xterm");
+    script.env("EKSSIM", program()).env("SHELL", "/bin/sh").env("TERM", "xterm");
     String::from_utf8(script.output().expect("script is installed").stdout).expect("UTF-8").replace('\r', "")
 }
 
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "slow"]
 fn terminal_gets_the_short_summary_and_a_pipe_the_details() {
     let dir = scenario_dir();
     let short = run_in_terminal(&dir, 100, RUN_COMMAND);
@@ -77,6 +78,7 @@ fn brief_conflicts_with_verbose_and_other_formats_before_anything_runs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stored_sweep_has_the_same_short_summary_and_verbosity_does_not_change_its_result() {
     let dir = scenario_dir();
     let sweep = "sweep zone.toml nodes=3,6 --replications 1 --out out";

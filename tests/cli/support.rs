@@ -5,6 +5,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
+/// Returns the program to test. `EKSSIM_PROGRAM` may give the absolute path of a faster build of the same source.
+pub fn program() -> PathBuf {
+    std::env::var_os("EKSSIM_PROGRAM").map_or_else(|| env!("CARGO_BIN_EXE_ekssim").into(), PathBuf::from)
+}
+
 /// A temporary working directory in which one test runs the program.
 pub struct TestDir(TempDir);
 
@@ -24,7 +29,7 @@ impl TestDir {
     /// Returns an `ekssim` command with the arguments in `line`. The command runs in this directory, and does not
     /// inherit the environment variables that control color.
     pub fn ekssim(&self, line: &str) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
+        let mut command = Command::new(program());
         command.current_dir(self.path()).args(split_arguments(line));
         for variable in ["NO_COLOR", "CLICOLOR", "CLICOLOR_FORCE"] {
             command.env_remove(variable);

@@ -24,7 +24,7 @@ fn first_objective_result(record: &Value) -> (&str, u64, f64) {
 /// for sampling error, so no two seeds may give opposite verdicts.
 #[test]
 #[ignore = "a long sweep"]
-fn verdicts_near_the_threshold_do_not_contradict_each_other_across_ten_seeds() {
+fn long_sweep_verdicts_near_the_threshold_do_not_contradict_each_other_across_ten_seeds() {
     let records: Vec<Value> =
         (1..=10).map(|seed| run_near_threshold(&format!("--seed {seed} --max-replications 36")).2).collect();
     let outcomes: Vec<&str> = records.iter().map(|record| first_objective_result(record).0).collect();
@@ -34,6 +34,7 @@ fn verdicts_near_the_threshold_do_not_contradict_each_other_across_ten_seeds() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn result_near_the_threshold_is_inconclusive_at_the_run_limit_with_exit_code_0() {
     let (code, out, record) = run_near_threshold("--max-replications 40");
     assert_eq!(
@@ -45,6 +46,7 @@ fn result_near_the_threshold_is_inconclusive_at_the_run_limit_with_exit_code_0()
 }
 
 #[test]
+#[ignore = "slow"]
 fn objective_far_from_its_threshold_is_decided_at_the_first_interim_analysis() {
     for (objective, code, outcome) in [("<= 20m", 0, "met"), ("<= 2m", 99, "missed")] {
         let (found, _, record) = run_near_threshold(&format!("--set 'objectives.\"workload.recovery\"={objective}'"));
@@ -57,6 +59,7 @@ fn objective_far_from_its_threshold_is_decided_at_the_first_interim_analysis() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replications_flag_sets_the_exact_number_of_runs() {
     for runs in [1, 7, 20] {
         let (_, _, record) = run_near_threshold(&format!("--replications {runs}"));
@@ -68,6 +71,7 @@ fn replications_flag_sets_the_exact_number_of_runs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sequential_runs_match_a_single_batch_with_any_thread_count() {
     let (.., added) = run_near_threshold("--max-replications 36 --threads 1");
     let (.., again) = run_near_threshold("--max-replications 36 --threads 3");
@@ -85,6 +89,7 @@ fn sequential_runs_match_a_single_batch_with_any_thread_count() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn precision_flag_narrows_the_confidence_interval() {
     let (_, _, record) = run_near_threshold("--precision 5%");
     let recovery = record["findings"]["total"].as_array().expect("metrics");
@@ -96,6 +101,7 @@ fn precision_flag_narrows_the_confidence_interval() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn objective_can_apply_to_a_percentage_of_runs() {
     let (code, out, record) = run_near_threshold("--set 'objectives.\"workload.recovery\"=<= 8m in 90% of runs'");
     assert_eq!((code, first_objective_result(&record).0, first_objective_result(&record).1), (0, "met", 72));

@@ -3,7 +3,7 @@
 //! To check that a release did what its cases say, run this test with `EKSSIM_RELEASE=PATH/COMMIT`.
 
 use crate::file;
-use crate::support::{Place, capture_output};
+use crate::support::{Place, capture_output, program};
 use assert_cmd::Command;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -52,13 +52,14 @@ const CASES: [Case; 11] = [
 ];
 
 #[test]
+#[ignore = "slow"]
 fn released_folders_keep_their_exit_codes_and_files() {
     let old_program = std::env::var_os("EKSSIM_RELEASE").map(PathBuf::from);
     let mut problems = Vec::new();
     for case in CASES.iter().filter(|case| old_program.as_ref().is_none_or(|it| it.ends_with(case.release))) {
         let dir = Place::new();
         copy_tree(Path::new(&file("folders")), dir.path());
-        let mut command = Command::new(old_program.as_deref().unwrap_or(Path::new(env!("CARGO_BIN_EXE_ekssim"))));
+        let mut command = Command::new(old_program.clone().unwrap_or_else(program));
         command.current_dir(dir.path()).args(case.command.split(' '));
         if case.command.starts_with("audit") {
             command.args(["--replications", "2", "--out", "out"]);
@@ -73,6 +74,7 @@ fn released_folders_keep_their_exit_codes_and_files() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn library_reads_several_environments_and_fixes_a_single_replica() {
     let simulation = ekssim::Simulation::from_path(file("folders/stages")).file(file("folders/cluster.yaml"));
     let report = simulation.replications(2).audit().expect("an audit");

@@ -5,7 +5,7 @@
 
 use crate::file;
 use crate::stored;
-use crate::support::capture_output;
+use crate::support::{capture_output, program};
 use assert_cmd::Command;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -55,13 +55,14 @@ const NO_IDENTIFIERS: [&str; 11] = [
 ];
 
 #[test]
+#[ignore = "slow"]
 fn released_files_json_fields_and_identifiers_are_still_written() {
     if let Some(program) = std::env::var_os("EKSSIM_RELEASE") {
         let commit = Path::new(&program).file_name().expect("a program").to_string_lossy();
         let lines: String = outputs_of(Path::new(&program)).into_iter().map(|line| line + "\n").collect();
         return fs::write(file(&format!("outputs/{commit}.txt")), lines).expect("writable");
     }
-    let current = outputs_of(Path::new(env!("CARGO_BIN_EXE_ekssim")));
+    let current = outputs_of(&program());
     for commit in ["da985f0", "b2905642", "b3c9a91d", "ee6675dc", "7189b66f", "0.2.2", "1987bb17", "0.3.0"] {
         let released = fs::read_to_string(file(&format!("outputs/{commit}.txt"))).expect("a listing");
         let lost: Vec<&str> = released.lines().filter(|line| !current.contains(*line)).collect();

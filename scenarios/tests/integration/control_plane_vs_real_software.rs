@@ -1,7 +1,7 @@
 //! Compares what a client sees of control plane faults with real etcd members and kube-apiservers behind HAProxy, as
 //! recorded by `tests/real-software/measure_control_plane.py`.
 //!
-//! No parameter is fitted to the recordings. `cargo test --workspace control_plane_vs_real -- --nocapture` prints the
+//! No parameter is fitted to the recordings. `cargo test --workspace control_plane_vs_real -- --include-ignored --nocapture` prints the
 //! simulated and measured values.
 
 use crate::manifest_helpers::{load, metric, run};
@@ -9,7 +9,7 @@ use flate2::read::GzDecoder;
 use serde::Deserialize;
 use std::{fs, io};
 
-const DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/real-software/control-plane");
+const DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/real-software/control-plane");
 const CASES: [&str; 6] = [
     "kill-api-server",
     "freeze-api-server",
@@ -78,6 +78,7 @@ fn simulated(case: &str) -> Harm {
 }
 
 #[test]
+#[ignore = "slow"]
 fn five_of_six_faults_agree_within_25_percent_or_two_seconds() {
     let mut misses = Vec::new();
     for case in CASES {

@@ -7,7 +7,7 @@ use sim_eks::plan::{Change, NoteKind};
 use std::path::Path;
 
 fn test_data_path(name: &str) -> String {
-    format!("{}/data/{name}", env!("CARGO_MANIFEST_DIR"))
+    format!("{}/tests/data/{name}", env!("CARGO_MANIFEST_DIR"))
 }
 
 /// Loads a built-in scenario with the cluster from an eksctl file in the test data.
@@ -44,6 +44,7 @@ const MISSING_PREREQUISITE_ERRORS: [(&str, &str); 8] = [
 ];
 
 #[test]
+#[ignore = "slow"]
 fn every_eksctl_file_loads_with_every_scenario_or_reports_the_missing_prerequisite() {
     let in_folder = |name: &str| {
         let entries = std::fs::read_dir(test_data_path(name)).expect("the examples");

@@ -7,11 +7,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 fn data_path(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("data").join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data").join(name)
 }
 
 fn example_cluster() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/cluster.yaml")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/cluster.yaml")
 }
 
 fn import_paths(paths: &[PathBuf]) -> Imported {
@@ -26,6 +26,7 @@ fn load_scenario(scenario: &str, imported: &Imported) -> Result<Plan, String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_dump_runs_under_every_built_in_scenario() {
     for file in ["dump.json", "dump.yaml"] {
         let imported = import_paths(&[data_path(file)]);

@@ -538,7 +538,7 @@ const INVALID_FILES: &[(&str, usize, &str)] = &[
 ];
 
 fn corpus_directory() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("data/wrong")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/wrong")
 }
 
 fn scratch_path(name: &str) -> PathBuf {
@@ -618,6 +618,7 @@ fn oversized_file_is_rejected_without_reading_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn errors_are_capped_at_one_hundred() {
     let path = scratch_path("flood.toml");
     let keys: String = (0..200_000).map(|number| format!("key_{number} = 1\n")).collect();
@@ -708,6 +709,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn no_replaced_value_causes_a_panic(line in any::<prop::sample::Index>(), value in prop::sample::select(vec![
         "0", "-1", "1e400", "nan", "\"\"", "\"0\"", "true", "[]", "{}", "[[]]", "[{}]", "1979-05-27", "18446744073709551616",
         "\"99999999999h\"", "\"first\"", "\"d\"", "\"1.30\"", "[\"c\", \"d\"]", "\"0s\"",
@@ -721,6 +723,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn no_set_override_causes_a_panic(path in "[a-z_.]{0,30}", value in "\\PC{0,20}") {
         let sets = [format!("{path}={value}"), value];
         let _ = load(&Request { scenario: "az-failure", cluster: None, sets: &sets, still: true });

@@ -61,10 +61,11 @@ fn assert_cases_match(is_selected: impl Fn(&str) -> bool) {
 
 /// Defines one test per topic. Each test runs the cases whose names contain one of the topic's keywords.
 macro_rules! define_topic_tests {
-    ($($test:ident: $words:expr;)+) => {
+    ($($(#[$attribute:meta])* $test:ident: $words:expr;)+) => {
         const TOPICS: &[(&str, &[&str])] = &[$((stringify!($test), &$words)),+];
         $(
             #[test]
+            $(#[$attribute])*
             fn $test() {
                 assert_cases_match(|name| topic_of_case(name) == Some(stringify!($test)));
             }
@@ -77,10 +78,13 @@ define_topic_tests! {
     horizontal_pod_autoscalers: ["hpa"];
     dumps: ["dump"];
     preemption: ["preempt"];
+    #[ignore = "slow"]
     topology_spread: ["spread", "topology"];
     affinity: ["affinity"];
+    #[ignore = "slow"]
     rollouts_and_scaling: ["rollout", "scale-down", "stateful"];
     admission: ["quota", "limit-range"];
+    #[ignore = "slow"]
     taints_and_zone_loss: ["taint", "dead-zone", "zone-loss"];
 }
 

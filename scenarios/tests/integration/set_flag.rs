@@ -4,7 +4,7 @@ use scenarios::{Request, load};
 use sim_eks::Plan;
 use std::path::Path;
 
-const CLUSTER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/cluster.yaml");
+const CLUSTER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/cluster.yaml");
 
 fn try_load(scenario: &str, cluster: Option<&str>, sets: &[&str]) -> Result<Plan, String> {
     let sets: Vec<String> = sets.iter().map(ToString::to_string).collect();

@@ -91,7 +91,7 @@ fn all_new_nodes_get_daemon_set_pods_despite_a_slow_webhook() {
 /// minutes, and the backlog of image pulls lasts longer than that.
 #[test]
 #[ignore = "tens of thousands of pods"]
-fn trace_with_twenty_thousand_distinct_pod_sizes_runs_all_pods() {
+fn long_sweep_trace_with_twenty_thousand_distinct_pod_sizes_runs_all_pods() {
     let pod = |i: u32| format!("{:.2},{},{},5\n", f64::from(i) * 0.15, 1 + i % 1000, 1 + i / 1000);
     let pods: String = (0..20_000).map(pod).collect();
     let path = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("many-sizes.csv");
@@ -243,6 +243,7 @@ fn any_scenario() -> impl Strategy<Value = String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn random_scenario_completes_or_reports_the_invalid_field() {
     let config = ProptestConfig {
         cases: 150,

@@ -73,7 +73,7 @@ fn memory_leak_usage_and_limit_are_read() {
 }
 
 fn test_data_path(name: &str) -> String {
-    format!("{}/data/{name}", env!("CARGO_MANIFEST_DIR"))
+    format!("{}/tests/data/{name}", env!("CARGO_MANIFEST_DIR"))
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //! `--include-ignored` tests every cluster.
 
 use super::{ONE_PUBLIC_REPLICA, audit, deciding, weakness};
-use crate::support::TestDir;
+use crate::support::{TestDir, program};
 use crate::sweeps::sweep_length;
 use serde_json::Value;
 
@@ -42,6 +42,7 @@ fn seed_count() -> u32 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn frequent_harm_fails_every_seed_and_healthy_twins_pass() {
     let mut wrong = Vec::new();
     for (name, weak, twin) in clusters().into_iter().take(sweep_length(1, usize::MAX)) {
@@ -59,6 +60,7 @@ fn frequent_harm_fails_every_seed_and_healthy_twins_pass() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn healthy_twins_pass_with_ordinary_measured_usage() {
     let usage = "memory = '256Mi'\nmemory_limit = '512Mi'\nmemory_used = '200Mi'\nanswers_after = '8s'\n\
                  liveness_probe = { period = '10s' }\n";
@@ -76,6 +78,7 @@ fn healthy_twins_pass_with_ordinary_measured_usage() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn order_of_documents_changes_nothing() {
     let dir = TestDir::new();
     let mut documents = Vec::new();
@@ -111,6 +114,7 @@ fn order_of_documents_changes_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn accept_all_passes_today_and_fails_on_a_new_weakness() {
     let dir = TestDir::new();
     dir.write("cluster.toml", ONE_PUBLIC_REPLICA);
@@ -138,6 +142,7 @@ const ACCEPT_ALL: &str = "audit -f cluster.toml -f limits.toml --replications 3 
 
 #[cfg(unix)]
 #[test]
+#[ignore = "slow"]
 fn accept_all_keeps_a_limits_file_that_it_cannot_write_whole() {
     let dir = TestDir::new();
     let limits = format!("{}[service_limits]\nother = '15m'\n", format!("#{:999}\n", "").repeat(3000));
@@ -146,7 +151,7 @@ fn accept_all_keeps_a_limits_file_that_it_cannot_write_whole() {
     // A file may have 1 or 2 MiB, depending on the shell. That is enough for the results, but not for the limits.
     let script = format!("trap '' XFSZ; ulimit -f 2048; exec \"$0\" {ACCEPT_ALL}");
     let mut command = assert_cmd::Command::new("sh");
-    command.current_dir(dir.path()).args(["-c", &script, env!("CARGO_BIN_EXE_ekssim")]);
+    command.current_dir(dir.path()).args(["-c", &script]).arg(program());
     let (code, _, err) = crate::support::capture_output(command);
     assert!(code == 1 && err.contains("cannot write limits.toml"), "{err}");
     assert!(dir.read("limits.toml") == limits);
@@ -155,6 +160,7 @@ fn accept_all_keeps_a_limits_file_that_it_cannot_write_whole() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "slow"]
 fn accept_all_follows_a_link_and_keeps_the_permissions() {
     use std::os::unix::fs::{PermissionsExt, symlink};
     let dir = TestDir::new();
@@ -182,6 +188,7 @@ fn accept_all_refuses_a_file_that_cannot_take_the_names() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn drain_of_both_replicas_is_named_after_the_missing_budget() {
     let dir = TestDir::new();
     let (_, weak, _) = clusters().swap_remove(2);

@@ -171,6 +171,7 @@ fn audit_of(toml: &str, options: &str) -> (TestDir, Value) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_finds_planted_weaknesses() {
     let (mut planted, mut missed) = (0, Vec::new());
     for cluster in 0..cluster_count("EKSSIM_AUDIT_CLUSTERS", sweep_length(1, PLANTED_WEAKNESSES.len() / 2)) {
@@ -192,6 +193,7 @@ fn audit_finds_planted_weaknesses() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn clusters_without_planted_weaknesses_have_no_finding() {
     for cluster in 0..cluster_count("EKSSIM_AUDIT_CLUSTERS", sweep_length(1, 3)) {
         let (_, result) = audit_of(&healthy_cluster(cluster), "--no-fixes");
@@ -202,7 +204,7 @@ fn clusters_without_planted_weaknesses_have_no_finding() {
 
 #[test]
 #[ignore = "a long sweep"]
-fn default_audit_finds_every_outage_of_an_exhaustive_audit() {
+fn long_sweep_default_audit_finds_every_outage_of_an_exhaustive_audit() {
     let mut lost = Vec::new();
     for cluster in 0..cluster_count("EKSSIM_AUDIT_EXHAUSTIVE", 1) {
         let [quick, all] = ["--no-fixes", "--no-fixes --exhaustive"]
@@ -215,7 +217,7 @@ fn default_audit_finds_every_outage_of_an_exhaustive_audit() {
 
 #[test]
 #[ignore = "a long sweep"]
-fn commands_reproduce_their_findings_with_another_seed() {
+fn long_sweep_commands_reproduce_their_findings_with_another_seed() {
     for cluster in 0..cluster_count("EKSSIM_AUDIT_COMMANDS", 1) {
         let (dir, result) = audit_of(&planted_cluster(cluster), "--no-fixes");
         let findings = result["audit"]["findings"].as_array().expect("a list");
@@ -234,6 +236,7 @@ fn commands_reproduce_their_findings_with_another_seed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn outage_near_its_limit_is_followed_into_other_placements() {
     // CoreDNS is back within a minute in the first placements, and takes longer in most others.
     let (_, result) = audit_of(&planted_cluster(10), "--no-fixes");
@@ -250,6 +253,7 @@ fn outage_near_its_limit_is_followed_into_other_placements() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn outage_too_rare_to_fail_ekssim_run_is_listed_but_does_not_decide() {
     // Zone rebalancing evicts all replicas of weak0 together in about 1 placement of 10. In as many others it loses time.
     let (_, result) = audit_of(&planted_cluster(20), "--no-fixes --set service_limits.time_lost.public=none");

@@ -2,6 +2,7 @@
 
 use super::rendering::{HELM, chart_with};
 use super::{Repository, workload};
+use crate::support::program;
 use std::os::unix::fs::symlink;
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -24,6 +25,7 @@ fn reads_canary(repository: &Repository) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn kustomization_cannot_read_git_metadata() {
     for (directory, is_read) in [(".git", false), ("vendored/.git", false), (".notes", true)] {
         for field in ["resources: [FILE]", "configMapGenerator: [{name: a, files: [v=FILE]}]"] {
@@ -56,6 +58,7 @@ fn chart_in_a_submodule_is_rendered_without_its_git_file() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dependencies_that_multiply_are_refused() {
     let chart = |path: &str| {
         format!("name: web\ndependencies:\n{}", format!("- {{name: a, repository: 'file://{path}'}}\n").repeat(6))
@@ -81,7 +84,7 @@ fn interrupted_rendering_leaves_no_file_and_no_tool() {
     let (root, temporary) = (repository.0.path(), crate::support::TestDir::new());
     // With a single source, no second tool overwrites the file.
     std::fs::remove_file(root.join("charts/web/values-prod.yaml")).expect("a file");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
+    let mut command = Command::new(program());
     command.args(["audit", "."]).current_dir(root).env("HOME", root).env("PATH", root.join(".tools"));
     let status = command.env("TMPDIR", temporary.path()).status().expect("the program starts");
     assert!(temporary.entries().is_empty(), "{:?}", temporary.entries());

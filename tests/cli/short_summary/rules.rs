@@ -105,6 +105,7 @@ fn check_every_study(dir: &TestDir) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn size_marks_the_size_of_today_and_gives_the_outage_that_no_size_prevents() {
     let command = format!("size zone-outage --nodes 6..6 --replications 2 {FILES}");
     let (_, screen) = checked_answer(&cluster_with_services(2), &command);
@@ -112,23 +113,26 @@ fn size_marks_the_size_of_today_and_gives_the_outage_that_no_size_prevents() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn size_for_growth_suggests_no_command_that_would_leave_the_growth_out() {
     let command = format!("size zone-outage --nodes 3..6 --replications 2 --traffic-grows 2x {FILES}");
     assert_eq!(checked_answer(&cluster_with_services(2), &command).0["next_command"], Value::Null);
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_study_of_a_small_cluster_follows_the_rules() {
     check_every_study(&cluster_with_services(2));
 }
 
 #[test]
 #[ignore = "many runs at full size"]
-fn every_study_of_a_large_cluster_follows_the_rules() {
+fn long_sweep_every_study_of_a_large_cluster_follows_the_rules() {
     check_every_study(&cluster_with_services(24));
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_has_one_entry_for_a_cause_and_leads_with_the_public_service() {
     for count in [2, 12] {
         let dir = cluster_with_services(count);
@@ -143,6 +147,7 @@ fn audit_has_one_entry_for_a_cause_and_leads_with_the_public_service() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn next_commands_lead_from_a_miss_to_its_patch() {
     let dir = cluster_with_services(2);
     let mut command = format!("run zone-outage {FILES} --replications 6 --sensitivity off");
@@ -156,6 +161,7 @@ fn next_commands_lead_from_a_miss_to_its_patch() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn name_of_a_remedy_lists_every_workload() {
     let dir = cluster_with_public_services(12, 12);
     checked_answer(&dir, &format!("advise zone-outage {FILES} --replications 2"));
@@ -168,6 +174,7 @@ fn name_of_a_remedy_lists_every_workload() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn benchmark_shows_every_architecture() {
     let architectures = ["three-zones", "single-nat", "karpenter", "cluster.yaml", "larger.yaml"];
     let (_, screen) =
@@ -176,6 +183,7 @@ fn benchmark_shows_every_architecture() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn chance_of_a_miss_counts_the_runs_after_the_objective_was_decided() {
     let dir = cluster_with_services(2);
     let limits = "--set service_limits.public=1h --set service_limits.other=1h";

@@ -130,7 +130,8 @@ mod tests {
 
     #[test]
     fn cited_files_of_this_repository_exist() {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+        let mut folders = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
+        let root = folders.find(|it| it.join("Cargo.lock").is_file()).expect("the workspace");
         let words = DECLARATIONS.iter().flat_map(|declared| declared.source.split(' '));
         let files: Vec<&str> = words.filter(|word| word.starts_with(OWN_FILE_PREFIX)).map(trim_punctuation).collect();
         assert!(!files.is_empty() && files.iter().all(|file| root.join(file).is_file()), "{files:?}");

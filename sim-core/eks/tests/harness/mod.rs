@@ -291,7 +291,7 @@ pub fn find_timeline_event<'a>(record: &'a Record, query: &str) -> Option<&'a Ti
 
 /// The concatenated source files of the crate, used to check that a queried event kind exists.
 static CRATE_SOURCE: LazyLock<String> = LazyLock::new(|| {
-    let mut folders = vec![PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/src"))];
+    let mut folders = vec![PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../src"))];
     let mut source = String::new();
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder).expect("a folder of the source").flatten() {

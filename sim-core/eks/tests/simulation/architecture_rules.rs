@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 /// Returns the path and text of every source file below a folder. The unit tests at the end of each file are cut off.
 pub fn read_source_files(folder: &str) -> Vec<(PathBuf, String)> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder);
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(folder);
     let mut folders = vec![root];
     let mut files = Vec::new();
     while let Some(folder) = folders.pop() {
@@ -73,7 +73,7 @@ fn top_level_modules_have_only_the_known_import_cycles() {
         // `parameters` and `prices`.
         vec!["parameters", "plan", "prices"],
     ];
-    assert_eq!(module_graph::cycles(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")), known);
+    assert_eq!(module_graph::cycles(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../src")), known);
 }
 
 #[test]
@@ -104,7 +104,7 @@ fn default_durations_are_defined_only_in_the_parameter_registry() {
 #[test]
 fn no_file_cites_uncommitted_research_notes() {
     let missing = concat!("facts", "/");
-    let mut folders = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")];
+    let mut folders = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..")];
     let (mut read, mut matches) = (0, Vec::new());
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(&folder).expect("a folder of the repository") {

@@ -12,8 +12,9 @@ use std::fs;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-const RECORDINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/real-software/watches-and-defragmentation");
-const SCENARIOS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/simulation/watches_and_defragmentation");
+const RECORDINGS: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/real-software/watches-and-defragmentation");
+const SCENARIOS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/simulation/watches_and_defragmentation");
 
 /// Loads a scenario, after replacing its placeholders.
 fn try_load(folder: &str, name: &str, replacements: &[(&str, &str)]) -> Result<Model, String> {

@@ -26,7 +26,7 @@ struct Sample(Vec<f64>);
 
 impl Runs {
     fn of_scenario(name: &str) -> Runs {
-        let path = format!("{}/tests/validation/eks_measurements/{name}.toml", env!("CARGO_MANIFEST_DIR"));
+        let path = format!("{}/validation/eks_measurements/{name}.toml", env!("CARGO_MANIFEST_DIR"));
         let request = Request { scenario: &path, cluster: None, sets: &[], still: false };
         let model = scenarios::load_model(&request, Extras::default()).unwrap_or_else(|errors| panic!("{errors}"));
         let model = Arc::new(model);
@@ -97,6 +97,7 @@ impl Sample {
 /// The real drill was run three times. AWS documents 60 to 120 s for a database failover, so the model's median stays
 /// in that range, although the measured downtime was shorter.
 #[test]
+#[ignore = "slow"]
 fn zone_drill_keeps_pods_pending_until_the_subnet_is_back() {
     let (runs, evidence) = (Runs::of_scenario("zone-drill"), calibration_evidence("E1", sources::ZONE_DRILL));
     let created = runs.seconds_until("pod/no-room web");
@@ -131,6 +132,7 @@ fn zone_drill_keeps_pods_pending_until_the_subnet_is_back() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_terminated_node_is_replaced_in_about_three_minutes() {
     let (runs, source) = (Runs::of_scenario("terminate-one"), sources::NODE_TERMINATION_DRILL);
     let (recovery, prediction) = (runs.metric("workload.web.recovery"), prediction_evidence("E2", source));
@@ -185,6 +187,7 @@ fn scale_in_of_a_node_without_a_kubelet_waits_for_the_drain_timeout() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn karpenter_and_auto_mode_start_ten_pods_within_a_minute() {
     let (runs, source) = (Runs::of_scenario("karpenter-scale-out"), sources::NODE_AUTOSCALER_RECORDINGS);
     let prediction = prediction_evidence("E3", source);
@@ -234,6 +237,7 @@ fn large_image_and_fargate_pods_are_ready_in_the_measured_time() {
 /// Two endpoint access updates were measured. This test uses the longer one, and validation group C6 (c) uses the
 /// shorter one.
 #[test]
+#[ignore = "slow"]
 fn control_plane_operations_take_the_logged_times() {
     let upgrade = Runs::of_scenario("control-plane-upgrade").metric("control_plane.update");
     let upgrade_row = |source: Source, measured| {
@@ -253,6 +257,7 @@ fn control_plane_operations_take_the_logged_times() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn update_of_two_small_node_groups_is_faster_than_reported() {
     let runs = Runs::of_scenario("node-group-updates");
     check_rows(&[runs.sample(|record| metric_value(record, "node_groups.update") / 60.0).median_row(

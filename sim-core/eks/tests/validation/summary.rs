@@ -4,7 +4,7 @@
 use std::path::Path;
 
 fn read_docs_page(name: &str) -> String {
-    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/model").join(name))
+    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/model").join(name))
         .expect("the page")
 }
 

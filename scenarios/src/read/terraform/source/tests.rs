@@ -10,8 +10,7 @@ use serde_json::{Value as Json, json};
 const FAILS: &str = "it fails";
 
 fn recordings() -> PathBuf {
-    let mut ancestors = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().map(|it| it.join("tests/terraform"));
-    ancestors.find(|it| it.join("plans").is_dir()).and_then(|it| it.canonicalize().ok()).expect("the recordings")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/terraform").canonicalize().expect("the recordings")
 }
 
 /// Evaluates an expression in a root module that also has the blocks of `module`.
