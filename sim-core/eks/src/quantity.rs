@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
+use sim_kernel::internal::duration_text::{TIME_UNITS, parse_typed_duration};
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::str::FromStr;
@@ -12,70 +13,18 @@ pub(crate) const BYTES_PER_GB: f64 = 1e9;
 /// Bytes in a MiB.
 pub(crate) const BYTES_PER_MIB: f64 = 1_048_576.0;
 
-const DURATION_UNITS: [(&str, u64); 7] = [
-    ("ns", 1),
-    ("us", 1_000),
-    ("ms", 1_000_000),
-    ("s", 1_000_000_000),
-    ("m", 60_000_000_000),
-    ("h", 3_600_000_000_000),
-    ("d", 86_400_000_000_000),
-];
-
 /// Formats a count with its noun, such as `1 node` or `3 nodes`.
 pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-/// Parses a duration such as `90s`, `8m30s`, `1.5h` or `250ms`. Also accepts the ISO 8601 format that AWS FIS uses,
-/// such as `PT30M`.
+/// Parses a duration such as `90s`, `8m30s`, `1.5h`, `250 ms` or `5 minutes`. Also accepts the ISO 8601 format that
+/// AWS FIS uses, such as `PT30M`.
 ///
 /// # Errors
 /// Returns a description of the accepted formats.
 pub fn parse_duration(text: &str) -> Result<SimDuration, String> {
-    let trimmed = text.trim();
-    let lower = trimmed.to_ascii_lowercase();
-    let iso = trimmed.starts_with('P').then(|| lower.strip_prefix('p').map(|rest| rest.replace('t', ""))).flatten();
-    let plain = iso.unwrap_or(lower);
-    let nanos = parse_duration_nanos(&plain).ok_or("a duration such as 250ms, 30s, 8m30s, 1.5h or PT30M")?;
-    Ok(SimDuration::from_nanos(nanos))
-}
-
-/// Parses a sequence of numbers with units, such as `8m30s`, and returns the total in nanoseconds. Returns `None` on
-/// invalid input or overflow.
-fn parse_duration_nanos(text: &str) -> Option<u64> {
-    let mut rest = text.trim();
-    if rest == "0" {
-        return Some(0);
-    }
-    let mut nanos = 0u64;
-    let mut parts = 0;
-    while !rest.is_empty() {
-        let digits = rest.find(|c: char| !c.is_ascii_digit() && c != '.')?;
-        let (number, tail) = rest.split_at(digits);
-        let letters = tail.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(tail.len());
-        let (unit, tail) = tail.split_at(letters);
-        let scale = DURATION_UNITS.iter().find(|(name, _)| *name == unit)?.1;
-        nanos = nanos.checked_add(multiply_decimal(number, scale)?)?;
-        parts += 1;
-        rest = tail.trim_start();
-    }
-    (parts > 0).then_some(nanos)
-}
-
-/// Multiplies a decimal number, given as text, by `scale`. The function uses integer arithmetic, because floating point
-/// cannot represent a value such as 0.3 exactly.
-fn multiply_decimal(number: &str, scale: u64) -> Option<u64> {
-    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    if whole.is_empty() && fraction.is_empty() || fraction.contains('.') || fraction.len() > 18 {
-        return None;
-    }
-    let whole: u64 = if whole.is_empty() { 0 } else { whole.parse().ok()? };
-    let mut nanos = u128::from(whole) * u128::from(scale);
-    if !fraction.is_empty() {
-        nanos += u128::from(fraction.parse::<u64>().ok()?) * u128::from(scale) / 10u128.pow(fraction.len() as u32);
-    }
-    u64::try_from(nanos).ok()
+    parse_typed_duration(text).ok_or_else(|| "a duration such as 250ms, 30s, 8m30s, 1.5h or PT30M".to_owned())
 }
 
 /// Formats a duration without rounding, such as `8m30s` or `1s500ms`. [`parse_duration`] parses the result back to the
@@ -86,7 +35,7 @@ pub fn show_duration(duration: SimDuration) -> String {
         return "0s".to_owned();
     }
     let mut text = String::new();
-    for (unit, scale) in DURATION_UNITS.iter().rev() {
+    for (scale, unit, _) in TIME_UNITS.iter().rev() {
         let count = rest / scale;
         rest %= scale;
         if count > 0 {

@@ -1,10 +1,11 @@
-//! Sorting functions and ordered collections that compile to little machine code. The crates of this workspace share
-//! this module, but it is not a stable API.
+//! The syntax of durations, and sorting functions and ordered collections that compile to little machine code. The
+//! crates of this workspace share this module, but it is not a stable API.
 //!
 //! The standard library's sort is compiled again for each call site, and its B-tree for each pair of key and value
 //! types. Each copy adds about 10 kB. The versions here give the same results, but their algorithms work on indices and
 //! are compiled once. In exchange, each comparison is an indirect call, so hot loops should use the standard library.
 
+pub mod duration_text;
 mod sort;
 mod sorted_index;
 pub mod sorted_map;

@@ -19,6 +19,7 @@ use serde::de::{self, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Distribution, DistributionError, DistributionKind, STANDARD_NORMAL_P95, lognormal_kind};
+use crate::internal::duration_text::{parse_typed_duration, time_unit};
 use crate::random::standard_normal_quantile;
 
 /// The name, syntax and arguments of a kind of distribution.
@@ -297,6 +298,7 @@ fn excerpt(text: &str) -> String {
 /// Parses a time in seconds, a unitless number or a probability.
 fn parse_number(text: &str, unit: Unit) -> Result<f64, DistributionError> {
     let not_a_number = || DistributionError::NotANumber { found: excerpt(text) };
+    let unknown_unit = || DistributionError::UnknownUnit { found: excerpt(text), allowed: allowed_units(unit) };
     let end = text.find(|c: char| !(c.is_ascii_digit() || "+-.eE".contains(c))).unwrap_or(text.len());
     let (digits, suffix) = (&text[..end], text[end..].trim());
     if !digits.contains(|c: char| c.is_ascii_digit()) {
@@ -305,14 +307,13 @@ fn parse_number(text: &str, unit: Unit) -> Result<f64, DistributionError> {
     let (shift, factor) = match (unit, suffix) {
         (_, "") => (0, 1.0),
         (Unit::Probability, "%") => (-2, 1.0),
-        (Unit::Time, "ns") => (-9, 1.0),
-        (Unit::Time, "us" | "\u{b5}s" | "\u{3bc}s") => (-6, 1.0),
-        (Unit::Time, "ms") => (-3, 1.0),
-        (Unit::Time, "s") => (0, 1.0),
-        (Unit::Time, "m") => (0, 60.0),
-        (Unit::Time, "h") => (0, 3600.0),
-        (Unit::Time, "d") => (0, 86_400.0),
-        _ => return Err(DistributionError::UnknownUnit { found: excerpt(text), allowed: allowed_units(unit) }),
+        (Unit::Time, _) => match time_unit(suffix) {
+            // A power of ten is applied to the digits, so that the result is rounded only once.
+            Some((nanos @ ..=1_000_000_000, _)) => (i64::from(nanos.ilog10()) - 9, 1.0),
+            Some((nanos, _)) => (0, (nanos / 1_000_000_000) as f64),
+            None => return parse_typed_duration(text).map(|sum| sum.as_secs_f64()).ok_or_else(unknown_unit),
+        },
+        _ => return Err(unknown_unit()),
     };
     let value = parse_times_power_of_ten(digits, shift).ok_or_else(not_a_number)?;
     if unit == Unit::Time && suffix.is_empty() && value != 0.0 {
