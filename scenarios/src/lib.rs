@@ -119,8 +119,12 @@ pub mod internal {
     pub use crate::tables::import_notes::SKIPPED_FILE_PLACE;
     pub use crate::tables::set_overrides::implicit_entries::WELL_BUILT_SERVICE;
     pub use crate::tables::set_overrides::is_setting;
-    pub use crate::text::quantity::show_memory;
-    pub use crate::write::explain::keys::{explain_key, explain_nested_keys, nearest_key};
+    pub use crate::text::quantity::{show_cpu, show_memory};
+    pub use crate::text::typed_quantity::{canonical_rate, check_latency_target, kubernetes_cpu, kubernetes_memory};
+    pub use crate::text::word_search::{Required, search_words};
+    pub use crate::write::explain::keys::{
+        described_keys, described_step_kinds, explain_key, explain_nested_keys, nearest_key,
+    };
     pub use crate::write::patch::manifest_diff::{Diffs, MANIFESTS_DIFF, NoDiff};
     pub use crate::write::patch::sources::{ChartEdit, ValuesPatch};
     pub use crate::write::redact::{Redactor, redact_config_map};

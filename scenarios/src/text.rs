@@ -4,4 +4,6 @@ pub mod environment;
 pub mod problem;
 pub(crate) mod quantity;
 pub mod source;
+pub(crate) mod typed_quantity;
+pub(crate) mod word_search;
 pub(crate) mod yaml;

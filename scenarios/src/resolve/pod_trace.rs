@@ -19,6 +19,7 @@ use crate::text::source::table::{
     Decimal, ERRORS_MAX, FileNote, NumberFormat, Row, Table, TimeFormatDetector, TimeParser, is_null, is_totals_label,
     parse_elapsed_nanos, skipped_totals_warning,
 };
+use crate::text::typed_quantity::{MemoryRole, check_memory, respell_cpu, respell_memory};
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{Note, PlannedWorkload, PodTrace, SchedulingConstraints, TracePod, WorkloadSettings};
 use sim_eks::quantity::{Resources, counted, show_duration};
@@ -90,6 +91,16 @@ pub fn read(path: &Path, end: SimTime, first_shape: u32) -> Result<ParsedTrace, 
 /// # Errors
 /// Same as [`read`].
 pub fn read_window(path: &Path, window: Window, end: SimTime, first_shape: u32) -> Result<ParsedTrace, InputErrors> {
+    read_with_diagnostics(path, window, end, first_shape).map(|(trace, _)| trace)
+}
+
+/// Like [`read_window`]. Also returns the diagnostics behind the notes, whose kinds can decide a verdict.
+pub(crate) fn read_with_diagnostics(
+    path: &Path,
+    window: Window,
+    end: SimTime,
+    first_shape: u32,
+) -> Result<(ParsedTrace, Vec<Diagnostic>), InputErrors> {
     let file_error = |line: usize, why: String| InputErrors::from(InputError::new(path, line, "", why));
     let text = source::read(path, TRACE_FILE_SIZE_MAX_MIB, "a pod trace in CSV format")
         .map_err(|problem| file_error(problem.line, problem.why))?;
@@ -234,6 +245,8 @@ struct TraceReader<'a> {
     pods_running_at_start: usize,
     /// The line numbers of the "Total" rows, which are skipped.
     total_row_lines: Vec<usize>,
+    /// The warning about the first memory request of less than 1Mi.
+    tiny_memory: Option<FileNote>,
 }
 
 /// A pod's requests: millicores, MiB and GPUs.
@@ -267,6 +280,7 @@ impl<'a> TraceReader<'a> {
             pods_before_window: 0,
             pods_running_at_start: 0,
             total_row_lines: Vec::new(),
+            tiny_memory: None,
         })
     }
 
@@ -338,14 +352,23 @@ impl<'a> TraceReader<'a> {
 
     /// Parses a resource request. Fractions round up, as in Kubernetes.
     fn parse_request(&mut self, row: &Row<'_>, column: Column, max: u64) -> Option<u64> {
-        let read = self.number_format.split_number_and_unit(row.get(column.index)).and_then(|(number, unit)| {
-            match column.name {
-                "cpu" => parse_cpu(&format!("{number}{unit}")).ok(),
-                // Grafana writes `Gi` as `GiB`.
-                "memory" => parse_memory(&format!("{number}{}", unit.replace("iB", "i"))).ok(),
-                _ => Decimal::read(&number).filter(|_| unit.is_empty()).and_then(Decimal::ceil),
+        let (cell, numbers) = (row.get(column.index), &self.number_format);
+        let read = match column.name {
+            "cpu" => respell_cpu(cell, numbers).and_then(|text| parse_cpu(&text).ok()),
+            "memory" => {
+                let text = respell_memory(cell, numbers).unwrap_or_default();
+                if self.tiny_memory.is_none()
+                    && let Some((kind, problem)) = check_memory(&text, MemoryRole::Request)
+                {
+                    self.tiny_memory = Some((kind, format!("line {}: memory: {problem}", row.line)));
+                }
+                parse_memory(&text).ok()
             }
-        });
+            _ => match numbers.split_number_and_unit(cell) {
+                Some((number, "")) => Decimal::read(&number).and_then(Decimal::ceil),
+                _ => None,
+            },
+        };
         let allowed = || match column.name {
             "cpu" => "a CPU quantity such as 250m or 0.5".to_owned(),
             "memory" => "a memory quantity such as 256Mi or 2Gi".to_owned(),
@@ -391,16 +414,17 @@ impl<'a> TraceReader<'a> {
         read
     }
 
-    fn into_trace(mut self, text: &str, end: SimTime, first_shape: u32) -> ParsedTrace {
+    fn into_trace(mut self, text: &str, end: SimTime, first_shape: u32) -> (ParsedTrace, Vec<Diagnostic>) {
         self.pods.sort_by_key(|row| row.arrival); // stable, so ties keep the file's order
         let file = self.table.file_name();
-        let note = |(kind, text)| Diagnostic::new(kind, file.clone(), "pods", text).to_note();
-        let notes = self.notes(end).into_iter().map(note).collect();
+        let note = |(kind, text)| Diagnostic::new(kind, file.clone(), "pods", text);
+        let diagnostics = Vec::from_iter(self.notes(end).into_iter().map(note));
+        let notes = diagnostics.iter().map(Diagnostic::to_note).collect();
         let mut shapes: Vec<(PodRequests, u32)> = self.shape_indices.into_iter().collect();
         shapes.sort_by_key(|(_, shape)| *shape);
         let shapes = shapes.into_iter().map(|(size, _)| template_deployment(size)).collect();
         let trace = PodTrace { file, digest: trace_digest(text, self.window), first_shape, rows: self.pods };
-        ParsedTrace { trace, shapes, notes }
+        (ParsedTrace { trace, shapes, notes }, diagnostics)
     }
 
     /// Returns notes on the columns and pods that were used or skipped.
@@ -411,6 +435,7 @@ impl<'a> TraceReader<'a> {
         notes.extend(self.total_row_lines.first().copied().map(skipped_totals_warning));
         notes.extend(self.number_format.ambiguity_warning());
         notes.extend(self.time_parser.warning.clone());
+        notes.extend(self.tiny_memory.clone());
         let (pods, late) = (self.pods.len(), self.pods_after_window);
         let all = pods + late + self.pods_before_window;
         let from = show_duration(self.window.from);

@@ -46,10 +46,12 @@ mod objects;
 mod observed_nodes;
 pub(crate) mod own_cluster;
 pub(crate) mod parameter_values;
+mod plausibility;
 pub(crate) mod pod_lifecycle;
 mod prices;
 pub(crate) mod quotas;
 mod resolved_cluster;
+mod run_end;
 mod scheduling;
 mod scoring_strategy;
 mod settling;
@@ -83,6 +85,7 @@ use crate::text::problem::{InputError, InputErrors, truncated_input};
 use architecture::NamedArchitecture;
 use eksctl_tables::Translation;
 use resolved_cluster::{ResolvedCluster, UnresolvedCluster};
+use run_end::RunEnd;
 use sim_eks::internal::{Diagnostic, DiagnosticKind, Memo, NoteTopic};
 use sim_eks::plan::{
     Change, Client, Cluster, Creation, CreationOptions, Modes, PlannedWorkload, PodTrace, Step, Support,
@@ -429,6 +432,8 @@ fn resolve(
 ) -> Option<Model> {
     let mut notes = import_notes::read_notes(file);
     let (duration, warm_up) = read_duration_and_warm_up(file, &mut notes, errors);
+    let end = RunEnd::new(file, duration);
+    plausibility::check(file, &mut notes, errors);
     let mut clients = workload::read_external_clients(file, &mut notes, errors);
     let workloads = workload::read_in_cluster_clients(file, errors);
     let (options, of_eksctl) = eksctl.map(|it| (it.options, it.notes)).unwrap_or_default();
@@ -439,7 +444,7 @@ fn resolve(
     let mut settings =
         parameter_values::resolve(flattened_entries(file, "parameters"), &overrides.parameters, of_cluster, errors);
     let mut cluster = cluster?;
-    workload::add_scenario_daemon_sets(file, &mut cluster, duration, errors);
+    workload::add_scenario_daemon_sets(file, &mut cluster, end, &mut notes, errors);
     network::apply_network_table(file, &mut clients, &mut cluster, &mut notes, errors);
     let autoscaler_kind = autoscaler::effective_kind(file, &options, overrides.eksctl_path.is_some());
     let unresolved = UnresolvedCluster {
@@ -470,7 +475,7 @@ fn resolve(
     if source.is_built_in() && !overrides.has_workloads() || !file.has("deployments") {
         traffic::target_workload::add_placeholder_deployments(file, &mut deployments, &mut notes);
     }
-    jobs::read_jobs(file, &mut deployments, duration, &mut notes, errors);
+    jobs::read_jobs(file, &mut deployments, end, &mut notes, errors);
     workload::check_list_selectors(file, &deployments, errors);
     let autoscaler = autoscaler::resolve(file, autoscaler_kind, &cluster, &mut deployments, &mut notes, errors);
     let second =
@@ -582,9 +587,9 @@ fn read_trace(
     notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Option<PodTrace> {
-    let read = pod_trace::read_window(path, *window, SimTime::ZERO + duration, deployments.len() as u32);
-    let read = read.map_err(|others| errors.merge(others)).ok()?;
-    notes.extend(read.notes.into_iter().map(Diagnostic::of_stored));
+    let read = pod_trace::read_with_diagnostics(path, *window, SimTime::ZERO + duration, deployments.len() as u32);
+    let (read, diagnostics) = read.map_err(|others| errors.merge(others)).ok()?;
+    notes.extend(diagnostics);
     deployments.extend(read.shapes);
     Some(read.trace)
 }

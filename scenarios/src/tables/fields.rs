@@ -1,13 +1,15 @@
 //! Validates a parsed TOML document against the scenario format. Validation reports every unknown key, missing key and
 //! wrong type, and converts the valid values to typed fields.
 
-use super::format::{COMMON_STEP_KEYS, IfAbsent, Key, TableSchema, ValueType};
+use super::format::{COMMON_STEP_KEYS, IfAbsent, Key, SCENARIO, TableSchema, ValueType};
 use super::terraform_addresses::TerraformAddresses;
 use super::tree::{Entry, Item, Line, Node};
 use crate::text::problem::{
     InputError, InputErrors, did_you_mean, expected_found_message, nearest, quoted, truncated_input,
 };
-use crate::text::quantity::{parse_cpu, parse_memory};
+use crate::text::quantity::parse_memory;
+use crate::text::typed_quantity::{is_checked_bytes, kubernetes_memory, parse_typed_cpu};
+use crate::text::word_search::{SUGGESTIONS_MAX, related_names_hint};
 use sim_eks::quantity::{counted, parse_duration};
 use sim_kernel::SimDuration;
 use std::path::{Path, PathBuf};
@@ -215,6 +217,8 @@ pub(crate) struct Fields {
     /// The keys that the user wrote under their alias instead of their main name, each with that alias. Error messages
     /// show the alias for these keys.
     aliased_keys: Vec<(&'static str, &'static str)>,
+    /// The amounts of memory that were rounded up to 1Mi, as Kubernetes quantities.
+    tiny_memory: Vec<(&'static str, String)>,
 }
 
 macro_rules! getter {
@@ -286,6 +290,7 @@ impl Fields {
             defaulted_keys: kept(&self.defaulted_keys),
             invalid_keys: kept(&self.invalid_keys),
             aliased_keys: self.aliased_keys.iter().filter(|(key, _)| keys.contains(key)).copied().collect(),
+            tiny_memory: self.tiny_memory.iter().filter(|(key, _)| keys.contains(key)).cloned().collect(),
             ..*self
         }
     }
@@ -304,6 +309,25 @@ impl Fields {
     pub fn key_path(&self, key: &str) -> String {
         let key = self.aliased_keys.iter().find(|(name, _)| *name == key).map(|(_, alias)| *alias).unwrap_or(key);
         if self.path.is_empty() { key.to_owned() } else { format!("{}.{key}", self.path) }
+    }
+
+    /// Returns each key whose amount of memory was rounded up to 1Mi, with that amount. Those from manifests are left
+    /// out, because their reader has checked them.
+    pub fn tiny_memory(&self) -> &[(&'static str, String)] {
+        &self.tiny_memory
+    }
+
+    /// Returns each table directly in this one, also those in lists, with its key.
+    pub fn subtables(&self) -> Vec<(&'static str, &Fields)> {
+        let mut all = Vec::new();
+        for (key, _, value) in &self.values {
+            match value {
+                Value::Table(table) => all.push((*key, table)),
+                Value::Tables(tables) => all.extend(tables.iter().map(|table| (*key, table))),
+                _ => {}
+            }
+        }
+        all
     }
 
     fn value(&self, key: &str) -> Option<&Value> {
@@ -336,9 +360,15 @@ fn validate_table_with_extra_keys(
     for entry in entries.iter().filter(|entry| Some(entry.key.as_str()) != tag) {
         let field = fields.key_path(&truncated_input(&entry.key));
         let Some(key) = keys().find(|key| key.is_named(&entry.key)) else {
-            let suggestion =
-                if errors.is_full() { None } else { nearest(&entry.key, keys().flat_map(Key::name_and_alias)) };
-            errors.add(entry.line, field, unknown_key_message(suggestion, schema));
+            let mut suggestion = None;
+            let mut hint = String::new();
+            if !errors.is_full() {
+                suggestion = nearest(&entry.key, keys().flat_map(Key::name_and_alias));
+                // The keys of a fault or change are described under its kind.
+                let table = tag.and_then(|tag| item.text(tag)).unwrap_or(path);
+                hint = unknown_key_hint(&entry.key, &Vec::from_iter(keys()), table);
+            }
+            errors.add(entry.line, field, format!("unknown key{hint}"));
             // Mark the suggested key as invalid, so that a misspelled required key is not also reported as missing.
             fields
                 .invalid_keys
@@ -353,7 +383,13 @@ fn validate_table_with_extra_keys(
             }
             fields.aliased_keys.extend(key.alias.map(|alias| (key.name, alias)));
         }
-        match read_value(&entry.item, key, &field, errors) {
+        let value = read_value(&entry.item, key, &field, errors);
+        if let (ValueType::Memory, Some(Value::Count(1)), Node::Text(text)) = (key.kind, &value, &entry.item.node)
+            && !is_checked_bytes(text)
+        {
+            fields.tiny_memory.push((key.name, kubernetes_memory(text)));
+        }
+        match value {
             Some(value) => fields.values.push((key.name, entry.line, value)),
             None => fields.invalid_keys.push(key.name),
         }
@@ -393,11 +429,29 @@ fn apply_default(fields: &mut Fields, key: &'static Key, errors: &mut Errors) {
     }
 }
 
-fn unknown_key_message(suggestion: Option<&str>, schema: &TableSchema) -> String {
-    match suggestion {
-        Some(suggestion) => format!("unknown key; did you mean {suggestion}"),
-        None => format!("unknown key; expected one of {}", schema.key_names().collect::<Vec<_>>().join(", ")),
+/// Returns the end of the error about an unknown key of the table at `path`. It names at most three keys: the one that
+/// is spelled almost alike, or else those whose names and descriptions have the words of `found`.
+pub(crate) fn unknown_key_hint(found: &str, keys: &[&Key], path: &str) -> String {
+    if let Some(name) = nearest(found, keys.iter().copied().flat_map(Key::name_and_alias)) {
+        return format!("; did you mean {name}");
     }
+    let described = Vec::from_iter(keys.iter().map(|key| (key.name, key.description)));
+    if let Some(hint) = related_names_hint(found, &described) {
+        return hint;
+    }
+    if (1..=SUGGESTIONS_MAX).contains(&keys.len()) {
+        return format!("; expected one of {}", Vec::from_iter(keys.iter().map(|key| key.name)).join(", "));
+    }
+    // An index such as `[0]` is no part of the table's name.
+    match String::from_iter(path.split(['[', ']']).step_by(2)) {
+        table if table.is_empty() => "; `ekssim reference scenario` lists the keys".to_owned(),
+        table => format!("; `ekssim explain {table}` lists the keys"),
+    }
+}
+
+/// Like [`unknown_key_hint`], for a key at the top level of a file.
+pub(crate) fn unknown_top_level_key_hint(found: &str) -> String {
+    unknown_key_hint(found, &Vec::from_iter(SCENARIO.keys), "")
 }
 
 /// Converts a TOML value to the type that `key` declares. Reports an error and returns `None` if the value is invalid.
@@ -467,7 +521,7 @@ fn read_scalar(kind: &ValueType, node: &Node) -> Result<Value, String> {
             parse_duration(text).map(Value::Duration).map_err(|description| found(text, &description))
         }
         (ValueType::Cpu, Node::Text(text) | Node::Integer(text) | Node::Float(text)) => {
-            parse_cpu(text).map(Value::Count).map_err(|description| found(text, &description))
+            parse_typed_cpu(text).map(Value::Count).map_err(|description| found(text, &description))
         }
         (ValueType::Memory, Node::Text(text)) => parse_memory_with_unit(text).map(Value::Count),
         (ValueType::OneOf(words), Node::Text(text)) => {
@@ -490,7 +544,7 @@ fn normalize_whitespace(text: &str) -> Option<String> {
 /// Parses a memory quantity as MiB. A number without a unit means bytes. Such a number is rejected if it is at most 1
 /// MiB, because the user probably forgot the unit.
 fn parse_memory_with_unit(text: &str) -> Result<u64, String> {
-    let mib = parse_memory(text).map_err(|why| expected_found_message(why, quoted(text)))?;
+    let mib = parse_memory(&kubernetes_memory(text)).map_err(|why| expected_found_message(why, quoted(text)))?;
     if mib == 1 && text.trim().parse::<u64>().is_ok() {
         return Err(format!("{} has no unit and means bytes; did you mean {}Mi", quoted(text), text.trim()));
     }

@@ -9,10 +9,11 @@ pub(super) mod derived_keys;
 pub(crate) mod implicit_entries;
 mod path;
 
+use super::fields::unknown_key_hint;
 use super::format::{DEFAULT_REGION, Key, NORMAL_OPERATION, SCENARIO, TableSchema, ValueType};
 use super::tree::{self, Entry, Item, Line, Node};
 use crate::known::catalogue;
-use crate::text::problem::{did_you_mean, nearest, quoted};
+use crate::text::problem::{did_you_mean, quoted};
 pub(crate) use path::split_key_path;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::parameters::declaration;
@@ -185,17 +186,11 @@ fn set_in_table(
 ) -> Result<(), String> {
     let Some((name, rest)) = path.split_first() else { return Err("expected a key".to_owned()) };
     let Some(key) = schema.key(name) else {
-        let suggestion = nearest(name, schema.keys.iter().flat_map(Key::name_and_alias));
-        return Err(match suggestion {
-            Some(suggestion) => format!("unknown key {}; did you mean {suggestion}", quoted(name)),
-            None => {
-                format!(
-                    "unknown key {}; expected one of {}",
-                    quoted(name),
-                    schema.key_names().collect::<Vec<_>>().join(", ")
-                )
-            }
-        });
+        return Err(format!(
+            "unknown key {}{}",
+            quoted(name),
+            unknown_key_hint(name, &Vec::from_iter(schema.keys), "")
+        ));
     };
     if rest.is_empty() {
         // An existing table already implies `true`, so do not overwrite its keys.

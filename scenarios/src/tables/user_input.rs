@@ -1,10 +1,10 @@
 //! Merges the user's files (`-f`) into a scenario. The user's files provide the cluster and its workloads. The scenario
 //! provides the faults, changes and timing.
 
+use super::fields::unknown_top_level_key_hint;
 use super::format::{KUBERNETES_OBJECT_KEYS, NORMAL_OPERATION, SCENARIO};
 use super::tree::{Entry, Item, Line, Node};
 use super::variant_lists::merge_tables_by_name;
-use crate::text::problem::did_you_mean;
 use std::path::{Path, PathBuf};
 
 /// The top-level keys that the user's files may provide, in addition to [`KUBERNETES_OBJECT_KEYS`]. Only the scenario
@@ -225,7 +225,7 @@ pub(crate) fn extract_user_keys(scenario: Item) -> (Item, Vec<(String, Line, Str
             Some("ignored, because only the cluster and workloads of a scenario file are read with -f".to_owned())
         }
         _ if SCENARIO.key(key).is_some() => None,
-        _ => Some(format!("ignored, because the key is unknown{}", did_you_mean(key, SCENARIO.key_names()))),
+        _ => Some(format!("ignored, because the key is unknown{}", unknown_top_level_key_hint(key))),
     };
     let ignored = others.iter().filter_map(|it| Some((it.key.clone(), it.line, warning(&it.key)?))).collect();
     (Item { line: scenario.line, node: Node::Table(kept) }, ignored)

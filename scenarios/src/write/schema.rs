@@ -14,10 +14,10 @@ use sim_eks::record::{
 use sim_eks::{DECLARATIONS, Declaration};
 use sim_kernel::internal::SortedSet;
 
-const DURATION_PATTERN: &str =
-    r"^\s*([Pp][0-9DdTtHhMmSs.]+|0|(([0-9]+\.?[0-9]*|\.[0-9]+)([nNuUmM]?[sS]|[mMhHdD])\s*)+)$";
-const CPU_PATTERN: &str = r"^\s*[0-9.]+([eE][+-]?[0-9]+|m|k|M|G|T|P|Ki|Mi|Gi|Ti|Pi|Ei)?\s*$";
-const MEMORY_PATTERN: &str = r"^\s*[0-9.]+([eE][+-]?[0-9]+|k|M|G|T|P|Ki|Mi|Gi|Ti|Pi|Ei)\s*$|^\s*(0|[0-9]{7,})\s*$";
+const DURATION_PATTERN: &str = r"^\s*([Pp][0-9DdTtHhMmSs.]+|0|(([0-9]+\.?[0-9]*|\.[0-9]+)\s*[A-Za-zµμ]+\s*)+)$";
+const CPU_PATTERN: &str = r"^\s*[0-9.][0-9., ]*([eE][+-]?[0-9]+|[A-Za-z]+)?\s*$";
+const MEMORY_PATTERN: &str =
+    r"^\s*[0-9.][0-9., ]*([eE][+-]?[0-9]+|[kKMgGtTPE][iI]?[bB]?|m[iI][bB]?|m[bB])\s*$|^\s*(0|[0-9]{7,})\s*$";
 const THRESHOLD_PATTERN: &str = r"^\s*(>=|<=|>|<)\s*[0-9.]";
 
 /// Returns the JSON schema of a scenario file, in draft 7, which TOML editors support. The schema rejects unknown keys

@@ -387,7 +387,7 @@ const INVALID_FILES: &[(&str, usize, &str)] = &[
         17,
         "variants[0]: the variant changes nothing; add a key such as parameters or network",
     ),
-    ("v21-variant-of-another-length.toml", 19, "variants[0].duration: unknown key; expected one of name, parameters"),
+    ("v21-variant-of-another-length.toml", 19, "variants[0].duration: unknown key"),
     (
         "v21b-group-unknown-zone.toml",
         13,

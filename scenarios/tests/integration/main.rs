@@ -63,5 +63,6 @@ mod time_lost;
 mod trace_files;
 mod trace_model_fitting;
 mod traffic_from_metrics;
+mod typed_quantities;
 mod valid_scenarios;
 mod warnings;

@@ -287,3 +287,15 @@ fn terraform_step_has_the_new_value() {
         assert!(steps[0].text.contains(value), "{steps:?}");
     }
 }
+
+#[test]
+fn patch_spells_quantities_as_kubernetes_does() {
+    let manifest = crate::manifest_helpers::deployment("web", "web", 2, serde_json::json!({})).to_string();
+    let files = |sets: [&str; 3]| {
+        let sets = sets.map(|set| format!("deployments.web.{set}"));
+        file_content(&patches_for_text(&manifest, &sets.each_ref().map(String::as_str)), COPY).to_owned()
+    };
+    let expected = files(["cpu=0.5", "memory=1G", "memory_limit=2Gi"]);
+    assert!(expected.contains("1G"), "{expected}");
+    assert_eq!(files(["cpu=0.5 vCPU", "memory=1GB", "memory_limit=2 GiB"]), expected);
+}

@@ -6,10 +6,11 @@
 use super::UnparsedFile;
 use crate::load;
 use crate::tables::diagnostics::FolderNotes;
+use crate::tables::fields::unknown_top_level_key_hint;
 use crate::tables::format::SCENARIO;
 use crate::tables::imported::Imported;
 use crate::tables::tree;
-use crate::text::problem::{InputError, InputErrors, did_you_mean};
+use crate::text::problem::{InputError, InputErrors};
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use std::path::PathBuf;
 
@@ -20,7 +21,7 @@ pub(super) fn check_syntax(scenario_files: &[UnparsedFile], paths: &[PathBuf]) -
         let tables = tree::parse(&file.text)
             .map_err(|error| InputError::new(path, error.line, "", format!("invalid TOML: {}", error.message)))?;
         if let Some(entry) = tables.entries().iter().find(|entry| SCENARIO.key(&entry.key).is_none()) {
-            let hint = did_you_mean(&entry.key, SCENARIO.key_names());
+            let hint = unknown_top_level_key_hint(&entry.key);
             let problem = format!("unknown key{hint}. If the file is another tool's, exclude it");
             return Err(InputError::new(path, entry.line.number as usize, &entry.key, problem));
         }

@@ -5,8 +5,8 @@
 use super::document::{Action, Experiment, value_of};
 use super::findings::Findings;
 use sim_eks::internal::DiagnosticKind;
-use sim_eks::quantity::parse_duration;
 use sim_kernel::SimDuration;
+use sim_kernel::internal::duration_text::parse_compact_duration;
 
 /// The simulated time of the first action. The time before it is the warm-up and a baseline without faults.
 pub(super) const FIRST_ACTION_TIME: SimDuration = SimDuration::from_mins(5);
@@ -49,7 +49,7 @@ impl ActionTimes {
 /// Parses an ISO 8601 duration in the range that FIS accepts.
 pub(super) fn parse_action_duration(text: &str) -> Option<SimDuration> {
     let range = SimDuration::from_secs(1)..=ACTION_DURATION_MAX;
-    parse_duration(text).ok().filter(|duration| text.starts_with("PT") && range.contains(duration))
+    parse_compact_duration(text).filter(|duration| text.starts_with("PT") && range.contains(duration))
 }
 
 /// Returns the start and end of each action, or `None` for an action that did not run. Rejects a cycle of `startAfter`.

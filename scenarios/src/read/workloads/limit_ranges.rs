@@ -3,7 +3,7 @@
 use super::buffered_diagnostics::BufferedDiagnostics;
 use super::containers::Containers;
 use super::field_cursor::FieldCursor;
-use super::resources::{ResourceList, Resources, fill_defaults, format_quantity, read_resource_list};
+use super::resources::{ResourceList, Resources, fill_defaults, format_quantity, read_amounts, read_resource_list};
 use sim_kernel::internal::SortedMap;
 
 /// The entries of all LimitRanges, by namespace and name.
@@ -57,7 +57,9 @@ impl LimitRangeItem {
         let kind = entry.text("type").filter(|kind| ["Container", "Pod"].contains(kind))?;
         let mut read = |field| read_resource_list(entry.get(field), remarks);
         let mut defaults = Resources { requests: read("defaultRequest"), limits: read("default") };
-        let (min, max, max_ratio) = (read("min"), read("max"), read("maxLimitRequestRatio"));
+        let max = read("max");
+        // A tiny minimum allows everything, and a ratio is no amount of memory.
+        let [min, max_ratio] = ["min", "maxLimitRequestRatio"].map(|field| read_amounts(entry.get(field)));
         // Fill in defaults as upstream's `SetDefaults_LimitRangeItem` does.
         fill_defaults(&mut defaults.limits, &max);
         fill_defaults(&mut defaults.requests, &defaults.limits);

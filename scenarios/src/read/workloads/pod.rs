@@ -19,8 +19,8 @@ use crate::tables::diagnostics::Impact;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Line, Node};
 use sim_eks::internal::DiagnosticKind;
-use sim_eks::quantity::parse_duration;
 use sim_kernel::internal::SortedMap;
+use sim_kernel::internal::duration_text::parse_compact_duration;
 
 /// The pod template of a workload.
 #[derive(Debug)]
@@ -210,7 +210,7 @@ fn write_disruption_annotations(pod: FieldCursor<'_>, table: &mut Table, remarks
 /// Whether a text is a positive duration in the syntax of Go's `time.ParseDuration`. That syntax has no unit for days.
 fn is_positive_go_duration(text: &str) -> bool {
     text.chars().all(|letter| letter.is_ascii_digit() || ".hmsun".contains(letter))
-        && parse_duration(text).is_ok_and(|duration| duration.as_nanos() > 0)
+        && parse_compact_duration(text).is_some_and(|duration| duration.as_nanos() > 0)
 }
 
 fn write_deletion_cost(pod: FieldCursor<'_>, table: &mut Table) {

@@ -3,8 +3,7 @@
 use super::buffered_diagnostics::BufferedDiagnostics;
 use super::field_cursor::FieldCursor;
 use crate::text::quantity::show_cpu;
-use crate::text::yaml::truncate_for_message;
-use sim_eks::internal::DiagnosticKind;
+use crate::text::typed_quantity::{MemoryRole, check_memory, show_checked_bytes};
 use sim_kernel::internal::SortedMap;
 
 /// The extended resource that a scenario calls `gpus`.
@@ -35,7 +34,7 @@ impl Resources {
         let (requests, limits) = (owner.at("resources.requests"), owner.at("resources.limits"));
         let read = Resources {
             requests: read_resource_list(requests, remarks),
-            limits: read_amounts(limits, DiagnosticKind::InvalidValue, remarks),
+            limits: read_checked_amounts(limits, MemoryRole::Limit, remarks),
         };
         // A request must not exceed its limit, as in the API server's `validateResourceRequirements`.
         for (resource, limit) in &read.limits {
@@ -67,26 +66,32 @@ pub(super) fn fill_defaults(amounts: &mut ResourceList, defaults: &ResourceList)
     }
 }
 
-/// Reads a mapping of resource names to quantities.
+/// Reads a mapping of resource names to requests.
 pub(super) fn read_resource_list(list: Option<FieldCursor<'_>>, remarks: &mut BufferedDiagnostics) -> ResourceList {
-    read_amounts(list, DiagnosticKind::TinyRequest, remarks)
+    read_checked_amounts(list, MemoryRole::Request, remarks)
 }
 
-/// `kind` is that of memory without its unit: no container starts with such a limit.
-fn read_amounts(
+fn read_checked_amounts(
     list: Option<FieldCursor<'_>>,
-    kind: DiagnosticKind,
+    role: MemoryRole,
     remarks: &mut BufferedDiagnostics,
 ) -> ResourceList {
+    let read = read_amounts(list);
+    if let Some(memory) = list.and_then(|list| list.get("memory"))
+        && let Some((kind, problem)) = check_memory(memory.node.text().unwrap_or_default(), role)
+    {
+        remarks.warn(kind, memory.line(), format!("memory: {problem}"));
+    }
+    read
+}
+
+/// Reads a mapping of resource names to quantities that may be of any size.
+pub(super) fn read_amounts(list: Option<FieldCursor<'_>>) -> ResourceList {
     let mut read = ResourceList::new();
     for (resource, value) in list.into_iter().flat_map(FieldCursor::entries) {
-        let Some(thousandths) = value.quantity("") else { continue };
-        if resource == "memory" && thousandths > 0 && thousandths < 1_000 * u128::from(MIB) {
-            let text = value.node.text().unwrap_or_default();
-            let (number, shown) = (text.trim_end_matches(|c: char| !c.is_ascii_digit()), truncate_for_message(text));
-            remarks.warn(kind, value.line(), format!("memory: {shown} is less than 1Mi; did you mean {number}Mi"));
+        if let Some(thousandths) = value.quantity("") {
+            read.insert(resource.to_owned(), thousandths);
         }
-        read.insert(resource.to_owned(), thousandths);
     }
     read
 }
@@ -120,13 +125,10 @@ pub(super) fn format_bytes(bytes: u64) -> String {
         ("Ki", 1 << 10),
         ("k", 1_000),
     ];
+    if (1..MIB).contains(&bytes) {
+        return show_checked_bytes(bytes);
+    }
     let whole = UNITS.iter().filter(|(_, unit)| bytes > 0 && bytes.is_multiple_of(*unit));
     let shown = whole.map(|(suffix, unit)| format!("{}{suffix}", bytes / unit)).min_by_key(String::len);
-    match shown {
-        Some(shown) => shown,
-        None if bytes == 0 => "0".to_owned(),
-        // Add a unit, because the scenario loader reports a small byte count without a unit as a likely typo.
-        None if bytes < MIB => format!("{}.{:03}k", bytes / 1_000, bytes % 1_000),
-        None => bytes.to_string(),
-    }
+    shown.unwrap_or_else(|| bytes.to_string())
 }

@@ -8,6 +8,7 @@ use super::registry::{WorkloadKey, WorkloadKind, WorkloadRegistry, WorkloadSourc
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Item, Node};
+use crate::text::typed_quantity::is_informal_duration;
 use crate::text::yaml::IntOrPercent;
 use sim_eks::internal::DiagnosticKind;
 
@@ -123,6 +124,10 @@ fn read_canary_strategy(strategy: FieldCursor<'_>, table: &mut Table, remarks: &
 /// without a duration waits for a manual promotion, so [`MANUAL_PROMOTION_DELAY`] is assumed.
 fn pause_duration(pause: FieldCursor<'_>, remarks: &mut BufferedDiagnostics) -> String {
     match pause.text("duration") {
+        Some(text) if is_informal_duration(text) => {
+            pause.get("duration").unwrap_or(pause).reject("seconds, or a duration such as 10m");
+            format_seconds(0)
+        }
         Some(text) => text.parse().map_or_else(|_| text.to_owned(), format_seconds),
         None => assume_manual_promotion_delay(pause, remarks),
     }

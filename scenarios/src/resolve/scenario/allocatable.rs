@@ -4,7 +4,7 @@
 use crate::known::catalogue;
 use crate::tables::fields::{Errors, Fields, FlattenedEntry};
 use crate::text::problem::{did_you_mean, quoted};
-use crate::text::quantity::{parse_cpu, parse_memory};
+use crate::text::typed_quantity::{parse_typed_cpu, parse_typed_memory};
 use sim_eks::plan::Offering;
 
 /// A node group's overrides of allocatable resources, by instance type.
@@ -43,8 +43,8 @@ fn parse_override(leaf: &FlattenedEntry) -> Result<InstanceTypeOverride, String>
         let (key, value) = (key.trim(), value.trim());
         let mismatch_error = |expected: String| format!("expected {expected}, found {}", quoted(part));
         match key {
-            "cpu" => values.milli_cpu = Some(parse_cpu(value).map_err(mismatch_error)?),
-            "memory" => values.memory_mib = Some(parse_memory(value).map_err(mismatch_error)?),
+            "cpu" => values.milli_cpu = Some(parse_typed_cpu(value).map_err(mismatch_error)?),
+            "memory" => values.memory_mib = Some(parse_typed_memory(value).map_err(mismatch_error)?),
             "pods" => {
                 values.max_pods =
                     Some(value.parse().map_err(|_| mismatch_error("an integer number of pods".to_owned()))?)

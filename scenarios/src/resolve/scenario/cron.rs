@@ -1,7 +1,7 @@
 //! Parses and evaluates the five-field cron schedules of CronJobs and NodePool disruption budgets.
 
 use super::wall_clock::{CalendarTime, WallClock};
-use sim_eks::quantity::parse_duration;
+use sim_kernel::internal::duration_text::parse_compact_duration;
 use sim_kernel::{SimDuration, SimTime};
 use std::ops::{Range, RangeInclusive};
 
@@ -30,8 +30,7 @@ impl CronSchedule {
     /// Parses `*/15 * * * *`, `@hourly` or `@every 10m`. Returns `None` if the schedule is invalid.
     pub fn parse(text: &str) -> Option<CronSchedule> {
         if let Some(interval) = text.trim().strip_prefix("@every ") {
-            let minutes =
-                parse_duration(interval.trim()).ok()?.as_nanos().div_ceil(SimDuration::from_mins(1).as_nanos());
+            let minutes = parse_compact_duration(interval)?.as_nanos().div_ceil(SimDuration::from_mins(1).as_nanos());
             return Some(CronSchedule {
                 allowed_values: Default::default(),
                 matches_either_day_field: false,

@@ -4,7 +4,7 @@ use super::pod_lifecycle::MAX_IMAGE_SIZE_MIB;
 use crate::known::known_software::strip_image_tag;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
-use crate::text::quantity::parse_memory;
+use crate::text::typed_quantity::parse_typed_memory;
 use sim_eks::{Model, Plan};
 use sim_kernel::internal::SortedMap;
 
@@ -30,7 +30,7 @@ fn read_sizes<'f>(file: &'f Fields, errors: &mut Errors) -> SortedMap<&'f str, u
     let mut sizes = SortedMap::new();
     for nodes in file.tables("observed_nodes").into_iter().flatten() {
         for leaf in nodes.leaves("image_sizes").into_iter().flatten() {
-            let Some(mib) = parse_memory(&leaf.text).ok().filter(|mib| *mib <= MAX_IMAGE_SIZE_MIB) else {
+            let Some(mib) = parse_typed_memory(&leaf.text).ok().filter(|mib| *mib <= MAX_IMAGE_SIZE_MIB) else {
                 let problem = format!("expected an image size such as \"300Mi\", found {}", quoted(&leaf.text));
                 errors.add(leaf.line, format!("{}.{}", nodes.key_path("image_sizes"), leaf.path), problem);
                 continue;

@@ -3,15 +3,16 @@
 use super::cluster::string_map_of;
 use super::cron::CronSchedule;
 use super::pod_lifecycle::read_workload_image;
+use super::run_end::RunEnd;
 use super::scheduling::read_constraints;
 use super::wall_clock::WallClock;
 use super::workload::{read_priority, read_resource_requests, read_tolerations};
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
+use crate::text::typed_quantity::parse_percent;
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::parameters::Value;
 use sim_eks::plan::{Job, PlannedWorkload, PodStart, WorkloadSettings};
-use sim_eks::quantity::show_duration;
 use sim_kernel::internal::SortedSet;
 use sim_kernel::{Distribution, SimDuration, SimTime};
 
@@ -22,7 +23,7 @@ const MEAN_RUN_TIME_MAX_S: f64 = 31_536_000.0;
 pub(crate) fn read_jobs(
     file: &Fields,
     deployments: &mut Vec<PlannedWorkload>,
-    duration: SimDuration,
+    end: RunEnd,
     notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) {
@@ -30,7 +31,8 @@ pub(crate) fn read_jobs(
     let full_name = |workload: &PlannedWorkload| (workload.namespace.clone(), workload.name.clone());
     let mut used_names: SortedSet<(String, String)> = deployments.iter().map(full_name).collect();
     for fields in file.tables("jobs").into_iter().flatten() {
-        let Some(job) = read_job(fields, duration, errors) else { continue };
+        notes.extend(end.check_creation(fields, "the Job is not simulated", errors));
+        let Some(job) = read_job(fields, errors) else { continue };
         if !used_names.insert(full_name(&job)) {
             let problem = format!("duplicate workload {} in the namespace {}", quoted(&job.name), job.namespace);
             errors.add(fields.line_of("name"), fields.key_path("name"), problem);
@@ -38,7 +40,7 @@ pub(crate) fn read_jobs(
         match read_schedule(fields, errors) {
             _ if fields.flag("suspend") == Some(&true) => {}
             Some(schedule) => {
-                let created = expand_cron_job(&job, &schedule, &clock, duration);
+                let created = expand_cron_job(&job, &schedule, &clock, end.duration);
                 not_due.extend(created.is_empty().then_some((fields, job.name)));
                 used_names.extend(created.iter().map(full_name));
                 deployments.extend(created);
@@ -109,13 +111,8 @@ fn expand_cron_job(
     (1..).zip(times).map(created).collect()
 }
 
-fn read_job(fields: &Fields, duration: SimDuration, errors: &mut Errors) -> Option<PlannedWorkload> {
+fn read_job(fields: &Fields, errors: &mut Errors) -> Option<PlannedWorkload> {
     let created = *fields.duration("created")?;
-    if created >= duration {
-        let (at, end) = (show_duration(created), show_duration(duration));
-        let problem = format!("{at} must be before the end of the run at {end}");
-        errors.add(fields.line_of("created"), fields.key_path("created"), problem);
-    }
     let (run_time, failures) = (read_run_time(fields, errors), read_failure_rate(fields, errors));
     let job = Job {
         completions: *fields.count("completions")? as u32,
@@ -157,8 +154,7 @@ fn read_run_time(fields: &Fields, errors: &mut Errors) -> Option<Distribution> {
 
 fn read_failure_rate(fields: &Fields, errors: &mut Errors) -> Option<f64> {
     let text = fields.text("failures")?;
-    let percent = text.trim().strip_suffix('%').and_then(|percent| percent.trim().parse::<f64>().ok());
-    let fraction = percent.map(|percent| percent / 100.0).filter(|fraction| (0.0..=1.0).contains(fraction));
+    let fraction = parse_percent(text).map(|percent| percent / 100.0).filter(|fraction| (0.0..=1.0).contains(fraction));
     if fraction.is_none() {
         let problem = format!("expected a percentage from 0% to 100%, found {}", quoted(text));
         errors.add(fields.line_of("failures"), fields.key_path("failures"), problem);

@@ -4,7 +4,7 @@ use super::traffic::values::{HOUR, read_duration_in_range, read_request_rate, re
 use crate::resolve::measured;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::{did_you_mean, quoted};
-use crate::text::quantity::parse_memory;
+use crate::text::typed_quantity::parse_typed_memory;
 use sim_eks::Model;
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::{CpuBasis, LatencyObserver, LatencySummary, MeanAndPeak, MeasuredLoad, MeasuredWorkload};
@@ -112,7 +112,7 @@ fn read_measurements(fields: &Fields, errors: &mut Errors) -> MeasuredWorkload {
     values.milli_cpu = checked_mean_and_peak(fields, "cpu", ["cpu", "peak_cpu"].map(amount), errors);
     values.memory_mib = checked_mean_and_peak(fields, "memory", ["memory", "peak_memory"].map(amount), errors);
     for leaf in fields.leaves("container_memory").into_iter().flatten() {
-        match parse_memory(&leaf.text) {
+        match parse_typed_memory(&leaf.text) {
             Ok(mib) => _ = values.container_memory_mib.insert(leaf.path.clone(), mib),
             Err(_) => {
                 let problem = format!("expected memory such as 256Mi, found {}", quoted(&leaf.text));

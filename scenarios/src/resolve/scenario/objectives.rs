@@ -4,6 +4,7 @@ use crate::known::hints::metric_hint;
 use crate::tables::fields::{Errors, FlattenedEntry};
 use crate::tables::tree::{Item, Node};
 use crate::text::problem::{did_you_mean, quoted, truncated_input};
+use crate::text::typed_quantity::{parse_percent, parse_typed_rate};
 use sim_eks::api_op::ClientClass;
 use sim_eks::measures::requests::Requester;
 use sim_eks::plan::{Bound, Client, Objective, PlannedWorkload, WorkloadClient};
@@ -147,8 +148,8 @@ pub(super) fn parse_objective(metric: &str, text: &str) -> Result<Objective, Str
 
 /// Parses `95% of runs` as a fraction.
 fn parse_fraction_of_runs(text: &str) -> Result<f64, String> {
-    let percent = text.trim().strip_suffix("of runs").and_then(|fraction| fraction.trim().strip_suffix('%'));
-    let fraction = percent.and_then(|percent| percent.trim().parse::<f64>().ok()).map(|percent| percent / 100.0);
+    let percent = text.trim().strip_suffix("of runs").and_then(parse_percent);
+    let fraction = percent.map(|percent| percent / 100.0);
     let invalid =
         || format!("expected a percentage of runs after \"in\", such as \"in 95% of runs\", found {}", quoted(text));
     fraction.filter(|fraction| *fraction > 0.0 && *fraction <= 1.0).ok_or_else(invalid)
@@ -170,7 +171,7 @@ fn parse_threshold(text: &str, unit: Unit) -> Result<(Bound, f64), String> {
     let amount = trimmed[sign.len()..].trim();
     let parse_number =
         |text: &str| text.trim().parse::<f64>().ok().filter(|number| number.is_finite() && *number >= 0.0);
-    let percent = || amount.strip_suffix('%').and_then(parse_number).map(|percent| percent / 100.0);
+    let percent = || parse_percent(amount).filter(|percent| *percent >= 0.0).map(|percent| percent / 100.0);
     let threshold = match unit {
         Unit::Share => percent()
             .or_else(|| parse_quorum(amount))
@@ -178,7 +179,8 @@ fn parse_threshold(text: &str, unit: Unit) -> Result<(Bound, f64), String> {
         // A duration of zero may be written without a unit.
         Unit::Seconds => parse_number(amount).filter(|seconds| *seconds == 0.0).or_else(|| parse_seconds(amount)),
         Unit::Usd => parse_number(amount.trim_end_matches("USD")),
-        Unit::Count | Unit::PerSecond => parse_number(amount),
+        Unit::Count => parse_number(amount),
+        Unit::PerSecond => parse_typed_rate(amount),
     };
     let threshold = threshold.ok_or_else(invalid)?;
     if unit == Unit::Share && threshold > 1.0 {

@@ -9,6 +9,7 @@ use crate::known::catalogue;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::{did_you_mean, quoted};
 use crate::text::quantity::parse_milli_units;
+use crate::text::typed_quantity::{kubernetes_cpu, kubernetes_memory};
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::Node;
 use sim_eks::plan::{Cluster, NodeGroup, Offering};
@@ -140,7 +141,8 @@ fn add_offering_to_node_pool(node: &Node, group: &mut NodeGroup, file: &Fields, 
 fn read_allocatable(fields: &Fields, node: &mut Node, default: Resources, errors: &mut Errors) -> Option<u32> {
     let (mut observed, mut pods) = (default, None);
     for leaf in fields.leaves("allocatable").into_iter().flatten() {
-        let Some((thousandths, _)) = parse_milli_units(&leaf.text) else {
+        let text = if leaf.path == "cpu" { kubernetes_cpu(&leaf.text) } else { kubernetes_memory(&leaf.text) };
+        let Some((thousandths, _)) = parse_milli_units(&text) else {
             let problem = format!("expected a quantity such as 1930m or 7Gi, found {}", quoted(&leaf.text));
             errors.add(leaf.line, format!("{}.{}", fields.key_path("allocatable"), leaf.path), problem);
             continue;

@@ -6,6 +6,7 @@ use crate::tables::fields::{Errors, FlattenedEntry};
 use crate::tables::set_overrides;
 use crate::tables::tree::Line;
 use crate::text::problem::{did_you_mean, nearest, quoted, truncated_input};
+use crate::text::word_search::related_names_hint;
 use sim_eks::Model;
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::parameters::{declaration, tier_settings_in};
@@ -382,11 +383,13 @@ pub(crate) fn unknown_parameter_error(path: &str) -> String {
         return format!("unknown parameter; did you mean {known}");
     }
     if !in_group.is_empty() {
-        return format!("unknown parameter; the group {group} has {}", in_group.join(", "));
+        let members = DECLARATIONS.iter().filter(|declared| group_of(declared.path) == group);
+        let hint = related_names_hint(name, &Vec::from_iter(members.map(|declared| (declared.path, declared.governs))));
+        return format!("unknown parameter{}", hint.unwrap_or(format!("; `ekssim explain {group}` lists the group")));
     }
     let hint = did_you_mean(group, parameter_groups().into_iter());
     if hint.is_empty() {
-        return format!("unknown parameter; the groups are {}", parameter_groups().join(", "));
+        return "unknown parameter; `ekssim explain` lists the groups".to_owned();
     }
     format!("unknown parameter{hint}")
 }

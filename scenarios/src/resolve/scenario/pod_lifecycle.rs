@@ -3,7 +3,8 @@
 use super::deployment_index::tables_by_deployment;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
-use crate::text::quantity::{parse_memory, show_memory};
+use crate::text::quantity::show_memory;
+use crate::text::typed_quantity::parse_typed_memory;
 use sim_eks::plan::{Image, InitContainer, PlannedWorkload, PodStart, PodStop, Readiness, Registry};
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_eks::{Model, Plan};
@@ -97,7 +98,7 @@ fn parse_init_container(text: &str, main_image: &Image) -> Option<InitContainer>
     let mut image = Image { name: Some(name.to_owned()), size_mib: None, ..main_image.clone() };
     let mut words = words.peekable();
     if let Some(size) = words.next_if(|word| parse_registry_name(word).is_none()) {
-        image.size_mib = Some(parse_memory(size).ok().filter(|size| *size <= MAX_IMAGE_SIZE_MIB)?);
+        image.size_mib = Some(parse_typed_memory(size).ok().filter(|size| *size <= MAX_IMAGE_SIZE_MIB)?);
     }
     if let Some(word) = words.next() {
         image.registry = parse_registry_name(word)?;

@@ -5,7 +5,7 @@
 
 use crate::known::catalogue::{self, instance_type};
 use crate::tables::tree::{self, Item, Node};
-use crate::text::quantity::{parse_cpu, parse_memory};
+use crate::text::typed_quantity::{parse_typed_cpu, parse_typed_memory};
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL};
 use sim_kernel::internal::SortedSet;
 
@@ -127,6 +127,6 @@ fn count(workload: &Item, key: &str) -> Option<u64> {
 
 /// Returns what a pod requests, with the defaults of a scenario.
 fn requests(workload: &Item) -> Amounts {
-    let cpu = parse_cpu(workload.text("cpu").unwrap_or("100m"));
-    [cpu.unwrap_or(0), parse_memory(workload.text("memory").unwrap_or("128Mi")).unwrap_or(0), 1]
+    let cpu = parse_typed_cpu(workload.text("cpu").unwrap_or("100m"));
+    [cpu.unwrap_or(0), parse_typed_memory(workload.text("memory").unwrap_or("128Mi")).unwrap_or(0), 1]
 }

@@ -47,6 +47,7 @@ pub(super) mod target_workload;
 pub(super) mod values;
 
 use super::deployment_index::tables_by_deployment;
+use super::run_end::RunEnd;
 use crate::known::hints::metric_hint;
 use crate::tables::fields::{Errors, Fields, FlattenedEntry};
 use crate::text::problem::{quoted, truncated_input};
@@ -147,7 +148,7 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     let deployment_tables = tables_by_deployment(file, &plan.deployments);
     let mut paths = PathResolver::new(file, &deployment_tables, &proxies, &directory, (&names, &balancers), errors);
     for fields in tables(file, "traffic") {
-        let demand = demand::read(fields, folder, plan.duration, &mut plan.diagnostics, errors);
+        let demand = demand::read(fields, folder, RunEnd::new(file, plan.duration), &mut plan.diagnostics, errors);
         let client = values::read_client_policy(fields, errors);
         let balancers_before = plan.traffic.load_balancers.len();
         let entry = paths.resolve_source_path(fields, plan, errors);

@@ -6,6 +6,7 @@ pub(super) mod containers;
 use super::cluster::{parse_taint_effect, string_map_of};
 use super::network;
 use super::pod_lifecycle;
+use super::run_end::RunEnd;
 use super::scheduling;
 use crate::tables::fields::validate_table;
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
@@ -13,13 +14,14 @@ use crate::tables::set_overrides::implicit_entries::COREDNS_TOML;
 use crate::tables::tree;
 use crate::text::problem::quoted;
 use crate::text::quantity::show_memory;
+use crate::text::typed_quantity::parse_percent;
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{
     Amount, Client, ClientLocation, Cluster, DaemonSet, DisruptionBudget, ExternalClient, HpaSettings, NodeGroup,
     PlannedWorkload, PodMemory, PodStart, SYSTEM_CLUSTER_CRITICAL, SYSTEM_NODE_CRITICAL, Selection, TaintEffect,
     Toleration, WorkloadCall, WorkloadClient, WorkloadKind, WorkloadSettings,
 };
-use sim_eks::quantity::{Resources, counted, show_duration};
+use sim_eks::quantity::{Resources, counted};
 use sim_kernel::internal::SortedSet;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeMap;
@@ -214,7 +216,8 @@ fn read_volume_size_gib(fields: &Fields, errors: &mut Errors) -> Option<u64> {
 pub(crate) fn add_scenario_daemon_sets(
     file: &Fields,
     cluster: &mut Cluster,
-    duration: SimDuration,
+    end: RunEnd,
+    notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) {
     for fields in file.tables("daemon_sets").into_iter().flatten() {
@@ -225,12 +228,9 @@ pub(crate) fn add_scenario_daemon_sets(
             let problem = format!("duplicate DaemonSet {}", quoted(&name));
             errors.add(fields.line_of("name"), fields.key_path("name"), problem);
         }
-        let created = fields.duration("created").copied();
-        if let Some(at) = created.filter(|at| *at >= duration) {
-            let (at, end) = (show_duration(at), show_duration(duration));
-            let problem = format!("{at} must be before the end of the run at {end}");
-            errors.add(fields.line_of("created"), fields.key_path("created"), problem);
-        }
+        // A DaemonSet takes its part of every node for good, so a run without it would overstate the capacity.
+        notes.extend(end.check_creation(fields, "the DaemonSet exists from the start", errors));
+        let created = fields.duration("created").copied().filter(|at| *at < end.duration);
         cluster.daemon_sets.push(DaemonSet {
             name,
             requests,
@@ -280,8 +280,7 @@ fn read_hpa_settings(fields: &Fields, errors: &mut Errors) -> Option<HpaSettings
         );
     }
     let text = fields.text("hpa_target")?;
-    let percent = text.trim().strip_suffix('%').and_then(|percent| percent.trim().parse::<f64>().ok());
-    let target = percent.map(|percent| percent / 100.0).filter(|target| *target > 0.0 && *target <= 10.0);
+    let target = parse_percent(text).map(|percent| percent / 100.0).filter(|target| *target > 0.0 && *target <= 10.0);
     if target.is_none() {
         let problem = format!("expected a percentage above 0% such as \"80%\", found {}", quoted(text));
         errors.add(fields.line_of("hpa_target"), fields.key_path("hpa_target"), problem);
@@ -311,11 +310,8 @@ fn read_pod_count(fields: &Fields, key: &str, round: fn(f64) -> f64, errors: &mu
 /// Reads a pod count or a percentage.
 fn read_count_or_percentage(fields: &Fields, key: &str, errors: &mut Errors) -> Option<Amount> {
     let text = fields.text(key)?;
-    let read = match text.trim().strip_suffix('%') {
-        Some(percent) => {
-            let share = percent.trim().parse::<f64>().ok().filter(|percent| (0.0..=100.0).contains(percent));
-            share.map(|percent| Amount::Share(percent / 100.0))
-        }
+    let read = match parse_percent(text) {
+        Some(percent) => (0.0..=100.0).contains(&percent).then_some(Amount::Share(percent / 100.0)),
         None => text.trim().parse().ok().map(Amount::Pods),
     };
     if read.is_none() {

@@ -9,7 +9,7 @@ pub(super) const TOP_LEVEL_KEYS: &[Key] = &[key(
     "dependencies",
     Tables(&DEPENDENCY),
     Derived("none"),
-    "Databases, caches and other services outside the cluster.",
+    "Databases, caches and other services outside the cluster, such as RDS, Aurora, ElastiCache or SQS.",
 )];
 
 const TYPE_SPECIFIC_DEFAULT: super::IfAbsent = Derived("depends on type");

@@ -31,6 +31,12 @@ const PULL_POLICY: Key = key(
     "Whether the kubelet contacts the registry only if the image is not on the node, or at every container start.",
 );
 
+const NODE_SELECTOR: Key = key(
+    "node_selector",
+    TextMap,
+    Derived("none"),
+    "The labels that a node must have (nodeSelector). \"eks.amazonaws.com/nodegroup\" selects a managed node group, and \"eks.amazonaws.com/capacityType\" = \"SPOT\" its Spot Instances.",
+);
 const NODE_AFFINITY: Key = key(
     "node_affinity",
     Texts,
@@ -129,7 +135,7 @@ const DEPLOYMENT_KEYS: &[Key] = &[
         "The memory limit of each pod. A container that exceeds it is OOMKilled and restarts with exponential backoff.",
     ),
     key("labels", TextMap, Derived("none"), "The pod labels, which selectors and Fargate profiles match."),
-    key("node_selector", TextMap, Derived("none"), "The labels that a node must have (nodeSelector)."),
+    NODE_SELECTOR,
     key(
         "tolerations",
         Texts,
@@ -362,14 +368,19 @@ const JOB_KEYS: &[Key] = &[
     ),
     key("failures", Text, Default("0%"), "The percentage of pods that exit with an error, such as \"5%\"."),
     key("ttl", Duration, Derived("no limit"), "How long a finished Job is kept (ttlSecondsAfterFinished)."),
-    key("created", Duration, Default("0s"), "When it is created. Must be before the end of the run."),
+    key(
+        "created",
+        Duration,
+        Default("0s"),
+        "When it is created. Must be before the end of this scenario. A study with a shorter run leaves it out.",
+    ),
     key(
         "schedule",
         Text,
         Derived("the Job is created once"),
         "The CronJob schedule, such as \"*/15 * * * *\". The run starts at start_time.",
     ),
-    key("node_selector", TextMap, Derived("none"), "The labels that a node must have (nodeSelector)."),
+    NODE_SELECTOR,
     key("tolerations", Texts, Derived("none"), "The taints that the pods tolerate, written as for a Deployment."),
     PRIORITY,
     IMAGE,
@@ -405,7 +416,7 @@ const DAEMON_SET_KEYS: &[Key] = &[
     key("name", Text, Required, "The name, unique among DaemonSets."),
     key("cpu", Cpu, Default("50m"), "The CPU request of each pod."),
     key("memory", Memory, Default("64Mi"), "The memory request of each pod."),
-    key("node_selector", TextMap, Derived("none"), "The labels that a node must have (nodeSelector)."),
+    NODE_SELECTOR,
     key(
         "tolerations",
         Texts,
@@ -431,7 +442,7 @@ const DAEMON_SET_KEYS: &[Key] = &[
         "created",
         Duration,
         Derived("exists from the start"),
-        "When it is created. Must be before the end of the run.",
+        "When it is created. Must be before the end of this scenario. In a study with a shorter run, it exists from the start.",
     ),
 ];
 

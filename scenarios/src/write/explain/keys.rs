@@ -6,6 +6,7 @@ use crate::tables::format::{CHANGE_KINDS, COMMON_STEP_KEYS, FAULT_KINDS, IfAbsen
 use crate::tables::set_overrides::{NODES_KEY, split_key_path};
 use crate::text::problem::nearest;
 use sim_eks::internal::{ListStyle, short_list};
+use sim_kernel::internal::{CompactSort, SortedSet};
 
 /// The most keys of one name that are described in full.
 const DESCRIBED_MAX: usize = 3;
@@ -74,7 +75,30 @@ pub fn nearest_key(name: &str, others: &[&str]) -> Option<String> {
     nearest(name, others.iter().copied().chain(names)).filter(|it| !others.contains(it)).map(str::to_owned)
 }
 
-/// Returns every key with its path, the outer ones first.
+/// Returns the path of each key with its description and the values that it can have, for a search. A key that several
+/// tables share appears once.
+pub fn described_keys() -> Vec<(String, String)> {
+    let mut described: Vec<(String, String)> = Vec::new();
+    let mut seen = SortedSet::new();
+    for (path, key) in all_keys() {
+        if !seen.insert((key.name, key.description)) {
+            continue;
+        }
+        described.push(match key.kind {
+            ValueType::OneOf(words) => (path, format!("{} One of {}.", key.description, words.join(", "))),
+            _ => (path, key.description.to_owned()),
+        });
+    }
+    described
+}
+
+/// Returns each kind of fault and change with its description.
+pub fn described_step_kinds() -> Vec<(&'static str, &'static str)> {
+    FAULT_KINDS.iter().chain(CHANGE_KINDS).map(|(kind, schema)| (*kind, schema.description)).collect()
+}
+
+/// Returns every key with its path. Those that describe a cluster come before those of dumps, faults and variants.
+/// Within each part, the outer ones come first.
 fn all_keys() -> Vec<(String, &'static Key)> {
     let mut all = Vec::from_iter(SCENARIO.keys.iter().map(|key| (key.name.to_owned(), key)));
     let mut next = 0;
@@ -83,6 +107,11 @@ fn all_keys() -> Vec<(String, &'static Key)> {
         all.extend(children(key).into_iter().map(|child| (format!("{prefix}{}", child.name), child)));
         next += 1;
     }
+    all.compact_sort_by_cached_key(|(path, _)| match path.split_once('.') {
+        Some(("variants", _)) => 2,
+        Some((table, _)) if ["faults", "changes"].contains(&table) || table.starts_with("observed_") => 1,
+        _ => 0,
+    });
     all
 }
 

@@ -8,6 +8,7 @@ use crate::tables::manifests::Manifests;
 use crate::tables::manifests::value::{Value, map};
 use crate::tables::set_overrides::{self, has_entry_name, split_key_path};
 use crate::tables::tree::{Item, Line, Node};
+use crate::text::typed_quantity::{kubernetes_cpu, kubernetes_memory};
 use sim_eks::Model;
 use sim_eks::quantity::parse_duration;
 
@@ -71,6 +72,15 @@ impl<'s> SetArgument<'s> {
     pub fn parse_seconds(&self) -> EditResult<u64> {
         let duration = parse_duration(self.value).map_err(|_| PatchError::Unsupported)?;
         Ok(duration.as_nanos().div_ceil(1_000_000_000))
+    }
+
+    /// Returns the value for a manifest. Kubernetes rejects some quantities that `--set` takes, such as `1GB`.
+    pub fn manifest_value(&self) -> String {
+        match self.path.last().map(String::as_str) {
+            Some("cpu" | "cpu_limit") => kubernetes_cpu(self.value),
+            Some("memory" | "memory_limit") => kubernetes_memory(self.value),
+            _ => self.value.to_owned(),
+        }
     }
 
     /// Parses the value as a Kubernetes `IntOrString`, such as `2` or `25%`.

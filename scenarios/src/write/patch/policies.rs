@@ -23,7 +23,11 @@ impl ManifestEditor<'_> {
         let hard = self.objects[quota].get_or_insert_path(&["spec", "hard"]);
         let given: Vec<&str> = names.iter().copied().filter(|name| hard.get(name).exists()).collect();
         for name in if given.is_empty() { &names[..1] } else { &given[..] } {
-            if target.setting.is_null() { hard.remove(&[name]) } else { hard.set(&[name], target.setting.value) }
+            if target.setting.is_null() {
+                hard.remove(&[name])
+            } else {
+                hard.set(&[name], target.setting.manifest_value().as_str())
+            }
         }
         Ok(())
     }
@@ -81,8 +85,8 @@ impl ManifestEditor<'_> {
                 });
                 return Ok(());
             }
-            ("cpu_limit", value) => (["spec", "limits", "cpu"], value.into()),
-            ("memory_limit", value) => (["spec", "limits", "memory"], value.into()),
+            ("cpu_limit", _) => (["spec", "limits", "cpu"], Value::Text(setting.manifest_value())),
+            ("memory_limit", _) => (["spec", "limits", "memory"], Value::Text(setting.manifest_value())),
             ("node_limit", value) => (["spec", "limits", "nodes"], value.into()),
             ("gpu_limit", value) => (["spec", "limits", "nvidia.com/gpu"], value.into()),
             ("consolidation", value) => {

@@ -89,7 +89,7 @@ impl ChartEdit {
             let (chart, template) = workload.helm_template.as_deref()?.rsplit_once("/templates/")?;
             let directory = workload.rendered_from.as_ref().map(|it| it.directory.clone()).unwrap_or_default();
             charts.push(chart);
-            settings.push([directory, template.to_owned(), format!("{}={}", keys.join("."), setting.value)]);
+            settings.push([directory, template.to_owned(), format!("{}={}", keys.join("."), setting.manifest_value())]);
         }
         charts.dedup();
         if let [chart] = charts[..] { Some(ChartEdit { chart: chart.to_owned(), settings }) } else { None }

@@ -4,6 +4,7 @@ use super::Object;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::text::problem::quoted;
+use crate::text::typed_quantity::is_informal_duration;
 use sim_eks::internal::DiagnosticKind;
 
 /// The duration that stands for Karpenter's `Never`: ten years, which is longer than any run.
@@ -84,7 +85,7 @@ fn budget_table(budget: Object<'_>, subject: &str, diagnostics: &mut Diagnostics
 /// Returns a duration or `Never`, and rejects any other word.
 fn duration<'n>(spec: Object<'n>, path: &[&str]) -> Option<&'n str> {
     let text = spec.text(path)?;
-    if text != "Never" && text.starts_with(char::is_alphabetic) {
+    if text != "Never" && text.starts_with(char::is_alphabetic) || is_informal_duration(text) {
         spec.get(path)?.node.reject("a duration such as 30s, or Never");
         return None;
     }

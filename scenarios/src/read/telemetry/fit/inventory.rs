@@ -5,7 +5,7 @@ use crate::known::library::ADD_ON_NAMESPACES;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Entry, Item, Line, Node};
 use crate::tables::user_input;
-use crate::text::quantity::{parse_cpu, parse_memory};
+use crate::text::typed_quantity::{parse_typed_cpu, parse_typed_memory};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 pub(super) const DEPLOYMENTS: &str = "deployments";
@@ -299,13 +299,13 @@ impl Workload {
     }
 
     pub fn milli_cpu_limit(&self) -> Option<u64> {
-        parse_cpu(scalar_text(self.main_container_value("cpu_limit")?)?).ok().filter(|limit| *limit > 0)
+        parse_typed_cpu(scalar_text(self.main_container_value("cpu_limit")?)?).ok().filter(|limit| *limit > 0)
     }
 
     /// Returns the memory usage of the whole pod, in MiB, at which the main container is OOM-killed. Every other
     /// container is assumed to use exactly its memory request.
     pub fn memory_limit_mib(&self) -> Option<u64> {
-        let amount = |table: &Item, key: &str| parse_memory(scalar_text(table.get(key)?)?).ok();
+        let amount = |table: &Item, key: &str| parse_typed_memory(scalar_text(table.get(key)?)?).ok();
         amount(&self.table, "memory_limit").or_else(|| {
             let main = self.main_container()?;
             let others = self.table.list("containers")?.iter().filter(|container| !std::ptr::eq(*container, main));

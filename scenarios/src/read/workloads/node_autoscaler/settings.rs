@@ -9,9 +9,10 @@ use crate::resolve::scenario::autoscaler::parse_min_max;
 use crate::resolve::scenario::node_group_discovery::parse_nodes_flag;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::{Line, Node};
+use crate::text::typed_quantity::is_informal_duration;
 use sim_eks::Parameters;
 use sim_eks::internal::DiagnosticKind;
-use sim_eks::quantity::parse_duration;
+use sim_kernel::internal::duration_text::parse_compact_duration;
 
 /// The Cluster Autoscaler flags that map to a simulation parameter, each with the parameter's name. Source:
 /// kubernetes/autoscaler, cluster-autoscaler/FAQ.md.
@@ -159,7 +160,8 @@ pub(super) fn apply_cluster_autoscaler_flags(
             ("leader-elect-renew-deadline", ..) => {
                 // The renew deadline has no simulation parameter. Validate it as a lease duration, which has the same
                 // syntax.
-                let is_valid = Parameters::default().set("cluster_autoscaler.lease_duration", value).is_ok();
+                let is_valid = !is_informal_duration(value)
+                    && Parameters::default().set("cluster_autoscaler.lease_duration", value).is_ok();
                 is_valid.then(|| table.set_text("renew_deadline", line, value)).is_some()
             }
             ("max-nodes-total", ..) => value.parse().map(|max| table.set_integer("max_nodes_total", line, max)).is_ok(),
@@ -174,7 +176,7 @@ pub(super) fn apply_cluster_autoscaler_flags(
                 parse_min_max(value).map(|_| table.set_text(&name.replace('-', "_"), line, value)).is_some()
             }
             ("blocking-system-pod-distruption-timeout", ..) => {
-                parse_duration(value).map(|_| table.set_text("system_pod_timeout", line, value)).is_ok()
+                parse_compact_duration(value).map(|_| table.set_text("system_pod_timeout", line, value)).is_some()
             }
             ("expander", ..) => apply_expander(flag, table, remarks),
             _ => false,
@@ -343,6 +345,9 @@ fn apply_feature_gates(setting: &Setting, scenario: &mut Table) -> bool {
 /// Sets the simulation parameter at `path` in the scenario, unless `value` is its default. Returns false if the value
 /// is invalid.
 fn set_parameter(scenario: &mut Table, path: &str, value: &str, line: Line) -> bool {
+    if is_informal_duration(value) {
+        return false;
+    }
     let (defaults, mut changed) = (Parameters::default(), Parameters::default());
     // Go accepts the duration `0` without a unit, so also try it as `0s`.
     let mut spellings = [value].into_iter().chain((value == "0").then_some("0s"));

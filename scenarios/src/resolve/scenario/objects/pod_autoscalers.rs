@@ -8,7 +8,7 @@ use super::grouped_notes::GroupedNotes;
 use crate::resolve::scenario::traffic::values::{HOUR, SECOND, read_duration_in_range, read_with_parser, reject};
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
-use crate::text::quantity::{parse_cpu, parse_memory};
+use crate::text::typed_quantity::{parse_percent, parse_typed_cpu, parse_typed_memory};
 use sim_eks::Model;
 use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{
@@ -119,7 +119,7 @@ fn read_resource_metric(fields: &Fields, errors: &mut Errors) -> Option<Metric> 
         return None;
     }
     let positive = |text: &str| parse_percentage(text).filter(|percent| *percent > 0.0);
-    let parse = if resource == MetricResource::Cpu { parse_cpu } else { parse_memory };
+    let parse = if resource == MetricResource::Cpu { parse_typed_cpu } else { parse_typed_memory };
     let amount = |text: &str| parse(text).ok().filter(|amount| *amount > 0);
     let utilization =
         read_with_parser(fields, "utilization", "a percentage above 0%, such as \"60%\"", positive, errors);
@@ -130,7 +130,7 @@ fn read_resource_metric(fields: &Fields, errors: &mut Errors) -> Option<Metric> 
 }
 
 fn parse_percentage(text: &str) -> Option<f64> {
-    text.strip_suffix('%')?.trim().parse().ok().filter(|percent: &f64| percent.is_finite() && *percent >= 0.0)
+    parse_percent(text).filter(|percent| *percent >= 0.0)
 }
 
 fn read_behavior(fields: &Fields, errors: &mut Errors) -> Option<ScalingBehavior> {

@@ -9,6 +9,7 @@ use crate::resolve::scenario::workload::parse_toleration_text;
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
 use crate::text::quantity::parse_milli_units;
+use crate::text::typed_quantity::kubernetes_memory;
 use sim_eks::Model;
 use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{AffinityTerm, PodSelector, PodTemplate, Scheduling, TimedToleration, TopologySpread};
@@ -213,8 +214,8 @@ fn read_host_ports(fields: &Fields, errors: &mut Errors) -> Vec<String> {
 fn read_other_requests(fields: &Fields, errors: &mut Errors) -> BTreeMap<String, u64> {
     let mut requests = BTreeMap::new();
     for leaf in fields.leaves("other_requests").into_iter().flatten() {
-        let units =
-            parse_milli_units(&leaf.text).and_then(|(thousandths, _)| u64::try_from(thousandths.div_ceil(1_000)).ok());
+        let units = parse_milli_units(&kubernetes_memory(&leaf.text))
+            .and_then(|(thousandths, _)| u64::try_from(thousandths.div_ceil(1_000)).ok());
         let problem = match (leaf.path.as_str(), units) {
             ("cpu" | "memory", _) => format!("use the key {} instead", leaf.path),
             ("nvidia.com/gpu", _) => "use the key gpus instead".to_owned(),

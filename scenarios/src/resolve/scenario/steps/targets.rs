@@ -5,6 +5,7 @@ use super::every_zone;
 use crate::resolve::scenario::parameter_values::zone_names;
 use crate::tables::fields::{Errors, Fields, unknown_name_message};
 use crate::text::problem::quoted;
+use crate::text::typed_quantity::parse_percent;
 use sim_eks::plan::{Cluster, NodeGroup, PlannedWorkload, Webhook, WorkloadClient, ZoneId};
 
 /// Reads the optional `zone` and `node_group` keys, which select the EC2 instances that a fault affects. If both keys
@@ -176,6 +177,5 @@ pub(super) fn read_positive_fraction(fields: &Fields, key: &str, errors: &mut Er
 
 /// Parses a percentage as a fraction.
 pub(super) fn parse_percent_as_fraction(text: &str) -> Option<f64> {
-    let number = text.trim().strip_suffix('%')?.trim();
-    number.parse::<f64>().ok().map(|percent| percent / 100.0)
+    parse_percent(text).map(|percent| percent / 100.0)
 }

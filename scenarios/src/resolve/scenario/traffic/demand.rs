@@ -1,13 +1,14 @@
 //! Reads the load that a traffic source sends: a request rate with a shape such as a spike, a CSV file of rates, or
 //! closed-loop users.
 
+use super::super::run_end::RunEnd;
 use super::rates_file;
 use super::values::{
     MILLISECOND, MONTH, SECOND, ZERO, is_valid_rate, optional_str, parse_rate, read_duration_in_range,
     read_request_rate, read_time_distribution, read_u32, read_with_parser, reject, reject_keys_if_set,
 };
 use crate::tables::fields::{Errors, Fields};
-use sim_eks::internal::Diagnostic;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::traffic::Demand;
 use sim_kernel::{SimDuration, SimTime};
 use std::path::Path;
@@ -28,7 +29,7 @@ const RATE_CURVE_KEYS: [&str; 6] = ["shape", "peak", "at", "over", "duration", "
 pub(super) fn read(
     fields: &Fields,
     folder: &Path,
-    duration: SimDuration,
+    end: RunEnd,
     notes: &mut Vec<Diagnostic>,
     errors: &mut Errors,
 ) -> Option<(Demand, SurgeInterval)> {
@@ -43,10 +44,10 @@ pub(super) fn read(
             "cannot be set together with file, which defines the rates",
             errors,
         );
-        let rates = rates_file::read(&folder.join(fields.text("file")?), duration, notes, errors)?;
+        let rates = rates_file::read(&folder.join(fields.text("file")?), end.duration, notes, errors)?;
         RateCurve { rates, ..RateCurve::default() }
     } else {
-        read_rate_curve(fields, duration, errors)?
+        read_rate_curve(fields, end, notes, errors)?
     };
     let poisson = optional_str(fields, "arrivals")? == "poisson";
     Some((Demand::Open { rates, period, poisson, clients: read_u32(fields, "clients") }, surge))
@@ -88,7 +89,12 @@ fn check_rate_curve_keys(fields: &Fields, shape: &str, errors: &mut Errors) {
     reject_keys_if_set(fields, unused, &format!("does not apply to the shape {shape}"), errors);
 }
 
-fn read_rate_curve(fields: &Fields, duration: SimDuration, errors: &mut Errors) -> Option<RateCurve> {
+fn read_rate_curve(
+    fields: &Fields,
+    end: RunEnd,
+    notes: &mut Vec<Diagnostic>,
+    errors: &mut Errors,
+) -> Option<RateCurve> {
     let shape = optional_str(fields, "shape")?;
     check_rate_curve_keys(fields, shape, errors);
     let base = read_request_rate(fields, "rate", 0.0, errors)?;
@@ -101,12 +107,17 @@ fn read_rate_curve(fields: &Fields, duration: SimDuration, errors: &mut Errors) 
         let at = read_duration_in_range(fields, "at", ZERO..=period, errors).unwrap_or(period / 2);
         return Some(RateCurve { rates: Demand::wave([base, peak], period, at), period: Some(period), surge: None });
     }
-    let at = read_duration_in_range(fields, "at", ZERO..=duration.min(MONTH), errors)?;
+    let at = read_duration_in_range(fields, "at", ZERO..=end.limit_for(fields, "at").min(MONTH), errors)?;
     let over = read_duration_in_range(fields, "over", ZERO..=MONTH, errors).unwrap_or(ZERO);
     let peak_end =
         read_duration_in_range(fields, "duration", MILLISECOND..=MONTH, errors).map(|length| at + over + length);
     let mut rates = vec![(at, base), (at + over, peak)];
     rates.extend(peak_end.into_iter().flat_map(|peak_end| [(peak_end, peak), (peak_end + over, base)]));
+    if at > end.duration {
+        let consequence = format!("the {shape} is not simulated. Let it start earlier, or make its peak the rate");
+        notes.push(end.describe_late(DiagnosticKind::UnsimulatedHarm, fields, "at", &consequence, errors));
+        return Some(RateCurve { rates, ..RateCurve::default() });
+    }
     Some(RateCurve {
         rates,
         period: None,

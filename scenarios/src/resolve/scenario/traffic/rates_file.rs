@@ -14,6 +14,7 @@ use crate::text::source;
 use crate::text::source::table::{
     ERRORS_MAX, FileNote, Row, Table, is_null, skipped_totals_warning, summarize_name_list,
 };
+use crate::text::typed_quantity::Rate;
 use columns::Columns;
 use series::{Point, Series};
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
@@ -197,8 +198,8 @@ impl<'a> SeriesCollector<'a> {
                 continue;
             }
             let expected = || format!("a number from 0 to {} or a rate such as 130 req/s", Demand::RATE_MAX);
-            let read = units::parse_rate_cell(cell, &columns.number_format)
-                .and_then(|(amount, per_s)| series.convert_to_rate(amount, per_s));
+            let read = Rate::parse(cell, &columns.number_format)
+                .and_then(|rate| series.convert_to_rate(rate.amount, rate.period_s()));
             let rate = read.ok_or_else(|| table.invalid_cell_error(row, series.column, &expected()))?;
             series.points.push(Point { at_s, rate, line: row.line });
         }

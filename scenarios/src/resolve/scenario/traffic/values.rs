@@ -3,6 +3,7 @@
 
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::quoted;
+use crate::text::typed_quantity::parse_typed_rate;
 use sim_eks::parameters::Value;
 use sim_eks::plan::traffic::{ClientPolicy, Demand, Reuse};
 use sim_eks::quantity::show_duration;
@@ -61,22 +62,9 @@ pub(super) fn read_u32(fields: &Fields, key: &str) -> Option<u32> {
     fields.count(key).map(|count| *count as u32)
 }
 
-/// Parses `200/s`, `600/m` or `200 rps` as requests per second. A bare number is per second.
+/// Parses a rate that the simulator can send, as requests per second.
 pub(super) fn parse_rate(text: &str) -> Option<f64> {
-    let units = [
-        ("/s", 1.0),
-        ("rps", 1.0),
-        ("/m", 60.0),
-        ("/min", 60.0),
-        ("rpm", 60.0),
-        ("/h", 3600.0),
-        ("/d", 86_400.0),
-        ("", 1.0),
-    ];
-    let (amount, seconds) =
-        units.into_iter().find_map(|(unit, seconds)| Some((text.strip_suffix(unit)?.trim(), seconds)))?;
-    let (amount, times) = amount.strip_suffix('k').map_or((amount, 1.0), |amount| (amount, 1000.0));
-    Some(amount.parse::<f64>().ok()? * times / seconds).filter(is_valid_rate)
+    parse_typed_rate(text).filter(is_valid_rate)
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "it is a filter")]

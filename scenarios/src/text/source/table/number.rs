@@ -39,15 +39,17 @@ enum InferredSeparator {
 }
 
 impl NumberFormat {
+    /// The format of a single value that somebody typed: `1.200` has decimals, and `1,200` has thousands.
+    pub const TYPED: NumberFormat = NumberFormat {
+        delimiter: b',',
+        has_decimal_points: false,
+        has_decimal_commas: false,
+        has_only_small_values: false,
+        ambiguous_cells: [None, None],
+    };
+
     pub fn new(table: &Table<'_>) -> NumberFormat {
-        let delimiter = table.separator;
-        NumberFormat {
-            delimiter,
-            has_decimal_points: false,
-            has_decimal_commas: false,
-            has_only_small_values: false,
-            ambiguous_cells: [None, None],
-        }
+        NumberFormat { delimiter: table.separator, ..NumberFormat::TYPED }
     }
 
     /// Creates a format for values that are too small to have thousands separators. The caller does not need to pass

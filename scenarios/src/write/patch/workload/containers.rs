@@ -3,7 +3,8 @@
 use super::POD_SPEC_PATH;
 use crate::tables::manifests::value::{Value, map};
 use crate::tables::tree::Item;
-use crate::text::quantity::{parse_cpu, parse_memory, show_cpu, show_memory};
+use crate::text::quantity::{show_cpu, show_memory};
+use crate::text::typed_quantity::{parse_typed_cpu, parse_typed_memory};
 use crate::write::patch::allow_list::allows_handler;
 use crate::write::patch::editor::{EditRequest, EditResult, ManifestEditor, PatchError, SetArgument, scalar_text};
 
@@ -44,7 +45,7 @@ impl ManifestEditor<'_> {
                 if spec.at_path(&["resources", "requests", resource]).exists() {
                     return Err(PatchError::Unsupported);
                 }
-                let request = main_container_request(resource, setting.value, target.table_before, main)?;
+                let request = main_container_request(resource, &setting.manifest_value(), target.table_before, main)?;
                 find_container(spec, main_name)?.set(&["resources", "requests", resource], Value::Text(request));
             }
             ["containers", name, ref key @ ..] => {
@@ -101,7 +102,7 @@ fn find_container<'v>(spec: &'v mut Value, name: Option<&str>) -> EditResult<&'v
 /// of the other containers and the pod overhead are subtracted from `total`.
 fn main_container_request(resource: &str, total: &str, workload: &Item, main: Option<&Item>) -> EditResult<String> {
     let Some(main) = main else { return Ok(total.to_owned()) };
-    let parse = |text: &str| if resource == "cpu" { parse_cpu(text) } else { parse_memory(text) };
+    let parse = |text: &str| if resource == "cpu" { parse_typed_cpu(text) } else { parse_typed_memory(text) };
     let amount = |table: &Item| table.get(resource).and_then(|item| parse(scalar_text(item)).ok()).unwrap_or(0);
     let others = workload.list("containers").unwrap_or_default().iter().filter(|other| !std::ptr::eq(*other, main));
     let others: u64 = others.chain(workload.get("overhead")).map(amount).sum();
@@ -113,7 +114,7 @@ fn edit_container(container: &mut Value, key: &[&str], target: &EditRequest<'_>)
     let setting = target.setting;
     match *key {
         [resource @ ("cpu" | "memory")] if !setting.is_null() => {
-            container.set(&["resources", "requests", resource], setting.value);
+            container.set(&["resources", "requests", resource], setting.manifest_value().as_str());
         }
         ["cpu_limit"] => set_limit(container, "cpu", setting),
         ["memory_limit"] => set_limit(container, "memory", setting),
@@ -137,7 +138,7 @@ fn set_limit(container: &mut Value, resource: &str, setting: &SetArgument<'_>) {
         Value::Null => container.set(&request, "0"),
         old_limit => container.set(&request, old_limit),
     }
-    if setting.is_null() { container.remove(&limit) } else { container.set(&limit, setting.value) }
+    if setting.is_null() { container.remove(&limit) } else { container.set(&limit, setting.manifest_value().as_str()) }
 }
 
 fn edit_probe(container: &mut Value, probe: &str, key: &[&str], setting: &SetArgument<'_>) -> EditResult {

@@ -89,6 +89,8 @@ kinds! {
     UnknownSetting("unknown-setting", Unjudged)
     /// The workloads of a release, a chart or a kustomization are not in the input.
     Unrendered("unrendered", Unjudged)
+    /// A quantity is valid but surely meant in another unit, such as `8000m` of memory.
+    MissingUnit("missing-unit", Unjudged)
     /// A workload has one replica.
     SingleReplica("single-replica", Risk)
     /// A workload has one replica with a zonal volume.
@@ -129,7 +131,7 @@ kinds! {
     Quota("quota", Risk)
     /// A memory limit, a probe or a grace period may kill a container.
     KilledContainer("killed-container", Risk)
-    /// A memory request lacks its unit.
+    /// A memory request has a unit, and is less than 1Mi.
     TinyRequest("tiny-request", Risk)
     /// Writes fail while an admission webhook is down.
     BlockingWebhook("blocking-webhook", Risk)

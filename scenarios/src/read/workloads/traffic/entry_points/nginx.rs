@@ -26,9 +26,9 @@ use super::{Cluster, ClusterWorkload};
 use crate::read::workloads::buffered_diagnostics::display_name;
 use crate::tables::diagnostics::Diagnostics;
 use sim_eks::internal::DiagnosticKind;
-use sim_eks::quantity::parse_duration;
 use sim_kernel::SimDuration;
 use sim_kernel::internal::SortedMap;
+use sim_kernel::internal::duration_text::parse_compact_duration;
 
 /// The default of `--controller-class`.
 pub(super) const DEFAULT_CONTROLLER_CLASS: &str = "k8s.io/ingress-nginx";
@@ -281,7 +281,7 @@ fn read_global_settings(reader: &mut SettingsReader<'_>) -> ScenarioKeys {
     if let Some((0, line)) = reader.integer("upstream-keepalive-connections", 0..=NUMERIC_SETTING_MAX) {
         keys.set_duration("keep_alive", line, SimDuration::ZERO);
     }
-    let time = |text: &str| parse_duration(text).or_else(|_| parse_duration(&format!("{text}s"))).ok();
+    let time = |text: &str| parse_compact_duration(text).or_else(|| parse_compact_duration(&format!("{text}s")));
     if let Some((time, line)) = reader.parse_with("worker-shutdown-timeout", "a duration such as 240s", time) {
         keys.set_duration("drain_time", line, time.min(PROXY_TIMEOUT_MAX));
     }

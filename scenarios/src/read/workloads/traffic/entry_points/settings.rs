@@ -8,8 +8,9 @@ use crate::tables::tree::{Item, Line, Node};
 use crate::text::problem::quoted;
 use crate::text::yaml::{self, Value};
 use sim_eks::internal::DiagnosticKind;
-use sim_eks::quantity::{parse_duration, show_duration};
+use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
+use sim_kernel::internal::duration_text::parse_compact_duration;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use std::ops::RangeInclusive;
 use std::path::Path;
@@ -49,7 +50,7 @@ pub(super) fn parse_embedded_document(text: &str, line: Line) -> Option<yaml::No
 pub(super) fn read_duration(parent: FieldCursor<'_>, path: &str) -> Option<(SimDuration, Line)> {
     let field = parent.at(path)?;
     let text = field.text("")?;
-    let parsed = if text == "0" { Some(SimDuration::ZERO) } else { parse_duration(text).ok() };
+    let parsed = parse_compact_duration(text);
     if parsed.is_none() {
         field.reject("a duration such as 500ms or 10s");
     }

@@ -9,8 +9,9 @@ use sim_eks::Model;
 use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{DisruptionReason, NodeBudget};
 use sim_eks::plan::Amount;
-use sim_eks::quantity::{parse_duration, show_duration};
+use sim_eks::quantity::show_duration;
 use sim_kernel::SimTime;
+use sim_kernel::internal::duration_text::parse_compact_duration;
 use std::ops::Range;
 
 /// Returns the disruption budgets of the NodePool `name`. For each budget with a schedule, adds a note that says when
@@ -43,7 +44,7 @@ pub(super) fn read(
                 ));
                 continue;
             };
-            let Some((cron, length)) = CronSchedule::parse(cron).zip(parse_duration(length).ok()) else {
+            let Some((cron, length)) = CronSchedule::parse(cron).zip(parse_compact_duration(length)) else {
                 let expected = r#"a cron schedule and a duration such as "0 9 * * mon-fri for 8h""#;
                 let problem = format!("expected {expected}, found {}", quoted(schedule));
                 errors.add(fields.line_of("schedule"), fields.key_path("schedule"), problem);

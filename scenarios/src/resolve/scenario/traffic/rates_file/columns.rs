@@ -1,11 +1,12 @@
 //! Identifies the time, rate and series label columns of a rates file.
 
-use super::units::{self, Unit};
+use super::units::Unit;
 use crate::text::problem::{InputError, expected_found_message, quoted};
 use crate::text::source::table::{
     FileNote, NumberFormat, Row, Table, TimeFormatDetector, TimeParser, is_date, is_null, is_time_of_day,
     summarize_name_list,
 };
+use crate::text::typed_quantity::Rate;
 use sim_eks::internal::DiagnosticKind;
 use std::borrow::Cow;
 
@@ -220,7 +221,7 @@ fn classify_columns(table: &Table<'_>, indices: &[usize]) -> Vec<ColumnContent> 
         undecided.retain(|column| {
             let (cell, seen) = (row.get(*column), &mut content[*column]);
             if !is_null(cell) {
-                seen.has_rate = units::parse_rate_cell(cell, &numbers).is_some();
+                seen.has_rate = Rate::parse(cell, &numbers).is_some();
                 // A cell such as `130 ms` counts as a number with a non-rate unit, whereas `5xx` counts as a label.
                 seen.has_number |=
                     seen.has_rate || cell.contains([' ', '%']) && numbers.split_number_and_unit(cell).is_some();
