@@ -492,7 +492,7 @@ pub struct Scenarios {
 pub struct Explain {
     /// A term (OPEN), a weakness (single-replica:shop/payments), an incident (subnet-cut), a key (nodes), a parameter
     /// (etcd.election_timeout) or a metric (workload.recovery). `terms`, `weaknesses`, `incidents` or a group (etcd)
-    /// gives a list [default: list the groups]
+    /// gives a list. Other words (database) are searched for in all descriptions [default: list the groups]
     #[arg(value_name = "NAME")]
     pub words: Vec<String>,
 }

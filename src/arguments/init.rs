@@ -62,11 +62,11 @@ pub struct Init {
     #[arg(long, value_name = "PERCENT", default_value = "99.9%")]
     pub availability: String,
 
-    /// Time for which one incident may take the service down
-    #[arg(long, value_name = "TIME", default_value = "1m")]
-    pub downtime: String,
+    /// Time for which one incident may take the service down [default: 1m, or as long as a database fails over]
+    #[arg(long, value_name = "TIME")]
+    pub downtime: Option<String>,
 
-    /// Failed share of requests, summed over time, that one incident may cost [default: as --downtime]
+    /// Failed share of requests, summed over time, that one incident may cost
     #[arg(long, value_name = "TIME")]
     pub time_lost: Option<String>,
 }

@@ -2,6 +2,7 @@
 
 mod entry;
 mod incidents;
+mod search;
 mod terms;
 
 pub(super) use entry::Topic;
@@ -16,7 +17,7 @@ use sim_eks::measures::{self, MetricDefinition, Unit};
 use sim_study::Better;
 
 /// Explains the named term, weakness, incident, parameter or metric. Given a topic or a parameter group, lists its members.
-/// Without a name, lists the groups and the topics.
+/// Without a name, lists the groups and the topics. Any other words are searched for in the descriptions.
 ///
 /// # Errors
 /// If the name is unknown, or stdout cannot be written.
@@ -35,11 +36,19 @@ pub fn explain(arguments: &Explain) -> Result<Completion, Failure> {
         (Err(_), None) => texts.extend(describe_entries(name)),
     }
     texts.extend(explain_key(name).or_else(|| explain_nested_keys(name)));
+    if texts.is_empty() && !is_spelled_like_a_name(name) {
+        texts.extend(search::search(name));
+    }
     if let (Err(error), true) = (parameters, texts.is_empty()) {
         return Err(unknown_entry(name).unwrap_or(error.into()));
     }
     terminal::print(&texts.join("\n"))?;
     Ok(Completion::Success)
+}
+
+/// Whether the text is a misspelled name rather than words to search for.
+fn is_spelled_like_a_name(text: &str) -> bool {
+    text.contains(['.', '_', ':']) || explain_nested_keys(&text.replace('-', "_")).is_some()
 }
 
 /// Lists a topic, or describes what has this name. `consolidation` is both a weakness and an incident.

@@ -6,15 +6,20 @@ mod environments;
 use crate::arguments::Init;
 use crate::exit::{Completion, Failure};
 use crate::{shell, terminal};
-use scenarios::internal::{load_design, pods_fitting_on_node};
+use scenarios::internal::{
+    canonical_rate, check_latency_target, kubernetes_cpu, kubernetes_memory, load_design, pods_fitting_on_node,
+    show_cpu, show_memory,
+};
 use scenarios::{InputError, InputErrors, catalogue};
 use sim_eks::Model;
-use sim_eks::quantity::counted;
+use sim_eks::internal::DiagnosticKind;
+use sim_eks::quantity::{counted, parse_duration, show_duration};
+use sim_kernel::internal::duration_text::parse_compact_duration;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
 
-/// The design. A line has at most one placeholder, which is named after its option.
+/// The design. A line has at most one placeholder, which is named after its option unless the line is a comment.
 const TEMPLATE: &str = include_str!("init/design.template");
 const INSTANCE_SIZES: [&str; 7] = ["large", "xlarge", "2xlarge", "4xlarge", "8xlarge", "16xlarge", "32xlarge"];
 /// The fewest replicas that a node of the default type holds.
@@ -24,6 +29,8 @@ const UTILIZATION_MAX: f64 = 0.6;
 /// The assumed cost of a request. It must not follow from the latency target, which would then always be met.
 const SERVICE_TIME: &str = "lognormal(median 10ms, p99 50ms)";
 const CPU_PER_REQUEST: &str = "2ms";
+/// What the comment shows in the place of a limit that the user did not pass.
+const EXAMPLE_LIMIT: &str = "1m";
 
 /// Writes the file, and prints the commands that use it.
 ///
@@ -60,10 +67,12 @@ pub fn init(arguments: &Init) -> Result<Completion, Failure> {
     })?;
 
     let file = shell::join_quoted([&*path.to_string_lossy()]);
-    let (pods, instance_type) = (counted(replicas as usize, "replica"), design.instance_type.unwrap_or_default());
-    let (name, region) = (design.name, design.region);
+    let (pods, instance_type) =
+        (counted(replicas as usize, "replica"), design.instance_type.as_deref().unwrap_or_default());
+    let (name, region) = (&design.name, &design.region);
     let mut text =
         format!("Wrote {file}: {pods} of {name} on {nodes} × {instance_type}, in {zones} zones of {region}.\n");
+    text += &describe_quantities(&design, &model);
     if design.service_time.is_none() || design.cpu_per_request.is_none() {
         text += "What a request costs is assumed. Check service_time and cpu_per_request in the file.\n";
     }
@@ -75,6 +84,32 @@ pub fn init(arguments: &Init) -> Result<Completion, Failure> {
          ekssim compare zone-outage {file} --try fargate --try karpenter\n"
     ))?;
     Ok(Completion::Success)
+}
+
+/// Says how the quantities were understood, and which of them seem to lack their unit.
+fn describe_quantities(design: &Init, model: &Model) -> String {
+    let requests = model.deployments[0].requests;
+    let (cpu, memory) = (show_cpu(requests.milli_cpu), show_memory(requests.memory_mib));
+    let understood = |text: &str| parse_duration(text).map_or_else(|_| text.to_owned(), show_duration);
+    let mut text = format!(
+        "A pod requests {cpu} of CPU and {memory} of memory. Requests arrive at {}.\n\
+         The targets are a p99 latency of {} and an availability of {}.\n",
+        canonical_rate(&design.rate),
+        understood(&design.p99),
+        availability(design),
+    );
+    if let Some(limit) = &design.downtime {
+        text += &format!("One incident may take the service down for {}.\n", understood(limit));
+    }
+    if let Some(limit) = &design.time_lost {
+        text += &format!("The limit on time lost in one incident is {}.\n", understood(limit));
+    }
+    for diagnostic in &model.diagnostics {
+        if matches!(diagnostic.kind, DiagnosticKind::MissingUnit | DiagnosticKind::TinyRequest) {
+            text += &format!("Check {}: {}.\n", diagnostic.field, diagnostic.text);
+        }
+    }
+    text
 }
 
 /// Sets the instance type unless it is stated, and returns a model with that type.
@@ -143,6 +178,15 @@ fn placeholder(line: &str) -> Option<&str> {
 fn render(design: &Init) -> String {
     let mut text = String::new();
     for line in TEMPLATE.lines() {
+        // A limit that is stated counts as the user's choice, and then also applies to the failover of a database.
+        let is_unstated = match placeholder(line) {
+            Some("downtime") => design.downtime.is_none(),
+            Some("time-lost") => design.time_lost.is_none(),
+            _ => false,
+        };
+        if is_unstated {
+            text += "# ";
+        }
         match placeholder(line) {
             Some(option) => text += &line.replace(&format!("${option}"), &value_of(option, design).to_string()),
             None => text += line,
@@ -161,21 +205,42 @@ fn value_of(option: &str, design: &Init) -> serde_json::Value {
         "nodes" => design.nodes.unwrap_or(1).into(),
         "name" => design.name.as_str().into(),
         "replicas" => design.replicas.unwrap_or(1).into(),
-        "cpu" => design.cpu.as_str().into(),
-        "memory" => design.memory.as_str().into(),
-        "service-time" => design.service_time.as_deref().unwrap_or(SERVICE_TIME).into(),
-        "cpu-per-request" => design.cpu_per_request.as_deref().unwrap_or(CPU_PER_REQUEST).into(),
-        "rate" if design.rate.parse::<f64>().is_ok() => format!("{}/s", design.rate).into(),
-        "rate" => design.rate.as_str().into(),
-        "p99" => design.p99.as_str().into(),
-        "availability" if design.availability.parse().is_ok_and(|it: f64| it > 1.0) => {
-            format!("{}%", design.availability).into()
+        "cpu" => kubernetes_cpu(&design.cpu).into(),
+        "memory" => kubernetes_memory(&design.memory).into(),
+        "service-time" => canonical_duration(design.service_time.as_deref().unwrap_or(SERVICE_TIME)).into(),
+        "cpu-per-request" => canonical_duration(design.cpu_per_request.as_deref().unwrap_or(CPU_PER_REQUEST)).into(),
+        "rate" => canonical_rate(&design.rate).into(),
+        "p99" => canonical_latency(&design.p99).into(),
+        "availability" => availability(design).into(),
+        "downtime" => canonical_duration(design.downtime.as_deref().unwrap_or(EXAMPLE_LIMIT)).into(),
+        "time-lost" => {
+            let limit = design.time_lost.as_deref().or(design.downtime.as_deref());
+            canonical_duration(limit.unwrap_or(EXAMPLE_LIMIT)).into()
         }
-        "availability" => design.availability.as_str().into(),
-        "downtime" => design.downtime.as_str().into(),
-        "time-lost" => design.time_lost.as_deref().unwrap_or(&design.downtime).into(),
-        _ => unreachable!("each placeholder is an option"),
+        "backend" => format!("{}-backend", design.name).into(),
+        "database" => format!("{}-db", design.name).into(),
+        "worker" => format!("{}-worker", design.name).into(),
+        _ => unreachable!("each placeholder has a value"),
     }
+}
+
+fn availability(design: &Init) -> String {
+    let is_percent = design.availability.parse().is_ok_and(|number: f64| number > 1.0);
+    format!("{}{}", design.availability, if is_percent { "%" } else { "" })
+}
+
+/// Spells `200 ms` as `200ms`. Anything else, such as `1.5s` or a distribution, is returned as it is.
+fn canonical_duration(text: &str) -> String {
+    match parse_duration(text) {
+        Ok(duration) if parse_compact_duration(text).is_none() => show_duration(duration),
+        _ => text.to_owned(),
+    }
+}
+
+/// Like [`canonical_duration`], but neither hides a doubtful `200 m` nor turns a deliberate `20 min` into one.
+fn canonical_latency(text: &str) -> String {
+    let canonical = canonical_duration(text);
+    if check_latency_target(text).or(check_latency_target(&canonical)).is_some() { text.to_owned() } else { canonical }
 }
 
 fn write_new(path: &Path, text: &str) -> io::Result<()> {

@@ -26,6 +26,7 @@ mod create;
 mod data_safety;
 mod defects;
 mod design;
+mod design_edits;
 mod determinism;
 mod diagnosis;
 mod diff;

@@ -88,6 +88,11 @@ impl Topic {
         self.entries().flat_map(Entry::names)
     }
 
+    /// Returns the name and meaning of each entry.
+    pub(super) fn meanings(self) -> Vec<(&'static str, &'static str)> {
+        self.entries().map(|entry| (entry.name, entry.meaning)).collect()
+    }
+
     /// Lists the names of the entries under their headings.
     pub(super) fn list(self) -> String {
         let group = |(heading, entries): &(&str, Vec<Entry>)| {

@@ -165,6 +165,11 @@ pub(super) fn names() -> impl Iterator<Item = &'static str> {
     TERMS.iter().flat_map(|(names, _)| names.split(", "))
 }
 
+/// Returns the main name and the meaning of each term.
+pub(super) fn meanings() -> Vec<(&'static str, &'static str)> {
+    TERMS.iter().map(|(names, meaning)| (names.split_once(", ").map_or(*names, |(main, _)| main), *meaning)).collect()
+}
+
 pub(super) fn list() -> String {
     let main_names = TERMS.iter().filter_map(|(names, _)| names.split(", ").next());
     wrap_words(&Vec::from_iter(main_names).join(", "), COLUMNS).join("\n") + "\n"
