@@ -66,7 +66,7 @@ pub struct Init {
     #[arg(long, value_name = "TIME")]
     pub downtime: Option<String>,
 
-    /// Failed share of requests, summed over time, that one incident may cost
+    /// Failed share of requests, summed over time, that one incident may cost [default: as --downtime]
     #[arg(long, value_name = "TIME")]
     pub time_lost: Option<String>,
 }

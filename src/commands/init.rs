@@ -181,7 +181,7 @@ fn render(design: &Init) -> String {
         // A limit that is stated counts as the user's choice, and then also applies to the failover of a database.
         let is_unstated = match placeholder(line) {
             Some("downtime") => design.downtime.is_none(),
-            Some("time-lost") => design.time_lost.is_none(),
+            Some("time-lost") => design.time_lost.is_none() && design.downtime.is_none(),
             _ => false,
         };
         if is_unstated {

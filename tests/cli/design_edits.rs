@@ -65,7 +65,7 @@ fn failover_of_a_database_misses_only_a_limit_that_the_user_passed() {
 #[test]
 fn init_states_only_the_limits_that_it_is_passed() {
     for (options, expected) in
-        [("", [false, false]), ("--downtime 1m", [true, false]), ("--time-lost 20s", [false, true])]
+        [("", [false, false]), ("--downtime 1m", [true, true]), ("--time-lost 20s", [false, true])]
     {
         let design = init(options).0.read("design.toml");
         assert_eq!(["\npublic = ", "\ntime_lost.public = "].map(|key| design.contains(key)), expected, "{options}");

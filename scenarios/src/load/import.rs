@@ -34,7 +34,6 @@ use crate::read::terraform;
 use crate::read::workloads;
 use crate::resolve::scenario::defects;
 use crate::tables::diagnostics::{Diagnostics, IgnoredField, Impact, Message};
-use crate::tables::fields::unknown_top_level_key_hint;
 use crate::tables::imported::{EksctlSource, Imported};
 use crate::tables::manifests::Manifests;
 use crate::tables::resource_ids::ResourceIds;
@@ -385,10 +384,7 @@ fn merge_scenario_files(
         let path = &files[*file as usize - 1];
         let mut read = tree::parse_file(text, *file)
             .map_err(|error| InputError::new(path, error.line, "", format!("invalid TOML: {}", error.message)))?;
-        settings_files::check_spelling(path, &read).map_err(|error| InputError {
-            problem: format!("unknown key{}", unknown_top_level_key_hint(&error.field)),
-            ..error
-        })?;
+        settings_files::check_spelling(path, &read)?;
         if let Some(entry) = settings_files::take_foreign_architecture(&mut read) {
             let text = r#"ignored, because it is no list of architectures such as ["fargate"]"#.to_owned();
             diagnostics.warn(DiagnosticKind::IgnoredInput, entry.line, entry.key, text);

@@ -17,6 +17,7 @@ use reports::internal::{incident_name, is_unfinished_change};
 use scenarios::InputErrors;
 use scenarios::internal::settings_of_incident;
 use sim_eks::internal::DiagnosticKind;
+use sim_eks::internal::DiagnosticKind;
 use sim_eks::quantity::show_duration;
 use sim_eks::{Collection, Model};
 use sim_kernel::SimDuration;
@@ -143,6 +144,10 @@ fn task_of(model: &Arc<Model>, study: &RunOptions<'_>) -> Task {
     task.with_exact_runs(runs).without_case_details()
 }
 
+fn has_unsimulated_traffic(model: &Model) -> bool {
+    model.diagnostics.iter().any(|it| it.kind == DiagnosticKind::UnsimulatedHarm && it.field.starts_with("traffic["))
+}
+
 impl PlannedYear {
     /// `scenario` gives the workloads and the traffic, unless the user's files do.
     pub fn new(source: &Source<'_>, scenario: &str, custom_rates: &[(String, Rate)]) -> Result<Self, InputErrors> {
@@ -151,10 +156,13 @@ impl PlannedYear {
         let source = Source { sets: &own, ..*source };
         let load = |incident: &str, sets: &[String]| {
             let sets = [&settings_of_incident(incident)[..], sets].concat();
+            let lengthened = || source.model(scenario, &[&sets[..], std::slice::from_ref(&duration)].concat());
             // The user's traffic may change later than such a run ends.
-            let model = source
-                .model(scenario, &sets)
-                .or_else(|_| source.model(scenario, &[sets, vec![duration.clone()]].concat()));
+            let model = match source.model(scenario, &sets) {
+                Ok(model) if !has_unsimulated_traffic(&model) => Ok(model),
+                Ok(model) => Ok(lengthened().ok().filter(|it| !has_unsimulated_traffic(it)).unwrap_or(model)),
+                Err(_) => lengthened(),
+            };
             model.map(Arc::new)
         };
         let baseline = load(BASELINE_SCENARIO, &[])?;

@@ -19,8 +19,7 @@ pub(super) fn scale_value(text: &str, kind: &str, factor: f64) -> Option<String>
     (scaled != text).then_some(scaled)
 }
 
-/// Multiplies `word` by `factor` if it is a duration, and keeps its trailing separator. The result is written in
-/// seconds, because the parser for distributions rejects compound durations such as `5m57s`.
+/// Multiplies `word` by `factor` if it is a duration, and keeps its trailing separator. The result is in seconds.
 fn scale_duration(word: &str, factor: f64) -> String {
     let (value, separator) = word.split_at(word.find(is_separator).unwrap_or(word.len()));
     match parse_duration(value) {

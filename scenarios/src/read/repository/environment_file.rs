@@ -156,7 +156,9 @@ impl Parser<'_> {
         }
         for entry in table.item.entries().iter().filter(|entry| !keys.contains(&&*entry.key)) {
             let problem = match did_you_mean(&entry.key, keys.iter().copied()) {
-                hint if hint.is_empty() => format!("unknown key; expected one of {}", keys.join(", ")),
+                hint if hint.is_empty() => {
+                    format!("unknown key; expected a key such as {}", keys[..keys.len().min(3)].join(", "))
+                }
                 hint => format!("unknown key{hint}"),
             };
             self.fail(&table.child(entry), problem);

@@ -3,6 +3,7 @@
 use super::file_role::{Role, start_of};
 use super::listing::Listing;
 use crate::resolve::scenario::architecture::NamedArchitecture;
+use crate::tables::fields::unknown_top_level_key_hint;
 use crate::tables::format::{Key, NORMAL_OPERATION, SCENARIO, TableSchema, ValueType};
 use crate::tables::tree::{self, Entry, Item, Node};
 use crate::tables::user_input::can_user_provide_key;
@@ -111,7 +112,7 @@ pub(super) fn adopt_design(listing: &mut Listing, is_alone: bool) -> Result<(), 
 pub(crate) fn check_spelling(path: &Path, tables: &Item) -> Result<(), InputError> {
     for entry in tables.entries().iter().filter(|entry| SCENARIO.key(&entry.key).is_none()) {
         if is_misspelled(entry) || tables.get(NORMAL_OPERATION).is_some() {
-            let problem = format!("unknown key{}", did_you_mean(&entry.key, SCENARIO.key_names()));
+            let problem = format!("unknown key{}", unknown_top_level_key_hint(&entry.key));
             return Err(InputError::new(path, entry.line.number as usize, &entry.key, problem));
         }
     }
