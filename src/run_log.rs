@@ -90,7 +90,7 @@ impl fmt::Display for RunLog {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let (os, architecture) = (std::env::consts::OS, std::env::consts::ARCH);
         writeln!(f, "machine       {os} {architecture}, {cores} cores, {}", cpu_model_name())?;
-        writeln!(f, "build         {}", if cfg!(debug_assertions) { "debug" } else { "release" })
+        writeln!(f, "build         {}", env!("EKSSIM_PROFILE"))
     }
 }
 
