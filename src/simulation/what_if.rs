@@ -22,8 +22,9 @@ impl Simulation {
         &self,
         alternatives: impl IntoIterator<Item = impl Into<String>>,
     ) -> Result<StudyResult, SimulationError> {
+        let alternatives = owned(alternatives);
         self.study(|source, options| {
-            Ok(Comparison::new(source, &self.scenario, &owned(alternatives), &[], options, Observer::NONE)?.run(
+            Ok(Comparison::new(source, &self.scenario, &alternatives, &[], options, Observer::NONE)?.run(
                 false,
                 options,
                 Observer::NONE,
@@ -70,11 +71,12 @@ impl Simulation {
     ) -> Result<StudyResult, SimulationError> {
         let known = Suite::numbered(suite).filter(|it| it.number != Suite::third().number);
         let suite = known.ok_or_else(|| SimulationError::Question(format!("expected suite 1 or 2, found {suite}")))?;
+        let architectures = owned(architectures);
         self.study(|source, options| {
             if source.cluster.is_none() && !source.extras.imported.is_some_and(scenarios::Imported::has_cluster) {
                 return Err(SimulationError::NoFiles);
             }
-            let alternatives = BenchmarkAlternatives::new(suite, source, &owned(architectures), options)?;
+            let alternatives = BenchmarkAlternatives::new(suite.clone(), source, &architectures, options)?;
             Ok(alternatives.beside(vec![("today".to_owned(), source)], &[])?.answer(options)?)
         })
     }
@@ -82,12 +84,19 @@ impl Simulation {
     /// Reads the input for a study, and adds how well the model fits the measurements in it.
     fn study(
         &self,
-        run: impl FnOnce(Source<'_>, &RunOptions<'_>) -> Result<StudyResult, SimulationError>,
+        run: impl Fn(Source<'_>, &RunOptions<'_>) -> Result<StudyResult, SimulationError> + Sync,
     ) -> Result<StudyResult, SimulationError> {
-        let (imported, prices) = (self.inputs.import()?, self.inputs.read_prices()?);
-        let (source, options) = (self.inputs.source(imported.as_ref(), prices.as_ref()), self.options());
-        let fit = source.model(&self.scenario, &[]).and_then(|model| FitCheck::new(source, &self.scenario, &model));
-        Ok(fit.unwrap_or_default().add_to(run(source, &options)?, &options)?)
+        let work = || {
+            let (imported, prices) = (self.inputs.import()?, self.inputs.read_prices()?);
+            let (source, options) = (self.inputs.source(imported.as_ref(), prices.as_ref()), self.options());
+            let fit = source.model(&self.scenario, &[]).and_then(|model| FitCheck::new(source, &self.scenario, &model));
+            Ok(fit.unwrap_or_default().add_to(run(source, &options)?, &options)?)
+        };
+        // Without optimization, sizing an alternative needs more than the 2 MiB of stack that the caller's thread may have.
+        std::thread::scope(|scope| match std::thread::Builder::new().stack_size(16 << 20).spawn_scoped(scope, work) {
+            Ok(thread) => thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+            Err(_) => work(),
+        })
     }
 }
 
