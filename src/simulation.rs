@@ -121,22 +121,21 @@ impl Simulation {
     /// [`SimulationError`] if the input is missing or invalid, or the replications cannot be run.
     pub fn audit(&self) -> Result<AuditReport, SimulationError> {
         let environments = self.inputs.files().ok_or(SimulationError::NoFiles)?.import_candidates(false)?;
-        let mut reports = Vec::new();
-        for ImportedEnvironment { name, imported, .. } in &environments {
-            let report = match name {
-                Some(name) => self.clone().environment(name).audit_imported(imported)?,
-                None => self.audit_imported(imported)?,
-            };
-            reports.push((name.as_deref().unwrap_or_default(), report));
-        }
-        Ok(AuditReport::worst_of(reports).1)
+        let names = Vec::from_iter(environments.iter().map(|it| it.name.as_deref().unwrap_or_default()));
+        let audit = |index: usize, trusts_pairing| match &environments[index] {
+            ImportedEnvironment { name: Some(name), imported, .. } => {
+                self.clone().environment(name).audit_imported(imported, trusts_pairing)
+            }
+            ImportedEnvironment { imported, .. } => self.audit_imported(imported, trusts_pairing),
+        };
+        Ok(AuditReport::of_environments(&names, &audit)?.1)
     }
 
-    fn audit_imported(&self, imported: &Imported) -> Result<AuditReport, SimulationError> {
+    fn audit_imported(&self, imported: &Imported, trusts_pairing: bool) -> Result<AuditReport, SimulationError> {
         let prices = self.inputs.read_prices()?;
         let (source, options) = (self.inputs.source(Some(imported), prices.as_ref()), self.options());
         let format_command = |sets: &[String]| self.run_command(Audit::SCENARIO, sets);
-        let audit = Audit::new(source, &format_command)?;
+        let audit = Audit::new(source, &format_command)?.trusting_pairing(trusts_pairing);
         if !audit.can_judge() {
             return Err(SimulationError::NoLimits);
         }

@@ -37,6 +37,7 @@ pub use diff::{CostLimit, Diff, DiffScenarios, Limits};
 pub use headroom::{GrowthFix, GrowthLimit, Headroom, HeadroomReport};
 pub use reports::StudyResult;
 pub(crate) use shared::Runner;
+pub(crate) use shared::completeness::Completeness;
 pub use shared::fixes::{Assessment, Recommendation, WeaknessPatch};
 pub(crate) use shared::missing_requests::why_requests_cannot_size;
 pub use shared::remedies::{Remedy, remedies_for};

@@ -61,7 +61,7 @@ pub(crate) fn run(model: &mut Model, positions: &SourcePositions<'_>, depth: Lin
             notes.extend(karpenter::zone_spread_warnings(model, &fit.fitting_groups, positions));
         }
         notes.extend(workloads::blocking_pdb_warnings(model, positions));
-        notes.extend(volumes::shared_claim_warnings(model, positions));
+        notes.extend(volumes::shared_claim_warnings(model, &notes, positions));
         notes.extend(fit.single_zone_warnings(model, positions));
         if depth == LintDepth::Full || Spec::of(model).steps().any(|step| step.zone_of_zonal_step().is_some()) {
             notes.extend(scheduling::all_nodes_in_one_zone_warning(model, positions));

@@ -120,16 +120,16 @@ fn simulate<'e>(
     common: &CommonArgs,
 ) -> Result<(&'e str, AuditReport), Failure> {
     execution.run_all(Duration::ZERO, |options| {
-        let mut reports = Vec::new();
-        for (environment, audit) in environments.iter().zip(audits) {
+        let names = Vec::from_iter(environments.iter().map(|it| it.name.as_str()));
+        AuditReport::of_environments(&names, &|index, trusts_pairing| {
+            let audit = audits[index].trusting_pairing(trusts_pairing);
             let mut report = observed(common, &execution.progress, |observer| {
                 let on_findings = observer.on_findings.filter(|_| audits.len() == 1);
                 audit.run_observed(options, Observer { on_findings, ..observer })
             })?;
-            report.result = environment.loader.load_fit_check().add_to(report.result, options)?;
-            reports.push((environment.name.as_str(), report));
-        }
-        Ok(AuditReport::worst_of(reports))
+            report.result = environments[index].loader.load_fit_check().add_to(report.result, options)?;
+            Ok(report)
+        })
     })
 }
 

@@ -57,6 +57,7 @@ use progress::Progress;
 use reports::Question;
 use scenarios::InputErrors;
 use sim_eks::Model;
+use sim_kernel::internal::SortedSet;
 use sim_study::StudyError;
 use std::sync::Arc;
 use survey::{Cluster, Rules, Survey};
@@ -89,6 +90,8 @@ pub struct AuditReport {
     pub questions: Vec<Question>,
     /// The names of the weaknesses that only [`Audit::with_all_accepted`] has accepted.
     pub newly_accepted: Vec<String>,
+    /// The workloads whose findings do not count, because it is only guessed that they run on this cluster.
+    excused_by_pairing: SortedSet<String>,
 }
 
 impl<'a> Audit<'a> {
@@ -167,6 +170,13 @@ impl<'a> Audit<'a> {
         Audit { searches_fixes, ..self }
     }
 
+    /// Returns the same audit. If it trusts a guessed pairing of cluster and workloads, that excuses no miss. Not part of the API.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn trusting_pairing(&self, trusts_pairing: bool) -> Self {
+        Audit { cluster: self.cluster.clone(), rules: Rules { trusts_pairing, ..self.rules }, ..*self }
+    }
+
     /// Leaves out all that cannot change the verdict: fixes, replays, and the cases that count only on request.
     pub(crate) fn for_verdict_only(mut self) -> Self {
         self.cluster.cases.retain(|case| self.rules.fails_on_pairs || !case.is_secondary());
@@ -231,6 +241,7 @@ impl<'a> Audit<'a> {
             changed_model,
             questions: fixes.questions,
             newly_accepted,
+            excused_by_pairing: defects::excused_by_pairing(&survey),
         })
     }
 }

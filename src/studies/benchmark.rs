@@ -23,6 +23,7 @@ pub use control_plane::ControlPlaneBenchmark;
 
 use super::StudyDefinition;
 use super::shared::Source;
+use super::shared::completeness::Completeness;
 use super::shared::fixes::remedies_for_misses;
 use super::shared::runner::Runner;
 use super::shared::source::without_notes;
@@ -225,6 +226,20 @@ impl<'s> Benchmark<'s> {
         not_exposed.map(|(case, architecture)| json!({ "row": case.scenario.title, "column": architecture })).collect()
     }
 
+    /// Judges what the input says about each architecture. Suite 3, and the example workloads, ask about the cluster alone.
+    fn judge_inputs(&self) -> Vec<Judged> {
+        let mut judged = Vec::new();
+        for case in self.cases.iter().take(self.architecture_names.len()) {
+            let Ok(model) = &case.model else { continue };
+            let mut evidence = Evidence::of_input(Spec::of(model));
+            if !self.years.is_empty() && case.source.extras.imported.is_some_and(|it| it.has_workloads()) {
+                evidence.gaps.extend(Completeness::of(&case.source, model).gap());
+            }
+            judged.push(judge(evidence));
+        }
+        judged
+    }
+
     /// Returns `None` for a suite without figures.
     fn ranking(&self, cases: &[CaseCells], years: Vec<YearlyLoss>, judged: &[Judged]) -> Option<Ranking> {
         years.first()?;
@@ -360,7 +375,7 @@ impl StudyDefinition for Benchmark<'_> {
         };
         // The first scenario runs every architecture unmodified, so the input warnings are taken from its plans.
         let first = self.cases.iter().take(self.architecture_names.len()).filter_map(|case| case.model.as_ref().ok());
-        let judged = Vec::from_iter(first.clone().map(|model| judge(Evidence::of_input(Spec::of(model)))));
+        let judged = self.judge_inputs();
         let ranking = self.ranking(&cases, years, &judged);
         let study = match &ranking {
             Some(ranking) => judged[ranking.choice()].clone(),

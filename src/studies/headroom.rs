@@ -26,6 +26,7 @@ mod workload_limits;
 
 pub use report::{GrowthFix, GrowthLimit, HeadroomReport};
 
+use super::shared::completeness::Completeness;
 use super::shared::limits::ThinMargin;
 use super::shared::limits::limit::{JUST_ABOVE, Kind, Limit};
 use super::shared::limits::replay::{self, GrowingLoad};
@@ -39,7 +40,6 @@ use cluster::GrowingCluster;
 use reports::diagnosis::Cause;
 use reports::internal::{Evidence, Miss};
 use scenarios::InputErrors;
-use scenarios::internal::has_application;
 use sim_eks::Model;
 use sim_eks::internal::ClusterSize;
 use sim_eks::internal::NoteTopic;
@@ -56,6 +56,7 @@ const DEFAULT_HORIZON: f64 = 10.0;
 /// A study of the limits that a growing cluster meets.
 pub struct Headroom<'s> {
     source: Source<'s>,
+    completeness: Completeness,
     cluster: GrowingCluster,
     /// The settings that `cluster` was loaded with, in addition to the user's.
     sets: Vec<String>,
@@ -95,6 +96,7 @@ impl<'s> Headroom<'s> {
         }
         Ok(Headroom {
             source,
+            completeness: Completeness::of(&source, &model),
             cluster: GrowingCluster::new(&model, model.clone()).with_stated_runs(stated_runs),
             sets,
             small_cluster: Source::default().model(replay::SCENARIO, &[])?,
@@ -124,7 +126,7 @@ impl<'s> Headroom<'s> {
     fn has_own_pods(&self) -> bool {
         self.source.extras.imported.is_some_and(|files| files.has_workloads())
             && !self.source.lacks_cluster()
-            && has_application(self.model())
+            && self.completeness.has_application()
     }
 
     /// Returns what fits the user's cluster, if it has no application whose growth could be judged.

@@ -11,6 +11,7 @@
 //! - A quota of AWS: `scenarios/src/known/platform_limits.rs`. A fix of `headroom`: `src/studies/headroom/fix/step.rs`.
 //! - The margin of a service: `src/studies/shared/margins/`. Its fix: `src/studies/shared/remedies/margins.rs`. Read
 //!   from pods: `scenarios/src/read/workloads/container_history.rs`.
+//! - Whether all workloads were read: `src/studies/shared/completeness.rs`.
 //! - Which facts are assumed: `src/prepared_cluster.rs`.
 //! - Which remedy a weakness gets: `src/studies/shared/remedies/choice.rs`. How an audit retests it:
 //!   `src/studies/audit/confirmation.rs`.
@@ -31,6 +32,7 @@
 
 pub(crate) mod cluster_incidents;
 pub(crate) mod combination;
+pub(crate) mod completeness;
 pub(crate) mod cron_jobs;
 pub(crate) mod environments;
 pub(crate) mod experience;

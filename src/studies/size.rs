@@ -49,6 +49,7 @@ pub use sizing::{Sizing, SizingError, SizingOptions};
 
 use super::StudyDefinition;
 use super::shared::Combination;
+use super::shared::completeness::Completeness;
 use super::shared::plan_study::PlanStudy;
 use super::shared::plan_study::impl_study_definition;
 use crate::observer::Observer;
@@ -142,6 +143,7 @@ impl Size {
             missing_requests: None,
             request_range: None,
             assumed_replicas: Vec::new(),
+            completeness: Completeness::Complete,
             has_smaller_candidates: true,
             has_explicit_node_counts: true,
             current_model: None,

@@ -1,7 +1,7 @@
 //! An alternative to the user's cluster: named architectures and settings, at the size that `ekssim size` gives it.
 
 use super::sizes::chosen_size;
-use crate::studies::{Observer, Phase, Source, why_requests_cannot_size};
+use crate::studies::{Completeness, Observer, Phase, Source, why_requests_cannot_size};
 use crate::{RunOptions, SimulationError};
 use reports::StudyResult;
 use reports::internal::answer::{Entry, Topic, Weight};
@@ -281,6 +281,9 @@ impl Alternative {
             let sized = source.model_variation(scenario, &sets)?;
             changes.extend(describe_size(today, &sized));
             changes.extend(describe_move_to_spot(&model, &sized));
+            if Completeness::of(&source, today).doubt_about_shrinking(today, &sized).is_some() {
+                changes.push("its price covers only the simulated pods, which are not all of yours".to_owned());
+            }
             if sized.capacity_buffers.len() > model.capacity_buffers.len() {
                 changes.push("capacity buffers keep spare nodes".to_owned());
             }

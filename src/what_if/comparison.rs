@@ -1,7 +1,7 @@
 //! Compares a scenario with alternatives, on the same random numbers.
 
 use super::{Alternatives, with_equal_durations};
-use crate::studies::{Observer, Source};
+use crate::studies::{Completeness, Observer, Source};
 use crate::{Report, RunOptions, SimulationError, study_alternatives};
 use reports::StudyResult;
 use reports::internal::answer::{Label, NextStep};
@@ -75,6 +75,11 @@ impl Comparison {
                 false => source.model(&name, &[])?,
             };
             others.push((name, other));
+        }
+        let completeness = Completeness::of(&source, &model);
+        for (_, other) in &mut others {
+            let doubt = completeness.doubt_about_shrinking(&model, other);
+            other.objects.defects.extend(doubt);
         }
         replace_variants(&mut model, others)?;
         Ok(Comparison { model, alternatives })

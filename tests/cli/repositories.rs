@@ -8,10 +8,12 @@ mod files;
 mod guards;
 mod joined_roots;
 mod library;
+mod pairing;
 #[cfg(unix)]
 mod rendering;
 mod stated;
 mod terraform;
+mod unread_input;
 
 use crate::support::{TestDir, capture_output};
 use serde_json::Value;
@@ -62,6 +64,11 @@ impl Repository {
 
     fn verdict(&self, line: &str) -> Value {
         self.json(line)["verdict"].take()
+    }
+
+    /// Returns the first word of the answer, for a command whose JSON has no verdict at its top level.
+    fn first_word(&self, line: &str) -> String {
+        self.text(&format!("{line} --brief")).split_whitespace().next().unwrap_or_default().to_owned()
     }
 
     /// Returns the kinds of the diagnostics that keep a verdict from being MET.

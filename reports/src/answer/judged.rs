@@ -2,7 +2,7 @@
 
 use super::{Answer, Entry, defects};
 use crate::diagnosis::RunWarning;
-use crate::diagnosis::judge::{Judged, Reason};
+use crate::diagnosis::judge::{Judged, Reason, Unknown};
 use crate::diagnosis::scope::{Gap, Scope};
 use crate::results::numbers::show;
 use crate::results::sentence_format::capitalized;
@@ -90,7 +90,8 @@ fn step_for_source(defect: &Defect) -> &'static str {
 }
 
 fn is_of_source(defect: &Defect) -> bool {
-    defect.is_of(DiagnosticKind::UnknownSetting) || defect.is_of(DiagnosticKind::UnreadCluster)
+    let is_unknown = defect.is_of(DiagnosticKind::UnknownSetting) || defect.is_of(DiagnosticKind::UnreadCluster);
+    is_unknown && defect.object.starts_with("terraform/")
 }
 
 impl Judged {
@@ -109,7 +110,8 @@ impl Judged {
 
     /// Like [`Judged::headline`], but a figure stays ahead of a doubt. Without a part of the input, it says too little.
     pub fn headline_of_figure(&self, figure: String) -> Headline {
-        let is_doubt = matches!(self.overruling_reason(), Some(Reason::Defect(it)) if !is_of_source(it));
+        let is_doubt =
+            self.overruling_reason().is_some_and(|it| matches!(it, Reason::Defect(_)) && it.topic() == Unknown::Detail);
         if !is_doubt
             || (self.evidence().of_runs, self.verdict()) != (Some(VerdictStatus::Met), Some(VerdictStatus::Open))
         {
@@ -183,6 +185,12 @@ impl Judged {
     pub(crate) fn deciding_step(&self) -> Option<&'static str> {
         Some(match self.reasons().first().filter(|_| self.verdict() == Some(VerdictStatus::Open))? {
             Reason::Defect(it) if is_of_source(it) => step_for_source(it),
+            Reason::Defect(it) if it.reason == DiagnosticKind::GuessedPairing.name() => {
+                "run ekssim init, and correct what it writes for each environment"
+            }
+            Reason::Defect(it) if it.is_of_unread_workloads() => {
+                "add what was not read, as described above, or use ekssim snapshot"
+            }
             Reason::Defect(it) if it.is_gap() => "state the missing value that is named above",
             Reason::Defect(_) => "settle the doubt above in your files. ekssim check lists all of them",
             Reason::AssumedReplicas => STATE_REPLICAS,

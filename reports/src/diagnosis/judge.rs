@@ -13,7 +13,7 @@ use crate::results::VerdictStatus::{self, Met, Missed, Open};
 pub(crate) use evidence::LOCKED_OUT;
 pub use evidence::{Blame, Evidence};
 pub use miss::Miss;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::internal::{DiagnosticKind, SettingGroup};
 use sim_eks::objects::{Defect, Severity};
 use sim_kernel::internal::CompactSort;
 
@@ -34,6 +34,39 @@ pub(crate) enum Reason {
     Defect(Defect),
     Gap(Gap),
     AssumedReplicas,
+}
+
+/// What a reason leaves unknown. An answer leads with the first of these, because the others matter only once it is settled.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Unknown {
+    /// The value in Terraform source without which the cluster, and maybe its releases, are missing.
+    ClusterSource,
+    UnreadCluster,
+    Cluster,
+    Releases,
+    Application,
+    /// Whether the runs answer the question.
+    Runs,
+    Setting,
+    Detail,
+}
+
+impl Reason {
+    pub(crate) fn topic(&self) -> Unknown {
+        match self {
+            Reason::Defect(it) if it.leaves_unknown(SettingGroup::Topology) => Unknown::ClusterSource,
+            Reason::Defect(it) if it.is_of(DiagnosticKind::UnreadCluster) => Unknown::UnreadCluster,
+            Reason::Gap(Gap::NoCluster) => Unknown::Cluster,
+            Reason::Gap(Gap::Unrendered { .. }) => Unknown::Releases,
+            // The values of a release stand for the application more surely than a sample does.
+            Reason::Defect(it) if it.is_of_unread_workloads() && !it.settings.is_empty() => Unknown::Releases,
+            Reason::Gap(Gap::NoWorkloads) => Unknown::Application,
+            Reason::Defect(it) if it.is_of_unread_workloads() => Unknown::Application,
+            Reason::Gap(_) => Unknown::Runs,
+            Reason::Defect(it) if it.is_of(DiagnosticKind::UnknownSetting) => Unknown::Setting,
+            Reason::Defect(_) | Reason::AssumedReplicas => Unknown::Detail,
+        }
+    }
 }
 
 /// The wording of a defect can differ between configurations.
@@ -72,11 +105,7 @@ pub fn judge(evidence: Evidence) -> Judged {
     reasons.compact_sort_by_key(|reason| match reason {
         Reason::Defect(it) if it.is(Severity::Missed) => 0,
         _ if excuses.contains(reason) => 1,
-        // Unread source is why the cluster, and maybe its releases, are missing.
-        Reason::Defect(it) if it.is_of(DiagnosticKind::UnknownSetting) => 2,
-        Reason::Defect(it) if it.is_of(DiagnosticKind::UnreadCluster) => 3,
-        Reason::Gap(_) => 4,
-        _ => 5,
+        _ => 2 + reason.topic() as u8,
     });
     let verdict = evidence.of_runs.map(|of_runs| match of_runs {
         _ if evidence.defects.iter().any(|it| it.is(Severity::Missed)) => Missed,
@@ -119,10 +148,12 @@ impl Judged {
         &self.reasons
     }
 
-    /// Returns the reason why the verdict is not that of the runs, or the harm that more runs cannot decide.
+    /// Returns the reason why the verdict is not that of the runs, or why more runs cannot decide it.
     pub(crate) fn overruling_reason(&self) -> Option<&Reason> {
-        let is_undecided =
-            |it: &Reason| matches!(it, Reason::Gap(Gap::UndecidedLimit { .. })) && self.verdict == Some(Open);
+        let is_undecided = |it: &Reason| {
+            let lacks_input = it.topic() <= Unknown::Application;
+            self.verdict == Some(Open) && (lacks_input || matches!(it, Reason::Gap(Gap::UndecidedLimit { .. })))
+        };
         self.reasons.first().filter(|it| self.verdict != self.evidence.of_runs || is_undecided(it))
     }
 

@@ -6,12 +6,25 @@ use sim_eks::Model;
 use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
 use sim_eks::spec::{Spec, WorkloadSpec};
 
-/// Warns about replicas that share a ReadWriteOnce claim, and about rolling updates that such a claim blocks.
-pub(super) fn shared_claim_warnings(model: &Model, positions: &SourcePositions<'_>) -> Vec<Diagnostic> {
+/// Warns about replicas that share a ReadWriteOnce claim, and about rolling updates that such a claim blocks. It leaves out
+/// the workloads whose volume one of the `notes` assumes.
+pub(super) fn shared_claim_warnings(
+    model: &Model,
+    notes: &[Diagnostic],
+    positions: &SourcePositions<'_>,
+) -> Vec<Diagnostic> {
     let (mut replicated, mut blocked) = (Vec::new(), Vec::new());
     for (index, planned) in model.deployments.iter().enumerate() {
         let workload = Spec::of(model).workload(index);
         if planned.control.job.is_some() || !runs_on_ec2_nodes(model, planned) || !may_use_claim_elsewhere(&workload) {
+            continue;
+        }
+        let name = model.workload_full_name(index);
+        if notes
+            .iter()
+            .flat_map(Diagnostic::each)
+            .any(|it| it.kind == DiagnosticKind::AssumedVolume && it.object == name)
+        {
             continue;
         }
         if planned.replicas.max(workload.hpa_max_replicas().unwrap_or(0)) > 1 {

@@ -14,8 +14,10 @@
 //! | `file_role`, `shape`, `settings_files` | whether a file is input |
 //! | `unit`, `units`, `roots`, `claims`, `values_files`, `gitops`, `contents` | what is deployed, with which values |
 //! | `terraform_roots`, `tfvars_files`, `neighbors` | the Terraform root modules, with which variables, and which of them can be joined |
+//! | `passed_over` | those that could change a cluster's network, and that no environment has |
 //! | `environment_file`, `stated_units`, `proposal` | the environments that the user states, and the file that `init` writes |
 //! | `labels`, `environments`, `conflicts`, `clusters` | which units run together otherwise |
+//! | `pairing` | where it is only guessed which cluster runs a workload |
 //! | `demand`, `unit_renderer`, `cluster_facts`, `remote_charts` | what is rendered, for which version, from where |
 //! | `render` | Helm and Kustomize, and the guards against a stranger's repository |
 //! | `selection`, `unread` | the input of one environment, and what it leaves out |
@@ -39,6 +41,8 @@ mod gitops;
 mod labels;
 mod listing;
 mod neighbors;
+mod pairing;
+mod passed_over;
 mod proposal;
 mod remote_charts;
 mod render;
@@ -111,7 +115,7 @@ pub fn has_environment(directory: &Path, name: &str) -> bool {
 /// If the directory cannot be read.
 pub fn propose_environments(directory: &Path) -> Result<Option<Proposal>, InputErrors> {
     let paths = &[directory.to_owned()];
-    Ok(Repository::read_for(Arguments::of(paths), &Renderer::new(false), Demand::All)?.proposal())
+    Ok(Repository::read_for(Arguments::of(paths), &Renderer::new(false), Demand::All, Demand::All)?.proposal())
 }
 
 /// Checks the value of `--namespace`.
@@ -175,19 +179,36 @@ impl<'a> Repository<'a> {
     /// Lists the directories among the arguments, and finds their environments. Other arguments are not opened yet.
     pub fn read(arguments: Arguments<'a>, renderer: &Renderer) -> Result<Repository<'a>, InputErrors> {
         let unnamed = if arguments.is_compared { Demand::All } else { Demand::Production };
-        Repository::read_for(arguments, renderer, arguments.options.environment.map_or(unnamed, Demand::Named))
+        let demand = arguments.options.environment.map_or(unnamed, Demand::Named);
+        // A comparison selects many environments, and `--var` is checked against the root modules of all.
+        if arguments.others.is_empty() && !arguments.is_compared && arguments.options.assignments.is_empty() {
+            let repository = Repository::read_for(arguments, renderer, demand, demand)?;
+            if !repository.may_select_unjoined_root() {
+                return Ok(repository);
+            }
+        }
+        Repository::read_for(arguments, renderer, demand, Demand::All)
     }
 
+    /// Whether the names of the root modules have misled, so that one which may be judged lacks the others.
+    fn may_select_unjoined_root(&self) -> bool {
+        let mut names = self.candidates().into_iter().map(Some).chain([self.arguments.options.environment]);
+        self.units.iter().any(|it| it.is_unjoined)
+            && names.any(|name| self.environment(name).members.iter().any(|it| self.units[*it].is_unjoined))
+    }
+
+    /// Renders what `demand` needs, and joins the Terraform root modules that `joined` needs.
     fn read_for(
         arguments: Arguments<'a>,
         renderer: &Renderer,
         demand: Demand<'_>,
+        joined: Demand<'_>,
     ) -> Result<Repository<'a>, InputErrors> {
         if let Some(Err(problem)) = arguments.namespace.map(check_namespace) {
             return Err(InputError::new(Path::new("--namespace"), 0, "", problem).into());
         }
         let (listing, file) = list(&arguments)?;
-        let mut terraform = terraform_roots::find(&listing, file.as_ref(), &arguments)?;
+        let mut terraform = terraform_roots::find(&listing, file.as_ref(), &arguments, joined)?;
         let (roots, named_clusters) = (std::mem::take(&mut terraform.units), NamedClusters::default());
         let tools = UnitRenderer {
             arguments: &arguments,

@@ -160,23 +160,24 @@ impl Diagnostics {
 
     /// Moves everything to `all`. What is the same for several objects is summarized, unless it decides a verdict.
     pub fn flush_grouped_to(mut self, all: &mut Diagnostics) {
-        let mut groups: SortedMap<(String, DiagnosticKind), SortedMap<String, (Line, String)>> = SortedMap::new();
+        let mut groups: SortedMap<_, SortedMap<String, (Line, String)>> = SortedMap::new();
         for Message { line, subject, text } in std::mem::take(&mut self.applied_defaults) {
             self.warn(DiagnosticKind::AppliedDefault, line, subject, text);
         }
         for (line, it) in self.warnings.drain(..) {
-            groups.entry((it.text, it.kind)).or_default().entry(it.object).or_insert((line, it.field));
+            groups.entry((it.text, it.kind, it.settings)).or_default().entry(it.object).or_insert((line, it.field));
         }
-        for ((text, kind), objects) in groups {
+        for ((text, kind, settings), objects) in groups {
+            let about = |field| Diagnostic { settings: settings.clone(), ..Diagnostic::new(kind, "", field, &text) };
             let Some(&(line, _)) = objects.values().next() else { continue };
             let names = short_list(objects.keys(), 1, ListStyle::Commas);
             if !kind.is_warning() {
-                all.note_assumption(line, names, text);
+                all.note_assumption(line, names, text.clone());
             } else if objects.len() > 1 && kind.effect() > Effect::Unjudged {
-                all.warnings.push((line, Diagnostic::new(kind, "", names, text).about_each(objects.keys())));
+                all.warnings.push((line, about(names).about_each(objects.keys())));
             } else {
                 for (object, (line, field)) in objects {
-                    all.warnings.push((line, Diagnostic::new(kind, "", field, &text).about(object)));
+                    all.warnings.push((line, about(field).about(object)));
                 }
             }
         }

@@ -161,6 +161,7 @@ pub fn evaluate(sources: &mut Sources, inputs: &Inputs<'_>) -> Evaluation {
     sources.used.clear();
     let mut evaluator = Evaluator {
         roots: (0..=inputs.neighbors.len()).map(|_| RootState::default()).collect(),
+        state_index: None,
         current: MAIN,
         modules: Vec::new(),
         steps_end: (sources.steps + STEPS_MAX[0]).min(STEPS_MAX[1]),
@@ -183,6 +184,8 @@ struct Evaluator<'a> {
     sources: &'a mut Sources,
     inputs: &'a Inputs<'a>,
     roots: Vec<RootState>,
+    /// It is built when the first state is read.
+    state_index: Option<remote_state::StateIndex>,
     /// The root module of the value that is being computed.
     current: usize,
     modules: Vec<Rc<ModuleInstance>>,

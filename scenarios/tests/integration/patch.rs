@@ -293,7 +293,10 @@ fn patch_spells_quantities_as_kubernetes_does() {
     let manifest = crate::manifest_helpers::deployment("web", "web", 2, serde_json::json!({})).to_string();
     let files = |sets: [&str; 3]| {
         let sets = sets.map(|set| format!("deployments.web.{set}"));
-        file_content(&patches_for_text(&manifest, &sets.each_ref().map(String::as_str)), COPY).to_owned()
+        let patches = patches_for_text(&manifest, &sets.each_ref().map(String::as_str));
+        let edits = patches.files.iter().filter(|(name, _)| name != COPY && name != "kustomization.yaml");
+        let lines = edits.flat_map(|(_, text)| text.lines()).filter(|line| !line.starts_with('#'));
+        Vec::from_iter(lines).join("\n")
     };
     let expected = files(["cpu=0.5", "memory=1G", "memory_limit=2Gi"]);
     assert!(expected.contains("1G"), "{expected}");

@@ -88,13 +88,16 @@ fn manifests_take_only_what_their_readers_take() {
             .to_string()
     };
     let with_memory = |memory: &str| manifest(json!({"requests": {"memory": memory}}));
-    for (valid, invalid, expected) in [
-        (with_memory("1G"), with_memory("1GB"), "expected a quantity"),
-        (pool("720h"), pool("30 days"), "expected a duration"),
-    ] {
-        load("", &[("it.json", &valid)], &[]);
-        let errors = try_load("", &[("it.json", &invalid)], &[]).map(drop).expect_err(&invalid);
-        assert!(errors.contains(expected), "{errors}");
+    load("", &[("it.json", &with_memory("1G"))], &[]);
+    let errors = try_load("", &[("it.json", &with_memory("1GB"))], &[]).map(drop).expect_err("Kubernetes rejects 1GB");
+    assert!(errors.contains("expected a quantity"), "{errors}");
+    for (expiry, is_doubted) in [("720h", false), ("30 days", true)] {
+        let model = load("", &[("it.json", &pool(expiry))], &[]);
+        assert_eq!(
+            model.objects.defects.iter().any(|it| it.text.contains("expected a duration")),
+            is_doubted,
+            "{expiry}"
+        );
     }
 }
 

@@ -33,7 +33,7 @@ pub use crate::list_format::{ListStyle, short_list};
 pub use crate::model::disk_usage::{DiskUsage, RootVolume};
 pub use crate::model::memo::Memo;
 pub use crate::model::request_paths::{CallGraph, RequestPaths};
-pub use crate::objects::diagnostic::{Diagnostic, DiagnosticKind, Effect, InputOrigin, NoteKinds};
+pub use crate::objects::diagnostic::{Diagnostic, DiagnosticKind, Effect, Guess, InputOrigin, NoteKinds};
 pub use crate::objects::setting_group::SettingGroup;
 pub use crate::plan::network::unknown_addresses::{is_unknown_address, show_address};
 pub use crate::plan::workload_names::workloads_with_full_name;

@@ -3,7 +3,7 @@
 use super::Audit;
 use super::findings::Finding;
 use super::schedule::PlannedRun;
-use super::survey::Survey;
+use super::survey::{Cluster, Survey};
 use crate::studies::shared::cluster_incidents::Event;
 use crate::studies::shared::impact::Impact;
 use crate::studies::shared::limits::{ThinMargin, usage_today};
@@ -15,6 +15,8 @@ use reports::internal::{Evidence, Miss};
 use sim_eks::internal::DiagnosticKind;
 use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_eks::spec::Spec;
+use sim_kernel::SimDuration;
+use sim_kernel::internal::SortedSet;
 
 /// The causes that explain why pods are not Ready, and that have findings of their own.
 const CAUSES_OF_RESTARTS: [Cause; 4] = [Cause::CrashLoop, Cause::OomKill, Cause::StartupMargin, Cause::LivenessProbe];
@@ -44,7 +46,7 @@ pub(super) fn add_findings(survey: &mut Survey, original: Option<&Survey>) {
             // What the model does to a workload that it has wrong is not worth listing.
             if defect.kind == DefectKind::ModelGap {
                 for findings in [&mut survey.findings, &mut survey.dropped] {
-                    findings.retain(|it| !it.to_miss(&model).depends_on(&defect));
+                    findings.retain(|it| !it.to_miss(&survey.cluster).depends_on(&defect));
                 }
             }
             survey.defects.push(defect);
@@ -72,7 +74,23 @@ pub(super) fn add_findings(survey: &mut Survey, original: Option<&Survey>) {
             survey.defects.push(defect);
         }
     }
-    input.assumptions.iter().for_each(|gap| set_aside(gap, survey));
+    for gap in &input.assumptions {
+        if !(survey.rules.trusts_pairing && gap.reason == DiagnosticKind::GuessedPairing.name()) {
+            set_aside(gap, survey);
+        }
+    }
+}
+
+/// Returns the workloads whose findings a guessed pairing keeps from deciding.
+pub(super) fn excused_by_pairing(survey: &Survey) -> SortedSet<String> {
+    let model = &survey.cluster.model;
+    let assumptions = Evidence::of_input(Spec::of(model)).assumptions;
+    let mut workloads = SortedSet::new();
+    for gap in assumptions.iter().filter(|it| it.reason == DiagnosticKind::GuessedPairing.name()) {
+        let excused = survey.set_aside.iter().filter(|it| it.to_miss(&survey.cluster).depends_on(gap));
+        workloads.extend(excused.map(|it| it.impact.root.clone()));
+    }
+    workloads
 }
 
 /// Keeps the findings that depend on a gap from deciding.
@@ -83,7 +101,7 @@ fn set_aside(gap: &Defect, survey: &mut Survey) {
     for finding in survey.findings.iter_mut().filter(|it| it.counts) {
         let is_own =
             has_capacity && matches!(finding.impact.cause.id.kind, Cause::DisruptionBudget | Cause::RolloutStrategy);
-        if !is_own && finding.to_miss(&survey.cluster.model).depends_on(gap) {
+        if !is_own && finding.to_miss(&survey.cluster).depends_on(gap) {
             survey.set_aside.push(finding.clone());
             finding.counts = false;
         }
@@ -91,8 +109,12 @@ fn set_aside(gap: &Defect, survey: &mut Survey) {
 }
 
 impl Finding {
-    pub(super) fn to_miss(&self, model: &sim_eks::Model) -> Miss {
-        Miss::new(Spec::of(model), vec![self.impact.root.clone()], vec![self.impact.cause.id.kind])
+    pub(super) fn to_miss(&self, Cluster { model, graph, .. }: &Cluster) -> Miss {
+        let Impact { service, root, cause, other_causes, diagnosed_cause, .. } = &self.impact;
+        let limit = graph.find(service).and_then(|index| graph.services()[index].limit);
+        let contributing = Vec::from_iter(other_causes.iter().chain(diagnosed_cause).map(|it| it.kind));
+        let miss = Miss::new(Spec::of(model), vec![root.clone()], vec![cause.id.kind]);
+        miss.of_downtime(limit.map(SimDuration::as_secs_f64), &contributing)
     }
 }
 

@@ -59,8 +59,34 @@ impl AuditReport {
         self.result.verdict.unwrap_or(VerdictStatus::Unknown)
     }
 
-    /// Takes the audits of one or more environments, and returns the worst, which names the verdicts of the others.
-    /// Not part of the API.
+    /// Audits one or more environments, and returns the worst, which names the verdicts of the others. Not part of the API.
+    ///
+    /// `audit` gets the index of a name, and whether to trust the pairing of cluster and workloads. It is trusted if one
+    /// workload misses on every cluster.
+    ///
+    /// # Errors
+    /// Returns the first error of `audit`.
+    #[doc(hidden)]
+    pub fn of_environments<'n, E>(
+        names: &[&'n str],
+        audit: &dyn Fn(usize, bool) -> Result<AuditReport, E>,
+    ) -> Result<(&'n str, AuditReport), E> {
+        let audit_all = |trusts_pairing: bool| {
+            let mut reports = Vec::new();
+            for (index, name) in names.iter().enumerate() {
+                reports.push((*name, audit(index, trusts_pairing)?));
+            }
+            Ok(reports)
+        };
+        let mut reports = audit_all(false)?;
+        let misses_everywhere = |workload: &String| reports.iter().all(|it| it.1.excused_by_pairing.contains(workload));
+        if reports.len() > 1 && reports[0].1.excused_by_pairing.iter().any(misses_everywhere) {
+            reports = audit_all(true)?;
+        }
+        Ok(AuditReport::worst_of(reports))
+    }
+
+    /// Returns the worst of some audits, which names the verdicts of the others. Not part of the API.
     #[doc(hidden)]
     pub fn worst_of(mut reports: Vec<(&str, AuditReport)>) -> (&str, AuditReport) {
         reports.compact_sort_by_key(|(_, report)| {

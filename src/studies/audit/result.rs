@@ -144,7 +144,7 @@ fn judge_survey(survey: &Survey, of_findings: VerdictStatus) -> Judged {
             .extend(survey.runs.iter().filter(|it| counts(it.0.case)).find_map(|it| open_doubt(survey, &it.1)));
     }
     let set_aside =
-        survey.set_aside.iter().filter(|_| of_findings != VerdictStatus::Missed).map(|it| it.to_miss(model));
+        survey.set_aside.iter().filter(|_| of_findings != VerdictStatus::Missed).map(|it| it.to_miss(&survey.cluster));
     evidence.misses = set_aside.filter(|miss| evidence.excuse_for(miss).is_some()).collect();
     evidence.of_runs = Some(if evidence.misses.is_empty() { of_findings } else { VerdictStatus::Missed });
     judge(evidence)

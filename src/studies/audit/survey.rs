@@ -15,6 +15,7 @@ use crate::studies::shared::cluster_incidents::{
     Event, InstancesInUse, Kind, Placement, SCENARIO, Scope, ZONE_OUTAGE, draw_placements, groups_with_nodes,
     incidents_of, rollout_of, running_workloads,
 };
+use crate::studies::shared::completeness::Completeness;
 use crate::studies::shared::fixes::derivation::with_workloads;
 use crate::studies::shared::impact::Impact;
 use crate::studies::shared::margins::Margin;
@@ -64,6 +65,8 @@ pub(super) struct Rules {
     pub fails_on_pairs: bool,
     /// Whether every finding is accepted, with [`super::Audit::REASON_OF_ACCEPT_ALL`] unless it has a reason already.
     pub accepts_all: bool,
+    /// Whether a finding counts although it is only guessed that its workload runs on this cluster.
+    pub trusts_pairing: bool,
 }
 
 /// The inputs and settings that all runs of one audit share.
@@ -138,8 +141,8 @@ struct Batch {
 
 /// Loads the audit's scenario with `sets`. The scenario's example pods never run.
 pub(super) fn load(source: &Source<'_>, sets: &[String]) -> Result<Model, InputErrors> {
-    let has_own = source.sets.iter().any(|set| set.starts_with("deployments") || set.starts_with("workload"));
-    let without_examples = Vec::from_iter((source.lacks_workloads() && !has_own).then(|| "deployments=[]".to_owned()));
+    let lacks_workloads = source.lacks_workloads() && !source.sets_workloads();
+    let without_examples = Vec::from_iter(lacks_workloads.then(|| "deployments=[]".to_owned()));
     source.model_variation(SCENARIO, &[&without_examples, sets].concat())
 }
 
@@ -156,7 +159,8 @@ impl Cluster {
         Ok(Cluster {
             changes,
             is_stand_in: source.lacks_cluster(),
-            has_application: scenarios::internal::has_application(&model) && well_built_service::find(&model).is_none(),
+            has_application: Completeness::of(source, &model).has_application()
+                && well_built_service::find(&model).is_none(),
             prepared: PreparedCluster::of(&model),
             model,
             graph,

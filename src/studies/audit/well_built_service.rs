@@ -2,12 +2,13 @@
 
 use super::survey::load;
 use crate::studies::shared::Source;
-use scenarios::internal::{WELL_BUILT_SERVICE, has_application};
+use crate::studies::shared::completeness::Completeness;
+use scenarios::internal::WELL_BUILT_SERVICE;
 use sim_eks::Model;
 
 /// Returns the `--set` arguments that add the service. There are none if `model` has an application, or no place for one.
 pub(super) fn settings(source: &Source<'_>, model: &Model) -> Vec<String> {
-    if has_application(model) || source.lacks_cluster() {
+    if Completeness::of(source, model).has_application() || source.lacks_cluster() {
         return Vec::new();
     }
     let set = |assignment: &str| vec![format!("deployments.{WELL_BUILT_SERVICE}.{assignment}")];

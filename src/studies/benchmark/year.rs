@@ -16,8 +16,7 @@ use reports::internal::benchmark::Sample;
 use reports::internal::{incident_name, is_unfinished_change};
 use scenarios::InputErrors;
 use scenarios::internal::settings_of_incident;
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::internal::{DiagnosticKind, SettingGroup};
 use sim_eks::quantity::show_duration;
 use sim_eks::{Collection, Model};
 use sim_kernel::SimDuration;
@@ -145,7 +144,10 @@ fn task_of(model: &Arc<Model>, study: &RunOptions<'_>) -> Task {
 }
 
 fn has_unsimulated_traffic(model: &Model) -> bool {
-    model.diagnostics.iter().any(|it| it.kind == DiagnosticKind::UnsimulatedHarm && it.field.starts_with("traffic["))
+    model
+        .diagnostics
+        .iter()
+        .any(|it| it.kind == DiagnosticKind::UnsimulatedHarm && it.settings.contains(&SettingGroup::Traffic))
 }
 
 impl PlannedYear {

@@ -119,6 +119,11 @@ impl Source<'_> {
         self.extras.pods.file.is_none() && self.extras.imported.is_some_and(|files| !files.has_workloads())
     }
 
+    /// Returns whether the user's settings describe workloads.
+    pub(crate) fn sets_workloads(&self) -> bool {
+        self.sets.iter().any(|set| set.starts_with("deployments") || set.starts_with("workload"))
+    }
+
     /// Returns the values in the user's files that set a node group's size and instance type, each with its location.
     pub fn size_of_group(&self, scenario: &str, group: &str) -> Vec<SourceValue> {
         let scenario = Source::scenario_behind(scenario);

@@ -138,7 +138,7 @@ pub(super) fn build_result(
 
     if is_safe {
         answer.screen.next_steps = next_steps(search.question, verdict, chosen.as_ref());
-    } else if verdict == Some(VerdictStatus::Open) {
+    } else if verdict == Some(VerdictStatus::Open) && search.completeness.is_complete() {
         answer.screen.next_note = Some("Try other --types or settings.".to_owned());
     }
 
@@ -418,6 +418,9 @@ impl<'c> ChosenSize<'c> {
                 entries.push(Label::Change.entry("none, because a cluster that misses an objective should not shrink"))
             }
             _ if !self.is_safe() => entries.push(Label::Change.entry("none, until that problem is solved")),
+            [] if !search.completeness.is_complete() => {
+                entries.push(Label::Change.entry("none, because a smaller size can be judged only with all workloads"))
+            }
             [] => entries.push(Label::Change.entry("none, the cluster already has this size")),
             lines => {
                 entries.extend(lines.iter().map(|line| Label::Change.entry(line).only_in_account()));
@@ -440,6 +443,7 @@ impl<'c> ChosenSize<'c> {
         let is_broken = self.state.judged.as_ref().is_some_and(|it| it.verdict() == Some(VerdictStatus::Missed));
         let today = self.searcher.search.current_model.as_ref();
         !(is_broken && self.searcher.are_objectives_met())
+            && self.searcher.search.doubt_about_shrinking(&self.state.candidate.model).is_none()
             && today.is_none_or(|today| added_defect(today, &self.state.candidate.model).is_none())
     }
 
@@ -489,6 +493,9 @@ impl<'c> ChosenSize<'c> {
             (true, None) if lacks_requests => format!("Every objective is met with {size}, but {unsure}"),
             (false, None) if lacks_requests => {
                 format!("{none} every objective, and {unsure} (results for {size})")
+            }
+            (true, None) if search.question != Question::Objectives && !search.completeness.is_complete() => {
+                format!("When a zone is lost, the pods that were simulated fit on {size}")
             }
             (true, None) if search.question != Question::Objectives && !search.has_smaller_candidates => {
                 format!(

@@ -27,6 +27,7 @@ use super::{output, run_analysis};
 use crate::observer::{Observer, Phase};
 use crate::stopping_rule::is_expensive_to_simulate;
 use crate::studies::shared::Runner;
+use crate::studies::shared::completeness::Completeness;
 use crate::studies::shared::experience::Experience;
 use crate::studies::shared::growth::defects_for_capacity;
 use crate::studies::shared::limits::exceeded_own_quota;
@@ -36,6 +37,7 @@ use crate::{PlannedRuns, RunOptions, StoppingRule};
 use reports::internal::{Evidence, Judged, SAME_PRICE_FACTOR, gain_for_users, judge};
 use reports::{Row, StudyResult};
 use sim_eks::Model;
+use sim_eks::objects::Defect;
 use sim_eks::record::UnschedulablePods;
 use sim_eks::spec::Spec;
 use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
@@ -140,6 +142,7 @@ pub(super) struct SizeSearch {
     pub request_range: Option<Box<[SizeSearch; 2]>>,
     /// The applications whose manifests have no replica count, and that no autoscaler in the input scales.
     pub assumed_replicas: Vec<String>,
+    pub completeness: Completeness,
     /// Whether there are candidates with less capacity than the current cluster.
     pub has_smaller_candidates: bool,
     /// Whether the user specified the node counts to test, with `--nodes`.
@@ -287,7 +290,14 @@ impl SizeSearch {
         if self.question == Question::Capacity {
             evidence.defects = defects_for_capacity(model);
         }
+        evidence.gaps.extend(self.completeness.gap());
+        evidence.defects.extend(self.doubt_about_shrinking(model));
         judge(evidence)
+    }
+
+    /// Only `--nodes` can ask for a size that has this doubt.
+    pub fn doubt_about_shrinking(&self, model: &Model) -> Option<Defect> {
+        self.completeness.doubt_about_shrinking(self.current_model.as_ref()?, model)
     }
 
     /// Tests the candidates in order of cost until one is sufficient.

@@ -14,6 +14,7 @@ use super::search::{FargateOption, Question, ReplicaAdvice, Replicas, SearchResu
 use super::size_sequence::{NodeCounts, SizeConstraints, SizeSequence, has_zone_failure};
 use super::usage_objectives;
 use crate::observer::{Observer, Phase};
+use crate::studies::shared::completeness::Completeness;
 use crate::studies::shared::growth::{HOW_TO_MEASURE_LOAD, overloaded_services, unmeasured_services};
 use crate::studies::shared::missing_requests::MissingRequests;
 use crate::studies::shared::missing_requests::{ASSUMED_REQUESTS, AssumedRequests};
@@ -107,6 +108,7 @@ struct CandidateBuilder<'m> {
     /// if the input has no measurements, or if the user has set `measured_load`.
     peak_load_setting: Option<String>,
     rejects_service_outages: bool,
+    completeness: Completeness,
     allows_smaller_cluster: bool,
     /// The requests to give to pods that have none.
     assumed_requests: Option<AssumedRequests>,
@@ -164,6 +166,7 @@ impl<'a> Sizing<'a> {
         };
         let assumed_replicas = applications_with_assumed_replicas(&base);
         let is_replica_count_known = assumed_replicas.is_empty();
+        let completeness = Completeness::of(&source, &base);
         let has_explicit_node_counts = !options.nodes.is_empty();
         let group_definitions = NodeGroupDefinitions::new(Arc::clone(&current), &source, scenario);
         let confined_workloads =
@@ -178,8 +181,12 @@ impl<'a> Sizing<'a> {
             added_objectives: usage_objectives::resource_usage_objectives(&base),
             peak_load_setting: at_peak,
             rejects_service_outages: !options.allows_downtime && !base.objectives.iter().any(bounds_downtime),
+            completeness,
             allows_smaller_cluster: has_explicit_node_counts
-                || is_replica_count_known && !lacks_requests && confined_workloads.is_empty(),
+                || completeness.is_complete()
+                    && is_replica_count_known
+                    && !lacks_requests
+                    && confined_workloads.is_empty(),
             assumed_requests: None,
         };
         let mut grown = base.clone();
@@ -188,7 +195,8 @@ impl<'a> Sizing<'a> {
             && !has_nodes_or_types
             && options.groups.is_empty()
             && !builder.sized_groups.is_empty();
-        let request_range = lacks_requests.then(|| builder.build_request_range()).transpose()?;
+        let request_range =
+            (lacks_requests && completeness.is_complete()).then(|| builder.build_request_range()).transpose()?;
         let (notes, fargate) = (builder.result_notes(&grown), is_whole_cluster.then(|| builder.build_fargate_option()));
         let plain_search = builder.build_search()?;
         let search = SizeSearch {
@@ -403,6 +411,7 @@ impl CandidateBuilder<'_> {
             missing_requests: None,
             request_range: None,
             assumed_replicas: Vec::new(),
+            completeness: self.completeness,
             has_smaller_candidates: self.allows_smaller_cluster,
             has_explicit_node_counts: !self.options.nodes.is_empty(),
             current_model: None,
@@ -598,6 +607,9 @@ impl CandidateBuilder<'_> {
         let obstacles = scenarios::internal::fargate_obstacles(self.base_model);
         if !obstacles.is_empty() {
             return FargateOption::Impossible(format!("it does not support {}", format_name_list(&obstacles)));
+        }
+        if !self.completeness.is_complete() {
+            return FargateOption::Impossible("its price follows the pods, and not all of them were read".to_owned());
         }
         if MissingRequests::of_manifests(self.base_model).is_some_and(|missing| missing.makes_sizing_unreliable()) {
             return FargateOption::Impossible(

@@ -151,7 +151,12 @@ fn new_warning_is_found_beside_many_of_its_kind() {
     let with_claim = |name: &str| {
         let volume =
             format!("volumes: [{{name: data, persistentVolumeClaim: {{claimName: {name}}}}}]\n      containers:");
-        input("web").replace("web", name).replace("replicas: 3", "replicas: 1").replace("containers:", &volume)
+        let workload = input("web").replace("web", name).replace("replicas: 3", "replicas: 1");
+        let claim = format!(
+            "---\n{{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {{name: {name}, namespace: shop}}, \
+             spec: {{accessModes: [ReadWriteOnce], storageClassName: gp2}}}}\n"
+        );
+        workload.replace("containers:", &volume) + &claim
     };
     dir.write("older.yaml", &["a", "b", "c", "d", "e"].map(with_claim).join("---\n"));
     dir.write("before.yaml", &with_claim("wiki").replace("replicas: 1", "replicas: 1\n  strategy: {type: Recreate}"));

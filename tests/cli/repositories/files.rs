@@ -10,7 +10,7 @@ const OTHER_TOOLS: [(&str, &str); 17] = [
     ("data.jsonl", "{\"id\": 1}\n{\"id\": 2}\n"),
     ("audit.json", ""),
     ("grafana/datasource.yaml", "apiVersion: 1\ndatasources: []\n"),
-    ("redis/values.yaml", "cluster:\n  enabled: true\n"),
+    ("redis/settings.yaml", "cluster:\n  enabled: true\n"),
     ("catalog-info.yaml", "apiVersion: backstage.io/v1alpha1\nkind: Component\nmetadata: {name: shop}\n"),
     ("secret.yaml", "\0GITCRYPT\0\u{1}\u{2}"),
     ("._web.yaml", "\0\u{5}\u{16}\u{7}Mac OS X"),

@@ -71,6 +71,57 @@ fn file_of_environments_states_the_inputs_that_terragrunt_passes() {
 
 #[test]
 #[ignore = "slow"]
+fn tfvars_of_the_network_are_used_or_prevent_met() {
+    for name in ["vpc", "main", "live", "eu-west-1"] {
+        let (repository, file) = (Repository::with_roots(STATE, STATE_IDS), format!("network/{name}.tfvars"));
+        repository.write_in("", &[("network/terraform.tfvars", ""), (&file, "single_nat_gateway = true\n")]);
+        assert_eq!(repository.unjudged("."), ["unknown-setting"], "{name}");
+        assert!(repository.unjudged(&format!(". --exclude {file}")).is_empty(), "{name}");
+        assert!(repository.unjudged(&format!(". --var-file {file}")).is_empty(), "{name}");
+        assert_eq!(repository.run("init").0, 0);
+        assert_eq!(repository.unjudged("."), ["unknown-setting"], "{name}, stated");
+    }
+    // With this name, the whole root module seems to be for another environment than the cluster.
+    let repository = Repository::with_roots(STATE, STATE_IDS);
+    repository.write_in("network", &[("terraform.tfvars", ""), ("prod.tfvars", "single_nat_gateway = true\n")]);
+    assert_eq!(repository.unjudged("."), ["unread-file", "unknown-setting"]);
+}
+
+#[test]
+fn tfvars_of_another_environment_that_exists_change_nothing() {
+    let repository = Repository::with_roots(STATE, STATE_IDS);
+    for name in ["eu", "us"] {
+        repository.write_in("eks", &[(&format!("{name}.tfvars"), "desired_size = 6\n")]);
+        repository.write_in("network", &[(&format!("{name}.tfvars"), "single_nat_gateway = true\n")]);
+    }
+    assert!(repository.unjudged(". --env=eu").is_empty());
+}
+
+#[test]
+fn root_module_that_attaches_to_the_network_is_used_or_prevents_met() {
+    let repository = Repository::with_roots(STATE, STATE_IDS);
+    let stated = "[environments.prod]\npaths = ['web.yaml']\ncluster = 'eks'\nterraform = [{ path = 'network' }]\n";
+    repository.write_in("", &[("ekssim-environments.toml", stated)]);
+    repository.write_in(
+        "legacy",
+        &[("main.tf", "resource \"aws_network_acl\" \"it\" {\n  subnet_ids = [\"subnet-1\"]\n}\n")],
+    );
+    assert!(repository.unjudged(".").is_empty());
+    let firewall = format!("{STATE}resource \"aws_network_acl\" \"it\" {{\n  subnet_ids = {STATE_IDS}\n}}\n");
+    repository.write_in("firewall", &[("main.tf", &firewall)]);
+    assert_eq!(repository.unjudged("."), ["unread-file"]);
+    repository.write_in("", &[("ekssim-environments.toml", &format!("exclude = ['firewall']\n{stated}"))]);
+    assert!(repository.unjudged(".").is_empty());
+
+    // Its only tfvars file seems to name an environment, and it cannot be applied without that file.
+    let repository = Repository::with_roots(STATE, STATE_IDS);
+    let files = [("main.tf", &*format!("{firewall}variable \"port\" {{}}\n")), ("rules.tfvars", "port = 22\n")];
+    repository.write_in("firewall", &files);
+    assert_eq!(repository.unjudged("."), ["unread-file"]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn doubtful_match_stays_unknown() {
     for (declaration, ids) in [(STATE, STATE_IDS), (LOOKUP, LOOKUP_IDS)] {
         let repository = Repository::with_roots(declaration, ids);

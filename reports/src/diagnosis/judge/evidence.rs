@@ -132,7 +132,9 @@ fn misses_of(metric: &str, spec: Spec<'_>, blames: &[Blame], radius: &BlastRadiu
         if causes.is_empty() {
             causes.extend(of_metric().map(|it| it.cause));
         }
-        misses.push(Miss::new(spec, names, causes));
+        // A run explains only its worst service in full, so the volume of another may not be named.
+        let contributing = Vec::from_iter(of_metric().map(|it| it.cause));
+        misses.push(Miss::new(spec, names, causes).of_downtime(over.limit_s, &contributing));
     }
     if misses.is_empty() {
         let mut names = Vec::from_iter(of_metric().filter_map(|it| it.workload.clone()));
@@ -168,6 +170,18 @@ fn assumptions(spec: Spec<'_>) -> Vec<Defect> {
     }
     for gap in spec.metric_gaps() {
         add(UNMAPPED_METRIC, &gap.workload, gap.describe());
+    }
+    all.extend(guesses(spec));
+    all
+}
+
+fn guesses(spec: Spec<'_>) -> Vec<Defect> {
+    let mut all = Vec::new();
+    for guess in &spec.objects().input.guesses {
+        let object = guess.workloads.first().cloned().unwrap_or_default();
+        let mut gap = Defect::new(DefectKind::ModelGap, object, Severity::Open, &guess.text);
+        (gap.reason, gap.source) = (guess.kind.clone(), guess.place.clone());
+        all.push(gap);
     }
     all
 }
@@ -239,6 +253,7 @@ impl Report {
         // The base of a scenario has the notes of its variants.
         if spec.plan().notes.is_empty() && !needs_fault {
             evidence.gaps.extend(Gap::of_input(self.spec()));
+            evidence.assumptions.extend(guesses(self.spec()));
         }
         evidence
     }

@@ -14,6 +14,13 @@ pub(super) const ASSUMED_RATE: &str = "assumed-rate";
 /// The `reason` of the gap for an HPA's metric that is guessed or not simulated.
 pub(super) const UNMAPPED_METRIC: &str = "unmapped-metric";
 
+/// How long Kubernetes leaves a pod on a failed node, whatever its volume (`--default-unreachable-toleration-seconds`).
+const EVICTION_DELAY_S: f64 = 300.0;
+
+fn is_of_volume(cause: Cause) -> bool {
+    matches!(cause, ZonalVolume | VolumeAttachment)
+}
+
 /// A missed objective or limit.
 #[derive(Clone, Debug, Default)]
 pub struct Miss {
@@ -24,6 +31,12 @@ pub struct Miss {
     pub(super) loses_only_zone: bool,
     /// Whether the model closes a flow that the real cluster may have. Nearly any harm can follow from that.
     pub(super) has_doubtful_flow: bool,
+    /// Whether it may originate in a workload that is only guessed to run on this cluster.
+    pub(super) is_of_guessed_workload: bool,
+    /// Whether it may originate in a workload whose claim is not in the input.
+    pub(super) has_assumed_volume: bool,
+    /// Whether a pod waits for its volume, and the limit could hold if it did not.
+    pub(super) may_pass_without_volume: bool,
 }
 
 impl Miss {
@@ -33,12 +46,27 @@ impl Miss {
         let zones = SortedSet::from_iter(cluster.node_groups.iter().flat_map(|group| &group.zones));
         let loses_zone = causes.contains(&NodesInOneZone)
             || spec.steps().any(|step| step.failed_zone().is_some_and(|zone| zones.contains(&&zone)));
+        let is_guessed = |kind: DiagnosticKind| {
+            let mut guesses = spec.objects().input.guesses.iter().filter(|it| it.kind == kind.name());
+            guesses.any(|guess| origins.is_empty() || origins.iter().any(|it| guess.is_about(it)))
+        };
         Miss {
+            is_of_guessed_workload: is_guessed(DiagnosticKind::GuessedPairing),
+            has_assumed_volume: is_guessed(DiagnosticKind::AssumedVolume),
             loses_only_zone: loses_zone && zones.len() == 1 && cluster.fargate_profiles.is_empty(),
             has_doubtful_flow: spec.objects().defects.iter().any(|it| it.is_of(DiagnosticKind::DoubtfulFlow)),
+            may_pass_without_volume: causes.iter().copied().any(is_of_volume),
             causes,
             origins,
         }
+    }
+
+    /// Says that this is a service's downtime over `limit_s`, and lists the `contributing` causes, which may be more than are named.
+    #[must_use]
+    pub fn of_downtime(self, limit_s: Option<f64>, contributing: &[Cause]) -> Miss {
+        let misses_anyway = self.causes.contains(&SingleReplica) && limit_s.is_some_and(|it| it <= EVICTION_DELAY_S);
+        let waits = self.causes.iter().chain(contributing).copied().any(is_of_volume);
+        Miss { may_pass_without_volume: waits && !misses_anyway, ..self }
     }
 
     /// Returns whether the miss may be gone once a gap is closed.
@@ -50,7 +78,13 @@ impl Miss {
             return unknown.iter().any(|group| has(&|cause| self.decides(cause) && self.follows_from(cause, *group)));
         }
         match gap.reason.as_str() {
+            reason if reason == DiagnosticKind::GuessedPairing.name() => {
+                has(&|it| self.decides(it) && self.follows_from_pairing(it))
+            }
             _ if self.loses_only_zone => false,
+            reason if reason == DiagnosticKind::AssumedVolume.name() => {
+                self.has_assumed_volume && self.may_pass_without_volume
+            }
             ASSUMED_MAXIMUM => {
                 has(&|it| it.has(Trait::DependsOnMaximum)) && !has(&|it| it.info().area == Area::Replicas)
             }
@@ -78,6 +112,16 @@ impl Miss {
             || !self.causes.iter().any(|it| it.is(Role::Root) && it.has(Trait::IndependentOfNodes))
     }
 
+    /// Pods that are on the wrong cluster meet its weaknesses, and take the capacity of the others.
+    fn follows_from_pairing(&self, cause: Cause) -> bool {
+        let is_of_cluster = !cause.holds_in_any_cluster() || cause.is(Role::SharedRoot) || cause == NodesInOneZone;
+        match cause.info().area {
+            Area::Api => false,
+            Area::Scheduling => is_of_cluster,
+            _ => is_of_cluster && self.is_of_guessed_workload,
+        }
+    }
+
     fn follows_from(&self, cause: Cause, group: SettingGroup) -> bool {
         let is_of_network = matches!(cause, SingleNatGateway | MissingVpcEndpoint | EndpointAccess | SecurityGroup);
         let is_of_database = matches!(cause, DependencyOutage | DependencyFailover);
@@ -94,6 +138,8 @@ impl Miss {
                 is_of_network || is_unexplained || matches!(cause, ImageRegistry | LoadBalancerZones)
             }
             SettingGroup::AllowedAddresses => cause == SecurityGroup,
+            SettingGroup::Traffic => cause.info().area == Area::Load,
+            SettingGroup::ApiAddresses => cause == EndpointAccess,
             // An unknown object may be an autoscaler, a budget or the settings of an add-on.
             SettingGroup::Manifests => {
                 let is_of_add_on =

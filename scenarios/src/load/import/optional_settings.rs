@@ -11,7 +11,7 @@ use crate::tables::format::SCENARIO;
 use crate::tables::imported::Imported;
 use crate::tables::tree;
 use crate::text::problem::{InputError, InputErrors};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, SettingGroup};
 use std::path::PathBuf;
 
 /// Rejects what is wrong whatever the other input is: invalid TOML, and an unknown key at the top level.
@@ -64,7 +64,8 @@ pub(super) fn report(invalid: &[(PathBuf, InputErrors)], folder: &mut FolderNote
             errors.0[0].line
         );
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        folder.diagnostics.push(Diagnostic::new(DiagnosticKind::UnreadFile, "", name, text));
+        let unread = Diagnostic::new(DiagnosticKind::UnreadFile, "", name, text);
+        folder.diagnostics.push(unread.concerning(SettingGroup::Traffic));
     }
     None
 }

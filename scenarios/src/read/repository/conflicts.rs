@@ -85,6 +85,11 @@ pub(super) fn split(units: &[Unit], environment: &Environment, siblings: Sibling
     // Every way to deploy the workloads runs on the only cluster.
     let is_cluster = |index: &&usize| units[**index].source_root().is_some_and(|root| root.is_of_cluster());
     let clusters = Vec::from_iter(environment.members.iter().filter(is_cluster));
+    let mut in_conflict = Members::new();
+    for index in pairs.iter().filter(|(at, _)| *at == depth).flat_map(|(_, pair)| *pair) {
+        in_conflict.extend(std::iter::successors(Some(index), |it| units[*it].parent));
+    }
+    let bystanders = Vec::from_iter(clusters.iter().map(|it| **it).filter(|it| !in_conflict.contains(it)));
     let mut parts = Vec::new();
     for (name, paths) in by_name.iter() {
         let removed: SortedSet<&[Step]> =
@@ -105,8 +110,16 @@ pub(super) fn split(units: &[Unit], environment: &Environment, siblings: Sibling
                 || paths.contains(&path)
                 || !removed.contains(path) && !is_of_rival()
         };
-        let members = with_parents_only(units, environment.members.iter().copied().filter(is_kept).collect());
-        parts.push(Environment::new(joined(&environment.name, name), members));
+        let mut members = with_parents_only(units, environment.members.iter().copied().filter(is_kept).collect());
+        // Of several clusters, one whose own releases are replaced cannot be the one that runs these workloads.
+        if let [only] = &bystanders[..]
+            && clusters.iter().all(|it| !members.contains(it))
+        {
+            members.insert(*only);
+        }
+        let mut split_off = environment.split_off.clone();
+        split_off.extend(environment.members.difference(&members).copied());
+        parts.push(Environment { split_off, ..Environment::new(joined(&environment.name, name), members) });
     }
     parts
 }

@@ -32,11 +32,13 @@ pub(super) struct Environment {
     pub group: String,
     /// Its index in the environment file.
     pub stated: Option<usize>,
+    /// The units that it lacks only because a conflict has put them into another environment.
+    pub split_off: Members,
 }
 
 impl Environment {
     pub fn new(name: String, members: Members) -> Environment {
-        Environment { name, members, group: String::new(), stated: None }
+        Environment { name, members, group: String::new(), stated: None, split_off: Members::new() }
     }
 }
 
@@ -70,7 +72,12 @@ impl Environments {
                 continue;
             }
             for Environment { name, members, .. } in parts {
-                all.push(Environment { name: joined(&whole.name, &name), members, group: whole.name.clone(), ..whole });
+                all.push(Environment {
+                    name: joined(&whole.name, &name),
+                    members,
+                    group: whole.name.clone(),
+                    ..whole.clone()
+                });
             }
         }
         all.compact_sort_by_key(|it| (!Label::new(&it.name).is_production(), it.name.clone()));
@@ -389,7 +396,7 @@ pub(super) fn joined(first: &str, second: &str) -> String {
     }
 }
 
-/// Returns the units outside directories such as `examples/`, if something is rendered and they have workloads.
+/// Returns the units outside directories such as `examples/`. Samples are read only if nothing else could be judged.
 fn without_samples(units: &[Unit]) -> Members {
     let mut samples: Vec<bool> = Vec::new();
     for unit in units {
@@ -398,11 +405,9 @@ fn without_samples(units: &[Unit]) -> Members {
                 .map_or_else(|| is_sample(&unit.steps) && unit.contents.may_have_workloads(), |parent| samples[parent]),
         );
     }
-    let has_others =
-        units.iter().zip(&samples).any(|(unit, is_sample)| !is_sample && unit.contents.may_have_workloads());
-    let renders = units.iter().any(|unit| unit.rendered().is_some());
-    // A fixture may be damaged on purpose.
-    let is_left_out = |at: usize| has_others && samples[at] && (renders || units[at].contents.is_unknown);
+    let is_own =
+        |unit: &Unit| unit.contents.may_have_workloads() || unit.describes_cluster() && !is_sample(&unit.steps);
+    let has_others = units.iter().zip(&samples).any(|(unit, is_sample)| !is_sample && is_own(unit));
     // The test cases of a policy define one object in many ways.
     let has_source = units.iter().any(|unit| unit.source_root().is_some());
     let is_test_case = |unit: &Unit| {
@@ -410,17 +415,16 @@ fn without_samples(units: &[Unit]) -> Members {
             unit.parent.is_none() && matches!(unit.origin, Origin::File(Role::Objects)) && !unit.contents.is_eksctl;
         is_plain && is_fixture(&unit.steps) && !unit.contents.may_have_workloads()
     };
-    let describes_cluster =
-        |unit: &Unit| unit.source_root().map_or_else(|| unit.cluster().is_some(), |it| it.is_of_cluster());
     let is_sample_cluster = |unit: &Unit| {
         unit.parent.is_none()
             && unit.source_root().is_none()
             && is_sample(&unit.steps)
-            && describes_cluster(unit)
-            && units.iter().any(|it| !is_sample(&it.steps) && describes_cluster(it))
+            && unit.describes_cluster()
+            && units.iter().any(|it| !is_sample(&it.steps) && it.describes_cluster())
     };
-    let is_undeployed =
-        |at: usize| is_left_out(at) || (has_source && is_test_case(&units[at])) || is_sample_cluster(&units[at]);
+    let is_undeployed = |at: usize| {
+        has_others && samples[at] || (has_source && is_test_case(&units[at])) || is_sample_cluster(&units[at])
+    };
     (0..units.len()).filter(|&at| !is_undeployed(at)).collect()
 }
 

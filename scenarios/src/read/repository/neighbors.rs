@@ -9,7 +9,7 @@ use sim_kernel::internal::SortedSet;
 const PLAIN_WORDS: [&str; 6] = ["terraform", "tfstate", "tf", "state", "env", "aws"];
 
 /// Returns the words that name the environment of a root module. They are empty if all environments share it.
-fn environment_of(steps: &[Step]) -> SortedSet<String> {
+pub(super) fn environment_of(steps: &[Step]) -> SortedSet<String> {
     let of_values = steps.iter().rfind(|it| it.kind == StepKind::Values).map(|it| Label::new(&it.name).key);
     let usual = steps.iter().flat_map(|it| words(&it.name)).filter_map(usual_name).map(str::to_owned);
     let usual = SortedSet::from_iter(usual);

@@ -37,10 +37,9 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
-    /// Returns the manifests that say nothing about what the user meant to pass, because they were only found. There are none
-    /// if something beside them could not be rendered.
+    /// Returns the manifests that say nothing about what the user meant to pass, because they were only found.
     pub fn incidental_files(&self) -> Vec<PathBuf> {
-        let found = self.inputs.iter().filter(|it| it.is_found_manifest && self.notes.unrendered.is_empty());
+        let found = self.inputs.iter().filter(|it| it.is_found_manifest);
         found.map(|it| it.path.clone()).collect()
     }
 
@@ -106,7 +105,7 @@ impl Selection {
             let noun = if candidates.len() == 1 { "environment" } else { "environments" };
             let field = format!("{noun} {}", short_list(&candidates, 3, ListStyle::And));
             let text = format!(
-                "not judged, and may be production. Choose an environment, as with --env={}",
+                "not judged, and may be production. Choose an environment, as with --env={}, or state them with ekssim init",
                 shell_word(first)
             );
             self.notes.diagnostics.push(Diagnostic::new(DiagnosticKind::UnreadFile, "", field, text).about(*first));

@@ -3,12 +3,14 @@
 use super::Arguments;
 use super::cluster_facts::{ClusterFacts, Description, may_describe_cluster};
 use super::contents::Contents;
+use super::demand::Demand;
 use super::environment_file::{ENVIRONMENT_FILE, EnvironmentFile, StatedRoot};
 use super::file_role::{Role, start_of};
 use super::folder::{Folder, normalized, parent};
 use super::labels::{Label, Step, StepKind, is_sample, usual_name, words};
 use super::listing::Listing;
-use super::neighbors::{NamedRoots, are_in_other_environments};
+use super::neighbors::{NamedRoots, are_in_other_environments, environment_of};
+use super::passed_over::{self, PassedOver};
 use super::remote_charts::RemoteChart;
 use super::render::{Chart, ValuesSource};
 use super::tfvars_files::{self, RootOutline};
@@ -38,12 +40,16 @@ pub(super) struct TerraformRoots {
     pub others: Vec<OtherRoot>,
     /// Whether `--cluster` takes their place.
     pub is_replaced: bool,
+    /// The root modules without a cluster that detection finds in the directory of the environment file.
+    detected: Vec<Candidate>,
 }
 
+/// Only the root modules of the environments that `demand` seems to ask for are joined to the others.
 pub(super) fn find(
     listing: &Listing,
     file: Option<&EnvironmentFile>,
     arguments: &Arguments<'_>,
+    demand: Demand<'_>,
 ) -> Result<TerraformRoots, InputError> {
     let mut found = TerraformRoots::default();
     for (index, folder) in listing.folders.iter().enumerate() {
@@ -57,12 +63,14 @@ pub(super) fn find(
         if !modules.is_empty() {
             Reader::run(folder, arguments, &mut found, &|reader| {
                 reader.sources.excluded = listing.excluded.iter().cloned().collect();
-                reader.add_roots(listing, index, &modules)
+                reader.add_roots(listing, index, &modules, file.filter(|it| it.folder == index), demand)
             })?;
         }
     }
     found.is_replaced = is_replaced_by_option(&found.units, listing, arguments);
     separate_environments(&mut found, listing, arguments);
+    let stated_roots = file.iter().flat_map(|it| &it.environments).flat_map(|it| &it.terraform);
+    let unlisted = unlisted_roots(std::mem::take(&mut found.detected), &Vec::from_iter(stated_roots));
     for (index, stated) in file.iter().flat_map(|file| file.environments.iter().enumerate()) {
         let folder = file.map_or(0, |it| it.folder);
         let files = listing.files.iter().map(|it| &it.path).filter(|it| stated.exclusions.excludes(it, false));
@@ -71,7 +79,8 @@ pub(super) fn find(
         if !roots.is_empty() {
             Reader::run(&listing.folders[folder], arguments, &mut found, &|reader| {
                 reader.sources.excluded = excluded.iter().cloned().collect();
-                reader.add_stated(&roots, listing, folder, index);
+                let unlisted = Vec::from_iter(unlisted.iter().filter(|it| !stated.exclusions.covers(it.own_file())));
+                reader.add_stated(&roots, &unlisted, listing, folder, index);
             })?;
         }
         for (name, line) in roots.iter().flat_map(|it| &it.variable_lines) {
@@ -93,6 +102,40 @@ pub(super) fn find(
         }
     }
     Ok(found)
+}
+
+/// Returns the `detected` root modules that no environment states, or whose tfvars file none states.
+fn unlisted_roots(mut detected: Vec<Candidate>, stated: &[&StatedRoot]) -> Vec<Candidate> {
+    let mut paths = SortedSet::new();
+    for root in stated {
+        paths.extend(root.directory.canonicalize());
+        for assignment in &root.assignments {
+            if let TerraformAssignment::File(path) | TerraformAssignment::FoundFile(path) = assignment {
+                paths.extend(path.canonicalize());
+            }
+        }
+    }
+    detected.retain(|it| {
+        let path = it.var_files.last().unwrap_or(&it.root.directory);
+        !path.canonicalize().is_ok_and(|it| paths.contains(&it))
+    });
+    detected
+}
+
+/// Returns for each root module whether it seems to be in an environment that is judged.
+fn are_demanded(all: &[&Candidate], file: Option<&EnvironmentFile>, demand: Demand<'_>) -> Vec<bool> {
+    if let Some(file) = file {
+        // Detection only shows what the file lacks. One cluster is enough to see whether the source is used at all.
+        let first = file.environments.iter().flat_map(|it| &it.terraform).next();
+        let directory = first.and_then(|it| it.directory.canonicalize().ok());
+        return all.iter().map(|it| directory.as_ref() == Some(&it.root.directory)).collect();
+    }
+    let keys = Vec::from_iter(all.iter().map(|it| environment_of(&it.steps)));
+    let is_asked = |key: &SortedSet<String>| {
+        !key.is_empty() && demand.includes(&Label { name: String::new(), key: key.clone(), is_lone: false })
+    };
+    let has_cluster = all.iter().zip(&keys).any(|(it, key)| it.kind == RootKind::Cluster && is_asked(key));
+    keys.iter().map(|key| !has_cluster || key.is_empty() || is_asked(key)).collect()
 }
 
 /// Returns the chart of a `helm_release`, unless nothing says where it is.
@@ -154,10 +197,22 @@ fn undeclared(name: &str, variables: &[Variable]) -> Option<String> {
 }
 
 /// A root module with one set of variables, before it is read.
-struct Candidate {
-    root: Root,
-    kind: RootKind,
-    steps: Vec<Step>,
+#[derive(Clone)]
+pub(super) struct Candidate {
+    pub root: Root,
+    pub kind: RootKind,
+    pub steps: Vec<Step>,
+    /// The file that stands for the root module.
+    file: PathBuf,
+    /// The tfvars files that were found for it.
+    pub var_files: Vec<PathBuf>,
+}
+
+impl Candidate {
+    /// Returns the file that tells it from the others of its root module.
+    pub fn own_file(&self) -> &PathBuf {
+        self.var_files.last().unwrap_or(&self.file)
+    }
 }
 
 struct Reader<'r> {
@@ -202,7 +257,13 @@ impl Reader<'_> {
         }));
         let other_checkouts = self.others.iter().map(|it| it.root.join(self.folder.relative(directory))).collect();
         let root = Root { directory: directory.to_owned(), assignments, other_checkouts, ..Root::default() };
-        Candidate { kind: RootKind::of(self.sources, &root), root, steps }
+        Candidate {
+            kind: RootKind::of(self.sources, &root),
+            root,
+            steps,
+            file: directory.to_owned(),
+            var_files: Vec::new(),
+        }
     }
 
     /// Reads one of `all`, which may take values from the others. Returns `None` if it has nothing to do with a cluster.
@@ -246,6 +307,20 @@ impl Reader<'_> {
         Some(root)
     }
 
+    /// Returns those of the `unassigned` root modules that could change the network of a cluster.
+    fn passed_over(
+        &mut self,
+        own: &Candidate,
+        read: &SourceRoot,
+        all: &[&Candidate],
+        unassigned: &[&Candidate],
+    ) -> Vec<PassedOver> {
+        if read.clusters.is_empty() {
+            return Vec::new();
+        }
+        passed_over::find(read, all, unassigned, &mut |offered| self.read(own, &[&[own], offered].concat(), true))
+    }
+
     /// A `--var-file` in one checkout of a comparison stands for the file at that path in each.
     fn own_version_of(&self, path: &Path) -> TerraformAssignment {
         let path = path.canonicalize().unwrap_or(path.to_owned());
@@ -266,7 +341,14 @@ impl Reader<'_> {
         }
     }
 
-    fn add_stated(&mut self, roots: &[&StatedRoot], listing: &Listing, folder: usize, environment: usize) {
+    fn add_stated(
+        &mut self,
+        roots: &[&StatedRoot],
+        unlisted: &[&Candidate],
+        listing: &Listing,
+        folder: usize,
+        environment: usize,
+    ) {
         let mut candidates = Vec::new();
         for stated in roots {
             let Ok(directory) = stated.directory.canonicalize() else { continue };
@@ -284,17 +366,26 @@ impl Reader<'_> {
             let file = own
                 .min_by_key(|it| it.role != Role::TerraformSource { defines_cluster: true })
                 .map_or(&candidate.root.directory, |it| &it.path);
+            let passed_over = self.passed_over(candidate, &root, &all, unlisted);
             let origin = Origin::Terraform(Arc::new(root.with_selected_cluster(stated.selector.clone())));
             self.found.units.push(Unit {
                 stated_in: Some(environment),
                 is_listed: true,
+                passed_over,
                 ..Unit::new(folder, origin, file, candidate.steps.clone())
             });
         }
     }
 
-    /// `modules` has each directory of Terraform files, with the file that stands for it.
-    fn add_roots(&mut self, listing: &Listing, folder: usize, modules: &SortedMap<PathBuf, &Path>) {
+    /// `modules` has each directory of Terraform files, with the file that stands for it. `file` is the folder's own.
+    fn add_roots(
+        &mut self,
+        listing: &Listing,
+        folder: usize,
+        modules: &SortedMap<PathBuf, &Path>,
+        file: Option<&EnvironmentFile>,
+        demand: Demand<'_>,
+    ) {
         let names = self.folder;
         let steps = |directory: &Path| Step::of_path(&names.relative(directory), StepKind::Directory);
         let mut roots =
@@ -344,21 +435,32 @@ impl Reader<'_> {
                     let is_fallback = combinations.len() > 1 && name.iter().all(|it| it.name.is_empty());
                     let assignments = files.iter().cloned().map(TerraformAssignment::FoundFile).collect();
                     let candidate = self.candidate(root.directory, assignments, [steps(root.directory), name].concat());
-                    variants.push((candidate, files.clone(), is_fallback));
+                    let (file, var_files) = (modules[&candidate.root.directory].to_owned(), files.clone());
+                    variants.push((Candidate { file, var_files, ..candidate }, is_fallback));
                 }
             }
             let all = Vec::from_iter(variants.iter().map(|it| &it.0));
-            for (candidate, files, is_fallback) in &variants {
-                let Some(mut read) = self.read(candidate, &all, false) else { continue };
+            if file.is_some() && !takes_spare {
+                self.found.detected.extend(all.iter().filter(|it| it.kind == RootKind::Other).map(|it| (*it).clone()));
+            }
+            for ((candidate, is_fallback), is_demanded) in variants.iter().zip(are_demanded(&all, file, demand)) {
+                let neighbors = if is_demanded { &all[..] } else { std::slice::from_ref(&candidate) };
+                let Some(mut read) = self.read(candidate, neighbors, false) else { continue };
+                let passed_over = match is_demanded && file.is_none() && !takes_spare {
+                    true => self.passed_over(candidate, &read, &all, &passed_over::unassigned(candidate, &all)),
+                    false => Vec::new(),
+                };
                 if !has_named_file && !read.clusters.is_empty() && (takes_spare || has_terragrunt) {
                     read.gaps.push(SourceGap::of_unknown_caller(&names.name(&read.directory)));
                 }
-                let beneath = doubtful.iter().find(|it| files.contains(it));
+                let beneath = doubtful.iter().find(|it| candidate.var_files.contains(it));
                 read.gaps.extend(beneath.map(|it| SourceGap::of_doubtful_file(&names.name(it))));
                 self.add_units(read, &|origin| Unit {
                     is_fallback: *is_fallback,
-                    var_files: files.clone(),
-                    ..Unit::new(folder, origin, modules[&candidate.root.directory], candidate.steps.clone())
+                    var_files: candidate.var_files.clone(),
+                    is_unjoined: !is_demanded,
+                    passed_over: passed_over.clone(),
+                    ..Unit::new(folder, origin, &candidate.file, candidate.steps.clone())
                 });
             }
         }

@@ -14,6 +14,7 @@ use super::file_role::Role;
 use super::folder::{CHART_FILE, Folder, file_name, kustomization_file, parent};
 use super::labels::{Step, StepKind, may_name_a_service, usual_name};
 use super::listing::{File, Listing};
+use super::passed_over::PassedOver;
 use super::render::{Chart, Rendered, Source};
 use super::shape::top_levels;
 use super::values_files::release_name;
@@ -46,6 +47,10 @@ pub(super) struct Unit {
     pub destination: Option<String>,
     /// The tfvars files that were found for a root module.
     pub var_files: Vec<PathBuf>,
+    /// Whether this root module was evaluated without the others, because its environment did not seem to be judged.
+    pub is_unjoined: bool,
+    /// For the root module of a cluster, what could change its network and is not used.
+    pub passed_over: Vec<PassedOver>,
     /// The index of its environment in the environment file.
     pub stated_in: Option<usize>,
     /// Whether that file names the unit itself, and not only its directory.
@@ -87,6 +92,8 @@ impl Unit {
             release: None,
             destination: None,
             var_files: Vec::new(),
+            is_unjoined: false,
+            passed_over: Vec::new(),
             stated_in: None,
             is_listed: false,
             cluster: OnceLock::new(),
@@ -138,6 +145,11 @@ impl Unit {
             _ => None,
         };
         self.cluster.get_or_init(read).as_ref()
+    }
+
+    /// Whether it describes a cluster, or may in a part that cannot be evaluated.
+    pub fn describes_cluster(&self) -> bool {
+        self.source_root().map_or_else(|| self.cluster().is_some(), SourceRoot::is_of_cluster)
     }
 
     pub fn chart(&self) -> Option<&Chart> {

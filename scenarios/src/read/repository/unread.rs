@@ -8,12 +8,14 @@ use super::folder::{CHART_FILE, Folder, file_name, parent};
 use super::gitops::LOCAL_CLUSTER;
 use super::labels::{Label, Step, StepKind, has_usual_name, is_sample};
 use super::listing::File;
+use super::passed_over::PassedOver;
+use super::render::Chart;
 use super::stated_units;
 use super::unit::Unit;
 use super::values_files;
 use crate::tables::diagnostics::{FolderNotes, UnrenderedSource};
 use crate::tables::import_notes::SKIPPED_FILE_PLACE;
-use sim_eks::internal::{Diagnostic, DiagnosticKind, ListStyle, short_list};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, Effect, ListStyle, SettingGroup, short_list};
 use sim_eks::quantity::counted;
 use sim_kernel::internal::{SortedMap, SortedSet};
 use std::path::{Path, PathBuf};
@@ -21,6 +23,8 @@ use std::path::{Path, PathBuf};
 /// The paths that one warning is about, each as it is shown and as its name in every checkout.
 #[derive(Default)]
 struct Warnings(SortedMap<(DiagnosticKind, String), SortedMap<String, String>>);
+
+const UNUSED_VALUES: &str = "not read, because no release of a chart is known to use these values. Pass what they render with -f, and exclude them";
 
 impl Warnings {
     fn add(&mut self, kind: DiagnosticKind, folder: &Folder, path: &Path, text: &str) {
@@ -37,8 +41,10 @@ impl Warnings {
     fn into_diagnostics(self) -> Vec<Diagnostic> {
         let mut all = Vec::new();
         for ((kind, text), paths) in self.0 {
-            let place = if kind == DiagnosticKind::UnreadFile { "" } else { SKIPPED_FILE_PLACE };
-            let diagnostic = |field: String| Diagnostic::new(kind, place, field, &text);
+            let place = if kind.effect() == Effect::Unjudged { "" } else { SKIPPED_FILE_PLACE };
+            let settings = Vec::from_iter((text == UNUSED_VALUES).then_some(SettingGroup::Manifests));
+            let diagnostic =
+                |field: String| Diagnostic { settings: settings.clone(), ..Diagnostic::new(kind, place, field, &text) };
             if kind == DiagnosticKind::SkippedScenario {
                 all.extend(paths.into_iter().map(|(name, shown)| diagnostic(shown).about(name)));
             } else if let Some((first, _)) = paths.first_key_value() {
@@ -57,10 +63,12 @@ impl Repository<'_> {
     /// `read` has the canonical paths of the input, some of which another argument may have given.
     pub(super) fn unread_notes(&self, environment: &Environment, read: &SortedSet<PathBuf>) -> FolderNotes {
         let (mut notes, mut warnings, folders) = (FolderNotes::default(), Warnings::default(), &self.listing.folders);
-        let used: SortedSet<&PathBuf> =
+        let mut used: SortedSet<&PathBuf> =
             self.units.iter().chain(&self.unlisted).flat_map(Unit::files).chain(read).collect();
+        // A release whose chart is not pulled has a gap of its own.
+        used.extend(self.units.iter().filter_map(Unit::chart).flat_map(Chart::values_files));
         let is_due = |file: &File| !used.contains(&file.path) && self.may_belong(file.folder, &file.path, environment);
-        let (mut others, has_charts) = (Vec::new(), self.listing.with_role(&Role::Chart).next().is_some());
+        let mut others = Vec::new();
         for file in self.listing.files.iter().filter(|file| is_due(file)) {
             let folder = &folders[file.folder];
             match &file.role {
@@ -70,12 +78,9 @@ impl Repository<'_> {
                     warnings.add(DiagnosticKind::SkippedFile, folder, &file.path, text);
                 }
                 Role::OtherYaml
-                    if has_charts
-                        && !is_default_values(&file.path)
-                        && values_files::may_be_deployed(&self.listing, file) =>
+                    if !is_default_values(&file.path) && values_files::may_be_deployed(&self.listing, file) =>
                 {
-                    let text = "not read, because no release of a chart is known to use these values. Pass what they render with -f, and exclude them";
-                    warnings.add(DiagnosticKind::UnreadFile, folder, &file.path, text);
+                    warnings.add(DiagnosticKind::UnreadFile, folder, &file.path, UNUSED_VALUES);
                 }
                 Role::Helmfile => {
                     let text = format!(
@@ -117,7 +122,10 @@ impl Repository<'_> {
         self.add_units(environment, read, &mut warnings);
         self.add_unlisted(environment, read, &mut warnings);
         self.add_passed_over(environment, &mut warnings);
+        self.add_terraform_passed_over(environment, &mut warnings);
+        self.add_doubtful_members(environment, &mut warnings);
         notes.diagnostics = warnings.into_diagnostics();
+        notes.diagnostics.extend(self.guessed_pairing(environment));
         if !others.is_empty() {
             let names = short_list(others.iter().map(|file| file_name(&file.path)), 2, ListStyle::Commas);
             let field = format!("{} of other tools", counted(others.len(), "file"));
@@ -278,6 +286,55 @@ impl Repository<'_> {
             };
             let text = format!("not read, because no environment of {ENVIRONMENT_FILE} has it{remedy}");
             warnings.add(kind, self.folder_of(unit), unit.own_file(), &text);
+        }
+    }
+
+    /// Warns of the samples that stand in for an application, and of the workloads that a conflict has taken away.
+    fn add_doubtful_members(&self, environment: &Environment, warnings: &mut Warnings) {
+        for unit in environment.members.iter().map(|it| &self.units[*it]) {
+            if unit.stated_in.is_none()
+                && unit.parent.is_none()
+                && is_sample(&unit.steps)
+                && unit.contents.may_have_workloads()
+            {
+                let text = "it seems to be a sample, and is judged only because nothing else was found. Pass its directory, \
+                            or add the application";
+                warnings.add(DiagnosticKind::UnreadFile, self.folder_of(unit), &unit.file, text);
+            }
+        }
+        for unit in self.workloads_split_off(environment) {
+            let text = format!(
+                "not read, because conflicting definitions divide the files into the environments {}. State what each has \
+                 with ekssim init",
+                short_list(self.environment_names(), 4, ListStyle::And)
+            );
+            warnings.add(DiagnosticKind::UnreadFile, self.folder_of(unit), &unit.file, &text);
+        }
+    }
+
+    /// Warns of the root modules and tfvars files that could change the network, and that are in no environment.
+    fn add_terraform_passed_over(&self, environment: &Environment, warnings: &mut Warnings) {
+        let own = Label::new(&environment.name).key;
+        let is_of_another = |words: &SortedSet<String>| {
+            !words.is_subset(&own) && self.environments.all.iter().any(|it| words.is_subset(&Label::new(&it.name).key))
+        };
+        let remedy = match environment.stated {
+            Some(_) => format!("Add it to an environment of {ENVIRONMENT_FILE}, or to exclude"),
+            None => "State where it applies with ekssim init, or exclude it".to_owned(),
+        };
+        for unit in environment.members.iter().map(|it| &self.units[*it]).filter(|it| !it.is_unused_source) {
+            for PassedOver { file, environment: words, replaces_values } in &unit.passed_over {
+                if is_of_another(words) || self.stated(environment).is_some_and(|it| it.exclusions.covers(file)) {
+                    continue;
+                }
+                let (kind, reason) = match replaces_values {
+                    true => {
+                        (DiagnosticKind::UnknownSetting, "it sets variables of a root module that the cluster uses")
+                    }
+                    false => (DiagnosticKind::UnreadFile, "its root module may add to the cluster's network"),
+                };
+                warnings.add(kind, self.folder_of(unit), file, &format!("not read, although {reason}. {remedy}"));
+            }
         }
     }
 

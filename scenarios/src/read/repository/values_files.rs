@@ -52,13 +52,29 @@ fn keys_of(path: &Path) -> SortedSet<String> {
     top_levels(&start_of(path, 1 << 20)).iter().flat_map(|top| &top.0).map(|(key, _)| (*key).to_owned()).collect()
 }
 
-/// Whether a file looks like values with which a chart of the listing is deployed.
+/// Whether a file looks like values with which a chart is deployed. A script may give them to a chart that is elsewhere.
 pub(super) fn may_be_deployed(listing: &Listing, file: &File) -> bool {
     let steps = Step::of_path(&listing.folders[file.folder].relative(&file.path), StepKind::Values);
     let is_unused = is_sample(&steps)
         || steps.last().is_some_and(|it| words(&it.name).last().is_some_and(|word| UNUSED_WORDS.contains(&word)))
         || is_for_chart_testing(&file.path);
-    may_be_values(listing, file) && !is_unused && has_keys_of_a_chart(listing, file)
+    !is_unused && (may_be_values(listing, file) && has_keys_of_a_chart(listing, file) || configures_pods(file))
+}
+
+/// Whether a YAML file that is no manifest is named as values, or has the count or the requests of pods as charts take them.
+fn configures_pods(file: &File) -> bool {
+    let (name, text) = (file_name(&file.path).to_lowercase(), start_of(&file.path, 1 << 20));
+    let has_key = |key: &str| {
+        let mut lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+        lines.any(|line| line.split([' ', '{']).any(|word| word.strip_suffix(':') == Some(key)))
+    };
+    let top_keys = keys_of(&file.path);
+    let is_named = words(&name).any(|it| it == "values") || parent(&file.path).ends_with("values");
+    !name.starts_with('.')
+        && (is_named && !top_keys.is_empty()
+            || has_key("replicaCount")
+            || has_key("resources") && has_key("requests") && (has_key("cpu") || has_key("memory"))
+            || ["image", "replicas"].iter().all(|key| top_keys.contains(*key)))
 }
 
 fn is_for_chart_testing(path: &Path) -> bool {

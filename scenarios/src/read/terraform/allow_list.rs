@@ -136,7 +136,7 @@ const MANAGED_RESOURCE_ATTRIBUTES: &[(&str, &str)] = &[
     ("helm_release", "name namespace chart version values:l set.name set.value"),
     ("kubectl_manifest", "yaml_body yaml_body_parsed override_namespace"),
     ("kubernetes_manifest", "manifest:*"),
-    (UNIMPORTED_WORKLOAD_TYPES, ""),
+    (UNIMPORTED_WORKLOAD_TYPES, "metadata.name metadata.namespace"),
 ];
 
 const DATA_SOURCE_ATTRIBUTES: &[(&str, &str)] = &[
@@ -166,7 +166,8 @@ const NAT_GATEWAY_ATTRIBUTES: &str = "vpc_id subnet_id public_ip availability_mo
 /// The resource types for workloads in the Kubernetes provider's own schema. They are counted but not imported.
 pub(super) const UNIMPORTED_WORKLOAD_TYPES: &str = "kubernetes_deployment kubernetes_deployment_v1 kubernetes_stateful_set \
     kubernetes_stateful_set_v1 kubernetes_daemonset kubernetes_daemon_set_v1 kubernetes_pod_disruption_budget \
-    kubernetes_pod_disruption_budget_v1";
+    kubernetes_pod_disruption_budget_v1 kubernetes_job kubernetes_job_v1 kubernetes_cron_job kubernetes_cron_job_v1 \
+    kubernetes_pod kubernetes_pod_v1 kubernetes_replication_controller kubernetes_replication_controller_v1";
 
 /// The prefixes of the resource types that no cluster or workload depends on. Logs and alarms only observe the cluster.
 /// If a generated value such as a `random_id` changes, the resources that use the value show the change. For every

@@ -79,15 +79,29 @@ fn matches_selector(cluster: &InventoryEntry, selector: &str) -> bool {
 }
 
 fn find_region(inventory: &Inventory, cluster: Option<&InventoryEntry>) -> Option<&'static Region> {
-    let cluster_region = cluster.and_then(|it| it.text("region").or_else(|| it.text("arn")?.split(':').nth(3)));
+    let cluster_region = cluster.and_then(|it| region_of_subnets(inventory, it).or_else(|| stated_region(it)));
     let zone_region = || {
-        let zone =
-            inventory.entries_of_types(network::SUBNET_TYPES).find_map(|subnet| subnet.text("availability_zone"))?;
-        catalogue::region_names().find(|name| zone.starts_with(name))
+        region_of_zone(inventory.entries_of_types(network::SUBNET_TYPES).find_map(|it| it.text("availability_zone"))?)
     };
     let data_source_region =
         || inventory.entries_of_types("aws_region").find_map(|region| region.text("name").or(region.text("region")));
     catalogue::region(cluster_region.or_else(zone_region).or_else(data_source_region)?)
+}
+
+fn stated_region(cluster: &InventoryEntry) -> Option<&str> {
+    cluster.text("region").or_else(|| cluster.text("arn")?.split(':').nth(3))
+}
+
+/// The zones outrank the provider's Region, which a pipeline often overrides.
+fn region_of_subnets(inventory: &Inventory, cluster: &InventoryEntry) -> Option<&'static str> {
+    let ids = cluster.texts("vpc_config.subnet_ids");
+    region_of_zone(
+        ids.iter().find_map(|id| inventory.find_by_id(network::SUBNET_TYPES, id)?.text("availability_zone"))?,
+    )
+}
+
+fn region_of_zone(zone: &str) -> Option<&'static str> {
+    catalogue::region_names().find(|name| zone.starts_with(name))
 }
 
 impl SelectedCluster<'_> {
@@ -187,6 +201,15 @@ fn translate_cluster(
     output.add_json_object(cluster, &json!({ "cluster": described }));
     if output.observed.names_of_kind("cluster").next().is_some() {
         return;
+    }
+    if let Some((stated, actual)) = stated_region(cluster).zip(region_of_subnets(inventory, cluster))
+        && stated != actual
+    {
+        let text = format!(
+            "the provider's Region is {stated}, but the subnets are in zones of {actual}, which is simulated. Give the \
+             Region with --var or --var-file, or correct the zones"
+        );
+        output.warn(DiagnosticKind::RejectedSetting, cluster, "region", text);
     }
     if cluster.text("version").is_none() {
         output.note_assumption(cluster, "version", "unknown until apply, so the default version is assumed");

@@ -3,21 +3,26 @@
 use super::allow_list::UNIMPORTED_WORKLOAD_TYPES;
 use super::clusters::SelectedCluster;
 use super::inventory::{Inventory, InventoryEntry};
-use super::observed_objects::{self, is_workload_kind};
+use super::observed_objects::{self, ObservedObjects, is_workload_kind};
 use super::output::TranslationOutput;
 use crate::read::fields::json_to_node;
 use crate::read::files::drop_bulky_and_secret_fields;
 use crate::text::yaml::{self, Node, Value, parse_fragment};
-use sim_eks::internal::DiagnosticKind;
-use sim_eks::quantity::counted;
+use sim_eks::internal::{DiagnosticKind, ListStyle, short_list};
 use std::path::Path;
 
 pub(super) fn translate(inventory: &Inventory, cluster: &SelectedCluster<'_>, output: &mut TranslationOutput<'_>) {
     let mut first_workload = None;
-    // Other files with workloads may have the objects that cannot be read here.
-    let kind = if output.observed.has_workloads { DiagnosticKind::MissingInput } else { DiagnosticKind::UnreadObject };
     for resource in cluster.resources_of_types(inventory, "kubectl_manifest kubernetes_manifest") {
         let Some(objects) = manifest_objects(resource) else {
+            // A dump has the pods of whatever it deploys, and source has a gap that names the unknown value.
+            let is_in_gap =
+                resource.source.is_some() && ["manifest", "yaml_body"].iter().any(|it| resource.is_unknown(it));
+            let kind = if output.observed.has_running_pods || is_in_gap {
+                DiagnosticKind::MissingInput
+            } else {
+                DiagnosticKind::UnreadObject
+            };
             output.warn(kind, resource, "manifest", "unknown until apply or not valid YAML, so the object is ignored");
             continue;
         };
@@ -38,14 +43,22 @@ pub(super) fn translate(inventory: &Inventory, cluster: &SelectedCluster<'_>, ou
             "only the workloads that Terraform applies are simulated; add the manifests of the others, or a snapshot";
         output.warn(DiagnosticKind::NoWorkloads, first, "workloads", text);
     }
-    let unimported = cluster.resources_of_types(inventory, UNIMPORTED_WORKLOAD_TYPES);
-    if let Some(first) = unimported.first().filter(|_| !output.observed.has_pods) {
+    let mut unread = cluster.resources_of_types(inventory, UNIMPORTED_WORKLOAD_TYPES);
+    unread.retain(|it| !output.observed.has_running_pods && !has_manifest(it, output.observed));
+    if let Some(first) = unread.first() {
         let text = format!(
-            "the Kubernetes provider's workloads are not read ({}); add their manifests, or a snapshot",
-            counted(unimported.len(), "resource")
+            "its workloads are not read ({}). Add their manifests, or a snapshot",
+            short_list(unread.iter().map(|it| &it.address), 3, ListStyle::And)
         );
-        output.warn(kind, first, "workloads", text);
+        output.warn(DiagnosticKind::UnreadObject, first, "Kubernetes provider", text);
     }
+}
+
+/// Whether another file has the object of a resource such as `kubernetes_stateful_set_v1`.
+fn has_manifest(resource: &InventoryEntry, observed: &ObservedObjects) -> bool {
+    let Some(name) = resource.text("metadata.name") else { return false };
+    let kind = resource.type_name.trim_start_matches("kubernetes_").trim_end_matches("_v1").replace('_', "");
+    observed.has_object(&kind, &format!("{}/{name}", resource.text("metadata.namespace").unwrap_or("default")))
 }
 
 fn manifest_objects(resource: &InventoryEntry) -> Option<Vec<Node>> {

@@ -37,13 +37,13 @@ pub(super) fn translate(inventory: &Inventory, cluster: &SelectedCluster<'_>, ou
         );
     }
     translate_subnets(inventory, cluster, output);
-    let are_routes_known = routes::translate(inventory, output);
-    translate_nat_gateways(inventory, are_routes_known, output);
+    routes::translate(inventory, output);
+    translate_nat_gateways(inventory, output);
     translate_vpc_endpoints(inventory, output);
     network_acls::warn_about_restrictive_acls(inventory, output);
 }
 
-fn translate_nat_gateways(inventory: &Inventory, are_routes_known: bool, output: &mut TranslationOutput<'_>) {
+fn translate_nat_gateways(inventory: &Inventory, output: &mut TranslationOutput<'_>) {
     let vpc_of = |gateway: &InventoryEntry| {
         let subnet_vpc = || inventory.find_by_id(SUBNET_TYPES, gateway.text("subnet_id")?)?.text("vpc_id");
         gateway.text("vpc_id").or_else(subnet_vpc).map(str::to_owned)
@@ -64,7 +64,6 @@ fn translate_nat_gateways(inventory: &Inventory, are_routes_known: bool, output:
         inventory.stale_resources.iter().filter(|old| old.type_name == "aws_nat_gateway" && old.get("id").is_some());
     let deleted: SortedMap<&str, &InventoryEntry> = deleted.map(|old| (old.id(), old)).collect();
     deleted.values().for_each(|old| output.add_aws_list_item(old, "NatGateways", gateway_json(old, "deleted")));
-    let mut vpcs_with_gateway = SortedSet::new();
     for gateway in inventory
         .entries_of_types("aws_nat_gateway")
         .filter(|it| it.get("id").is_none() || !deleted.contains_key(it.id()))
@@ -73,11 +72,7 @@ fn translate_nat_gateways(inventory: &Inventory, are_routes_known: bool, output:
             let text = "a private NAT gateway has no internet access of its own, but is assumed to provide it";
             output.warn(DiagnosticKind::AssumedEgress, gateway, "connectivity_type", text);
         }
-        // If the routes are unknown, keep only one NAT gateway per VPC. All subnets then share that gateway, which is
-        // the conservative assumption.
-        if vpcs_with_gateway.insert(vpc_of(gateway)) || are_routes_known {
-            output.add_aws_list_item(gateway, "NatGateways", gateway_json(gateway, "available"));
-        }
+        output.add_aws_list_item(gateway, "NatGateways", gateway_json(gateway, "available"));
     }
 }
 

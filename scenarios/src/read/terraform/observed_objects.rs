@@ -42,6 +42,8 @@ pub(super) struct ObservedObjects {
     node_groups_from_labels: SortedSet<String>,
     pub has_workloads: bool,
     pub has_pods: bool,
+    /// Whether a pod was read from a cluster, and so the input has the pods of whatever Terraform deploys.
+    pub has_running_pods: bool,
     pub has_nodes: bool,
 }
 
@@ -50,7 +52,11 @@ impl ObservedObjects {
         let kind = text(object, &["kind"]).unwrap_or_default();
         self.has_workloads |= is_workload_kind(kind);
         match kind {
-            "Pod" => self.has_pods = true,
+            "Pod" => {
+                self.has_pods = true;
+                self.has_running_pods |=
+                    text(object, &["status", "phase"]).or(text(object, &["metadata", "uid"])).is_some();
+            }
             "ReplicaSet" | "Event" | "Secret" => {}
             "Node" => {
                 self.has_nodes = true;
@@ -76,6 +82,11 @@ impl ObservedObjects {
     pub fn names_of_kind<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = &'a str> {
         let from = self.identities.range((kind.to_owned(), String::new())..);
         from.take_while(move |(other_kind, _)| other_kind == kind).map(|(_, name)| name.as_str())
+    }
+
+    /// Whether there is an object `namespace/name` of a kind, in any case.
+    pub fn has_object(&self, kind: &str, name: &str) -> bool {
+        self.identities.iter().any(|it| it.1 == name && it.0.eq_ignore_ascii_case(kind))
     }
 
     pub fn has_node_group(&self, name: &str) -> bool {

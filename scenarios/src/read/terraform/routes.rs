@@ -35,21 +35,25 @@ pub(super) fn with_id_prefix(prefix: &str, id: &str) -> String {
     if id.starts_with(prefix) { id.to_owned() } else { format!("{prefix}{id}") }
 }
 
-/// Translates the route tables. Returns false if a route or an association is unknown until apply.
-pub(super) fn translate(inventory: &Inventory, output: &mut TranslationOutput<'_>) -> bool {
-    let tables = match collect_route_tables(inventory) {
-        Ok(tables) => tables,
-        // Drop all routes. If only the unknown route were dropped, its subnet would wrongly appear to have no NAT
-        // gateway.
-        Err(unknown) => {
-            let text = "a subnet, route table or gateway that it refers to is unknown until apply, so the \
-                        routes are ignored, and at most one of the NAT gateways is assumed to serve all zones";
-            output.warn(DiagnosticKind::Assumption, unknown, "routes", text);
-            output.has_unknown_routes = true;
-            return false;
-        }
-    };
-    let main = main_route_table_ids(inventory, &tables);
+/// The route tables whose default route is known.
+struct KnownRoutes<'i> {
+    tables: SortedMap<&'i str, RouteTable<'i>>,
+    /// The first resource that refers to a subnet, route table or gateway whose ID is unknown until apply.
+    first_unknown: Option<&'i InventoryEntry>,
+    /// Whether a route table is associated with an unknown subnet, so that no subnet is known to use the main table.
+    has_unknown_subnet: bool,
+}
+
+/// Translates the route tables. One whose default route is unknown is left out, so that the route of its subnets is unknown too.
+pub(super) fn translate(inventory: &Inventory, output: &mut TranslationOutput<'_>) {
+    let KnownRoutes { tables, first_unknown, has_unknown_subnet } = collect_route_tables(inventory);
+    if let Some(unknown) = first_unknown {
+        let text = "a subnet, route table or gateway that it refers to is unknown until apply, so the default route of some \
+                    subnets is not known";
+        output.warn(DiagnosticKind::Assumption, unknown, "routes", text);
+        output.has_unknown_routes = true;
+    }
+    let main = if has_unknown_subnet { SortedSet::new() } else { main_route_table_ids(inventory, &tables) };
     for (id, table) in &tables {
         let associations = table.subnets.iter().map(|subnet| json!({ "SubnetId": subnet }));
         let associations: Vec<Value> = associations.chain(main.contains(id).then(|| json!({ "Main": true }))).collect();
@@ -59,13 +63,11 @@ pub(super) fn translate(inventory: &Inventory, output: &mut TranslationOutput<'_
         let item = json!({ "RouteTableId": id, "VpcId": vpc, "Associations": associations, "Routes": routes });
         output.add_aws_list_item(table.inventory_entry, "RouteTables", item);
     }
-    true
 }
 
-/// Collects the route tables by ID. The error is the first resource that refers to a subnet, route table or gateway
-/// whose ID is unknown until apply.
-fn collect_route_tables(inventory: &Inventory) -> Result<SortedMap<&str, RouteTable<'_>>, &InventoryEntry> {
-    let mut tables = SortedMap::new();
+fn collect_route_tables(inventory: &Inventory) -> KnownRoutes<'_> {
+    let (mut tables, mut first_unknown) = (SortedMap::new(), None);
+    let (mut has_unknown_table, mut has_unknown_subnet) = (false, false);
     for (vpc, id) in new_main_tables(inventory) {
         tables.insert(id, RouteTable { inventory_entry: vpc, routes: SortedMap::new(), subnets: Vec::new() });
     }
@@ -89,27 +91,39 @@ fn collect_route_tables(inventory: &Inventory) -> Result<SortedMap<&str, RouteTa
             found["State"] = source.text("state").into();
         }
         match source.text("route_table_id") {
-            Some(id) if found.is_some() => {
+            Some(id) if found.is_some() || is_default_route(destination) => {
+                first_unknown = first_unknown.or(found.is_none().then_some(source));
                 let new = || RouteTable { inventory_entry: source, routes: SortedMap::new(), subnets: Vec::new() };
                 tables.entry(id).or_insert_with(new).routes.insert(destination, found);
             }
-            _ if is_default_route(destination) => return Err(source),
+            None if is_default_route(destination) => {
+                (first_unknown, has_unknown_table) = (first_unknown.or(Some(source)), true)
+            }
             _ => {}
         }
     }
     for association in
         inventory.entries_of_types("aws_route_table_association").filter(|it| it.get("gateway_id").is_none())
     {
-        let (id, subnet) = association.text("route_table_id").zip(association.text("subnet_id")).ok_or(association)?;
-        tables.get_mut(id).into_iter().for_each(|table| table.subnets.push(subnet));
+        match (association.text("route_table_id"), association.text("subnet_id")) {
+            (Some(id), Some(subnet)) => tables.get_mut(id).into_iter().for_each(|table| table.subnets.push(subnet)),
+            (_, subnet) => {
+                first_unknown = first_unknown.or(Some(association));
+                has_unknown_subnet |= subnet.is_none();
+            }
+        }
     }
-    let is_incomplete =
-        |table: &&RouteTable<'_>| table.routes.iter().any(|(to, route)| is_default_route(to) && route.is_none());
-    let incomplete = tables.values().find(is_incomplete).map(|table| table.inventory_entry);
-    match incomplete {
-        Some(source) => Err(source),
-        None => Ok(tables),
+    let mut known = SortedMap::new();
+    for (id, table) in tables {
+        let default_routes = Vec::from_iter(table.routes.iter().filter(|(to, _)| is_default_route(to)).map(|it| it.1));
+        // A default route in an unknown table may be in any table that has none.
+        if default_routes.iter().any(|it| it.is_none()) || has_unknown_table && default_routes.is_empty() {
+            first_unknown = first_unknown.or(Some(table.inventory_entry));
+        } else {
+            known.insert(id, table);
+        }
     }
+    KnownRoutes { tables: known, first_unknown, has_unknown_subnet }
 }
 
 /// Returns each VPC in source with the route table that AWS gives it, which has no default route.

@@ -37,7 +37,7 @@ use crate::tables::diagnostics::Diagnostics;
 use crate::tables::tree::Line;
 use kafka_defaults::KafkaDefaults;
 use settings::OperatorSettings;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::internal::{Diagnostic, DiagnosticKind, SettingGroup};
 use sim_eks::objects::HOSTNAME_LABEL;
 use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_kernel::internal::{SortedMap, SortedSet};
@@ -176,7 +176,8 @@ impl OperatorResources {
             let Some(derived) = derived else {
                 let text = "its operator creates pods that are not in the input, so they are not simulated; add the output \
                      of kubectl get pods -o yaml";
-                notes.warn(DiagnosticKind::MissingInput, line, &object_name, text);
+                let missing = Diagnostic::new(DiagnosticKind::MissingInput, "", object_name, text);
+                notes.warnings.push((line, missing.concerning(SettingGroup::Manifests)));
                 continue;
             };
             for (name, replicas, mut pod) in derived {

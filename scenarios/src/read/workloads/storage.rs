@@ -29,7 +29,7 @@ use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
 pub(super) use objects::{Claim, StorageObjects};
 use shared::{Backing, Driver, Mount};
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::objects::ZONE_LABEL;
 use sim_eks::plan::{NodeRequirement, Operator};
 use sim_kernel::internal::{CompactSort, SortedMap};
@@ -217,7 +217,7 @@ impl<'a> VolumeBinder<'a> {
                 pod.diagnostics.add_unmodelled_feature("DaemonSet: the zone of its PersistentVolumeClaim", *line);
                 continue;
             }
-            if workload.replicas.unwrap_or(1) > 1 {
+            if workload.replicas.unwrap_or(1) > 1 && self.storage.claim(&key.namespace, name).is_some() {
                 let text = "the replicas share one EBS volume, which can attach to only one node; the simulation only keeps \
                      them in the volume's zone";
                 self.notes.warn(DiagnosticKind::SharedClaim, *line, &pod.diagnostics.display_name, text);
@@ -318,8 +318,9 @@ impl<'a> VolumeBinder<'a> {
                 return None;
             }
             let text = "the claim is mounted but not in the input, so it is assumed to be an EBS volume, which keeps its \
-                 pods in one zone";
-            self.notes.warn(DiagnosticKind::Assumption, line, &object_name, text);
+                 pods in one zone. Add the claim and its StorageClass";
+            let assumption = Diagnostic::new(DiagnosticKind::AssumedVolume, "", object_name, text);
+            self.notes.warnings.push((line, assumption.about(format!("{}/{}", key.namespace, key.name))));
             pod.volumes.mounts.push(Mount { name: name.to_owned(), line: SourceLine(line), backing: Backing::Disk });
             return Some(ZonalClaim { line, bytes: 1 << 30, zone: zone_of_pod, stateful_set_pod: None });
         };

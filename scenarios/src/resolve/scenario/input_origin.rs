@@ -1,8 +1,8 @@
-//! Says which of the user's files describe the cluster, and which commands would complete them.
+//! Says which of the user's files describe the cluster, which commands would complete them, and what is guessed about them.
 
 use super::{Overrides, ScenarioSource};
 use crate::tables::tree::Item;
-use sim_eks::internal::{Diagnostic, InputOrigin};
+use sim_eks::internal::{Diagnostic, Guess, InputOrigin};
 use std::path::{Component, Path};
 
 /// `diagnostics` are those that the model has kept.
@@ -15,7 +15,8 @@ pub(super) fn describe(source: &ScenarioSource, overrides: &Overrides<'_>, diagn
         }
     }
     let has_files = overrides.imported.is_some() || overrides.eksctl_path.is_some();
-    InputOrigin { cluster_files: has_files.then(|| cluster_files(source, overrides)), commands }
+    let guesses = diagnostics.iter().filter_map(Guess::of).collect();
+    InputOrigin { cluster_files: has_files.then(|| cluster_files(source, overrides)), commands, guesses }
 }
 
 fn cluster_files(source: &ScenarioSource, overrides: &Overrides<'_>) -> Vec<String> {

@@ -71,7 +71,7 @@ static HPA_METRIC: TableSchema = TableSchema {
             "served_by",
             Texts,
             Derived("prometheus-adapter or KEDA, and Prometheus, if they are among the workloads"),
-            "The workloads that must all be up for a custom or external metric to have a value.",
+            "The workloads that must all be up for a custom or external metric to have a value, such as KEDA.",
         ),
     ],
 };

@@ -1,4 +1,4 @@
-//! Finds the resources of other root modules that a data source selects by tags or filters.
+//! Finds the resources that a data source selects by tags or filters.
 //!
 //! The result is known only if every candidate is known to match or not, and all matches are in one VPC. The account is
 //! assumed to have no other match, and to be the same unless the providers say otherwise.
@@ -103,18 +103,30 @@ impl Evaluator<'_> {
         Ok(resources.collect())
     }
 
+    /// The root module of the data source comes last, because its own resources often depend on the result.
     fn search(&mut self, lookup: usize) -> Outcome<Vec<usize>> {
+        let is_neighbor = |index: &usize| {
+            let root = self.root_at(*index);
+            root.directory != self.root().directory && !root.is_of_other_environment
+        };
+        let neighbors = Vec::from_iter((0..self.roots.len()).filter(is_neighbor));
+        let matches = self.search_in(&neighbors, lookup)?;
+        // A data source for a cluster of the same root module is only the way to its credentials.
+        if !matches.is_empty() || self.resources[lookup].type_name == "data.aws_eks_cluster" {
+            return Ok(matches);
+        }
+        Ok(self.search_in(&[self.current], lookup).unwrap_or_default())
+    }
+
+    fn search_in(&mut self, roots: &[usize], lookup: usize) -> Outcome<Vec<usize>> {
         let (instance, mut candidates) = (self.resources[lookup].clone(), Vec::new());
         let Some((_, type_name)) = TYPES.into_iter().find(|it| it.0 == instance.type_name) else {
             return Ok(Vec::new());
         };
         let mut doubts = Vec::new();
-        for index in 0..self.roots.len() {
-            let root = self.root_at(index);
-            if root.directory != self.root().directory && !root.is_of_other_environment {
-                let module = self.open(index);
-                self.in_root(index, |it| it.collect_candidates(module, type_name, &mut candidates, &mut doubts));
-            }
+        for &index in roots {
+            let module = self.open(index);
+            self.in_root(index, |it| it.collect_candidates(module, type_name, &mut candidates, &mut doubts));
         }
         if candidates.is_empty() && doubts.is_empty() {
             return Ok(Vec::new());

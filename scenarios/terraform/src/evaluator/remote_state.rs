@@ -10,6 +10,7 @@ use crate::boundary::normalized;
 use crate::syntax::Block;
 use crate::unknown::Outcome;
 use crate::value::{Data, Value};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 const DEFAULT_WORKSPACE: &str = "default";
@@ -32,8 +33,37 @@ enum Match {
     No,
 }
 
+/// The index of a root module, with the workspace in which it is applied.
+type Writer = (usize, Option<String>);
+
 fn text_at(object: &Value, name: &str) -> Outcome<Option<String>> {
     object.known()?.field(name).map(|it| Ok(it.exact_text()?.to_string())).transpose()
+}
+
+/// Returns the key, the prefix in Google Cloud Storage, or the workspace that a backend states.
+fn name_of_state(backend: &Block) -> Option<String> {
+    let constant = |name: &str| backend.constant(name).filter(|it| !it.is_empty());
+    let workspaces = backend.blocks.iter().find(|it| it.keyword == "workspaces");
+    constant("key").or(constant("prefix")).or(workspaces.and_then(|it| it.constant("name")))
+}
+
+/// The root modules of an evaluation, by what their backends state. It spares comparing each state with all of them.
+#[derive(Default)]
+pub(super) struct StateIndex {
+    by_name: BTreeMap<String, Vec<usize>>,
+    /// Those whose workspaces have a prefix.
+    with_prefix: Vec<usize>,
+}
+
+impl StateIndex {
+    /// Returns the root modules whose backend may state this name. A workspace puts directories before a key.
+    fn find(&self, name: &str) -> Vec<usize> {
+        let mut found = self.with_prefix.clone();
+        for start in [0].into_iter().chain(name.match_indices('/').map(|(at, _)| at + 1)) {
+            found.extend(self.by_name.get(&name[start..]).into_iter().flatten());
+        }
+        found
+    }
 }
 
 /// What the names of root modules say about their states. By default, they say nothing.
@@ -71,7 +101,7 @@ impl State {
         if let Some(prefix) = workspaces.and_then(|it| it.constant("prefix")) {
             return self.name.strip_prefix(&prefix).map_or(Match::No, |it| Match::Stated(Some(it.to_owned())));
         }
-        let Some(own) = constant("key").or(constant("prefix")).or(workspaces.and_then(|it| it.constant("name"))) else {
+        let Some(own) = backend.and_then(name_of_state) else {
             return Match::Possible(if self.backend == "remote" {
                 Some(self.name.clone())
             } else {
@@ -96,27 +126,10 @@ impl Evaluator<'_> {
             return Ok(None);
         }
         let Some(state) = self.state_of(resource)? else { return Ok(None) };
-        let (mut stated, mut assumed, caller) = (Vec::new(), Vec::new(), self.root());
-        for index in 0..self.roots.len() {
-            self.spend(10)?;
-            let root = self.root_at(index);
-            let backend = self.sources.configuration(&root.directory).backend.clone();
-            // The tfvars files of another environment cannot be those of this state.
-            let has_files = root.assignments.iter().any(|it| matches!(it, Assignment::FoundFile(_)));
-            let found = state.compare(&caller.directory, &root.directory, backend.as_deref());
-            let is_of_workspace = match &found {
-                Match::Stated(Some(workspace)) => self.inputs.names.is_of_workspace(root, workspace),
-                _ => None,
-            };
-            match found {
-                _ if root.directory == caller.directory => {}
-                _ if !is_of_workspace.unwrap_or(!(root.is_of_other_environment && has_files)) => {}
-                Match::Stated(workspace) => stated.push((index, workspace)),
-                Match::Possible(workspace) if self.inputs.names.may_name_state(root, &state.name) => {
-                    assumed.push((index, workspace))
-                }
-                _ => {}
-            }
+        let named = if state.backend == "local" { Vec::new() } else { self.state_index().find(&state.name) };
+        let [mut stated, mut assumed] = self.writers_of(&state, &named)?;
+        if stated.is_empty() {
+            [stated, assumed] = self.writers_of(&state, &Vec::from_iter(0..self.roots.len()))?;
         }
         let is_assumed = stated.is_empty();
         let mut matches = if is_assumed { assumed } else { stated };
@@ -137,6 +150,50 @@ impl Evaluator<'_> {
             self.result.assumed_joins.push((self.resources[resource].address.clone(), index - 1));
         }
         Ok(Some(Data::Module(module).into()))
+    }
+
+    fn state_index(&mut self) -> &StateIndex {
+        let index = self.state_index.take().unwrap_or_else(|| {
+            let mut index = StateIndex::default();
+            for root in 0..self.roots.len() {
+                let directory = &self.root_at(root).directory;
+                let Some(backend) = self.sources.configuration(directory).backend.clone() else { continue };
+                if backend.blocks.iter().any(|it| it.keyword == "workspaces" && it.constant("prefix").is_some()) {
+                    index.with_prefix.push(root);
+                } else if let Some(name) = name_of_state(&backend) {
+                    index.by_name.entry(name).or_default().push(root);
+                }
+            }
+            index
+        });
+        self.state_index.insert(index)
+    }
+
+    /// Returns those of `roots` whose backend names a state, and those that are only named like it.
+    fn writers_of(&mut self, state: &State, roots: &[usize]) -> Outcome<[Vec<Writer>; 2]> {
+        let (mut stated, mut assumed, caller) = (Vec::new(), Vec::new(), self.root());
+        for &index in roots {
+            self.spend(10)?;
+            let root = self.root_at(index);
+            let backend = self.sources.configuration(&root.directory).backend.clone();
+            // The tfvars files of another environment cannot be those of this state.
+            let has_files = root.assignments.iter().any(|it| matches!(it, Assignment::FoundFile(_)));
+            let found = state.compare(&caller.directory, &root.directory, backend.as_deref());
+            let is_of_workspace = match &found {
+                Match::Stated(Some(workspace)) => self.inputs.names.is_of_workspace(root, workspace),
+                _ => None,
+            };
+            match found {
+                _ if root.directory == caller.directory => {}
+                _ if !is_of_workspace.unwrap_or(!(root.is_of_other_environment && has_files)) => {}
+                Match::Stated(workspace) => stated.push((index, workspace)),
+                Match::Possible(workspace) if self.inputs.names.may_name_state(root, &state.name) => {
+                    assumed.push((index, workspace))
+                }
+                _ => {}
+            }
+        }
+        Ok([stated, assumed])
     }
 
     fn state_of(&mut self, resource: usize) -> Outcome<Option<State>> {

@@ -46,6 +46,40 @@ pub struct InputOrigin {
     pub cluster_files: Option<Vec<String>>,
     /// The commands of all diagnostics.
     pub commands: Vec<String>,
+    /// The guesses that can cause a miss, but cannot hide one.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub guesses: Vec<Guess>,
+}
+
+/// A diagnostic that excuses the misses of some workloads, and takes nothing from a pass.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Guess {
+    /// The name of its [`DiagnosticKind`].
+    pub kind: String,
+    /// The names of the workloads. One without a namespace stands for that name in any.
+    pub workloads: Vec<String>,
+    /// The message, with its subject.
+    pub text: String,
+    /// The file and line. It may be empty.
+    pub place: String,
+}
+
+impl Guess {
+    /// Returns `None` for a diagnostic of another kind.
+    pub fn of(diagnostic: &Diagnostic) -> Option<Guess> {
+        matches!(diagnostic.kind, DiagnosticKind::AssumedVolume | DiagnosticKind::GuessedPairing).then(|| Guess {
+            kind: diagnostic.kind.name().to_owned(),
+            workloads: diagnostic.each().iter().map(|it| it.object.clone()).collect(),
+            text: format!("{}: {}", diagnostic.field, diagnostic.text),
+            place: diagnostic.place.clone(),
+        })
+    }
+
+    /// Returns whether it is about the workload `namespace/name`.
+    pub fn is_about(&self, full_name: &str) -> bool {
+        self.workloads.iter().any(|it| it == full_name || full_name.rsplit('/').next() == Some(it))
+    }
 }
 
 /// The name of the kind behind each [`Note`], which is released and cannot hold it. The key is a digest of the note.
@@ -123,6 +157,17 @@ impl Diagnostic {
         Diagnostic { object: object.into(), ..self }
     }
 
+    /// Says that it leaves only the settings of one group unknown.
+    #[must_use]
+    pub fn concerning(self, group: SettingGroup) -> Self {
+        Diagnostic { settings: vec![group], ..self }
+    }
+
+    /// Returns whether this is about pods that exist, and that the input does not describe.
+    pub fn is_of_missing_pods(&self) -> bool {
+        self.kind == DiagnosticKind::MissingInput && self.settings.contains(&SettingGroup::Manifests)
+    }
+
     /// Makes this the summary of the same text about each of `objects`.
     #[must_use]
     pub fn about_each(self, objects: impl IntoIterator<Item = impl Into<String>>) -> Self {
@@ -179,6 +224,29 @@ impl Defect {
     #[doc(hidden)]
     pub fn is_gap(&self) -> bool {
         self.kind == DefectKind::ModelGap || self.is_of(DiagnosticKind::UnknownSetting) && self.accepted.is_none()
+    }
+
+    /// Returns whether this is about input that was not read, and that may deploy workloads.
+    #[doc(hidden)]
+    pub fn is_of_unread_workloads(&self) -> bool {
+        let is_unread = self.is_of(DiagnosticKind::UnreadFile) || self.is_of(DiagnosticKind::UnreadObject);
+        is_unread && (self.settings.is_empty() || self.settings.contains(&SettingGroup::Manifests))
+    }
+
+    /// Returns whether an unknown setting can be one of `group`.
+    #[doc(hidden)]
+    pub fn leaves_unknown(&self, group: SettingGroup) -> bool {
+        self.is_of(DiagnosticKind::UnknownSetting) && (self.settings.is_empty() || self.settings.contains(&group))
+    }
+
+    /// Returns whether the real cluster may run pods that the model lacks because of this.
+    #[doc(hidden)]
+    pub fn may_hide_pods(&self) -> bool {
+        self.is_of_unread_workloads()
+            || self.kind == DefectKind::Unresolved
+            || self.is_of(DiagnosticKind::UnreadCluster)
+            || self.leaves_unknown(SettingGroup::Manifests)
+            || self.leaves_unknown(SettingGroup::Topology)
     }
 
     /// Returns whether this and a note of `kind` were written from the same diagnostic.

@@ -14,8 +14,12 @@ pub enum SettingGroup {
     Network,
     /// The addresses that a rule of a security group allows. The model allows none of them.
     AllowedAddresses,
+    /// The addresses that may reach the public endpoint of the API.
+    ApiAddresses,
     /// Add-ons, Helm releases and Kubernetes objects.
     Manifests,
+    /// Requests, calls and the limits by which services are judged.
+    Traffic,
     /// Managed databases, caches and file systems.
     Databases,
     /// The Kubernetes version.

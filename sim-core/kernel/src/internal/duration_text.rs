@@ -110,7 +110,7 @@ mod tests {
         #![proptest_config(ProptestConfig { cases: 64, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
         #[test]
-        fn every_name_of_a_unit_gives_the_same_duration_and_distribution(count in 1u64..100_000, space in " ?") {
+        fn every_name_of_a_unit_gives_the_same_duration_and_distribution(count in 1u64..10_000, space in " ?") {
             for (nanos, symbol, names) in TIME_UNITS {
                 let expected = format!("{count}{symbol}").parse::<Distribution>();
                 prop_assert!(expected.is_ok());

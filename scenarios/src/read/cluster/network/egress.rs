@@ -6,7 +6,7 @@ use crate::resolve::scenario::network::subnets::NO_GATEWAY_KEYWORD;
 use crate::tables::diagnostics::Diagnostics;
 use crate::tables::table_builder::Table;
 use crate::tables::tree::Line;
-use sim_eks::internal::DiagnosticKind;
+use sim_eks::internal::{Diagnostic, DiagnosticKind, SettingGroup};
 use sim_kernel::internal::{SortedMap, SortedSet};
 
 /// The default route of a subnet.
@@ -151,7 +151,7 @@ impl NatGateways {
              otherwise the first one; add the output of aws ec2 describe-route-tables"
                 .to_owned()
         } else {
-            let (mode, assumed) = match ids.len() >= zones {
+            let (mode, assumed) = match ids.len() >= zones.max(2) {
                 true => ("HighlyAvailable", "one gateway per zone"),
                 false => ("Single", "a single gateway in the first zone"),
             };
@@ -162,7 +162,12 @@ impl NatGateways {
                 join_names(&ids)
             )
         };
-        diagnostics.warn(DiagnosticKind::Assumption, line, "NAT gateways", text);
+        if ids.len() == 1 {
+            return diagnostics.warn(DiagnosticKind::Assumption, line, "NAT gateways", text);
+        }
+        // The nodes of all zones may share one of several gateways, or none.
+        let unknown = Diagnostic::new(DiagnosticKind::UnknownSetting, "", "NAT gateways", text).about("network/routes");
+        diagnostics.warnings.push((line, Diagnostic { settings: vec![SettingGroup::Network], ..unknown }));
     }
 
     /// Returns whether the input has enough information to derive the NAT gateways.

@@ -198,6 +198,7 @@ fn group_of(type_name: &str, path: &str, may_be_pool: bool) -> SettingGroup {
         ("network" | "NAT gateways" | "security groups", _) => SettingGroup::Network,
         // The tags of an Auto Scaling group say whether it belongs to the cluster.
         _ if SUBNET_PATHS.contains(&path) || path.starts_with("tag") => SettingGroup::Topology,
+        ("cluster", "public_access_cidrs") => SettingGroup::ApiAddresses,
         ("cluster", "name" | "arn") => SettingGroup::Names,
         _ if ["vpc_", "network_interfaces", "security_groups"].iter().any(|it| path.starts_with(it)) => {
             SettingGroup::Network

@@ -8,7 +8,7 @@ use super::values::{
     read_request_rate, read_time_distribution, read_u32, read_with_parser, reject, reject_keys_if_set,
 };
 use crate::tables::fields::{Errors, Fields};
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, SettingGroup};
 use sim_eks::plan::traffic::Demand;
 use sim_kernel::{SimDuration, SimTime};
 use std::path::Path;
@@ -115,7 +115,8 @@ fn read_rate_curve(
     rates.extend(peak_end.into_iter().flat_map(|peak_end| [(peak_end, peak), (peak_end + over, base)]));
     if at > end.duration {
         let consequence = format!("the {shape} is not simulated. Let it start earlier, or make its peak the rate");
-        notes.push(end.describe_late(DiagnosticKind::UnsimulatedHarm, fields, "at", &consequence, errors));
+        let late = end.describe_late(DiagnosticKind::UnsimulatedHarm, fields, "at", &consequence, errors);
+        notes.push(late.concerning(SettingGroup::Traffic));
         return Some(RateCurve { rates, ..RateCurve::default() });
     }
     Some(RateCurve {

@@ -5,7 +5,7 @@ use crate::tables::fields::{Errors, Fields};
 use crate::tables::format::NORMAL_OPERATION;
 use crate::text::problem::{expected_found_message, quoted};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, SettingGroup};
 use sim_eks::spec::Spec;
 
 const LATENCY: &str = "a duration such as \"250ms\"";
@@ -32,7 +32,8 @@ pub(super) fn add_objectives(file: &Fields, model: &mut Model, errors: &mut Erro
     if !model.has_traffic() {
         let text = "not judged, because no traffic is stated; add [[traffic]] or use --traffic NAME=200/s";
         let place = errors.format_position(targets.line);
-        model.diagnostics.push(Diagnostic::new(DiagnosticKind::UnreadObject, place, NORMAL_OPERATION, text));
+        let unread = Diagnostic::new(DiagnosticKind::UnreadObject, place, NORMAL_OPERATION, text);
+        model.diagnostics.push(unread.concerning(SettingGroup::Traffic));
     }
     let phase = if has_incident(file, model) { ".before" } else { "" };
     let mut senders = vec!["traffic".to_owned()];

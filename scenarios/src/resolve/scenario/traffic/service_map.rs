@@ -7,7 +7,7 @@ use super::{calls, load_balancer_zones, load_balancers, service_limits, tables};
 use crate::tables::fields::{Errors, Fields};
 use crate::text::problem::{did_you_mean, truncated_input};
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, DiagnosticKind};
+use sim_eks::internal::{Diagnostic, DiagnosticKind, SettingGroup};
 use sim_eks::measures::requests::RequestMetric::{TimeDown, TimeLost};
 use sim_eks::measures::requests::Requester;
 use sim_eks::objects::{ServiceCall, ServiceEntryPoint, TargetGroup};
@@ -45,6 +45,7 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) -> 
                 error.field.clone(),
                 format!("{}. The downtime of services is computed without this entry", error.problem),
             )
+            .concerning(SettingGroup::Traffic)
         }));
     }
     service_limits::resolve(file, &directory, model, errors);

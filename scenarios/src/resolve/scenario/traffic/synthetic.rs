@@ -11,7 +11,7 @@ use super::{add_servers, load_balancers, tables};
 use crate::resolve::scenario::deployment_index::tables_by_deployment;
 use crate::tables::fields::{Errors, Fields};
 use sim_eks::Model;
-use sim_eks::internal::{CallGraph, Diagnostic, DiagnosticKind, RequestPaths};
+use sim_eks::internal::{CallGraph, Diagnostic, DiagnosticKind, RequestPaths, SettingGroup};
 use sim_eks::objects::SyntheticTraffic;
 use sim_eks::plan::traffic::{ClientPolicy, Demand, Source};
 use sim_eks::record::{PUBLIC_TIME_LOST, SERVICE_TIME_LOST, service_in_time_lost_metric};
@@ -69,7 +69,8 @@ pub(super) fn resolve(file: &Fields, directory: &TargetDirectory, model: &mut Mo
         }
         Err(problem) => {
             let text = format!("none are sent, so load balancers and proxies are not checked: {problem}");
-            model.diagnostics.push(Diagnostic::new(DiagnosticKind::UnreadObject, "", KEY, text));
+            let unread = Diagnostic::new(DiagnosticKind::UnreadObject, "", KEY, text);
+            model.diagnostics.push(unread.concerning(SettingGroup::Traffic));
         }
     }
 }

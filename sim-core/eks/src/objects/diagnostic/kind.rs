@@ -151,6 +151,10 @@ kinds! {
     CommonWeakness("common-weakness", Risk)
     /// It is guessed or not known what the metric of a pod autoscaler follows.
     UnmappedMetric("unmapped-metric", Note)
+    /// A mounted claim is not in the input, and is taken for an EBS volume. A miss that depends on that is OPEN.
+    AssumedVolume("assumed-volume", Note)
+    /// No file says which of several clusters runs some workloads. A miss that depends on that is OPEN.
+    GuessedPairing("guessed-pairing", Note)
     /// Something that no file says is assumed.
     Assumption("assumption", Note)
     /// The model is simpler than the real thing.

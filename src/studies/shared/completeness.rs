@@ -1,0 +1,86 @@
+//! Decides whether the input has all the workloads of the cluster. Every study takes that decision from here.
+//!
+//! Without all of them, nothing is MET about the application, and no cluster is advised to shrink: the nodes that look idle may
+//! run what was not read.
+
+use super::Source;
+use reports::internal::Gap;
+use scenarios::internal::has_application;
+use sim_eks::Model;
+use sim_eks::internal::{Diagnostic, NoteTopic};
+use sim_eks::objects::{Defect, DefectKind, Severity};
+use sim_eks::spec::Spec;
+
+/// How much of the application the input has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Completeness {
+    Complete,
+    /// Something that may deploy pods was not read. The model has a warning that names it.
+    PartlyRead,
+    /// The model has only add-ons, or a scenario's example pods on the user's cluster.
+    NoApplication,
+}
+
+impl Completeness {
+    /// Decides for a model that `source` has loaded without further settings.
+    pub fn of(source: &Source<'_>, model: &Model) -> Completeness {
+        let has_pods = has_application(model) || model.pod_trace.is_some();
+        if !has_pods || has_only_example_pods(source, model) {
+            return Completeness::NoApplication;
+        }
+        // Accepting an unread file lets a verdict pass, but does not tell which nodes its pods need.
+        let hides_pods = |it: &Defect| it.is_of_unread_workloads() || it.is(Severity::Open) && it.may_hide_pods();
+        if Spec::of(model).unrendered_releases().next().is_some()
+            || model.diagnostics.iter().any(Diagnostic::is_of_missing_pods)
+            || super::growth::defects_for_capacity(model).iter().any(hides_pods)
+        {
+            return Completeness::PartlyRead;
+        }
+        Completeness::Complete
+    }
+
+    pub fn is_complete(self) -> bool {
+        self == Completeness::Complete
+    }
+
+    pub fn has_application(self) -> bool {
+        self != Completeness::NoApplication
+    }
+
+    /// Returns what the judge needs besides the model's own defects and gaps, if the question is about the application.
+    pub fn gap(self) -> Option<Gap> {
+        (!self.has_application()).then_some(Gap::NoWorkloads)
+    }
+
+    /// Returns what keeps `changed` from passing and from being chosen, if it takes capacity from pods that were not read.
+    pub fn doubt_about_shrinking(self, today: &Model, changed: &Model) -> Option<Defect> {
+        let ([cpu_before, memory_before], [cpu, memory]) = (capacity(today), capacity(changed));
+        if self.is_complete() || cpu >= cpu_before && memory >= memory_before {
+            return None;
+        }
+        let text =
+            "it removes nodes that may run workloads which were not read. Add those workloads, or use ekssim snapshot";
+        Some(Defect::new(DefectKind::NotJudged, "workloads", Severity::Open, text))
+    }
+}
+
+fn has_only_example_pods(source: &Source<'_>, model: &Model) -> bool {
+    let (files, spec) = (source.extras.imported, Spec::of(model));
+    let has_own_cluster = source.cluster.is_some() || files.is_some_and(|it| it.has_cluster());
+    let has_own_pods =
+        model.pod_trace.is_some() || files.is_some_and(|it| it.has_workloads()) || source.sets_workloads();
+    has_own_cluster
+        && !has_own_pods
+        && (spec.has_note(NoteTopic::ExampleInput) || spec.has_note(NoteTopic::NoWorkloads))
+}
+
+/// Returns the allocatable millicores and MiB of the nodes with which the node groups start.
+fn capacity(model: &Model) -> [u64; 2] {
+    let (mut milli_cpu, mut memory_mib) = (0, 0);
+    for group in &model.cluster.node_groups {
+        let allocatable = &group.preferred().allocatable;
+        milli_cpu += u64::from(group.desired) * allocatable.milli_cpu;
+        memory_mib += u64::from(group.desired) * allocatable.memory_mib;
+    }
+    [milli_cpu, memory_mib]
+}
