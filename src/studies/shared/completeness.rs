@@ -7,7 +7,7 @@ use super::Source;
 use reports::internal::Gap;
 use scenarios::internal::has_application;
 use sim_eks::Model;
-use sim_eks::internal::{Diagnostic, NoteTopic};
+use sim_eks::internal::{Diagnostic, NoteTopic, SettingGroup};
 use sim_eks::objects::{Defect, DefectKind, Severity};
 use sim_eks::spec::Spec;
 
@@ -29,7 +29,10 @@ impl Completeness {
             return Completeness::NoApplication;
         }
         // Accepting an unread file lets a verdict pass, but does not tell which nodes its pods need.
-        let hides_pods = |it: &Defect| it.is_of_unread_workloads() || it.is(Severity::Open) && it.may_hide_pods();
+        let is_unread = |it: &Defect| {
+            it.is_of_unread_workloads() || it.settings.contains(&SettingGroup::Manifests) && it.may_hide_pods()
+        };
+        let hides_pods = |it: &Defect| is_unread(it) || it.is(Severity::Open) && it.may_hide_pods();
         if Spec::of(model).unrendered_releases().next().is_some()
             || model.diagnostics.iter().any(Diagnostic::is_of_missing_pods)
             || super::growth::defects_for_capacity(model).iter().any(hides_pods)

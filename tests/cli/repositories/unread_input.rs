@@ -32,6 +32,11 @@ fn size_shrinks_a_cluster_only_with_all_its_workloads() {
         "{apiVersion: kafka.strimzi.io/v1beta2, kind: KafkaConnect, metadata: {name: feed}, spec: {replicas: 9}}\n";
     let sized = oversized(&[("web.yaml", &web), ("feed.yaml", operated)]).json(&format!("{SIZE} ."));
     assert_eq!(sized["best"]["nodes"].as_u64(), Some(9));
+    let owned = "{apiVersion: v1, kind: Pod, metadata: {name: feed-0, ownerReferences: [{kind: StrimziPodSet, name: feed-connect, \
+                 controller: true}]}, spec: {containers: [{name: app, image: feed, resources: {requests: {cpu: 100m, memory: 128Mi}}}]}}\n";
+    let dumped =
+        oversized(&[("web.yaml", &web), ("feed.yaml", operated), ("pods.yaml", owned)]).json(&format!("{SIZE} ."));
+    assert!(dumped["best"]["nodes"].as_u64().is_some_and(|it| it < 9), "{}", dumped["best"]);
     for files in [&[][..], &[("add-on.yaml", &*add_on)], &[("web.yaml", &*web), ("api-values.yaml", "image: api\n")]] {
         let result = oversized(files).json(&format!("{SIZE} ."));
         assert_eq!(
@@ -72,6 +77,7 @@ fn values_prevent_met_without_a_local_chart() {
         ("helm/api.yaml", "api:\n  replicaCount: 12\n", true),
         ("helm/api.yaml", "resources: {requests: {cpu: 2}}\n", true),
         ("deploy/api.yaml", "image: api\nreplicas: 3\n", true),
+        ("helm/trainer.yaml", "resources:\n  requests:\n    nvidia.com/gpu: 1\n", true),
         ("gateway.yaml", "resources:\n  requests: 100\n", false),
         ("values-example.yaml", "replicaCount: 12\n", false),
         ("values.yaml", "# replicaCount: 12\n", false),
@@ -146,6 +152,7 @@ fn miss_of_an_assumed_volume_is_open() {
     assert_eq!(commands.each_ref().map(|it| repository.first_word(it)), ["OPEN", "OPEN"]);
     let public = "--set service_limits.public_services=[\"shop/viewer\"]";
     assert_eq!(commands.each_ref().map(|it| repository.first_word(&format!("{it} {public}"))), ["MISSED", "MISSED"]);
+    assert_eq!(repository.first_word(&format!("{} {public} --set service_limits.public=5m", commands[1])), "OPEN");
     let claim = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: files, namespace: shop}, \
                  spec: {accessModes: [ReadWriteOnce], storageClassName: gp2}}\n";
     repository.write_in("", &[("claim.yaml", claim)]);

@@ -14,8 +14,9 @@ pub(super) const ASSUMED_RATE: &str = "assumed-rate";
 /// The `reason` of the gap for an HPA's metric that is guessed or not simulated.
 pub(super) const UNMAPPED_METRIC: &str = "unmapped-metric";
 
-/// How long Kubernetes leaves a pod on a failed node, whatever its volume (`--default-unreachable-toleration-seconds`).
-const EVICTION_DELAY_S: f64 = 300.0;
+/// The least time in which a pod on a failed node is replaced, whatever its volume and tolerations. Kubernetes notices the failure after
+/// 50 s (`--node-monitor-grace-period`), and the rest is assumed for the start.
+const REPLACEMENT_MIN_S: f64 = 60.0;
 
 fn is_of_volume(cause: Cause) -> bool {
     matches!(cause, ZonalVolume | VolumeAttachment)
@@ -64,7 +65,7 @@ impl Miss {
     /// Says that this is a service's downtime over `limit_s`, and lists the `contributing` causes, which may be more than are named.
     #[must_use]
     pub fn of_downtime(self, limit_s: Option<f64>, contributing: &[Cause]) -> Miss {
-        let misses_anyway = self.causes.contains(&SingleReplica) && limit_s.is_some_and(|it| it <= EVICTION_DELAY_S);
+        let misses_anyway = self.causes.contains(&SingleReplica) && limit_s.is_some_and(|it| it <= REPLACEMENT_MIN_S);
         let waits = self.causes.iter().chain(contributing).copied().any(is_of_volume);
         Miss { may_pass_without_volume: waits && !misses_anyway, ..self }
     }

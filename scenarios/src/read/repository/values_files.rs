@@ -68,12 +68,13 @@ fn configures_pods(file: &File) -> bool {
         let mut lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
         lines.any(|line| line.split([' ', '{']).any(|word| word.strip_suffix(':') == Some(key)))
     };
+    let is_table = |value: &str| value.trim_start_matches(' ').starts_with(['\r', '\n', '{', '#', '&', '*']);
     let top_keys = keys_of(&file.path);
     let is_named = words(&name).any(|it| it == "values") || parent(&file.path).ends_with("values");
     !name.starts_with('.')
         && (is_named && !top_keys.is_empty()
             || has_key("replicaCount")
-            || has_key("resources") && has_key("requests") && (has_key("cpu") || has_key("memory"))
+            || has_key("resources") && has_key("requests") && text.split("requests:").skip(1).any(is_table)
             || ["image", "replicas"].iter().all(|key| top_keys.contains(*key)))
 }
 

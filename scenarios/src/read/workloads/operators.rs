@@ -177,7 +177,10 @@ impl OperatorResources {
                 let text = "its operator creates pods that are not in the input, so they are not simulated; add the output \
                      of kubectl get pods -o yaml";
                 let missing = Diagnostic::new(DiagnosticKind::MissingInput, "", object_name, text);
-                notes.warnings.push((line, missing.concerning(SettingGroup::Manifests)));
+                // A dump of the namespace has its pods under another owner, or they have ended.
+                let is_dumped = self.referenced_owners.iter().any(|owner| owner.0 == namespace);
+                let missing = if is_dumped { missing } else { missing.concerning(SettingGroup::Manifests) };
+                notes.warnings.push((line, missing));
                 continue;
             };
             for (name, replicas, mut pod) in derived {
