@@ -102,15 +102,17 @@ impl Simulation {
     /// # Errors
     /// [`SimulationError`] if the input is invalid or the replications cannot be run.
     pub fn run(&self) -> Result<Report, SimulationError> {
-        let options = self.options();
-        let (imported, prices) = (self.inputs.import()?, self.inputs.read_prices()?);
-        let source = self.inputs.source(imported.as_ref(), prices.as_ref());
-        let mut model = source.model(&self.scenario, &[])?;
-        crate::what_if::size_variants(source, &self.scenario, &mut model, &options)?;
-        let fit = FitCheck::new(source, &self.scenario, &model)?.run(&options)?;
-        let mut report = study_model(model, &options)?;
-        report.fit = fit;
-        Ok(report)
+        on_large_stack(|| {
+            let options = self.options();
+            let (imported, prices) = (self.inputs.import()?, self.inputs.read_prices()?);
+            let source = self.inputs.source(imported.as_ref(), prices.as_ref());
+            let mut model = source.model(&self.scenario, &[])?;
+            crate::what_if::size_variants(source, &self.scenario, &mut model, &options)?;
+            let fit = FitCheck::new(source, &self.scenario, &model)?.run(&options)?;
+            let mut report = study_model(model, &options)?;
+            report.fit = fit;
+            Ok(report)
+        })
     }
 
     /// Finds what can take each service down, and the changes that prevent it, as `ekssim audit` does. The audit
@@ -170,4 +172,12 @@ impl Simulation {
     fn run_command(&self, scenario: &str, sets: &[String]) -> String {
         format!("ekssim run {scenario} --seed {}{}", self.seed, self.inputs.to_options(sets))
     }
+}
+
+/// Runs a study that may size a cluster. Without optimization, that needs more than the 2 MiB of stack that the caller's thread may have.
+fn on_large_stack<T: Send>(study: impl Fn() -> T + Sync) -> T {
+    std::thread::scope(|scope| match std::thread::Builder::new().stack_size(16 << 20).spawn_scoped(scope, &study) {
+        Ok(thread) => thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+        Err(_) => study(),
+    })
 }

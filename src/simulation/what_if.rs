@@ -1,6 +1,6 @@
 //! The studies of a [`Simulation`] that compare several clusters.
 
-use super::{Simulation, SimulationError};
+use super::{Simulation, SimulationError, on_large_stack};
 use crate::RunOptions;
 use crate::studies::Observer;
 use crate::studies::{FitCheck, SizingOptions, Source, StudyDefinition, StudyResult};
@@ -86,16 +86,11 @@ impl Simulation {
         &self,
         run: impl Fn(Source<'_>, &RunOptions<'_>) -> Result<StudyResult, SimulationError> + Sync,
     ) -> Result<StudyResult, SimulationError> {
-        let work = || {
+        on_large_stack(|| {
             let (imported, prices) = (self.inputs.import()?, self.inputs.read_prices()?);
             let (source, options) = (self.inputs.source(imported.as_ref(), prices.as_ref()), self.options());
             let fit = source.model(&self.scenario, &[]).and_then(|model| FitCheck::new(source, &self.scenario, &model));
             Ok(fit.unwrap_or_default().add_to(run(source, &options)?, &options)?)
-        };
-        // Without optimization, sizing an alternative needs more than the 2 MiB of stack that the caller's thread may have.
-        std::thread::scope(|scope| match std::thread::Builder::new().stack_size(16 << 20).spawn_scoped(scope, work) {
-            Ok(thread) => thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
-            Err(_) => work(),
         })
     }
 }
