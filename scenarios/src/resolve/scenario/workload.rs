@@ -228,7 +228,7 @@ pub(crate) fn add_scenario_daemon_sets(
             let problem = format!("duplicate DaemonSet {}", quoted(&name));
             errors.add(fields.line_of("name"), fields.key_path("name"), problem);
         }
-        // A DaemonSet takes its part of every node for good, so a run without it would overstate the capacity.
+        // A DaemonSet permanently reserves resources on every node, so a run without it would overstate the capacity.
         notes.extend(end.check_creation(fields, "the DaemonSet exists from the start", errors));
         let created = fields.duration("created").copied().filter(|at| *at < end.duration);
         cluster.daemon_sets.push(DaemonSet {

@@ -39,7 +39,7 @@ enum InferredSeparator {
 }
 
 impl NumberFormat {
-    /// The format of a single value that somebody typed: `1.200` has decimals, and `1,200` has thousands.
+    /// The format of a single value that a user entered: `1.200` has decimals, and `1,200` has thousands.
     pub const TYPED: NumberFormat = NumberFormat {
         delimiter: b',',
         has_decimal_points: false,
