@@ -1,4 +1,4 @@
-//! The top-level help's list of subcommands, grouped by task. clap itself has only one heading for subcommands.
+//! The top-level help's list of subcommands, the most needed first. clap itself has only one heading for subcommands.
 
 use super::help::{FIRST_EXAMPLES, STYLES};
 use crate::terminal;
@@ -6,45 +6,41 @@ use clap::Command;
 
 const NAME_COLUMNS: usize = 14;
 
-const GROUPS: [(&str, &[&str]); 7] = [
-    ("Plan capacity", &["headroom", "size", "sweep", "create"]),
-    ("Ask what if", &["run", "compare", "advise", "calibrate"]),
-    ("Write a benchmark report", &["benchmark", "availability"]),
-    ("Find weaknesses", &["audit", "diff"]),
-    ("Describe your cluster", &["init", "snapshot", "check", "import", "show", "paths"]),
-    ("Work with results", &["report", "merge"]),
-    ("Look things up", &["explain", "scenarios", "reference", "schema", "completions", "help"]),
+const MAIN_COMMANDS: [&str; 7] = ["init", "run", "compare", "size", "headroom", "benchmark", "audit"];
+
+/// The other commands, which the help only names.
+const GROUPS: [(&str, &[&str]); 4] = [
+    ("More studies", &["sweep", "advise", "availability", "diff", "calibrate", "create"]),
+    ("Your cluster", &["check", "snapshot", "import", "show", "paths"]),
+    ("Results", &["report", "merge"]),
+    ("Reference", &["scenarios", "explain", "reference", "schema", "completions", "help"]),
 ];
 
-const MAIN_COMMANDS: [&str; 10] =
-    ["init", "headroom", "size", "run", "compare", "benchmark", "audit", "diff", "check", "explain"];
-
-/// Makes the help of `program` list all its subcommands, in groups.
+/// Makes the help of `program` list its subcommands, its options and all examples.
 pub(super) fn with_all_commands(program: Command) -> Command {
     let header = STYLES.get_header().to_owned();
-    let list = format_list(&program, &GROUPS);
+    let list = format_list(&program);
     program.help_template(format!("{list}\n{header}Options:{header:#}\n{{options}}{{after-help}}"))
 }
 
-/// Makes the help of `program` list only the subcommands to start with.
+/// Makes the help of `program` list its subcommands and the first examples.
 pub(super) fn with_main_commands(program: Command) -> Command {
-    let list = format_list(&program, &[("Commands", &MAIN_COMMANDS)]);
+    let list = format_list(&program);
     program.help_template(format!("{list}\n{FIRST_EXAMPLES}"))
 }
 
-fn format_list(program: &Command, groups: &[(&str, &[&str])]) -> String {
+fn format_list(program: &Command) -> String {
     let (header, literal) = (STYLES.get_header().to_owned(), STYLES.get_literal().to_owned());
     let width = terminal::width_capped_at(100).saturating_sub(NAME_COLUMNS + 2);
-    let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
-    for &(heading, names) in groups {
-        template += &format!("\n{header}{heading}:{header:#}\n");
-        for name in names {
-            // clap adds `help` only while it parses.
-            let about = program.find_subcommand(name).and_then(Command::get_about);
-            let about = about.map_or_else(|| "Print the help of a command".to_owned(), ToString::to_string);
-            let lines = terminal::wrap_words(&about, width).join(&format!("\n  {:NAME_COLUMNS$}", ""));
-            template += &format!("  {literal}{name:NAME_COLUMNS$}{literal:#}{lines}\n");
-        }
+    let wrapped = |text: &str| terminal::wrap_words(text, width).join(&format!("\n  {:NAME_COLUMNS$}", ""));
+    let mut template = format!("{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{header}Commands:{header:#}\n");
+    for name in MAIN_COMMANDS {
+        let about = program.find_subcommand(name).and_then(Command::get_about).map(ToString::to_string);
+        template += &format!("  {literal}{name:NAME_COLUMNS$}{literal:#}{}\n", wrapped(&about.unwrap_or_default()));
+    }
+    template += &format!("\n{header}Other commands:{header:#}\n");
+    for (heading, names) in GROUPS {
+        template += &format!("  {heading:NAME_COLUMNS$}{literal}{}{literal:#}\n", wrapped(&names.join(", ")));
     }
     template
 }

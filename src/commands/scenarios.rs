@@ -6,37 +6,35 @@ use crate::terminal;
 use ::scenarios::internal::{find_built_in, scenario_hint};
 
 /// The headings of the list, each with the names of its scenarios.
-const GROUPS: [(&str, &str); 9] = [
+const GROUPS: [(&str, &str); 10] = [
+    (
+        "Start with these",
+        "zone-outage private-endpoint-switch scale-out-10x three-ways-to-scale rollout nodegroup-upgrade \
+         control-plane-upgrade spot-reclaim-wave etcd-quorum-loss fargate-outage",
+    ),
     (
         "A zone fails",
-        "zone-outage az-failure two-zones-lost grey-zone zone-return two-or-three-zones zone-loss-no-capacity \
-         zone-loss-at-peak zonal-shift-drill stateful-zone-loss healers-in-the-dead-zone asg-rebalance",
+        "az-failure two-zones-lost grey-zone zone-return two-or-three-zones zone-loss-no-capacity zone-loss-at-peak \
+         zonal-shift-drill stateful-zone-loss healers-in-the-dead-zone asg-rebalance",
     ),
     (
         "What users see",
-        "steady-state rollout rollout-by-preStop rollout-behind-nginx zone-loss-behind-alb zone-loss-with-database \
+        "steady-state rollout-by-preStop rollout-behind-nginx zone-loss-behind-alb zone-loss-with-database \
          noisy-neighbour node-update-with-traffic retry-storm cold-scale-out cross-zone-bill stale-targets \
          flapping-health-checks botched-node-rollover dns-outage dns-overload dns-needs-the-api \
          balancer-without-addresses",
     ),
     (
         "Network and access to the API",
-        "private-endpoint-switch private-endpoint-lockout public-cidr-mistake endpoint-modes single-nat-zone-loss \
-         nat-loss-private-cluster eni-zone-loss bastion-private ip-exhaustion",
+        "private-endpoint-lockout public-cidr-mistake endpoint-modes single-nat-zone-loss nat-loss-private-cluster \
+         eni-zone-loss bastion-private ip-exhaustion",
     ),
-    (
-        "Capacity and scaling",
-        "scale-out-10x three-ways-to-scale scale-out-karpenter scale-out-fargate capacity-buffer spot-reclaim-wave",
-    ),
+    ("Capacity and scaling", "scale-out-karpenter scale-out-fargate capacity-buffer"),
     ("Images and memory", "image-pull-storm registry-throttle memory-leak"),
-    (
-        "Upgrades and replacements",
-        "control-plane-upgrade upgrade-meets-fault end-of-support nodegroup-upgrade karpenter-drift",
-    ),
+    ("Upgrades and replacements", "upgrade-meets-fault end-of-support karpenter-drift"),
     (
         "The control plane fails",
-        "apiserver-crash api-away etcd-leader-loss etcd-quorum-loss etcd-slow-disk etcd-full sts-outage \
-         webhook-down",
+        "apiserver-crash api-away etcd-leader-loss etcd-slow-disk etcd-full sts-outage webhook-down",
     ),
     ("The API is overloaded", "list-storm operator-hot-loop tier-choice"),
     ("Creating a cluster", "create-managed create-fargate"),

@@ -226,6 +226,11 @@ static LIBRARY: &[BuiltIn] = &[
         "How does a zone failure affect nodes, clients and workloads with a public, a public and private, or a private API endpoint?"
     ),
     built_in!(
+        "fargate-outage",
+        "Fargate cannot launch pods",
+        "Fargate cannot launch pods for 20 minutes. Meanwhile, half of a service's pods are deleted. Does it stay up, and when are they replaced?"
+    ),
+    built_in!(
         "scale-out-fargate",
         "A scale-out to 3,500 pods on Fargate",
         "A Deployment on Fargate is scaled to 3,500 pods. How long until all of them are Ready, and what limits the rate?"

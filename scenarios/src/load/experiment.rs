@@ -12,8 +12,8 @@ use sim_eks::internal::Diagnostic;
 use std::path::Path;
 
 /// The scenario keys whose `--set` overrides are deferred until the experiment's faults and duration have been added.
-const DEFERRED_OVERRIDE_KEYS: [&str; 8] =
-    ["faults", "changes", "objectives", "duration", "warm_up", "stop_conditions", "variants", "base"];
+const DEFERRED_OVERRIDE_KEYS: [&str; 9] =
+    ["faults", "changes", "objectives", "duration", "warm_up", "stop_conditions", "variants", "base", "base_label"];
 
 /// Reads the experiment that `request` names. The user's cluster is loaded first, because the experiment's targets are
 /// resolved against the cluster.

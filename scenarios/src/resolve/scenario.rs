@@ -246,6 +246,9 @@ fn build_from_tree(
     defects::add_late(&mut plan, false, notes);
     plan.objects.input = input_origin::describe(source, &overrides, &plan.diagnostics);
     plan.variant_objects = variant_objects;
+    if !variants.is_empty() {
+        plan.objects.variant_labels = variants::labels(&file);
+    }
     share_default_warm_up(variants.iter_mut().map(|variant| &mut variant.plan).chain([&mut plan.plan]));
     variants::attach_to_base_plan(&mut plan, file.text("base").map_or("", String::as_str), variants);
     Ok(plan)

@@ -358,6 +358,7 @@ const SCENARIO_KEYS: &[Key] = &[
         "Whether the first screen leaves the comparison with the variants to `--verbose` and the page.",
     ),
     key("base", Text, Default("base"), "The name of the unmodified scenario when it is compared with its variants."),
+    key("base_label", Text, Derived("same as base"), "What the answer calls the unmodified scenario."),
     key(
         "variants",
         Tables(&VARIANT),
@@ -377,6 +378,12 @@ const DIAL_MODE: ValueType = OneOf(&["sequential", "happy-eyeballs", "one-addres
 
 const VARIANT_KEYS: &[Key] = &[
     key("name", Text, Required, "The variant's name in reports."),
+    key(
+        "label",
+        Text,
+        Derived("same as name"),
+        "What the answer calls the variant. It should read well after \"with\", as in \"with a retry budget\".",
+    ),
     key("parameters", Parameters, INHERITED_FROM_SCENARIO, "Parameter overrides, by path."),
     key("network", ValueType::Table(&NETWORK), INHERITED_FROM_SCENARIO, "Overrides for the cluster's VPC."),
     key(

@@ -94,6 +94,8 @@ pub enum Target {
     Ebs(Option<ZoneId>),
     /// EC2 instance launches that match a filter.
     InstanceLaunches(LaunchFilter),
+    /// The launches of Fargate micro-VMs.
+    FargateLaunches,
     /// The account's quota of vCPUs for Spot or for On-Demand instances.
     VcpuQuota {
         spot: bool,

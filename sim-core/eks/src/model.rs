@@ -135,6 +135,7 @@ impl Model {
     pub fn without_variants(mut self) -> Model {
         self.plan.variants.clear();
         self.variant_objects.clear();
+        self.objects.variant_labels.clear();
         self
     }
 

@@ -177,6 +177,9 @@ pub struct Objects {
     /// The steps of the plan that delete a node group.
     #[serde(skip_serializing_if = "is_default")]
     pub node_group_deletions: Vec<NodeGroupDeletion>,
+    /// What the first screen calls the base scenario and its variants, by name.
+    #[serde(skip_serializing_if = "is_default")]
+    pub variant_labels: BTreeMap<String, String>,
     /// The scheduler's scoring strategy.
     #[serde(skip_serializing_if = "is_default")]
     pub scoring_strategy: ScoringStrategy,

@@ -30,7 +30,7 @@ use sim_kernel::SimDuration;
 use std::path::Path;
 
 /// The scenario keys that say what happens during a run. The baseline model omits these keys.
-const EVENT_KEYS: [&str; 5] = ["faults", "changes", "variants", "base", "created"];
+const EVENT_KEYS: [&str; 6] = ["faults", "changes", "variants", "base", "base_label", "created"];
 
 /// The object of the diagnostic that [`adds_examples`] looks for.
 const ADDED_EXAMPLES: &str = "examples";

@@ -353,7 +353,7 @@ fn read_change(
             Some(Change::SetPriority { deployment, priority: super::workload::read_priority(fields, errors)? })
         }
         // `Change` has no variant for these faults. `objects::resolve` stores them in `model.objects` instead.
-        "dependency.failover" | "dependency.down" | "subnet.disrupt" | "etcd.defragment" => None,
+        "dependency.failover" | "dependency.down" | "subnet.disrupt" | "etcd.defragment" | "fargate.outage" => None,
         "parameter.set" => read_parameter_change(fields, errors),
         _ => Some(Change::Disturbance { what: component_faults::read(fields, context, errors)?, lasts: duration }),
     }

@@ -9,6 +9,7 @@ use crate::text::problem::{InputError, quoted};
 use sim_eks::internal::{Diagnostic, DiagnosticKind};
 use sim_eks::plan::{Network, Plan, Variant};
 use sim_eks::plan::{Note, NoteKind};
+use std::collections::BTreeMap;
 
 /// The maximum number of variants. More variants are hard to compare side by side, so they call for a parameter sweep.
 const VARIANTS_MAX: usize = 8;
@@ -108,7 +109,7 @@ pub(crate) fn read(
         );
         return Vec::new();
     }
-    let scenario = without_keys(tree, &["base", "variants"]);
+    let scenario = without_keys(tree, &["base", "base_label", "variants"]);
     let mut taken: Vec<&String> = file.text("base").into_iter().collect();
     let mut sources = Vec::new();
     for (table, overrides) in tables.iter().zip(tree.list("variants").unwrap_or_default()) {
@@ -123,7 +124,7 @@ pub(crate) fn read(
             );
             notes.push(Diagnostic::new(DiagnosticKind::RunSetup, place, table.key_path("cluster"), text));
         } else if !errors.has_error_under(&table.path) {
-            let overrides = without_keys(overrides, &["name"]);
+            let overrides = without_keys(overrides, &["name", "label"]);
             // If the variant has its own objectives, leave out the scenario's objectives here. `attach_to_base_plan`
             // adds them after both plans are resolved.
             let scenario = without_keys(&scenario, if table.has("objectives") { &["objectives"] } else { &[] });
@@ -159,6 +160,20 @@ fn dropped_entries_note(dropped: DroppedEntries, variant: &str, table: &Fields, 
     Diagnostic::new(kind, place, table.key_path(&dropped.list_path), text)
 }
 
+/// Returns the labels of the base scenario and of the variants, by name.
+pub(crate) fn labels(file: &Fields) -> BTreeMap<String, String> {
+    let mut labels = BTreeMap::new();
+    for variant in file.tables("variants").into_iter().flatten() {
+        if let (Some(name), Some(label)) = (variant.text("name"), variant.text("label")) {
+            labels.insert(name.clone(), label.clone());
+        }
+    }
+    if let (Some(name), Some(label)) = (file.text("base"), file.text("base_label")) {
+        labels.insert(name.clone(), label.clone());
+    }
+    labels
+}
+
 /// Attaches the variants to the base plan. The notes of each variant move to the base plan, except for duplicates.
 pub(crate) fn attach_to_base_plan(model: &mut sim_eks::Model, base: &str, mut variants: Vec<Variant>) {
     let plan = &mut model.plan;
@@ -186,7 +201,7 @@ pub(crate) fn attach_to_base_plan(model: &mut sim_eks::Model, base: &str, mut va
 }
 
 fn check_variant(table: &Fields, overrides: &Item, name: &String, taken: &[&String], errors: &mut Errors) {
-    if overrides.entries().len() == 1 {
+    if without_keys(overrides, &["name", "label"]).entries().is_empty() {
         let problem = "the variant changes nothing; add a key such as parameters or network";
         errors.add(table.line, table.path.clone(), problem);
     }

@@ -4,7 +4,7 @@
 //! patching. `crate::platform` has the pod sizes, and what Fargate cannot run. The Fargate scheduler launches a micro-VM for a pod, and binds the pod once
 //! the Node is Ready. Each Fargate profile has a `GroupId`, and is numbered after the last node group.
 //!
-//! Not modelled: capacity shortages in a zone that has power, profiles that change during a run (except in cluster
+//! Not modelled: capacity shortages in a single zone that has power, profiles that change during a run (except in cluster
 //! creation), several subnets in one zone, ephemeral storage, and the Fargate scheduler's own Lease.
 //!
 //! | Files | Contents |

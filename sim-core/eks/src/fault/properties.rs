@@ -55,6 +55,8 @@ pub enum Prerequisite<'f> {
     Launches,
     /// Anything that can start a pod.
     PodStarts,
+    /// A Fargate profile, and anything that can start a pod.
+    FargatePodStarts,
     /// A load balancer.
     LoadBalancer,
     /// A workload with an EBS volume.
@@ -178,6 +180,7 @@ impl Fault {
                 Delay(_) => (launches.zone, Infrastructure, Needs::Launches, DISTURBED_PODS),
                 _ => (launches.zone, Infrastructure, Needs::Launches, &["nodes.limited.capacity"]),
             },
+            Target::FargateLaunches => (None, Infrastructure, Needs::FargatePodStarts, DISTURBED_PODS),
             Target::VcpuQuota { .. } => {
                 (None, Infrastructure, Needs::Launches, &["nodes.limited.capacity", "pods.pending.end"])
             }

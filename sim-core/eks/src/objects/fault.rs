@@ -34,6 +34,8 @@ pub enum FaultKind {
     SubnetDisruption(SubnetDisruption),
     /// etcd members are defragmented.
     EtcdDefragmentation(EtcdDefragmentation),
+    /// Fargate launches no micro-VM. Those that are running are not affected.
+    FargateOutage,
 }
 
 /// A routine defragmentation of etcd. A member still takes part in Raft meanwhile, but answers no request.
@@ -133,6 +135,7 @@ impl FaultKind {
     pub fn describe(&self) -> String {
         match self {
             FaultKind::DependencyFailover(name) => format!("dependency {name} fails over"),
+            FaultKind::FargateOutage => "Fargate cannot launch pods".to_owned(),
             FaultKind::DependencyDown(name) => format!("dependency {name} is down"),
             FaultKind::SubnetDisruption(disruption) => disruption.describe_with_subnets("subnets of one zone"),
             FaultKind::EtcdDefragmentation(defragmentation) => defragmentation.describe(None),

@@ -171,7 +171,7 @@ fn is_of_chaos_tools((target, effect): (&Target, &Effect)) -> bool {
         Target::Workload(_) => matches!(effect, Limit(_)),
         Target::Kubelets(_) | Target::CurrentAndFutureNodes(_) | Target::Pods(_) | Target::Volumes(_) => true,
         Target::ClusterDns | Target::UpstreamDns | Target::ExternalClient(_) | Target::ImageRegistries => true,
-        Target::AwsApi(_) | Target::VcpuQuota { .. } | Target::Ebs(_) => true,
+        Target::AwsApi(_) | Target::FargateLaunches | Target::VcpuQuota { .. } | Target::Ebs(_) => true,
         _ => false,
     }
 }

@@ -87,6 +87,7 @@ fn fault_of_object(stored: &objects::Fault) -> Fault {
     let (target, effect) = match &stored.kind {
         FaultKind::DependencyFailover(name) => (Target::Dependency(name.clone()), Restart),
         FaultKind::DependencyDown(name) => (Target::Dependency(name.clone()), Stop),
+        FaultKind::FargateOutage => (Target::FargateLaunches, Stop),
         FaultKind::SubnetDisruption(disruption) => (Target::Subnets(disruption.clone()), Partition),
         FaultKind::EtcdDefragmentation(defragmentation) => (
             Target::EtcdMembers(defragmentation.member.map_or(EtcdMemberSelector::All, Into::into)),

@@ -210,7 +210,7 @@ impl AdaptedScenario {
             let text = format!("the variant \"{name}\" is skipped, because it changes the scenario's example");
             self.notes.push(note(DiagnosticKind::AppliedDefault, "variants", &text));
         }
-        ["variants", "base"].into_iter().for_each(|key| self.scenario.remove(key));
+        ["variants", "base", "base_label"].into_iter().for_each(|key| self.scenario.remove(key));
         if !kept.is_empty() {
             self.scenario.set_node("base", Node::Text("your cluster".to_owned()));
             self.scenario.set_node("variants", Node::List(kept));

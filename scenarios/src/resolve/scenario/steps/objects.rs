@@ -48,6 +48,7 @@ fn read_fault_kind(file: &Fields, fields: &Fields, model: &mut Model, errors: &m
     match fields.kind {
         "subnet.disrupt" => subnet_disruption::read(file, fields, model, errors).map(FaultKind::SubnetDisruption),
         "etcd.defragment" => read_defragmentation(fields, &model.cluster, errors).map(FaultKind::EtcdDefragmentation),
+        "fargate.outage" => Some(FaultKind::FargateOutage),
         "dependency.failover" => fields.text("dependency").cloned().map(FaultKind::DependencyFailover),
         "dependency.down" => fields.text("dependency").cloned().map(FaultKind::DependencyDown),
         _ => None,

@@ -437,6 +437,13 @@ pub(crate) static FAULT_KINDS: &[(&str, &TableSchema)] = &[
         },
     ),
     (
+        "fargate.outage",
+        &TableSchema {
+            description: "Fargate launches no pods, and retries each launch. Running pods are not affected.",
+            keys: &[START_TIME, EFFECT_DURATION],
+        },
+    ),
+    (
         "launch.slow",
         &TableSchema {
             description: "Instances that boot during the fault take longer to start their kubelet.",

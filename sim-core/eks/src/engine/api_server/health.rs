@@ -160,9 +160,8 @@ pub(super) fn cannot_affect_requests(target: &Target, effect: &Effect) -> bool {
         (_, Effect::ImpairZoneBoundary { latency, loss }) => latency.as_constant() == Some(0.0) && *loss == 0.0,
         (Target::Pods(_) | Target::Volumes(_) | Target::Workload(_) | Target::Dependency(_), _)
         | (Target::ClusterDns | Target::LoadBalancerController | Target::LoadBalancerHealthChecks, _)
-        | (Target::InstanceLaunches(_) | Target::VcpuQuota { .. } | Target::ImageRegistries | Target::Ebs(_), _) => {
-            true
-        }
+        | (Target::InstanceLaunches(_) | Target::FargateLaunches | Target::VcpuQuota { .. }, _)
+        | (Target::ImageRegistries | Target::Ebs(_), _) => true,
         _ => false,
     }
 }

@@ -1,7 +1,7 @@
 //! Fargate's launch queue: the launch rate limits, the vCPU quota, and the choice of zone. Each pod has its own
 //! micro-VM, and each micro-VM is a Node.
 //!
-//! Not modelled: several subnets of a profile in one zone, and capacity shortages in zones that have power.
+//! Not modelled: several subnets of a profile in one zone, and capacity shortages in a single zone that has power.
 
 use crate::engine::cluster::pod::Pod;
 use crate::ids::{NodeId, PodId, WorkloadId};

@@ -92,6 +92,7 @@ impl World {
                     | Prerequisite::Volumes
                     | Prerequisite::CallsTo(_)
                     | Prerequisite::Launches
+                    | Prerequisite::FargatePodStarts
                     | Prerequisite::PodStarts
             ) {
                 self.cluster.service_graph.on_fault_without_traffic();
@@ -193,6 +194,7 @@ impl World {
                 | Target::ExternalClient(_)
                 | Target::AwsApi(_)
                 | Target::ImageRegistries
+                | Target::FargateLaunches
                 | Target::Ebs(_)
                 | Target::InstanceLaunches(_)
                 | Target::VcpuQuota { .. }
@@ -257,6 +259,7 @@ impl World {
                 | Target::ExternalClient(_)
                 | Target::AwsApi(_)
                 | Target::ImageRegistries
+                | Target::FargateLaunches
                 | Target::Ebs(_)
                 | Target::InstanceLaunches(_)
                 | Target::VcpuQuota { .. }

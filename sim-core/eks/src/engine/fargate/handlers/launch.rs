@@ -21,6 +21,7 @@ use crate::engine::event::{Calendar, Event};
 use crate::engine::fargate::handlers::patching::schedule_next_zone_patch;
 use crate::engine::fargate::launcher::NextLaunch;
 use crate::engine::world::World;
+use crate::fault::{Effect, Target};
 use crate::ids::{Component, GroupId, NodeId, PodId, WorkloadId};
 use crate::platform::Platform;
 use crate::record::{EventKind, Weight};
@@ -147,8 +148,10 @@ impl World {
         let profile = usize::from(profile);
         let group = GroupId((self.model.cluster.node_groups.len() + profile) as u16);
         let has_quota = fargate.has_quota(size);
-        let has_capacity =
-            |zone| self.zones.has_power(zone) && self.ec2_capacity().has_free_ip_address(group.index(), zone);
+        let is_available = self.faults.find(Target::FargateLaunches, Effect::Stop).is_none();
+        let has_capacity = |zone| {
+            is_available && self.zones.has_power(zone) && self.ec2_capacity().has_free_ip_address(group.index(), zone)
+        };
         let Some(zone) = fargate.draw_zone(profile, &mut zone_draw, has_capacity).filter(|_| has_quota) else {
             self.record_failed_fargate_launch(now, profile, has_quota, cause);
             if self.cluster.fargate.refuses(pod) {
@@ -179,17 +182,15 @@ impl World {
     fn record_failed_fargate_launch(&mut self, now: SimTime, profile: usize, has_quota: bool, cause: Cause) {
         let config = &self.model.cluster.fargate_profiles[profile];
         let power_loss = config.zones.iter().find_map(|zone| self.zones.dark_since(*zone)).and_then(|(_, cause)| cause);
-        let (kind, reason) = match has_quota {
-            false => (
-                EventKind::FargateQuota,
-                format!("the quota of {} concurrent vCPUs is reached", self.cluster.fargate.quota()),
-            ),
-            true => {
-                let reason = "has no available zone with a free IP address";
-                (EventKind::FargateNoCapacity, format!("profile {} {reason}", config.name))
-            }
+        let (kind, reason, cause) = if !has_quota {
+            let reason = format!("the quota of {} concurrent vCPUs is reached", self.cluster.fargate.quota());
+            (EventKind::FargateQuota, reason, cause)
+        } else if let Some(outage) = self.faults.find(Target::FargateLaunches, Effect::Stop) {
+            (EventKind::FargateNoCapacity, "Fargate has an outage".to_owned(), outage.cause)
+        } else {
+            let reason = format!("profile {} has no available zone with a free IP address", config.name);
+            (EventKind::FargateNoCapacity, reason, power_loss.or(cause))
         };
-        let cause = if has_quota { power_loss.or(cause) } else { cause };
         let message = || format!("Fargate launch fails and will be retried: {reason}");
         self.metrics.timeline.record(now, Weight::Step, cause, kind, profile as u64, message);
     }

@@ -132,6 +132,9 @@ impl World {
                     || self.model.pod_autoscalers().iter().any(Option::is_some)
                     || self.model.deployments.iter().any(|workload| workload.control.job.is_some())
             }
+            Prerequisite::FargatePodStarts => {
+                !self.model.cluster.fargate_profiles.is_empty() && self.has_prerequisite(Prerequisite::PodStarts)
+            }
             Prerequisite::Volumes => spec.workloads().any(|workload| workload.has_zonal_volume()),
             Prerequisite::CallsTo(name) => {
                 map.calls.iter().any(|call| call.dependency.as_deref() == Some(name))
@@ -145,8 +148,12 @@ impl World {
 
 /// Returns whether some step does more than keep instances or pods from starting.
 fn has_active_step(spec: Spec<'_>) -> bool {
-    let only_blocks =
-        |fault: Fault| matches!(fault.properties().prerequisite, Prerequisite::Launches | Prerequisite::PodStarts);
+    let only_blocks = |fault: Fault| {
+        matches!(
+            fault.properties().prerequisite,
+            Prerequisite::Launches | Prerequisite::PodStarts | Prerequisite::FargatePodStarts
+        )
+    };
     spec.steps().any(|step| !step.fault().is_some_and(only_blocks))
 }
 
@@ -156,6 +163,7 @@ pub(super) fn describe_missing(prerequisite: Prerequisite<'_>) -> String {
         Prerequisite::Volumes => "no workload has an EBS volume".to_owned(),
         Prerequisite::Launches => "nothing launches an instance".to_owned(),
         Prerequisite::PodStarts => "nothing starts a pod".to_owned(),
+        Prerequisite::FargatePodStarts => "nothing starts a pod on Fargate".to_owned(),
         Prerequisite::CallsTo(name) => format!("no request reaches {name}"),
         _ => "there is no traffic".to_owned(),
     };
