@@ -98,7 +98,7 @@ pub enum Command {
     /// Run a scenario and report what happened
     #[command(after_help = help::RUN_EXAMPLES)]
     Run(Run),
-    /// Write the environments of a repository, or a design file for an idea
+    /// Write a design file for an idea, or the environments of a repository
     #[command(after_help = help::INIT_HELP)]
     Init(Init),
     /// Validate your files, and list warnings, defaults and omissions
@@ -155,7 +155,7 @@ pub enum Command {
     /// Combine the output of --shard runs into one result
     #[command(after_help = help::MERGE_HELP)]
     Merge(Merge),
-    /// Compare earlier results, or compare a scenario with alternatives
+    /// Compare a scenario with alternatives, or compare earlier results
     #[command(after_help = help::COMPARE_HELP)]
     Compare(Compare),
     /// Print the JSON schema of scenario files or of result.json

@@ -75,6 +75,7 @@ scale-out-10x variants-2 Pending pods
 three-ways-to-scale variants serving pods
 scale-out-karpenter pods Number of pods
 scale-out-fargate variants serving pods
+fargate-outage pods Number of pods
 capacity-buffer variants-2 Pending pods
 spot-reclaim-wave variants serving pods
 image-pull-storm variants-2 Pending pods

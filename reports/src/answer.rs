@@ -1,8 +1,8 @@
 //! The third floor: the typed answer of a run or a study, and its wording.
 //!
 //! A study builds one `Answer`: a conclusion, tables, typed entries and its next steps. Each `Entry` is rendered twice.
-//! On the first screen (`ShortAnswer`) it has a weight, and the terminal, Markdown and the page's frame leave out only
-//! whole entries. In the detailed summary (`answer` in `result.json`, `--verbose` and pipes) it is a labeled sentence.
+//! As a statement of the `ShortAnswer`, `composition` puts it under `Why`, `Do` or `Judged`, which the terminal, Markdown
+//! and the page lay out. In the detailed summary (`answer` in `result.json`, `--verbose` and pipes) it is a labeled sentence.
 //! Sentences become entries again only for a result of an earlier release, or one that a program has extended.
 //!
 //! The engine records data, and `reports::diagnosis` turns it into typed causes. Text is produced last, and decisions
@@ -13,6 +13,7 @@ pub(crate) mod alternatives;
 mod blast_radius;
 pub(crate) mod client_locations;
 pub(crate) mod comparison;
+pub(crate) mod composition;
 pub(crate) mod cost;
 mod defects;
 mod diagnosis_json;
@@ -27,6 +28,7 @@ pub(crate) mod requests;
 pub(crate) mod run;
 mod sensitivity;
 pub(crate) mod study;
+pub(crate) mod targets;
 pub(crate) mod traffic;
 pub(crate) mod warnings;
 

@@ -2,13 +2,17 @@
 //! in any release.
 
 pub use crate::answer::accident::{ACCIDENT, is_served_by_accident};
+pub use crate::answer::alternatives::sweep_table::CHOSEN_ROW_KEY;
 pub use crate::answer::alternatives::{
-    Choice, Contender, SAME_PRICE_FACTOR, UNCHANGED, gain_for_users, is_clearly_worse, name_and_target,
+    Choice, Contender, RESIZED, RESIZED_LABEL, SAME_PRICE_FACTOR, UNCHANGED, gain_for_users, is_clearly_worse,
+    name_and_target,
 };
+pub use crate::answer::alternatives::{name_missed_target, short_heading};
 pub use crate::answer::leading_outage::leading_outage;
 pub use crate::answer::question::NOT_ENOUGH;
 pub use crate::answer::requests::requesters;
 pub use crate::answer::run::VARIANT_CHANGE_FIELD;
+pub use crate::answer::run::remedies::UNPROVEN_FIX;
 pub use crate::diagnosis::autoscaler_tags::{MissingTag, missing_tags};
 pub use crate::diagnosis::egress::zone_of_shared_nat_gateway;
 pub use crate::diagnosis::judge::{Blame, Evidence, Judged, Miss, added_defect, judge, judge_study};
@@ -22,6 +26,7 @@ pub use crate::diagnosis::verdict::limits::{
 };
 pub use crate::formats::drill_timeline::{Agreement, ComparedMilestone, MedianAndRange};
 pub use crate::formats::figures::targets::chart_target;
+pub use crate::formats::html::ROW_COMMANDS_KEY;
 pub use crate::formats::html::{USER_CHARTS, replay_to_store};
 pub use crate::formats::terminal::short_answer::brief_without_footer;
 pub use crate::formats::write::{ExclusiveList, FileList, NewFile, OutputDirectory, replace_file, start_of_file};
@@ -53,12 +58,13 @@ pub mod experiment {
 /// The answer that each command builds.
 pub mod answer {
     pub use crate::answer::judged::{DEPENDS_ON_REPLICAS, Headline, STATE_REPLICAS, preparation};
+    pub use crate::answer::requests::TIME_LOST_NOTE;
     pub use crate::answer::study::format_cell;
     pub use crate::answer::{Answer, Entry};
     pub use crate::results::numbers::format_chance;
-    pub use crate::results::sentence_format::{capitalized, capitalized_unless_a_name};
+    pub use crate::results::sentence_format::{capitalized, capitalized_unless_a_name, uncapitalized};
     pub use crate::results::short_answer::{
-        Action, NextStep, Problem, ShortAnswer, Table, TableRow, Topic, Weight, format_grouped_names, format_names,
+        Action, NextStep, Place, Problem, ShortAnswer, Table, TableRow, Topic, format_grouped_names, format_names,
     };
     pub use crate::results::study_result::label::Label;
 }

@@ -53,6 +53,9 @@
   markTokens(document.body);
   wrapTiles();
   addEventListener("resize", wrapTiles);
+  document.addEventListener("toggle", wrapTiles, true);
+  // A benchmark is a report, which is printed whole.
+  addEventListener("beforeprint", () => document.querySelectorAll("details.printed").forEach((it) => it.setAttribute("open", "")));
   // Ten architectures fit on paper in small type, whatever the window's width.
   addEventListener("beforeprint", () => document.querySelector("#scorecard .tiles:not(:has(th:nth-child(12)))")?.classList.remove("wrapped"));
   addEventListener("afterprint", wrapTiles);

@@ -29,10 +29,11 @@ pub const OPTIONAL_SCENARIO: &str = "A built-in scenario or a scenario file. Wit
 
 pub const FIRST_EXAMPLES: &str = concat!(
     heading!("Examples:"),
-    "  ekssim audit .            find what can take down the cluster in this folder
-  ekssim run zone-outage    lose an Availability Zone of an example cluster
+    "  ekssim run zone-outage    lose an Availability Zone of an example cluster
+  ekssim init               describe your own cluster in design.toml
+  ekssim audit .            find what can take down the cluster in this folder
 
-`ekssim COMMAND -h` has the main options, and `ekssim --help` all commands."
+`ekssim COMMAND -h` says what a command does, and has its main options."
 );
 
 pub const INIT_HELP: &str = concat!(

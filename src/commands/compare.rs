@@ -7,7 +7,7 @@ use crate::arguments::{Compare, Format};
 use crate::exit::{Completion, Failure};
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
-use reports::internal::answer::{Entry, Topic, Weight};
+use reports::internal::answer::{Entry, Topic};
 use reports::{RunResults, StudyResult, Style};
 use std::path::Path;
 
@@ -55,7 +55,10 @@ pub fn compare(arguments: &Compare) -> Result<Completion, Failure> {
         for (name, all) in names[1..].iter().zip(&differences) {
             let text = format!("{name}: {}", all.join("; "));
             result.edit_answer(|answer| {
-                answer.extend((!all.is_empty()).then(|| Entry::context(Topic::Change, Weight::Important, &text)))
+                answer.extend(
+                    (!all.is_empty())
+                        .then(|| Entry::context(Topic::Tested, format!("these settings differ in {text}"))),
+                )
             });
             result.notes.push(text);
         }

@@ -168,6 +168,9 @@ impl<'a> Execution<'a> {
     ) -> Result<Completion, Failure> {
         let (common, arguments) = (self.common, self.result_arguments());
         let mut result = StudyResult { command: shell::reproduction_command(&arguments), ..result };
+        if let Some(commands) = next_step::commands_of_rows(&result, &common.inputs, request) {
+            result.named.insert(reports::internal::ROW_COMMANDS_KEY.to_owned(), commands.into());
+        }
         result.edit_answer(|Answer { screen, .. }| {
             let steps = std::mem::take(&mut screen.next_steps);
             let next = steps.iter().find_map(|step| next_step::after_study(step, &common.inputs, request, &arguments));

@@ -7,7 +7,7 @@ use crate::output::PATCH_DIR;
 use crate::shell;
 use ekssim::{RunOptions, StoppingRule};
 use reports::internal::answer::{NextStep, ShortAnswer, preparation};
-use reports::{Report, VerdictStatus};
+use reports::{Report, Row, StudyResult, VerdictStatus};
 use sim_eks::spec::Spec;
 use std::path::{Path, PathBuf};
 
@@ -19,6 +19,7 @@ const MORE_RUNS_FACTOR: u32 = 4;
 const SHOWN_COMMANDS_MAX: usize = 2;
 /// The limits file that a suggested `--accept-all` writes to.
 const LIMITS_FILE: &str = "limits.toml";
+const ADVISE_NOTE: &str = "To search for fixes, and test them with more runs:";
 
 /// What a screen says under `Next`. Without either part, it says what follows from the verdict.
 #[derive(Clone, Default)]
@@ -74,21 +75,27 @@ pub(super) fn after_run(report: &Report, arguments: &Run, has_own_workloads: boo
     if let Some(NextStep::Prepare(commands)) = preparation(Spec::of(&report.model()), report.outcome()) {
         return prepare(&commands, inputs, &[], &report.document.command);
     }
-    let command = match report.outcome() {
+    let mut next = match report.outcome() {
         _ if inputs.input_files.reads_stdin() => return None,
         // The advice starts from a missed objective.
         Some(VerdictStatus::Missed) if !verdict.missed => return None,
-        Some(VerdictStatus::Missed) => advise(scenario, inputs),
+        Some(VerdictStatus::Missed) => Next::command(advise(scenario, inputs)).with_note(ADVISE_NOTE),
         Some(VerdictStatus::Open) if needs_runs && common.max_replications.is_none() => {
             let runs = report.findings.replications.max(StoppingRule::FIRST).saturating_mul(MORE_RUNS_FACTOR);
-            format!("{} --max-replications {runs}", format_run_command(scenario, inputs))
+            let command = format!("{} --max-replications {runs}", format_run_command(scenario, inputs));
+            Next::command(command).with_note("To decide it with more runs:")
         }
         Some(VerdictStatus::Open) => return None,
         _ if has_own_workloads => return audit(inputs),
-        _ => return is_example.then(|| Next::command("ekssim scenarios".to_owned())),
+        _ => {
+            return is_example
+                .then(|| Next::command("ekssim scenarios".to_owned()).with_note("To see other scenarios:"));
+        }
     };
-    let seed = common.seed;
-    Some(Next::command(if seed == RunOptions::default().seed { command } else { format!("{command} --seed {seed}") }))
+    if common.seed != RunOptions::default().seed {
+        next.command = next.command.map(|command| format!("{command} --seed {}", common.seed));
+    }
+    Some(next)
 }
 
 /// Words a step that a study suggests, if that step is possible. `arguments` are those that determine the study's
@@ -104,23 +111,27 @@ pub(super) fn after_study(
     let scenario = request.scenario.filter(|_| !has_option(&["--traffic-grows", "--load"]));
     Some(match step {
         NextStep::ApplyPatch => request.patch?.next.clone()?,
-        NextStep::Edit => Next::default().with_note("Make the change above in your files."),
+        NextStep::Edit => {
+            Next::default().with_note("Make the edit yourself, because ekssim does not change your files.")
+        }
         // Standard input is used up, and `--accept-all` has written a file that the next command needs.
         _ if inputs.input_files.reads_stdin() || has_option(&["--accept-all"]) => return None,
         NextStep::Prepare(commands) => {
             prepare(commands, inputs, request.sides, &shell::reproduction_command(arguments))?
         }
         NextStep::WritePatch if request.patch.is_some() || !can_patch(inputs) => return None,
-        NextStep::WritePatch => repeat(arguments, "--patch", &[PATCH_DIR]),
+        NextStep::WritePatch => {
+            repeat(arguments, "--patch", &[PATCH_DIR]).with_note("To write the changes as a patch:")
+        }
         NextStep::ChoosePatch(_) if !can_patch(inputs) => {
-            Next::default().with_note("Make the change above, if its check holds.")
+            Next::default().with_note("Make that change if its condition holds.")
         }
         NextStep::ChoosePatch(name) => {
             repeat_with(arguments, &["--patch", PATCH_DIR, "--only", name]).with_note("Once you have made that check:")
         }
         NextStep::Run(sets) => Next::command(format_run_command(scenario?, &with_sets(inputs, sets)?))
             .with_note("To see the passing choice:"),
-        NextStep::Advise(sets) => Next::command(advise(scenario?, &with_sets(inputs, sets)?)),
+        NextStep::Advise(sets) => Next::command(advise(scenario?, &with_sets(inputs, sets)?)).with_note(ADVISE_NOTE),
         NextStep::Audit => audit(inputs)?,
         // A confirmation can find the next limit, but is not confirmed in turn.
         NextStep::Confirm(sets) if !inputs.sets.is_empty() || sets.len() > ADDED_SETS_MAX => return None,
@@ -133,6 +144,17 @@ pub(super) fn after_study(
         }
         NextStep::AcceptGrowth(_) | NextStep::RelaxTargets(_) => return None,
     })
+}
+
+/// Returns the command that runs each row of a sweep by itself, if there is one.
+pub(super) fn commands_of_rows(result: &StudyResult, inputs: &Inputs, request: Request<'_>) -> Option<Vec<String>> {
+    let scenario = request.scenario.filter(|_| result.study == "sweep" && !inputs.input_files.reads_stdin())?;
+    let command = |row: &Row| {
+        let sets =
+            inputs.sets.iter().cloned().chain(row.settings.iter().map(|(path, value)| format!("{path}={value}")));
+        format_run_command(scenario, &Inputs { sets: sets.collect(), ..inputs.clone() })
+    };
+    Some(result.rows.iter().map(command).collect())
 }
 
 /// Runs the commands that fetch missing input, and then `repetition`. `sides` are the files that `diff` compares.
@@ -198,5 +220,5 @@ fn advise(scenario: &str, inputs: &Inputs) -> String {
 fn audit(inputs: &Inputs) -> Option<Next> {
     let own = Inputs { additions: Default::default(), ..inputs.clone() };
     let is_plain = own.all_overrides().is_empty() && own.pods.is_none() && !own.input_files.filenames.is_empty();
-    is_plain.then(|| Next::command(format_command(&["audit"], &own)).with_note("To find weaknesses:"))
+    is_plain.then(|| Next::command(format_command(&["audit"], &own)).with_note("To look for other weaknesses:"))
 }

@@ -33,6 +33,7 @@ mod location;
 mod lost_data;
 mod margins;
 mod node_batches;
+mod outage_table;
 mod progress;
 mod report;
 mod result;

@@ -109,13 +109,17 @@ impl Availability {
             let [lost, certain] = lost;
             (
                 (down, of(|it| it.down_with_guesses), lost, certain),
-                (RunWarning::of_model(&task.plan, &trial.findings, &trial.records), strays),
+                (
+                    RunWarning::of_model(&task.plan, &trial.findings, &trial.records),
+                    strays,
+                    reports::month(&trial.findings),
+                ),
             )
         };
         let (times, remarks): (Vec<_>, Vec<_>) = runner.run_tasks(tasks, read)?.into_iter().unzip();
         let (variants, with_guesses, lost, lost_for_certain): (Vec<_>, Vec<_>, Vec<_>, Vec<_>) =
             times.into_iter().collect();
-        let (warnings, strays): (Vec<_>, Vec<_>) = remarks.into_iter().unzip();
+        let (warnings, strays, prices): (Vec<_>, Vec<_>, Vec<_>) = remarks.into_iter().collect();
         let names = self.incidents.iter().flat_map(|incident| incident.forms.iter().map(|_| &incident.name));
         let named = names.zip(warnings).flat_map(|(name, all)| all.into_iter().map(|it| it.in_configuration(name)));
         let warnings: Vec<RunWarning> =
@@ -141,7 +145,10 @@ impl Availability {
             .extend(worst.and_then(|(model, worst)| services::deciding_guess(self, model, worst, &with_guesses)));
         let judged = judge(evidence);
         let empty = runner.options.empty_result("availability");
-        let result = output::build_result(self, [&failures, &year], users.as_ref(), &judged, empty);
+        let mut result = output::build_result(self, [&failures, &year], users.as_ref(), &judged, empty);
+        if let (Some(model), Some(Some(usd))) = (models.first(), prices.first()) {
+            result.edit_answer(|answer| answer.add_price(Spec::of(model), *usd));
+        }
         Ok(result.with_reasons(&judged, &warnings))
     }
 

@@ -34,7 +34,7 @@ use crate::{PlannedRuns, RunOptions, StoppingRule};
 use measurement::Figure;
 use ranking::{Architecture, Ranking, favored_by_accident};
 use reports::chart::{Diagram, Grid, Tile};
-use reports::internal::answer::{Answer, Label, Weight};
+use reports::internal::answer::{Answer, Label};
 use reports::internal::benchmark::{FigureRow, Sample};
 use reports::internal::{Evidence, Gap, Judged, is_met_on_average, is_unfinished_change, judge, judge_study};
 use reports::{Cell, Column, Detail, Row, RunWarning, StudyResult};
@@ -391,7 +391,7 @@ impl StudyDefinition for Benchmark<'_> {
         let by_figures = ranking.map(|ranking| self.add_report(&ranking, &cases, &judged, &mut result));
         let mut answer = verdicts::build(&result, by_figures, &study);
         let has_own_load = self.suite.number == Suite::third().number;
-        answer.extend(has_own_load.then(|| Label::Caveat.entry(SUITE_3_CAVEAT).weighing(Weight::Essential)));
+        answer.extend(has_own_load.then(|| Label::Caveat.entry(SUITE_3_CAVEAT)));
         // The pods of that suite are its load, and stand for none of the user's.
         let mut models =
             Vec::from_iter(first.map(|it| without_notes(it, |topic| has_own_load && topic == NoteTopic::ExampleInput)));

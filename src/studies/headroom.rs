@@ -255,6 +255,9 @@ impl Headroom<'_> {
         let findings = output::Findings { fix: fix.as_ref(), step: step.as_ref(), ..so_far };
         let mut result = output::build_result(self, findings, options.empty_result("headroom"));
         result.pictures.extend(user_charts::charts(self, &samples, zone_lost.map_or(&[], |it| &it.samples)));
+        if let Some(usd) = samples.first().and_then(|it| it.usd_a_month_today) {
+            result.edit_answer(|answer| answer.add_price(Spec::of(self.model()), usd));
+        }
         // Example pods and nodes are not judged.
         let shown = without_notes(self.model(), |topic| is_about_failures(topic) || topic == NoteTopic::ExampleInput);
         let report = HeadroomReport::new(result.with_input_warnings(&[Spec::of(&shown)]), &limits, fix, step);

@@ -96,7 +96,7 @@ impl PlanStudy for Sweep {
             point.warnings.iter().map(|warning| warning.clone().in_configuration(&point.row.name)).collect()
         };
         let warnings: Vec<RunWarning> = points.iter().flat_map(labeled_warnings).collect();
-        let (mut answer, study) = verdict_changes::answer(&all_series, &columns, &judged);
+        let (mut answer, study) = verdict_changes::answer(&all_series, &points, &columns, &judged);
         let mut result = StudyResult {
             title: self.title.clone(),
             heading: self.title.clone(),
@@ -114,9 +114,13 @@ impl PlanStudy for Sweep {
         if models.iter().any(|model| model.judges_every_zone()) {
             result.notes.push("Each row shows the results for its worst zone.".to_owned());
         }
+        let cheapest = verdict_changes::cheapest_passing(&points);
+        result.named.extend(cheapest.map(|(at, _)| (reports::internal::CHOSEN_ROW_KEY.to_owned(), at.into())));
         let requests: Vec<&RequestRows> = points.iter().map(|point| &point.requests).collect();
         answer.add_open_rows(&result.rows, &judged, &study);
-        Ok(with_sweep_tables(result, answer, &requests).with_reasons(&study, &warnings).with_scope_of_rows(&judged))
+        Ok(with_sweep_tables(result, answer, &requests, objectives)
+            .with_reasons(&study, &warnings)
+            .with_scope_of_rows(&judged))
     }
 }
 

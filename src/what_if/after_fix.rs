@@ -4,8 +4,8 @@
 use super::Comparison;
 use crate::studies::{Observer, Remedy, Source, assumed_requests, remedies_for_application};
 use crate::{Report, RunOptions, SimulationError};
-use reports::internal::UNCHANGED;
-use reports::internal::answer::{Entry, Topic, Weight};
+use reports::internal::answer::{Entry, Topic};
+use reports::internal::{RESIZED, UNCHANGED};
 use reports::{Cell, Detail, StudyResult, VerdictStatus};
 use serde_json::{Value, json};
 use sim_study::StudyError;
@@ -32,7 +32,7 @@ impl AfterFix<'_> {
             // The headline then leads with a defect or a doubt that no architecture avoids.
             if result.named["recommended"].is_null() {
                 let text = format!("once that is settled, {} is the best choice", subject(result));
-                result.edit_answer(|answer| answer.add(Entry::context(Topic::Fix, Weight::Essential, text)));
+                result.edit_answer(|answer| answer.add(Entry::context(Topic::Fix, text)));
             }
             return Ok(());
         }
@@ -43,7 +43,7 @@ impl AfterFix<'_> {
         let (first, then, fields) = match repeated {
             Some(after) => {
                 let names = Vec::from_iter(fixes.iter().map(|fix| fix.name.as_str()));
-                let first = format!("before you choose, {}", names.join("; "));
+                let first = format!("before you choose, {}", names.join(". Also "));
                 let (columns, rows) = (after.columns.clone(), after.rows.clone());
                 result.details.insert(0, Detail { heading: "after that fix".to_owned(), columns, rows });
                 (first, format!("After that, {}", describe_choice(&after)), to_json(&after, &names, sets))
@@ -58,7 +58,7 @@ impl AfterFix<'_> {
             }
             None => return Ok(()),
         };
-        let entry = Entry::also(format!("{first}. {then}")).under(Topic::Fix).weighing(Weight::Essential);
+        let entry = Entry::also(format!("{first}. {then}")).under(Topic::Fix);
         result.edit_answer(|answer| answer.add(entry));
         result.named.insert("after_fix".to_owned(), fields);
         Ok(())
@@ -97,7 +97,11 @@ impl AfterFix<'_> {
 /// Returns the closest row with its price, as the subject of a sentence.
 fn subject(result: &StudyResult) -> String {
     let closest = &result.named["closest"];
-    let name = closest["name"].as_str().filter(|name| *name != UNCHANGED).unwrap_or("today's cluster");
+    let name = match closest["name"].as_str() {
+        None | Some(UNCHANGED) => "today's cluster",
+        Some(RESIZED) => "today's architecture at its cheapest size",
+        Some(name) => name,
+    };
     format!("{name}, at {} a month,", Cell::usd(closest["usd_a_month"].as_f64().unwrap_or(0.0)).text)
 }
 

@@ -8,7 +8,8 @@ use crate::studies::{
 };
 use crate::{RunOptions, SimulationError};
 use reports::StudyResult;
-use reports::internal::answer::{Entry, Label, Topic, Weight};
+use reports::internal::answer::{Entry, Label, Topic, capitalized_unless_a_name, format_names};
+use reports::internal::{RESIZED, RESIZED_LABEL};
 use scenarios::InputErrors;
 use scenarios::internal::{Aspect, NamedArchitecture, find_built_in, is_setting};
 use serde_json::json;
@@ -19,8 +20,6 @@ use sim_eks::quantity::counted;
 use sim_eks::spec::Spec;
 use sim_study::StudyError;
 
-/// The name that asks for a size without any other change.
-const RESIZED: &str = "resized";
 const ZONAL_AUTOSHIFT: [&str; 2] = ["cluster.zonal_shift=true", "zonal_shift.autoshift=true"];
 
 /// One alternative that can be run.
@@ -213,7 +212,7 @@ impl Alternatives {
             // A zonal shift does not work with Fargate.
             if source.model_variation(scenario, &sets).is_ok_and(|it| it.cluster.fargate_profiles.is_empty()) {
                 row.sets = sets;
-                row.changes.push("zonal autoshift, as for the NodePools".to_owned());
+                row.changes.push("it has zonal autoshift, as the NodePools do".to_owned());
             }
         }
     }
@@ -280,9 +279,23 @@ impl Alternatives {
     fn describe_impossible(&self) -> impl Iterator<Item = String> {
         self.impossible.chunk_by(|a, b| a.1 == b.1).map(|same| {
             let names = Vec::from_iter(same.iter().map(|(name, _)| name.as_str()));
-            let names = reports::internal::answer::format_names(&names);
+            let names = format_names(&names);
             format!("{names} cannot be compared: {}", same[0].1)
         })
+    }
+
+    /// Says how many pods each row cannot place after the loss of a zone, if nothing can be launched.
+    fn describe_pending_pods(&self) -> String {
+        let mut counts = Vec::new();
+        for (name, loss) in self.without_launches.iter().filter(|(_, loss)| loss.pending_pods >= 0.5) {
+            counts.push(format!("{} in \"{}\"", loss.pending_pods.round(), label(name)));
+        }
+        match counts.is_empty() {
+            true => "if a zone fails and nothing can be launched, no row is found to lack room for its pods".to_owned(),
+            false => {
+                format!("if a zone fails and nothing can be launched, pods stay Pending: {}", format_names(&counts))
+            }
+        }
     }
 
     /// Says what each alternative changes, and how to repeat it.
@@ -298,24 +311,22 @@ impl Alternatives {
                     format!(" To repeat it: {}", reports::set_flags(sets))
                 };
                 result.notes.push(format!("{text}.{repeat}"));
-                result.edit_answer(|answer| {
-                    answer.add(Entry::context(Topic::Change, Weight::Essential, format!("with {text}")))
-                });
+                result.edit_answer(|answer| answer.add(Entry::context(Topic::Tested, describe_changes(name, changes))));
             }
         }
         for text in self.describe_impossible() {
             result.notes.push(format!("{text}."));
-            result.edit_answer(|answer| answer.add(Entry::context(Topic::Change, Weight::Essential, text)));
+            result.edit_answer(|answer| answer.add(Entry::context(Topic::Tested, text)));
         }
         if let Some(rule) = self.rule {
             result.notes.push(format!("{}.", reports::internal::answer::capitalized(rule)));
             result.named.insert("sizing_rule".to_owned(), json!(rule));
-            result.edit_answer(|answer| answer.add(Entry::context(Topic::Change, Weight::Essential, rule)));
+            result.edit_answer(|answer| answer.add(Entry::context(Topic::Tested, rule)));
         }
         if !self.without_launches.is_empty() {
             let each = self.without_launches.iter().map(|(name, loss)| format!("{name}: {}", loss.describe()));
             let text = format!("if a zone fails and nothing can be launched: {}", Vec::from_iter(each).join("; "));
-            let entry = Label::Caveat.entry(text).under(Topic::Change).weighing(Weight::Essential);
+            let entry = Label::Caveat.entry(self.describe_pending_pods()).in_full(text);
             result.edit_answer(|answer| answer.add(entry));
             let fields = self.without_launches.iter().map(|(name, loss)| {
                 json!({ "name": name, "pending_pods": loss.pending_pods, "time_lost_s": loss.time_lost_s })
@@ -325,13 +336,23 @@ impl Alternatives {
         if self.possible.iter().any(|it| it.adds_node_pools) {
             let text = "NodePools choose their instance types, and node groups keep yours. \
                         ekssim size looks for a cheaper type for those";
-            result.edit_answer(|answer| answer.add(Entry::context(Topic::Change, Weight::Important, text)));
+            result.edit_answer(|answer| answer.add(Entry::context(Topic::Tested, text)));
         }
         all.extend(self.impossible.iter().map(|(name, reason)| json!({ "name": name, "why_not": reason })));
         if !all.is_empty() {
             result.named.insert("architectures".to_owned(), json!(all));
         }
     }
+}
+
+fn label(name: &str) -> &str {
+    if name == RESIZED { RESIZED_LABEL } else { name }
+}
+
+/// Gives the clauses on what an alternative changes as sentences.
+fn describe_changes(name: &str, changes: &[String]) -> String {
+    let later = changes.iter().skip(1).map(|change| format!(". {}", capitalized_unless_a_name(change)));
+    format!("in \"{}\", {}{}", label(name), changes.first().map_or("", String::as_str), String::from_iter(later))
 }
 
 impl Alternative {
@@ -391,7 +412,7 @@ impl Alternative {
                     changes.extend(size.more_replicas.map(|text| text.replacen("The", "the", 1)));
                     changes.extend(size.miss.map(|reason| format!("no size meets the rule, because {reason}")));
                 }
-                Err(reason) => changes.push(format!("not resized, because {reason}")),
+                Err(reason) => changes.push(format!("it is not resized, because {reason}")),
             }
             let sized = source.model_variation(scenario, &sets)?;
             changes.extend(describe_size(today, &sized));
@@ -399,7 +420,7 @@ impl Alternative {
                 changes.push("its price covers only the simulated pods, which are not all of yours".to_owned());
             }
             if sized.capacity_buffers.len() > model.capacity_buffers.len() {
-                changes.push("capacity buffers keep spare nodes".to_owned());
+                changes.push("its capacity buffers keep spare nodes".to_owned());
             }
         }
         let adds_node_pools = has_node_pools(&model) && !has_node_pools(today);
@@ -421,7 +442,7 @@ fn add_careful_settings(source: Source<'_>, scenario: &str, sets: &mut Vec<Strin
             names.push(remedy.name);
         }
     }
-    (!names.is_empty()).then(|| format!("a careful team would {}, so the row has that", names.join(", and ")))
+    (!names.is_empty()).then(|| format!("it includes what a careful team would do: {}", names.join(", and ")))
 }
 
 /// Returns the reason why an architecture does not load, or the errors if the user's settings may have caused them.
@@ -443,13 +464,13 @@ fn describe_size(today: &Model, model: &Model) -> Option<String> {
     let has_only_groups = |it: &Model| it.cluster.fargate_profiles.is_empty() && !has_node_pools(it);
     let [before, after] = [today, model].map(|it| it.cluster.nodes());
     if old == new {
-        return Some(format!("the rule keeps {}", new.describe()?));
+        return Some(format!("it still has {}", new.describe()?));
     }
     if old.has_same_kinds(&new) && has_only_groups(today) && has_only_groups(model) && before != after {
-        return Some(format!("{} instead of {before}", counted(after as usize, "node")));
+        return Some(format!("it has {} instead of {before}", counted(after as usize, "node")));
     }
     let instead = old.describe().map(|it| format!(" instead of {it}")).unwrap_or_default();
-    Some(format!("{}{instead}", new.describe()?))
+    Some(format!("it has {}{instead}", new.describe()?))
 }
 
 /// Says so if settings take most pods off the nodes, and keep the nodes.
@@ -511,7 +532,7 @@ pub fn size_variants(
                 sized.plan.notes.clear();
                 (model.plan.variants[index].plan, model.variant_objects[index]) = (sized.plan, sized.objects);
                 add_note(model, "variants", format!("{name} is {}", reports::set_flags(&sets)));
-                format!("with {name}: {}", changes.join("; "))
+                describe_changes(&name, &changes)
             }
             Err(reason) => {
                 model.plan.variants.remove(index);

@@ -5,7 +5,7 @@ use super::{Alternatives, with_equal_durations};
 use crate::studies::{Completeness, Observer, Source};
 use crate::{Report, RunOptions, SimulationError, study_alternatives};
 use reports::StudyResult;
-use reports::internal::answer::{Entry, Label, NextStep, Weight};
+use reports::internal::answer::{Entry, Label, NextStep};
 use scenarios::internal::{NamedArchitecture, adds_examples};
 use sim_eks::plan::{AwsService, Variant};
 use sim_eks::spec::Spec;
@@ -155,7 +155,7 @@ impl Comparison {
         {
             result.edit_answer(|answer| {
                 answer.add(Label::Caveat.entry(
-                    "this is one scenario. Before you choose, ekssim benchmark compares the same names in many",
+                    "this is one scenario. To compare the same architectures over a year of incidents, run ekssim benchmark",
                 ));
                 answer.screen.next_steps = vec![NextStep::Run(chosen.sets.clone())];
             });
@@ -188,7 +188,7 @@ fn unpriced_s3_saving(model: &Model) -> Option<Entry> {
         "with {}, the NAT traffic that an endpoint for S3 saves is not priced. State its share, as in --set network.s3_share=80%",
         row.name
     );
-    Some(Label::Caveat.entry(text).weighing(Weight::Essential))
+    Some(Label::Caveat.entry(text))
 }
 
 /// Replaces the variants of `model` with `others`. Fails if two of `others` have the same name, or if one differs from

@@ -41,8 +41,8 @@ pub(super) fn rule<'s>(source: Source<'_>, scenario: &'s str, sets: &[String]) -
 pub(super) fn describe_rule(source: Source<'_>) -> &'static str {
     match is_own(source) {
         true => {
-            "each architecture has the cheapest size at which every pod has a node within 10m of a zone's loss at the peak, \
-            with launches (ekssim size --allow-launches)"
+            "each architecture was given the cheapest size at which, if a zone is lost at the peak, every pod has a node \
+            again within 10m (as in ekssim size --allow-launches)"
         }
         false => "each architecture has the cheapest size that meets the objectives of the scenario",
     }

@@ -103,7 +103,7 @@ objectives = { 'workload.web.availability' = '>= 99.9%' }",
     assert!(advice.advised_settings().contains(&"deployments.default/web.memory=960Mi"), "{}", advice.summary_text());
     assert!(
         advice.summary_text().starts_with("MET: the objectives can be met with 2 changes, for ")
-            && advice.summary_text().contains("more nodes in general")
+            && advice.summary_text().contains("more nodes in node group general")
     );
 }
 

@@ -33,7 +33,10 @@ fn unscalable_software_gets_no_more_replicas_and_unknown_software_is_named() {
     assert!(result["answer"].to_string().contains("its software is not safe to run twice"), "{}", result["answer"]);
     assert_eq!(sets.matches(".replicas=").count(), 1, "{sets}");
     let questions = result["questions"].to_string();
-    assert!(questions.contains("check first that a, b") && questions.contains("what scales a,"), "{questions}");
+    assert!(
+        questions.contains("check first that a, b, c, d, e can run twice") && questions.contains("what scales a,"),
+        "{questions}"
+    );
     assert!(!questions.contains("broker.replicas") && !sets.contains("broker.toleration"), "{questions}");
 }
 

@@ -324,7 +324,10 @@ fn node_stop_with_a_workload_always_hits_it() {
     let dir = with_one_public_replica();
     let run = "run incidents/audit -f cluster.toml --sensitivity off --replications 6 --brief --fault node.stop,deployment=web";
     let (code, out, _) = dir.run(run);
-    assert!(code == 99 && out.contains("default/web goes down") && !out.contains("of pod placements"), "{out}");
+    assert!(
+        code == 99 && out.starts_with("MISSED  default/web is down for about") && !out.contains("of runs"),
+        "{out}"
+    );
     assert!(dir.run(&format!("{run},count=2")).2.contains("cannot be set together with deployment"));
 }
 

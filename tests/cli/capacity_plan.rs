@@ -55,7 +55,7 @@ fn size_holds_the_peak_in_each_form_of_the_load() {
         let (screen, result) = answer(&dir, "size design.toml --replications 2");
         assert!(screen.starts_with("MET") && result["best"]["nodes"] == 6, "{screen}");
         assert!(
-            screen.contains("60/s × 100 ms = 6 CPUs") && screen.contains("A lost zone leaves 8, 75 % busy"),
+            screen.contains("60/s × 100 ms = 6 CPUs") && screen.contains("A lost zone leaves 8 of them, 75 % busy"),
             "{screen}"
         );
         assert_eq!(result["arithmetic"][0]["assumed"], serde_json::json!(["metrics_server"]));
@@ -67,7 +67,7 @@ fn size_holds_the_peak_in_each_form_of_the_load() {
 fn built_in_incident_starts_at_the_peak_and_own_scenario_keeps_its_timeline() {
     let dir = design("desired = 6", "replicas = 4", DAILY, "");
     let (screen, _) = answer(&dir, &format!("run zone-outage design.toml {QUICK}"));
-    assert!(screen.starts_with("MISSED") && screen.contains("at the peak of 60 requests/s"), "{screen}");
+    assert!(screen.starts_with("MISSED") && screen.contains("at the peak of 60 requests a second"), "{screen}");
     dir.write("night.toml", "duration = '3m'");
     assert_eq!(metric(&dir, "night.toml design.toml", "traffic.availability"), 1.0);
     assert!(metric(&dir, "night.toml design.toml --set load_at=peak", "traffic.availability") < 0.9);

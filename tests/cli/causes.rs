@@ -1,5 +1,6 @@
-//! Tests that `Cause` and `check` name the responsible setting, and that the short summary omits unrelated warnings.
+//! Tests that `Why` and `check` name the responsible setting, and that the short summary omits unrelated warnings.
 
+use crate::short_summary::part;
 use crate::support::TestDir;
 
 const CLUSTER: &str = r#"
@@ -41,6 +42,12 @@ fn assert_says(command: &str, parts: &[&str], expected: &str) {
 }
 
 #[track_caller]
+fn assert_cause(command: &str, parts: &[&str], expected: &str) {
+    let text = output(command, parts);
+    assert!(part(&text, "Why").contains(expected), "{text}");
+}
+
+#[track_caller]
 fn assert_omits(command: &str, parts: &[&str], unexpected: &str) {
     let text = output(command, parts);
     assert!(!text.contains(unexpected), "{text}");
@@ -62,7 +69,7 @@ fn instance_targets_can_never_reach_fargate_without_nodes() {
     assert_says("check shop.toml", &[profile, WEB, balancer], "ALB web can never reach default/web");
     assert_omits("check shop.toml", &[profile, WEB, &balancer.replace("instance", "ip")], "never reach");
     assert_omits("check shop.toml", &[NODES, profile, WEB, balancer], "never reach");
-    assert_says(&format!("{RUN} --traffic web=1/s"), &[profile, WEB, balancer], "Cause ALB web can never reach web");
+    assert_cause(&format!("{RUN} --traffic web=1/s"), &[profile, WEB, balancer], "ALB web can never reach web");
 }
 
 #[test]
@@ -75,7 +82,7 @@ fn rolling_update_on_a_read_write_once_claim_can_never_finish() {
     let (update, target) =
         (change("deployment.update", "deployment = 'web'"), objective("deployments.rollout", "<= 5m"));
     let parts = [NODES, "zones = ['b']", WEB, "replicas = 1", CLAIM, &update, &target];
-    assert_says(RUN_ONE_POD_PER_NODE, &parts, "Cause The rolling update of web can never finish");
+    assert_cause(RUN_ONE_POD_PER_NODE, &parts, "The rolling update of web can never finish");
 }
 
 #[test]
@@ -83,7 +90,7 @@ fn second_replica_on_a_read_write_once_claim_can_never_start() {
     assert_says("check shop.toml", &[NODES, WEB, "replicas = 2", CLAIM], "second node can never start");
     let scale = change("deployment.scale", "deployment = 'web'\nreplicas = 3");
     let parts = [NODES, "zones = ['b']", WEB, "replicas = 1", CLAIM, &scale, &objective("workload.growth", "<= 5m")];
-    assert_says(RUN_ONE_POD_PER_NODE, &parts, "Cause The replicas of web share the ReadWriteOnce claim data");
+    assert_cause(RUN_ONE_POD_PER_NODE, &parts, "The replicas of web share the ReadWriteOnce claim data");
 }
 
 #[test]
@@ -119,14 +126,14 @@ fn scale_out_beyond_max_replicas_blames_the_hpa() {
     let scale = change("deployment.scale", "deployment = 'web'\nreplicas = 5");
     let web = "replicas = 2\nhpa_min = 2\nhpa_max = 5\nhpa_target = '70%'\nload = '5m'";
     let parts = [NODES, WEB, web, &scale, &objective("workload.web.replicas.peak", ">= 20")];
-    assert_says(RUN, &parts, "Cause The HPA of web has maxReplicas 5");
+    assert_cause(RUN, &parts, "The HPA of web has maxReplicas 5");
 }
 
 #[test]
 fn full_etcd_names_the_client_that_fills_it() {
     let fill = "[[faults]]\nkind = 'etcd.fill'\nper_second = 20\nobject_bytes = 1000000\nat = '2m'\nduration = '10m'";
     let parts = [NODES, WEB, "replicas = 2", fill, &objective("etcd.alarm", "<= 0")];
-    assert_says(RUN, &parts, "Cause A client creates 20 objects of 1000 kB per second until the etcd database");
+    assert_cause(RUN, &parts, "A client creates 20 objects of 1000 kB per second until the etcd database");
 }
 
 #[test]
@@ -151,7 +158,7 @@ fn free_and_missing_ip_addresses_name_the_subnet_and_the_cni_setting() {
     let small = "[network]\ncidr = '192.168.0.0/24'\n[parameters]\nvpc_cni.warm_ip_target = 2";
     let text =
         output(&command, &[NODES, WEB, "replicas = 2", small, &scale, &objective("pods.without_address", "<= 0")]);
-    let parts = ["Cause A subnet has run out of IP addresses", "/27, offers 27", "(WARM_IP_TARGET=2,"];
+    let parts = ["A subnet has run out of IP addresses", "/27, offers 27", "(WARM_IP_TARGET=2,"];
     assert!(parts.iter().all(|part| text.contains(part)), "{text}");
 }
 
@@ -161,7 +168,10 @@ fn zonal_shift_names_the_workload_that_needs_spare_replicas() {
     let parts =
         [NODES, WEB, "replicas = 3\nspread_zones = true", &shift, &objective("workload.web.availability", ">= 99%")];
     let text = output(&format!("{RUN} --set duration=8m"), &parts);
-    assert!(text.contains("Cause The web pods in the shifted zone") && text.contains("its replicas must"), "{text}");
+    assert!(
+        part(&text, "Why").contains("The web pods in the shifted zone") && text.contains("its replicas must"),
+        "{text}"
+    );
 }
 
 #[test]
@@ -180,13 +190,12 @@ fn replicas_in_one_zone_name_the_setting_that_allows_it() {
 
 #[test]
 #[ignore = "slow"]
-fn short_summary_counts_irrelevant_warnings() {
+fn short_summary_omits_irrelevant_warnings() {
     let taint = "labels = { pool = 'apps' }\nstartup_taints = [{ taint = 'example.com/wait:NoSchedule' }]";
     let target = objective("api.availability", ">= 1%");
     let etcd_loss = "[[faults]]\nkind = 'etcd.member_loss'\nzone = 'leader'\nat = '2m'";
     let parts = [NODES, NODE_POOL, taint, WEB, "replicas = 1", etcd_loss, &target];
     let screen = output(RUN, &parts);
-    assert!(screen.contains("(not shown: 2 warnings)"), "{screen}");
     assert!(!screen.contains("single replica") && !screen.contains("startup taint"), "{screen}");
     let details = output(&RUN.replace("--brief", "--verbose"), &parts);
     assert!(details.contains("single replica") && details.contains("startup taint"), "{details}");
@@ -212,7 +221,10 @@ fn run_on_node_pool(scenario: &str, pool: &str, web: &str) -> String {
 fn drift_replaces_the_nodes_of_a_pool_with_a_pinned_ami_or_says_that_none_drifts() {
     let on_pool = "replicas = 1\nnode_selector = { 'karpenter.sh/nodepool' = 'apps' }";
     let text = run_on_node_pool("karpenter-drift", "custom_ami = true", on_pool);
-    assert!(text.contains("The AMI of apps is pinned") && text.contains("default/web pauses"), "{text}");
+    assert!(
+        text.contains("The AMI of apps is pinned") && text.contains("default/web can be down for about "),
+        "{text}"
+    );
     let text = run_on_node_pool("karpenter-drift", "", "replicas = 1");
     assert!(text.contains("no node follows the latest AMI"), "{text}");
 }
@@ -223,7 +235,9 @@ fn scale_out_names_the_node_group_that_no_autoscaler_manages() {
     let text = run_on_node_pool("scale-out-10x", "", web);
     assert!(text.contains("it fits only node group general, which Karpenter does not manage"), "{text}");
     assert!(
-        text.contains("missed The longest wait for the autoscaler is more than") && !text.contains("no value"),
+        text.contains(
+            "the longest wait for the autoscaler is at most 30 s, but that is not reached before the run ends"
+        ) && !text.contains("no run has a value"),
         "{text}"
     );
 }

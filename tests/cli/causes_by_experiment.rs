@@ -87,6 +87,13 @@ impl Answer {
         assert!(!self.screen.contains(text), "{text} is in: {}", self.screen);
     }
 
+    /// Returns what the paired runs say about the triggers. The screen leaves that to the page if there is only one.
+    fn triggers(&self) -> String {
+        let remarks = self.result["short_answer"]["remarks"].as_array().expect("remarks");
+        let texts = remarks.iter().filter(|it| it["topic"] == "trigger").filter_map(|it| it["text"].as_str());
+        Vec::from_iter(texts.filter(|it| it.contains(". If "))).join("\n")
+    }
+
     fn experiment(&self) -> &Value {
         &self.result["diagnosis"][0]["experiment"]
     }
@@ -96,8 +103,9 @@ impl Answer {
 fn harmless_fault_is_told_from_the_one_that_matters() {
     for faults in [[CRASH, ERRORS], [ERRORS, CRASH]] {
         let answer = Answer::of_faults(&faults);
-        answer.assert_says("Trigger web fails 100 % of its requests for 3m. Without that, every request succeeds");
-        answer.assert_says("about the same without this: the API server");
+        answer
+            .assert_says("Why web fails 100 % of its requests for 3m. If that does not happen, every request succeeds");
+        answer.assert_says("It hardly matters that the API server");
     }
 }
 
@@ -124,8 +132,8 @@ fn faults_that_miss_the_target_only_together_have_no_single_cause() {
 fn miss_that_the_fault_does_not_cause_says_so() {
     let overloaded = WEB.replace("workers = 8, service_time = \"50ms\"", "workers = 1, service_time = \"800ms\"");
     let answer = Answer::of(&format!("{overloaded}faults = [{CRASH}]"), 2);
-    answer.assert_says("The request success rate is about the same without this: the API server");
-    answer.assert_says("too few for its load. If you run more replicas of web");
+    answer.assert_says("It hardly matters that the API server");
+    answer.assert_says("too few for its load. Do If you run more replicas of web");
 }
 
 #[test]
@@ -157,7 +165,7 @@ fn experiment_is_the_same_on_any_number_of_threads_and_in_the_stored_record() {
 fn outage_of_ec2_is_named_with_few_and_with_many_replications() {
     for replications in [2, 6] {
         let answer = Answer::of(LAUNCHES_FAIL, replications);
-        answer.assert_says("Trigger All calls to the AWS ec2 API fail permanently. Without that, default/web");
+        answer.assert_says("Why All calls to the AWS ec2 API fail permanently. If that does not happen, the time lost");
         answer.assert_says("no node is launched, and new pods stay Pending");
         assert_eq!(answer.result["diagnosis"][0]["causes"][0]["cause"], "fault");
     }
@@ -167,7 +175,9 @@ fn outage_of_ec2_is_named_with_few_and_with_many_replications() {
 #[ignore = "slow"]
 fn registry_outage_is_not_put_down_to_a_nat_gateway_that_no_node_uses() {
     let answer = Answer::of(REGISTRY, 6);
-    answer.assert_says("Public image registries are down for 18m. Without that, default/proxy loses");
+    answer.assert_says(
+        "Public image registries are down for 18m. If that does not happen, the time lost of default/proxy",
+    );
     answer.assert_lacks("NAT");
 }
 
@@ -176,7 +186,8 @@ fn registry_outage_is_not_put_down_to_a_nat_gateway_that_no_node_uses() {
 fn etcd_that_loses_its_quorum_again_and_again_is_one_trigger() {
     for replications in [2, 6] {
         let answer = Answer::of(ETCD_FLAPS, replications);
-        answer.assert_says("Trigger The etcd members are partitioned from each other for 1m, 9 times. Without that");
+        answer.assert_says("Why The etcd members are partitioned from each other for 1m, 9 times, and the traffic");
+        answer.assert_says("If only one of the two happens, every request succeeds");
         answer.assert_says("etcd has lost quorum");
     }
 }
@@ -216,7 +227,10 @@ fn zone_rebalancing_is_named_for_the_requests_that_it_fails() {
         changes = [{ kind = "deployment.scale", deployment = "batch", replicas = 0, at = "3m" }]
         objectives = { "traffic.web.worst_minute" = ">= 99%" }
     "#;
-    Answer::of(scenario, 6).assert_says("If you suspend AZRebalance in main, the worst-minute success rate");
+    let answer = Answer::of(scenario, 6);
+    answer.assert_says("An Auto Scaling group rebalances its zones (AZRebalance)");
+    answer.assert_says("Do Suspend AZRebalance in main");
+    answer.assert_says("In a trial with that change, the worst-minute success rate");
 }
 
 #[test]
@@ -230,8 +244,11 @@ fn rollout_whose_duration_is_judged_is_not_its_own_trigger() {
         objectives = { "deployments.rollout" = "<= 3m" }
     "#;
     let answer = Answer::of(scenario, 2);
-    answer.assert_says("Trigger Public image registries are down for 6m. Without that, the rollout takes");
-    answer.assert_lacks("updated to a new image. Without");
+    answer.assert_says("Why Public image registries are down for 6m.");
+    answer.assert_says("The web image cannot be pulled: the public registry is unreachable");
+    let triggers = answer.triggers();
+    assert!(triggers.contains("registries are down for 6m. If that does not happen, the rollout takes"), "{triggers}");
+    assert!(!triggers.contains("updated to a new image"), "{triggers}");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The first screen follows what the engine has recorded from the harm back to the fault, and names a loop.
 //! `tests/generated/causes.py` checks that the first cause matters.
 
+use crate::short_summary::part;
 use crate::support::{TestDir, data};
 use serde_json::Value;
 
@@ -124,7 +125,7 @@ fn webhook_that_costs_the_controllers_their_leases_keeps_its_own_pod_down() {
     // A brief fault near the end does not take the blame.
     let partition = ", { kind = 'etcd.partition', target = 'all', at = '11m30s' }]";
     let (screen, _) = run(&(scenario("5s").trim_end_matches(']').to_owned() + partition));
-    assert!(["webhook policy", "Leases", "a loop"].iter().all(|it| screen.contains(it)), "{screen}");
+    assert!(["Webhook policy", "Leases", "a loop"].iter().all(|it| screen.contains(it)), "{screen}");
     assert!(!run(&scenario("3s")).0.contains("a loop"));
 }
 
@@ -147,10 +148,11 @@ fn headline_without_objectives_is_the_worst_harm() {
         )
     };
     let (screen, _) = run(&scenario("{ kind = 'etcd.fill', per_second = 5, object_bytes = 1000000, at = '2m' }"));
-    assert!(screen.starts_with("The etcd database refuses writes"), "{screen}");
+    assert!(screen.starts_with("Requests to the Kubernetes API from "), "{screen}");
+    assert!(screen.contains("The etcd database refuses writes"), "{screen}");
     let errors = scenario("{ kind = 'deployment.impair', deployment = 'web', errors = '40%', at = '2m' }");
     let (screen, _) = run(&format!("{errors}\nload_balancers = [{{ name = 'web' }}]"));
-    assert!(screen.starts_with("A public service loses"), "{screen}");
+    assert!(screen.starts_with("Some requests to default/web fail"), "{screen}");
     assert!(run(&scenario("")).0.starts_with("Scaling out takes"));
 }
 
@@ -188,7 +190,7 @@ fn replays_of_public_incidents_name_the_reported_cause() {
     ] {
         let scenario = std::fs::read_to_string(data(&format!("incidents/{name}.toml"))).expect("the file exists");
         let (screen, _) = run(&scenario);
-        assert!(screen.split_once("Cause").is_some_and(|(_, causes)| causes.contains(words)), "{screen}");
+        assert!(part(&screen, "Why").contains(words), "{screen}");
     }
 }
 

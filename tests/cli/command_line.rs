@@ -13,7 +13,7 @@ fn small_run_command() -> String {
 fn run_prints_a_summary_and_writes_its_files() {
     let dir = TestDir::new();
     let (code, out, err) = dir.run(&small_run_command());
-    assert!(code == 0 && err.contains("\nReport   out/report.html"), "{err}");
+    assert!(code == 0 && err.contains("\nReport  out/report.html"), "{err}");
     assert!(out.contains("A small cluster loses a zone") && out.contains("out"), "{out}");
     for file in ["record.json", "report.html", "run.log"] {
         assert!(!dir.read(&format!("out/{file}")).is_empty(), "{file}");
@@ -61,7 +61,7 @@ fn missed_objective_exits_with_99_and_writes_all_files() {
 fn variants_are_shown_side_by_side_and_can_be_rendered_again() {
     let dir = TestDir::new();
     let (code, out, err) = dir.run(&format!("run '{}' --out out", data("variants.toml")));
-    assert!(code == 0 && err.contains("\nReport   out/report.html"), "{out}{err}");
+    assert!(code == 0 && err.contains("\nReport  out/report.html"), "{out}{err}");
     let head = out.lines().find(|line| line.starts_with("Side by side")).expect("a table of columns");
     assert!(head.contains("30 s") && head.contains("10 s") && head.contains("slow checks"), "{head}");
     let outage = out.lines().find(|line| line.starts_with("  longest outage, kubelet  ")).expect("a row");

@@ -1,5 +1,6 @@
 //! Tests the table of alternatives, their page, and the grid of a sweep.
 
+use crate::short_summary::{assert_layout, part, words};
 use crate::support::TestDir;
 use reports::{StudyResult, Style, VerdictStatus};
 
@@ -16,9 +17,13 @@ fn result_and_tables(scenario: &str, command: &str) -> (StudyResult, Vec<String>
     let (code, _, errors) = dir.run(&format!("{command} --replications 1 --out out"));
     assert!(matches!(code, 0 | 99), "{errors}");
     let result = StudyResult::from_json(&dir.read("out/result.json")).expect("a result");
-    let screen = result.view().to_brief(Style { colour: false, width: 80 }, None);
-    let tables = screen.split("\n\n").filter(|it| it.starts_with("  "));
-    (result, tables.map(|it| Vec::from_iter(it.split_whitespace()).join(" ")).collect())
+    let screen = screen_of(&result);
+    assert_layout(&screen, 80);
+    (result, screen.split("\n\n").filter(|it| it.starts_with("  ")).map(words).collect())
+}
+
+fn screen_of(result: &StudyResult) -> String {
+    result.view().to_brief(Style { colour: false, width: 80 }, None)
 }
 
 #[test]
@@ -29,8 +34,12 @@ fn comparison_is_one_table_and_its_page_has_overlays_and_cost_items() {
     assert_eq!(result.verdict, Some(VerdictStatus::Missed));
     let [table] = &tables[..] else { panic!("{tables:#?}") };
     assert_eq!(table.matches("missed ").count(), 3, "{table}");
-    for part in [long, " lost ", "180ms", "recovery", "USD", "99.99%", "default/web"] {
-        assert!(table.contains(part), "{part}: {table}");
+    for text in [long, " lost ", "p99 latency", "replicas back", "USD", "request success rate", "default/web"] {
+        assert!(table.contains(text), "{text}: {table}");
+    }
+    let judged = part(&screen_of(&result), "Judged");
+    for target in ["p99 is at most 180 ms", "at least 99.99 % of requests", "all replicas takes at most 60 s"] {
+        assert!(judged.contains(target), "{target}: {judged}");
     }
     let page = result.to_html();
     assert!(page.contains("default/web: availability: today, "));
@@ -52,15 +61,18 @@ faults = [{ kind = 'network.partition', deployment = 'web', at = '30s', duration
 variants = [{ name = 'other', faults = [{ kind = 'network.partition', deployment = 'pay', at = '30s', duration = '30s' }] }]";
     let (result, tables) = result_and_tables(scenario, "run in.toml --sensitivity off");
     assert!(result.named["comparison"]["table"]["rows"][1]["cells"][0]["value"].as_f64() > Some(10.0), "{tables:#?}");
-    assert!(tables.concat().contains("Requests: default/web; lost in other: default/pay."), "{tables:#?}");
+    let note = "for requests to default/web, but with other, the time lost is that of default/pay.";
+    assert!(tables.concat().contains(note), "{tables:#?}");
 }
 
 #[test]
 fn comparison_of_api_load_keeps_the_figures_of_its_client() {
     let scenario = "duration = '1m'\nwarm_up = '20s'\nobjectives = { 'client.op.latency.p99' = '<= 1s' }
 clients = [{ class = 'operator', name = 'op', does = 'update', rate = '5/s' }]";
-    let (_, tables) = result_and_tables(scenario, "compare in.toml --try clients.0.rate=9/s");
-    for part in ["served lost slow", "1s", "Requests: API, op."] {
-        assert!(tables[0].contains(part), "{part}: {tables:#?}");
+    let (result, tables) = result_and_tables(scenario, "compare in.toml --try clients.0.rate=9/s");
+    for text in ["served lost slow", "for requests from op to the Kubernetes API."] {
+        assert!(tables[0].contains(text), "{text}: {tables:#?}");
     }
+    let judged = part(&screen_of(&result), "Judged");
+    assert!(judged.contains("p99 API latency for op is at most 1 s"), "{judged}");
 }

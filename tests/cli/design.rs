@@ -32,7 +32,7 @@ fn default_design_meets_its_targets_and_misses_a_lower_latency() {
     let dir = with_design("");
     let size = "size design.toml --nodes 6..6 --replications 2 --brief";
     let (_, out, err) = dir.run(size);
-    assert!(out.starts_with("MET") && out.contains("A zone is lost"), "{out}{err}");
+    assert!(out.starts_with("MET") && out.contains("tested in this scenario: a zone is lost"), "{out}{err}");
     for target in ["normal_operation.p99=30ms", "service_limits.time_lost.public=1s"] {
         assert_eq!(dir.run(&format!("{size} --set {target}")).0, 99, "{target}");
     }

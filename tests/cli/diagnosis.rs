@@ -55,7 +55,7 @@ fn insufficient_instance_capacity_is_fixed_by_spare_nodes() {
     assert_diagnosed_and_fixed(
         "capacity",
         "gets InsufficientInstanceCapacity from EC2 for its only instance type, m5.large",
-        "run more nodes in general",
+        "run more nodes in node group general",
     );
 }
 
@@ -122,7 +122,11 @@ fn advice_also_fixes_a_second_cause_that_the_first_one_masks() {
         run_for_headline(&TestDir::new(), &format!("advise {} {private} --replications 1", scenario_path("capacity")));
     assert_contains_all(
         &advice,
-        &["can be met with 2 changes", "fix: add a NAT gateway in each zone", "fix: run more nodes in general"],
+        &[
+            "can be met with 2 changes",
+            "fix: add a NAT gateway in each zone",
+            "fix: run more nodes in node group general",
+        ],
     );
 }
 

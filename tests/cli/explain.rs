@@ -125,15 +125,32 @@ fn only_scenario_names_start_a_line_of_the_list() {
 }
 
 #[test]
-fn help_lists_every_command_once() {
+fn list_of_scenarios_leads_with_ten() {
+    let list = output_of(&TestDir::new(), "scenarios");
+    assert_eq!(list.lines().next(), Some("  -- Start with these --"));
+    let first = list.lines().skip(1).take_while(|line| !line.starts_with(' '));
+    let names = Vec::from_iter(first.filter_map(|line| line.split(' ').next()));
+    assert_eq!(names.len(), 10, "{list}");
+    assert_eq!(names[..3], ["zone-outage", "private-endpoint-switch", "scale-out-10x"]);
+}
+
+/// Returns the commands that the program's help describes, and those that it only names.
+pub(crate) fn commands_in(help: &str) -> [Vec<&str>; 2] {
+    let lines = |heading: &str| help.split_once(heading).expect(heading).1.lines().take_while(|line| !line.is_empty());
+    let main = lines("\nCommands:\n").filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
+    let groups = lines("\nOther commands:\n").filter_map(|line| line.rsplit_once("  "));
+    [main.collect(), groups.flat_map(|(_, names)| names.split(", ")).collect()]
+}
+
+#[test]
+fn help_leads_with_the_main_commands_and_lists_every_command_once() {
     let dir = TestDir::new();
     let (script, help) = (output_of(&dir, "completions fish"), output_of(&dir, "--help"));
     let offers = script.lines().filter(|line| line.contains("needs_command\" -f -a"));
     let mut commands: Vec<_> = offers.filter_map(|line| line.split('"').nth(3)).collect();
-    let groups = help.split_once("Options:").expect("options").0;
-    let mut listed: Vec<_> = groups.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next()).collect();
-    assert_eq!(listed[0], "headroom");
-    listed.retain(|name| !name.is_empty());
+    let [main, others] = commands_in(&help);
+    assert_eq!(main, ["init", "run", "compare", "size", "headroom", "benchmark", "audit"]);
+    let mut listed = [main, others].concat();
     listed.sort_unstable();
     commands.sort_unstable();
     assert_eq!(listed, commands);

@@ -1,5 +1,6 @@
 //! The way from a folder to a fix: input paths, next commands, the short help and the end of a log.
 
+use crate::explain::commands_in;
 use crate::manual::copy_folder;
 use crate::support::{TestDir, data};
 use ekssim::{Cause, Simulation, SimulationError, VerdictStatus};
@@ -30,17 +31,18 @@ fn cluster_without_a_fix() -> TestDir {
     dir
 }
 
-/// Runs a command, and returns its exit code and the last line under `Next`.
+/// Runs a command, and returns its exit code and the last line under `Next`, or under `Do` if nothing is left to run.
 fn next_after(dir: &TestDir, command: &str) -> (i32, String) {
     let (code, screen, errors) = dir.run(&format!("{} --brief", command.trim_start_matches("ekssim ")));
-    let screen = screen.replace("\\\n         ", "");
+    let screen = screen.replace("\\\n        ", "");
     let next = screen.split_once("\nNext ").and_then(|(_, rest)| rest.split_once("\nReport ")?.0.lines().last());
+    let next = next.or_else(|| screen.split_once("\nDo ")?.1.lines().next());
     (code, next.unwrap_or_else(|| panic!("{command}: {screen}{errors}")).trim().to_owned())
 }
 
 /// Follows the `screen` of `ekssim audit .` in a copy of the shop, which the test of the README has run.
 pub fn assert_screens_lead_to_a_passing_audit(dir: TestDir, screen: &str) {
-    assert!(screen.contains("\nNext     ekssim audit . --patch fix/\n"), "{screen}");
+    assert!(screen.contains("\n        ekssim audit . --patch fix/\nReport "), "{screen}");
     assert!(screen.contains("Run 2 replicas of payments") && screen.contains("Add a NAT gateway"), "{screen}");
     let mut next = "ekssim audit . --patch fix/".to_owned();
     for _ in 0..8 {
@@ -57,7 +59,7 @@ pub fn assert_screens_lead_to_a_passing_audit(dir: TestDir, screen: &str) {
             break;
         }
     }
-    assert_eq!(next, "Nothing more to run.");
+    assert_eq!(next, "Nothing.");
 }
 
 #[test]
@@ -66,7 +68,7 @@ fn miss_without_a_fix_leads_to_an_acceptance_that_passes() {
     let dir = cluster_without_a_fix();
     let (_, next) = next_after(&dir, "audit . --replications 1");
     assert!(next.contains("--accept-all"), "{next}");
-    assert_eq!(next_after(&dir, &next), (0, "Nothing more to run.".to_owned()), "{next}");
+    assert_eq!(next_after(&dir, &next), (0, "Nothing.".to_owned()), "{next}");
 }
 
 #[test]
@@ -151,13 +153,9 @@ fn log_ends_with_the_short_answer() {
 #[ignore = "slow"]
 fn short_help_fits_on_a_screen() {
     let dir = TestDir::new();
-    let commands = |option: &str| -> Vec<String> {
-        let (_, help, _) = dir.run(option);
-        let names = help.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
-        names.filter(|name| !name.is_empty() && dir.run(&format!("{name} -h")).0 == 0).map(str::to_owned).collect()
-    };
-    assert_eq!(commands("-h").len(), 10);
-    for command in commands("--help") {
+    let (_, overview, _) = dir.run("-h");
+    assert_eq!(commands_in(&overview)[0].len(), 7);
+    for command in commands_in(&dir.run("--help").1).concat().into_iter().filter(|it| *it != "help") {
         let output = dir.ekssim(&format!("{command} -h")).env("COLUMNS", "80").output().expect("the program starts");
         let help = String::from_utf8_lossy(&output.stdout);
         assert!(help.lines().count() <= 24, "{help}");

@@ -70,8 +70,8 @@ fn blocked_client_is_not_served_for_as_long_as_it_is_blocked() {
     run.assert_within("api.time_down.kubelet", 280.0..=320.0);
     run.assert_within("client.sync.latency.p99", 0.0..=0.1);
     assert_eq!(run.code, 99, "an unserved request is over the target");
-    run.assert_shows("served lost down slow p99 before during after API, sync");
-    run.assert_shows("Cause etcd members are partitioned");
+    run.assert_shows("time lost time down p99 before during p99 after Kubernetes API (sync)");
+    run.assert_shows("Why The etcd members are partitioned from each other for 5m");
 }
 
 #[test]
@@ -110,7 +110,9 @@ objectives = { "client.op.latency.p99" = "<= 1s" }
     let sweep = answer("sweep in.toml faults.0.times=100,1000,10000 --replications 3", scenario);
     let result = sweep.json("result");
     assert_eq!([0, 1, 2].map(|row| &result["rows"][row]["verdict"]), ["met", "missed", "missed"]);
-    sweep.assert_shows("API, op served lost down slow p99 before during");
+    sweep.assert_shows("faults.0.times time lost latency p99, op");
+    sweep.assert_shows("s ✗ not served");
+    sweep.assert_shows("Time lost is for requests from op to the Kubernetes API");
 }
 
 #[test]
@@ -195,30 +197,30 @@ fn headroom_gives_a_process_one_api_server() {
 fn zone_outage_opens_with_its_clients_and_components() {
     let run = answer("run zone-outage --replications 18 --set faults.0.zone=a", "");
     for text in [
-        "API, admin",
-        "API, kubelets",
+        "Kubernetes API (admin)",
+        "Kubernetes API (kubelets)",
         "on an example cluster",
         "API server is lost in 12 of 18 runs",
-        "quorum holds",
-        "Pods About",
+        "etcd keeps its quorum",
+        " pods are lost",
     ] {
         run.assert_shows(text);
     }
     assert_eq!(run.json("result")["short_answer"]["conclusion"].as_array().map(Vec::len), Some(1));
     let page = run.dir.read("out/report.html");
-    let parts = ["id=\"replay\"", "admin: availability", "admin: latency", "id=\"findings\""];
+    let parts = ["id=\"replay\"", "id=\"findings\"", "admin: availability", "admin: latency"];
     assert!(parts.map(|part| page.find(part).expect(part)).is_sorted());
 }
 
 #[test]
 #[ignore = "slow"]
 fn endpoint_switch_takes_its_time_and_shows_each_path() {
-    for (replaces, kubelets) in [(false, "private, once restarted"), (true, "private (ENI)")] {
+    for (replaces, kubelets) in [(false, "private, once restarted"), (true, "private ")] {
         let sets = format!("--set endpoint.update_time=2m --set endpoint.update_replaces_servers={replaces}");
         let run = answer(&format!("run private-endpoint-switch --replications 2 {sets}"), "");
         run.assert_within("control_plane.update", 120.0..=120.0);
-        run.assert_shows("bastion public (NLB) private (ENI)");
-        run.assert_shows(&format!("kubelets public (NLB) {kubelets}"));
+        run.assert_shows("bastion public private ");
+        run.assert_shows(&format!("kubelets public {kubelets}"));
         assert!(!run.screen.contains("never resolve"), "{}", run.screen);
     }
 }
@@ -310,8 +312,8 @@ faults = [{ kind = "http.fault", deployment = "web", abort = "50%", at = "2m", d
 fn partial_loss_misses_a_default_limit_and_leaves_a_stated_one_open() {
     let run = |limits: &str| answer("run in.toml --replications 6", &format!("{PUBLIC_WEB}service_limits = {limits}"));
     let default = run("true");
-    default.assert_shows("MISSED Public service default/web loses");
-    default.assert_shows("served lost down slow p99 before during after default/web");
+    default.assert_shows("MISSED Some requests to default/web fail, as many as in a full outage of ");
+    default.assert_shows("requests served time lost p99 before p99 during default/web");
     default.assert_within("service.web.time_lost", 110.0..=130.0);
     assert_eq!(default.json("result")["blast_radius"]["users"][0]["time_down_s"], 0.0);
     assert!(default.dir.read("out/report.html").contains("default/web: assumed latency"));
@@ -348,7 +350,7 @@ fn optional_call_does_not_make_a_guessed_one_certain() {
     let calls = "calls = [{ from = 'web', to = 'api', guessed = true }, { from = 'api', to = 'back' }, \
                  { from = 'web', to = 'back', required = false }]";
     let run = answer("run in.toml --set service_limits=true --replications 6", &format!("{scenario}{calls}"));
-    run.assert_shows("OPEN Service default/web fails for too long if it needs default/back");
+    run.assert_shows("OPEN Service default/web is down for too long if it needs default/back");
 }
 
 /// Returns a directory in which `web` probably calls `back`, which has the replicas in the name of each file.
@@ -387,6 +389,6 @@ fn stated_limit_on_time_lost_applies_to_a_guessed_callee_with_or_without_a_rate(
         "run zone-outage -f 3.toml --set service_limits.time_lost.other=2s --replications 6 --sensitivity off --brief";
     for rate in ["", "--traffic web=5/s"] {
         let (_, out, _) = guessed_backends().run(&format!("{run} {rate}"));
-        assert!(out.starts_with("MISSED  Service default/back loses"), "{out}");
+        assert!(out.starts_with("MISSED  If a zone fails, some requests to default/back fail"), "{out}");
     }
 }

@@ -38,6 +38,7 @@ mod example_users;
 mod explain;
 mod external_databases;
 mod failed_requests;
+mod fargate_outage;
 mod fault_kinds;
 mod first_use;
 mod headroom;

@@ -162,7 +162,7 @@ fn verdicts_guide_shows_an_open_verdict() {
 #[ignore = "slow"]
 fn scenarios_guide_loses_the_etcd_quorum() {
     let (_, outputs) = run_guide("scenarios");
-    assert!(outputs[0].starts_with("MISSED") && outputs[0].contains("etcd cluster has no leader"), "{}", outputs[0]);
+    assert!(outputs[0].starts_with("MISSED") && outputs[0].contains("etcd loses its quorum"), "{}", outputs[0]);
 }
 
 #[test]

@@ -249,7 +249,7 @@ fn short_summary_keeps_measurement_warnings_among_many_others() {
     let (_, out, errors) = dir.run(&format!(
         "run shop.toml {SINGLE_RUN_OPTIONS} --sensitivity off --brief --fault zone.power_loss,zone=a,at=20s"
     ));
-    for part in [POOR_FIT_WARNING, "CPU per request was not measured", "the measured peak is 200", "not shown"] {
+    for part in [POOR_FIT_WARNING, "CPU per request was not measured", "the measured peak is 200"] {
         assert_contains(&(errors.clone() + &out), part);
     }
 }

@@ -1,6 +1,7 @@
 //! Incidents that are run by the name which an answer gives them, and what screens say beside a verdict.
 
 use crate::manual::copy_folder;
+use crate::short_summary::part;
 use crate::studies::parse_json;
 use crate::support::TestDir;
 use std::path::Path;
@@ -40,7 +41,13 @@ fn a_named_incident_acts_on_its_target() {
     let (code, screen, _) = run("node-failure:shop/payments+no-new-nodes");
     assert!(code == 99 && screen.contains("single replica"), "{screen}");
     assert_eq!(run("restart:kube-system/coredns").0, 0);
-    assert!(run("failover").1.lines().next().is_some_and(|line| line.contains("pause")));
+    assert!(
+        run("failover")
+            .1
+            .lines()
+            .next()
+            .is_some_and(|line| line.starts_with("MET  shop/storefront is down for about "))
+    );
     let (code, _, errors) = run("node-upgrade:genral");
     assert!(code == 2 && errors.contains("node-upgrade:general"), "{errors}");
 }
@@ -112,7 +119,7 @@ fn an_audit_shows_excused_downtime_and_names_incidents_that_load() {
 fn an_open_verdict_ends_with_the_step_that_decides_it() {
     for command in ["audit --replications 2", "headroom"] {
         let screen = shop().run(&format!("{command} cluster.yaml --brief")).1;
-        assert!(screen.contains("Next     To get a verdict, add your"), "{screen}");
+        assert!(part(&screen, "Do").contains("To get a verdict, add your"), "{screen}");
     }
 }
 

@@ -135,7 +135,8 @@ fn reuse_of_connections_is_named_if_it_decides() {
         faults = [{ kind = "zone.power_loss", zone = "a", at = "3m", duration = "20m" }]
         objectives = { "traffic.availability" = ">= 95%" }
     "#;
-    Answer::of(scenario, "").assert_says("connections is per-request (assumed: pooled), the verdict is MISSED");
+    Answer::of(scenario, "")
+        .assert_says(r#"connections is assumed to be "pooled". If it is "per-request", the verdict is MISSED"#);
 }
 
 #[test]
@@ -145,7 +146,7 @@ fn comparison_names_coredns_and_the_default_that_rejects_a_row() {
         &design(),
         "compare zone-outage design.toml --try fargate,deployments.kube-system/coredns.replicas=2 --replications 3",
     );
-    answer.assert_says("default/web is assumed to need DNS, and fails with CoreDNS");
+    answer.assert_says("default/web is assumed to need DNS, so it fails while CoreDNS is down");
 }
 
 #[test]
@@ -204,14 +205,14 @@ fn subnet_cut_withdraws_the_network_interface_and_loses_no_api_server() {
     let answer = Answer::of(SUBNET_CUT, QUICK);
     assert!((30.0..300.0).contains(&answer.mean("api.time_slow.admin")));
     assert!(answer.mean("api.latency.p99.kubelet.struck_zone") > 0.0);
-    answer.assert_says("No API server is lost");
-    answer.assert_says("The quorum holds, and keeps its leader");
+    answer.assert_says("no API server is lost");
+    answer.assert_says("etcd keeps its quorum and its leader");
 }
 
 #[test]
 fn election_after_a_partition_is_no_lost_quorum() {
     let options = "--replications 6 --sensitivity off --set faults.0.kind=zone.cut_off --set duration=5m";
-    Answer::of(SUBNET_CUT, options).assert_says("The quorum holds. The leader is lost");
+    Answer::of(SUBNET_CUT, options).assert_says("etcd keeps its quorum, but has no leader for");
 }
 
 #[test]

@@ -53,7 +53,7 @@ fn missed_verdict_and_its_cause_appear_in_every_format() {
     }
     let page = dir.read("out/report.html");
     let [verdict, why, rest] =
-        ["<span class=\"word\">MISSED", "<dt>Cause", "<section id=\"cases\""].map(|text| page.find(text));
+        ["<span class=\"word\">MISSED", "<dt>Why", "<section id=\"cases\""].map(|text| page.find(text));
     assert!(verdict.is_some() && verdict < why && why < rest);
 }
 
@@ -70,7 +70,10 @@ fn stored_study_renders_again_with_escaped_names() {
     for file in ["result.json", "report.html", "summary.txt", "plots/picture-1.svg"] {
         assert_eq!(dir.read(&format!("again/{file}")), dir.read(&format!("out/{file}")), "{file}");
     }
-    assert_eq!(dir.read("out/report.html").matches("<script>").count(), 1);
+    // The frame has one script, and the selectors of a sweep another.
+    let page = dir.read("out/report.html");
+    assert_eq!(page.matches("<script>").count(), 2);
+    assert!(!page.contains("<script>*a*"));
     for (format, text) in [("markdown", r"\| \<script\>\*a\*"), ("csv", "\n'=1+1"), ("junit", "&lt;script&gt;")] {
         let out = dir.run(&format!("report out --format {format}")).1;
         assert!(out.contains(text) && !out.contains('\u{1b}'), "{out}");

@@ -52,10 +52,18 @@ fn with_service_series(report: &Report, served: &[(String, f64)]) -> Report {
 #[test]
 fn page_of_a_run_opens_with_the_verdict_the_figures_and_the_replay() {
     let page = simulation(&dir_with(&[OUTAGE, WEB, TARGETS])).run().expect("a report").to_html();
-    let ids = page.split("<section id=\"").skip(1).filter_map(|rest| rest.split('"').next());
-    assert_eq!(Vec::from_iter(ids.take(4)), ["verdict", "opening", "replay", "over-time"]);
-    assert!(section(&page, "opening").contains(">served<"));
-    assert!(!section(&page, "findings").contains(">served<"));
+    let tags = page.split("<section id=\"").skip(1).filter_map(|rest| rest.split('>').next());
+    let unfolded = tags.filter(|tag| !tag.contains("folded")).filter_map(|tag| tag.split('"').next());
+    assert_eq!(Vec::from_iter(unfolded), ["verdict", "replay"]);
+    assert!(section(&page, "verdict").contains(">requests served<"));
+    assert!(
+        ["verdict", "replay", "findings", "over-time"]
+            .map(|id| page.find(&format!("<section id=\"{id}\"")).expect(id))
+            .is_sorted()
+    );
+    // The findings repeat the table only to add rows.
+    let [first, further] = ["verdict", "findings"].map(|id| section(&page, id).matches("<tr").count());
+    assert!(first < further, "{first} and {further} rows");
 }
 
 #[test]
@@ -99,21 +107,23 @@ fn each_service_is_charted_once_and_the_most_harmed_are_unfolded() {
 fn charts_of_headroom_show_the_targets() {
     let dir = dir_with(&[WEB, TARGETS]);
     dir.run("headroom -f in.toml --set replications=1 --out out");
-    let page = dir.read("out/report.html");
-    assert!(page.contains(">target &lt;= 180ms<"));
-    assert!(page.contains(">100 ms<"), "the axis tells the target from zero");
-    assert!(page.contains(">target &gt;= 99.5%<"));
+    // The curves are flat, so the page leaves them to the files.
+    let charts = (1..=4).map(|number| dir.read(&format!("out/plots/picture-{number}.svg"))).collect::<String>();
+    let labels = Vec::from_iter(charts.lines());
+    assert!(labels.contains(&"target &lt;= 180ms"));
+    assert!(labels.contains(&"100 ms"), "the axis tells the target from zero");
+    assert!(labels.contains(&"target &gt;= 99.5%"));
 }
 
 #[test]
 #[ignore = "slow"]
-fn scorecard_of_compare_has_the_requests_instead_of_absent_harms() {
+fn table_of_compare_has_the_requests_instead_of_absent_harms() {
     let dir = dir_with(&[WEB]);
     dir.run("compare zone-outage -f in.toml --try nodes=4 --replications 2 --out out");
     let page = dir.read("out/report.html");
-    let picture = section(&page, "picture");
-    assert!(picture.matches(">never<").count() <= 2, "{picture}");
-    assert!(picture.contains(">lost</th>"), "{picture}");
+    let answer = section(&page, "verdict");
+    assert!(answer.matches(">never<").count() <= 2, "{answer}");
+    assert!(answer.contains(">time lost</th>"), "{answer}");
 }
 
 #[test]

@@ -2,6 +2,7 @@
 //!
 //! `.ci/run` searches the reports of all built-in scenarios for the same phrases.
 
+use crate::explain::commands_in;
 use crate::support::TestDir;
 use std::fs;
 use std::path::Path;
@@ -51,8 +52,7 @@ fn nonstandard_terms_match_only_whole_words() {
 fn help_uses_standard_terms() {
     let dir = TestDir::new();
     let (_, help) = command_and_output(&dir, "--help".to_owned());
-    let listed = help.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
-    let commands = listed.filter(|name| !name.is_empty() && dir.run(&format!("help {name}")).0 == 0);
+    let commands = commands_in(&help).concat().into_iter();
     let mut texts: Vec<_> = commands.map(|name| command_and_output(&dir, format!("help {name}"))).collect();
     assert!(texts.len() >= 20, "{help}");
     texts.push(("--help".to_owned(), help));

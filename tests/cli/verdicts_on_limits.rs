@@ -1,5 +1,6 @@
 //! Tests the verdict of the built-in scenarios on service limits, and the first screen that reports it.
 
+use crate::short_summary::{assert_layout, part};
 use crate::support::TestDir;
 use serde_json::{Value, json};
 
@@ -49,7 +50,7 @@ fn run_with_follow_up(command: &str, objects: &[Value]) -> (i32, String, Value) 
     dir.write("app.json", &json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string());
     let (code, screen, errors) = dir.run(&format!("run {command} -f cluster.yaml -f app.json --brief --out out"));
     assert!([0, 99].contains(&code), "{errors}");
-    assert!(screen.lines().count() <= 25 && screen.lines().all(|line| line.chars().count() <= 100), "{screen}");
+    assert_layout(&screen, 100);
     let result = serde_json::from_str(&dir.read("out/result.json")).expect("the result is JSON");
     (code, screen.split_whitespace().collect::<Vec<_>>().join(" "), result)
 }
@@ -63,8 +64,11 @@ fn objective<'r>(result: &'r Value, metric: &str) -> Option<&'r Value> {
 fn single_volume_is_judged_by_its_own_zone() {
     let (code, screen, result) = run("az-failure --replications 4", &[stateful_set("db", "postgres:17", 1)]);
     assert_eq!(code, 99);
-    assert!(screen.starts_with("MISSED Service default/db goes down for 3"), "{screen}");
-    assert!(screen.contains("over its limit of 10m.") && screen.contains("Cause db has a single replica"), "{screen}");
+    assert!(screen.starts_with("MISSED If a zone fails, default/db is down for about 3"), "{screen}");
+    assert!(part(&screen, "Judged").contains("10m for any other"), "{screen}");
+    assert!(part(&screen, "Why").contains("db has a single replica"), "{screen}");
+    // More nodes only move the volume to another zone, which can fail too.
+    assert!(!part(&screen, "Do").contains("default/db is not harmed"), "{screen}");
     let recovery = &objective(&result, "workload.recovery").expect("the released objective")["cells"][0];
     assert!(recovery["value"].as_f64().is_some_and(|seconds| seconds > 1800.0), "{recovery}");
     assert_eq!(recovery["measure"], "workload.recovery");
@@ -77,7 +81,8 @@ fn replica_that_waits_for_its_volume_is_reduced_redundancy() {
     for metric in ["workload.recovery", "service.over_limit"] {
         assert_eq!(objective(&result, metric).expect("an objective")["verdict"], "met", "{screen}");
     }
-    assert!(screen.contains("Less redundancy") && screen.contains("API, admin "), "{screen}");
+    assert!(screen.contains("1 of 3 default/etcd replicas waits up to 30m for a volume"), "{screen}");
+    assert!(screen.contains("Kubernetes API (admin) "), "{screen}");
     // The value excludes the wait for the volume, so it must not be labeled `workload.recovery`, which includes that
     // wait.
     assert_eq!(
@@ -94,8 +99,8 @@ fn public_service_is_ranked_above_a_longer_outage() {
     let services = &result["blast_radius"]["limits"]["services"];
     assert_eq!((code, &services[0]["name"], &services[0]["limit_s"]), (99, &json!("default/web"), &json!(60.0)));
     assert_eq!(services[1]["name"], "default/db", "{screen}");
-    assert!(screen.contains("during after default/web "), "{screen}");
-    assert!(screen.contains("Cause web has a single replica"), "{screen}");
+    assert!(screen.contains("p99 during default/web "), "{screen}");
+    assert!(part(&screen, "Why").contains("web has a single replica"), "{screen}");
 }
 
 #[test]
@@ -148,10 +153,7 @@ fn lockout_is_missed_for_a_declared_client_and_a_caveat_for_any_other() {
     let (code, screen, errors) =
         dir.run(&format!(r#"{switch} --set clients=[{{name="me",class="admin",place="internet"}}]"#));
     assert_eq!(code, 99, "{screen}{errors}");
-    assert!(
-        screen.starts_with("MISSED  The change locks a client out") && screen.contains("  locked out  "),
-        "{screen}"
-    );
+    assert!(screen.starts_with("MISSED  The change locks me out") && screen.contains("  locked out  "), "{screen}");
     let (code, screen, _) = dir.run(switch);
     assert!(code == 0 && screen.contains("lockout of admin and ci is no miss"), "{screen}");
 }
@@ -160,7 +162,7 @@ fn lockout_is_missed_for_a_declared_client_and_a_caveat_for_any_other() {
 fn public_service_is_down_while_coredns_is_scaled_to_zero() {
     let objects = [workload("Deployment", "web", "web:1", 3), public_service()];
     let (code, screen, _) = run("dns-outage --traffic web=1/s --replications 1", &objects);
-    assert!(code == 99 && screen.starts_with("MISSED Public service default/web goes down for 5m"), "{screen}");
+    assert!(code == 99 && screen.starts_with("MISSED default/web is down for about 5m"), "{screen}");
     assert!(screen.contains("the scenario scales kube-system/coredns to 0 replicas"), "{screen}");
 }
 
@@ -172,12 +174,14 @@ fn caller_needs_dns_only_if_it_opens_a_connection_for_each_request() {
     let [new, kept] = findings.map(|it| it.total.iter().find(|it| it.name == "service.web.downtime")?.mean);
     assert!(new.is_some_and(|seconds| (290.0..330.0).contains(&seconds)) && kept == Some(0.0), "{new:?}, {kept:?}");
     let screen = report.view().to_brief(reports::Style { colour: false, width: 100 }, None);
-    assert!(screen.contains("1 other keeps running") && !screen.contains("working"), "{screen}");
+    assert!(screen.contains("default/web is down for about 5m") && !screen.contains("working"), "{screen}");
+    let details = report.to_text(reports::Style { colour: false, width: 500 });
+    assert!(details.contains("1 other keeps running"), "{details}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn long_fix_stays_whole_and_the_warnings_that_it_displaces_are_counted() {
+fn long_fix_stays_whole_with_its_drawback() {
     let name = |index| format!("backend-with-a-name-as-long-as-those-that-helm-generates-{index}");
     let mut objects: Vec<Value> = (0..5).map(|index| workload("Deployment", &name(index), "nginx:1", 1)).collect();
     objects[0]["spec"]["priorityClassName"] = json!("misplaced");
@@ -188,8 +192,8 @@ fn long_fix_stays_whole_and_the_warnings_that_it_displaces_are_counted() {
     }));
     let command = "az-failure --replications 6 --set duration=20m --set faults.0.at=6m --set service_limits.other=1m";
     let (_, screen, _) = run_with_follow_up(command, &objects);
-    let parts = ["Fix ", "The extra pods use node capacity", " and 3 others and spread them out", " warnings)"];
-    assert!(parts.iter().all(|part| screen.contains(part)), "{screen}");
+    let parts = ["Run 2 replicas of ", "The extra pods use node capacity", " and 3 others and spread them out"];
+    assert!(parts.iter().all(|text| part(&screen, "Do").contains(text)), "{screen}");
 }
 
 #[test]
@@ -207,7 +211,7 @@ fn public_service_is_down_while_a_fault_fails_half_of_the_dns_lookups() {
     ] {
         let command = format!("steady-state --fault {fault},at=6m,duration=2m --set duration=9m --replications 1");
         let (code, screen, _) = run(&command, &objects);
-        let parts = ["MISSED Public service default/web goes down for 2m,", "coredns, which is unusable: "];
+        let parts = ["MISSED default/web is down for about 2m.", "coredns, which is unusable: "];
         assert_eq!(
             (code == 99, parts.iter().all(|part| screen.contains(part))),
             (is_down, is_down),
@@ -278,7 +282,7 @@ fn zonal_shift_drill_is_missed_only_if_the_other_zones_lack_capacity() {
 fn lockout_of_unknown_clients_gets_a_manual_fix() {
     let (code, screen, _) =
         run("private-endpoint-switch --replications 2", &[workload("Deployment", "web", "web:1", 3)]);
-    assert!(code == 99 && screen.contains("Fix Before the change, give each client a route"), "{screen}");
+    assert!(code == 99 && part(&screen, "Do").contains("Before the change, give each client a route"), "{screen}");
 }
 
 #[test]
@@ -309,13 +313,13 @@ fn objective_on_serving_pods_warns_if_the_service_misses_it() {
 
 #[test]
 #[ignore = "slow"]
-fn up_to_gives_the_longest_outage_of_any_run() {
+fn mean_outage_is_not_stated_as_an_upper_bound() {
     let singles = ["cart", "search"].map(|name| workload("Deployment", name, name, 1));
     let (_, screen, result) = run("az-failure --replications 18", &singles);
     let services = result["blast_radius"]["limits"]["services"].as_array().expect("a list");
     let highest = |key: &str| services.iter().filter_map(|service| service[key].as_f64()).fold(0.0, f64::max);
     let [mean, longest] = ["downtime_s", "longest_downtime_s"].map(highest);
     assert!(longest > mean + 1.0, "{longest} {mean}");
-    let expected = format!("up to {}", reports::show_value(sim_study::Unit::Seconds, longest));
+    let expected = format!("the worst for about {}", reports::show_value(sim_study::Unit::Seconds, mean.round()));
     assert!(screen.contains(&expected), "{expected}: {screen}");
 }

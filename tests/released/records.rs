@@ -30,7 +30,12 @@ fn report_of_a_released_record_loses_no_data() {
         let (code, summary, _) = dir.run(&format!("report {name}/record.json"));
         assert!(code == verdict && summary.starts_with(title), "{name}: {summary}");
         let (code, short, _) = dir.run(&format!("report {name} --brief"));
-        assert!(code == verdict && short.lines().count() <= 25 && short.contains("More: --verbose"), "{name}: {short}");
+        assert!(
+            code == verdict
+                && short.lines().all(|line| line.chars().count() <= 100)
+                && short.contains("More: --verbose"),
+            "{name}: {short}"
+        );
     }
 }
 

@@ -6,9 +6,11 @@ mod comparison;
 mod cost_charts;
 pub(crate) mod grid;
 mod side_by_side;
+pub(crate) mod sweep_table;
 
 pub(crate) use choice::SAME_HARM_FACTOR;
 pub use choice::{Choice, Contender, SAME_PRICE_FACTOR, gain_for_users, is_clearly_worse};
+pub(crate) use comparison::OTHER_METRICS_NOTE;
 pub use comparison::{UNCHANGED, pairs};
 pub use cost_charts::{by_interest, frontiers};
 
@@ -100,6 +102,29 @@ pub fn name_and_target(objective: &Objective) -> [String; 2] {
     match objective.share_of_runs.filter(|_| is_limit(objective) && objective.threshold == 0.0) {
         Some(share) => [format!("runs with {heading}"), format!("<= {}", format_chance(1.0 - share))],
         None => [heading, objective.text.clone()],
+    }
+}
+
+/// The name of the row that has today's architecture at the size that it needs.
+pub const RESIZED: &str = "resized";
+/// What an answer calls that row.
+pub const RESIZED_LABEL: &str = "today, resized";
+
+/// Returns the heading of an objective's column in an answer, without its target.
+pub fn short_heading(objective: &Objective) -> String {
+    match objective.measure.as_str() {
+        sim_eks::record::SERVICES_OVER_LIMIT if is_limit(objective) => "chance of a long outage".to_owned(),
+        _ => name_and_target(objective).into_iter().next().unwrap_or_default(),
+    }
+}
+
+/// Names the first target that a row misses: `the target for recovery time`.
+pub fn name_missed_target(row: &Row) -> String {
+    let mut missed = row.cells.iter().filter(|cell| cell.outcome == Some(VerdictStatus::Missed));
+    match missed.find_map(|cell| cell.measure.as_deref()) {
+        Some(sim_eks::record::SERVICES_OVER_LIMIT) => "a service's limit on downtime".to_owned(),
+        Some(metric) => format!("the target for \"{}\"", Column::of_measure(metric).heading),
+        None => "a target".to_owned(),
     }
 }
 

@@ -1,9 +1,12 @@
 //! Formats the cost of a run and its breakdown.
 
+use super::{Answer, Entry};
 use crate::results::numbers::{MISSING_VALUE, format_with_decimals, show, show_estimate};
-use crate::results::{RunResults, summary};
+use crate::results::short_answer::{Topic, format_names};
+use crate::results::{Cell, RunResults, summary};
 use sim_eks::Plan;
 use sim_eks::plan::Support;
+use sim_eks::spec::Spec;
 use sim_kernel::internal::CompactSort;
 use sim_study::{Estimate, Findings, Unit};
 
@@ -49,6 +52,19 @@ pub fn describe_monthly_cost(results: &RunResults) -> Option<String> {
     let breakdown = if named.is_empty() { String::new() } else { format!(" ({}{idle})", named.join(", ")) };
     let incident = describe_incident_cost(findings).unwrap_or_default();
     Some(format!("Monthly cost {}: {sum}{breakdown}.{incident}", describe_billing_date_and_support(&results.plan)))
+}
+
+impl Answer {
+    /// Says what the cluster costs, for a study whose table does not.
+    pub fn add_price(&mut self, spec: Spec<'_>, usd_a_month: f64) {
+        self.add(Entry::context(Topic::Tested, describe_price(spec, usd_a_month)));
+    }
+}
+
+pub(super) fn describe_price(spec: Spec<'_>, usd_a_month: f64) -> String {
+    let names = Vec::from_iter(spec.objects().dependencies.iter().map(|it| &it.name));
+    let without = if names.is_empty() { String::new() } else { format!(", without {}", format_names(&names)) };
+    format!("The cluster costs {} a month{without}", Cell::usd(usd_a_month).text)
 }
 
 /// Describes the billing date, and whether the Kubernetes version is in standard or extended support on that date. EKS

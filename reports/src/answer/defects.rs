@@ -3,16 +3,15 @@
 use super::Entry;
 use crate::diagnosis::Cause;
 use crate::diagnosis::judge::{Judged, LOCKED_OUT, Reason};
-use crate::results::VerdictStatus;
 use crate::results::sentence_format::{capitalized, capitalized_unless_a_name};
-use crate::results::short_answer::{ShortAnswer, Topic, Weight};
+use crate::results::short_answer::{Place, ShortAnswer, Topic};
 use crate::results::study_result::label::Label;
 use sim_eks::objects::{Defect, Severity};
 
-/// The most defects that an answer states. It counts the others.
+/// The most defects that a result states.
 const STATED_DEFECTS_MAX: usize = 20;
-/// The number of those that a first screen keeps as long as it can.
-const LEADING_DEFECTS: usize = 2;
+/// The number of those that are in the answer. The others are among its details.
+const LEADING_DEFECTS: usize = 3;
 
 /// Returns the sentence that states a defect, with its source.
 pub(super) fn headline(defect: &Defect) -> String {
@@ -39,29 +38,27 @@ pub(super) fn entries(judged: &Judged, screen: &ShortAnswer, has_problem_for_eac
         let by_hand = if defect.reason == LOCKED_OUT { "" } else { Cause::from(defect.kind).info().by_hand };
         let (statement, fix) = (with_source(&defect.text, defect), capitalized(by_hand));
         let is_stated = matches!(judged.overruling_reason(), Some(Reason::Defect(it)) if it == *defect);
-        let weight = match defect.severity {
-            _ if is_stated => Weight::Essential,
-            _ if position >= LEADING_DEFECTS => Weight::Useful,
-            Severity::Named if screen.verdict == Some(VerdictStatus::Missed) => Weight::Important,
-            _ => Weight::Essential,
-        };
+        let place = Place::answer_if(is_stated || position < LEADING_DEFECTS);
         let (_, rest) = split_first_sentence(defect);
         // The remedy follows the statement, which is under `Also` unless it is the headline.
         let topic = if screen.conclusion.first() == Some(&headline(defect)) { Topic::Fix } else { Topic::Also };
         let entry = match (is_stated, defect.severity) {
             (true, _) if fix.is_empty() && rest.is_empty() => return None,
             (true, _) if fix.is_empty() => Entry::also(rest).under(topic),
+            (true, _) if rest.is_empty() && defect.object.contains('/') => {
+                Entry::also(format!("For {}, {by_hand}", defect.object)).in_full(fix).under(topic)
+            }
             (true, _) if rest.is_empty() => Entry::also(fix).under(topic),
             (true, _) => Entry::also(format!("{rest}. {fix}")).under(topic),
             _ if fix.is_empty() => Label::Caveat.entry(statement),
             (_, Severity::Missed) => Label::Broken.entry(format!("{statement}. {fix}")),
             _ => Label::Caveat.entry(format!("{statement}. {fix}")),
         };
-        Some(entry.weighing(weight))
+        Some(entry.placed(place))
     };
     let mut entries: Vec<Entry> = left.iter().take(STATED_DEFECTS_MAX).enumerate().filter_map(entry).collect();
     if left.len() > LEADING_DEFECTS {
-        entries.push(Label::Caveat.entry("ekssim check lists all problems with their reasons"));
+        entries.push(Label::Caveat.entry("the input has further problems, which `ekssim check` lists"));
     }
     entries
 }

@@ -1,7 +1,7 @@
 //! The entries of an answer. Each is rendered for the first screen, and as a labeled sentence of the detailed account.
 
 use super::judged::Headline;
-use crate::results::short_answer::{Action, NextStep, Problem, Remark, ShortAnswer, Topic, Weight};
+use crate::results::short_answer::{Action, NextStep, Place, Problem, Remark, ShortAnswer, Topic};
 use crate::results::study_result::label::Label;
 use crate::results::{Sentence, VerdictStatus};
 
@@ -23,7 +23,7 @@ pub struct Entry {
     pub(crate) verdict: Option<VerdictStatus>,
     /// What the entry is on the first screen; `None` if it is not there.
     part: Option<Part>,
-    pub(crate) weight: Weight,
+    pub(crate) place: Place,
     problem: Option<usize>,
     is_in_account: bool,
 }
@@ -39,60 +39,65 @@ enum Part {
 }
 
 impl Label {
-    /// Creates an entry with the usual topic and weight of this label.
+    /// Creates an entry with the usual topic and place of this label.
     pub fn entry(self, text: impl Into<String>) -> Entry {
-        match (self.topic_and_weight(), text.into()) {
+        match (self.topic_and_place(), text.into()) {
             (Some((Topic::Fix, _)), text) => Entry::action(self, Action { text, ..Action::default() }),
-            (Some((topic, weight)), text) => Entry::new(Some(self), Part::Remark(topic), weight, text),
-            (None, text) => Entry::new(Some(self), Part::LabeledRemark, Weight::Background, text),
+            (Some((topic, place)), text) => Entry::new(Some(self), Part::Remark(topic), place, text),
+            (None, text) => Entry::new(Some(self), Part::LabeledRemark, Place::Details, text),
         }
     }
 }
 
 impl Entry {
-    fn new(label: Option<Label>, part: Part, weight: Weight, text: String) -> Entry {
-        Entry { label, text, detail: None, verdict: None, part: Some(part), weight, problem: None, is_in_account: true }
+    fn new(label: Option<Label>, part: Part, place: Place, text: String) -> Entry {
+        Entry { label, text, detail: None, verdict: None, part: Some(part), place, problem: None, is_in_account: true }
     }
 
     /// Creates a further finding, which has no label.
     pub fn also(text: impl Into<String>) -> Entry {
-        Entry::new(None, Part::Remark(Topic::Also), Weight::Important, text.into())
+        Entry::new(None, Part::Remark(Topic::Also), Place::Answer, text.into())
     }
 
     /// Creates a remark that only the first screen and the page need.
-    pub fn context(topic: Topic, weight: Weight, text: impl Into<String>) -> Entry {
-        Entry::new(None, Part::Remark(topic), weight, text.into()).only_on_screen()
+    pub fn context(topic: Topic, text: impl Into<String>) -> Entry {
+        Entry::new(None, Part::Remark(topic), Place::Answer, text.into()).only_on_screen()
     }
 
     /// Creates a further sentence of the conclusion.
     pub fn conclusion(text: impl Into<String>) -> Entry {
-        Entry::new(None, Part::Conclusion, Weight::Essential, text.into())
+        Entry::new(None, Part::Conclusion, Place::Answer, text.into())
     }
 
     /// Creates the entry of a cause.
     pub fn problem(problem: Problem) -> Entry {
         let text = format!("{}. {}", problem.heading(), problem.harm);
-        Entry::new(Some(Label::Why), Part::Problem(problem), Weight::Essential, text)
+        Entry::new(Some(Label::Why), Part::Problem(problem), Place::Answer, text)
     }
 
     /// Creates the entry of a change.
     pub fn action(label: Label, action: Action) -> Entry {
-        let (weight, text, problem) = (action.weight, action.text.clone(), action.problem);
-        Entry { problem, ..Entry::new(Some(label), Part::Action(action), weight, text) }
+        let (place, text, problem) = (action.place, action.text.clone(), action.problem);
+        Entry { problem, ..Entry::new(Some(label), Part::Action(action), place, text) }
     }
 
     /// Reads a sentence that an earlier release stored, or that a program added to a result.
     pub(crate) fn of_sentence(sentence: &Sentence) -> Entry {
         match Label::label_and_text(sentence) {
             Some((label, text)) => label.entry(text),
-            None if sentence.label.is_some() => Entry::also(sentence.told()).weighing(Weight::Background),
+            None if sentence.label.is_some() => Entry::also(sentence.told()).in_details(),
             None => Entry::also(&sentence.text),
         }
     }
 
-    /// Sets the weight.
-    pub fn weighing(self, weight: Weight) -> Entry {
-        Entry { weight, ..self }
+    /// Sets where the entry appears.
+    pub fn placed(self, place: Place) -> Entry {
+        Entry { place, ..self }
+    }
+
+    /// Moves the entry from the answer to the details of the page.
+    pub fn in_details(self) -> Entry {
+        self.placed(Place::Details)
     }
 
     /// Sets the topic.
@@ -138,17 +143,17 @@ impl Entry {
 
 impl ShortAnswer {
     /// Adds an entry, if it is for the first screen.
-    pub(crate) fn show(&mut self, Entry { label, text, part, weight, problem, .. }: Entry) {
+    pub(crate) fn show(&mut self, Entry { label, text, part, place, problem, .. }: Entry) {
         let is_unfixed = self.actions.is_empty() || self.remarks.iter().any(|it| it.topic == Topic::Left);
         let lacks_remedy = is_unfixed && self.verdict == Some(VerdictStatus::Missed);
-        let weight = if lacks_remedy && label == Some(Label::Question) { Weight::Essential } else { weight };
-        let mut remark = |topic, text| self.remarks.push(Remark { topic, text, weight, problem });
+        let place = if lacks_remedy && label == Some(Label::Question) { Place::Answer } else { place };
+        let mut remark = |topic, text| self.remarks.push(Remark { topic, text, place, problem });
         match part {
             Some(Part::Remark(topic)) => remark(topic, text),
             Some(Part::LabeledRemark) => remark(Topic::Also, format!("{}: {text}", label.map_or("", Label::name))),
             Some(Part::Conclusion) => self.conclusion.push(text),
             Some(Part::Problem(problem)) => self.problems.push(problem),
-            Some(Part::Action(action)) => self.actions.push(Action { weight, problem, ..action }),
+            Some(Part::Action(action)) => self.actions.push(Action { place, problem, ..action }),
             None => {}
         }
     }

@@ -1,11 +1,11 @@
 //! Says what the paired runs of an experiment show: the triggers that matter, and the effect of a setting.
 
 use super::Entry;
-use super::headline::{clause, metric_display_name};
+use super::headline::clause;
 use crate::diagnosis::experiment::{CauseTrial, Effect, Experiment, Suspect};
 use crate::diagnosis::{Cause, Diagnosis, RankedCause, Report, verdict::verdict};
 use crate::results::numbers::show;
-use crate::results::short_answer::Weight;
+use crate::results::short_answer::Place;
 use crate::results::study_result::label::Label;
 use crate::results::summary::count_with_noun;
 use sim_study::{Estimate, NOT_SERVED_S, Unit};
@@ -29,17 +29,13 @@ impl<'r> PairedRuns<'r> {
 
     /// Returns the entries on the triggers and on the settings.
     pub fn entries(&self) -> Vec<Entry> {
-        // Whoever runs a scenario with one trigger knows it, so a warning takes precedence over its line.
-        let is_expected = matches!(Vec::from_iter(self.experiment.triggers())[..], [(_, only)] if only.meets_target);
-        let mut entries = Vec::new();
-        for (index, text) in self.triggers().into_iter().enumerate() {
-            let weight = match index {
-                _ if is_expected => Weight::Important,
-                0 | 1 => Weight::Essential,
-                _ => Weight::Important,
-            };
-            entries.push(Label::Trigger.entry(text).weighing(weight));
-        }
+        // An answer describes a single trigger as the incident, because nothing happens without it.
+        let is_expected = matches!(Vec::from_iter(self.experiment.triggers())[..], [(_, only)] if only.meets_target)
+            && !self.report.schedule().is_empty();
+        let entry = |(text, place): (String, Place)| {
+            Label::Trigger.entry(text).placed(if is_expected { Place::Details } else { place })
+        };
+        let mut entries = Vec::from_iter(self.triggers().into_iter().map(entry));
         for cause in &self.diagnosis().causes() {
             entries
                 .extend(self.effect_of(cause).map(|effect| Label::Effect.entry(format!("{}. {effect}", cause.text()))));
@@ -48,14 +44,14 @@ impl<'r> PairedRuns<'r> {
     }
 
     /// Returns the sentences on the triggers, the most important first.
-    fn triggers(&self) -> Vec<String> {
+    fn triggers(&self) -> Vec<(String, Place)> {
         let (mut sentences, mut enough, mut unclear, mut harmless) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-        let (mut countermeasures, mut minor) = (Vec::new(), Vec::new());
+        let (mut countermeasures, mut minor, mut needed) = (Vec::new(), Vec::new(), Vec::new());
         for (trigger, trial) in self.experiment.triggers() {
             match trial.effect {
-                Effect::Helps => sentences.push(format!("{}. Without that, {}", trigger.text, self.compare(trial))),
+                Effect::Helps => needed.push((&*trigger.text, self.compare(trial))),
                 Effect::Harms => countermeasures.push(format!(
-                    "this limits the harm: {}. Without that, {}",
+                    "it limits the harm that {}. Without that, {}",
                     trigger.text,
                     self.compare(trial)
                 )),
@@ -64,6 +60,16 @@ impl<'r> PairedRuns<'r> {
                 Effect::DoesNotHelp if trial.harm_left < 1.0 => minor.push(&*trigger.text),
                 Effect::DoesNotHelp => harmless.push(&*trigger.text),
             }
+        }
+        for alike in needed.chunk_by(|one, other| one.1 == other.1) {
+            let texts = Vec::from_iter(alike.iter().map(|(text, _)| *text));
+            sentences.push(match texts[..] {
+                [only] => format!("{only}. If that does not happen, {}", alike[0].1),
+                [first, second] => format!("{first}, and {second}. If only one of the two happens, {}", alike[0].1),
+                _ => {
+                    format!("these come together: {}. If any one of them is left out, {}", texts.join("; "), alike[0].1)
+                }
+            });
         }
         if let Some(without_any) = self.experiment.without_any_trigger() {
             let has_single_cause = !sentences.is_empty();
@@ -91,21 +97,19 @@ impl<'r> PairedRuns<'r> {
             }
         }
         if !unclear.is_empty() {
-            sentences.push(format!("the effect of this is within the noise of the runs: {}", unclear.join("; ")));
+            sentences.push(format!("the runs cannot tell whether it matters that {}", unclear.join(", or that ")));
         }
-        sentences.append(&mut countermeasures);
+        let mut sentences = Vec::from_iter(sentences.into_iter().map(|text| (text, Place::Answer)));
+        sentences.extend(countermeasures.into_iter().map(|text| (text, Place::Details)));
         minor.append(&mut harmless);
         if !minor.is_empty() {
             // The trigger may still harm something else.
-            let harm = match &self.experiment.service {
-                Some(service) => format!("the harm to {service}"),
-                None => format!("the {}", metric_display_name(self.metric)),
-            };
-            sentences.push(format!("{harm} is about the same without this: {}", minor.join("; ")));
+            let whom = self.experiment.service.as_ref().map(|service| format!(" to {service}")).unwrap_or_default();
+            sentences.push((format!("it hardly matters{whom} that {}", minor.join(", or that ")), Place::Answer));
         }
         if self.experiment.untested_triggers > 0 {
             let count = count_with_noun(self.experiment.untested_triggers as u64, "further trigger");
-            sentences.push(format!("the runs did not take away {count} one by one"));
+            sentences.push((format!("the runs did not take away {count} one by one"), Place::Answer));
         }
         sentences
     }
@@ -116,11 +120,6 @@ impl<'r> PairedRuns<'r> {
         let main = diagnosis.main_cause().filter(|_| diagnosis.confirmed_cause().is_some())?;
         let is_named = matches!(self.experiment.trial_of(&main)?.suspect, Suspect::Setting { change: Some(_), .. });
         self.effect_of(&main).filter(|_| is_named)
-    }
-
-    /// Returns whether the main cause only quotes faults, on which the sentences on the triggers say more.
-    pub fn repeats_main_cause(&self) -> bool {
-        self.diagnosis().main_cause().is_some_and(|it| it.cause == Cause::Fault && !it.parts[0].steps.is_empty())
     }
 
     /// Returns how a fault does its harm according to the record, if it takes more than one trigger.
@@ -135,12 +134,24 @@ impl<'r> PairedRuns<'r> {
     pub fn effect_of(&self, cause: &RankedCause<'_>) -> Option<String> {
         let trial = self.experiment.trial_of(cause)?;
         let Suspect::Setting { change, .. } = &trial.suspect else { return None };
+        if trial.effect == Effect::Helps && self.may_be_luck(cause) {
+            return None;
+        }
         let change = change.as_deref().unwrap_or("change that");
         Some(match trial.effect {
             Effect::Helps => format!("If you {change}, {}", self.compare(trial)),
             Effect::WithinNoise => format!("If you {change}, the difference is within the noise of the runs"),
             Effect::DoesNotHelp | Effect::Harms => format!("It is not enough to {change}"),
         })
+    }
+
+    /// Returns whether a remedy may only have moved a service out of the one zone that the paired runs strike. That is
+    /// so if it leaves in place what makes the outage possible, such as a single replica.
+    fn may_be_luck(&self, cause: &RankedCause<'_>) -> bool {
+        self.experiment.service.is_some()
+            && self.report.blast_radius.zones > 1
+            && !cause.is_precondition()
+            && self.diagnosis().causes().iter().any(RankedCause::is_precondition)
     }
 
     /// Returns the recorded causes of the harm that the experiment measures.
@@ -152,7 +163,7 @@ impl<'r> PairedRuns<'r> {
         }
     }
 
-    /// Returns a clause such as `web loses 3 s of requests instead of 9m`.
+    /// Returns a clause such as `web is down for 3 s instead of 9m`.
     fn compare(&self, trial: &CauseTrial) -> String {
         let (without, [over, still_over]) =
             (trial.without, trial.is_unfinished.map(|it| if it { "more than " } else { "" }));
@@ -164,7 +175,11 @@ impl<'r> PairedRuns<'r> {
                 let figures = self.report.blast_radius.users.iter().find(|it| it.name == *service);
                 let time = format!("{still_over}{}", show(Unit::Seconds, without.round()));
                 match self.experiment.is_time_lost {
-                    true => (format!("{service} loses {time}"), Unit::Seconds, figures.and_then(|it| it.time_lost_s)),
+                    true => (
+                        format!("the time lost of {service} is {time}"),
+                        Unit::Seconds,
+                        figures.and_then(|it| it.time_lost_s),
+                    ),
                     false => (format!("{service} is down for {time}"), Unit::Seconds, figures.map(|it| it.time_down_s)),
                 }
             }

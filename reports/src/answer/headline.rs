@@ -15,6 +15,7 @@ mod zones;
 pub(crate) use effects::{client_of_outage_metric, effect_estimates};
 pub use fix::set_flags;
 pub(crate) use fix::untested_fix;
+pub(crate) use uncovered::unjudged_harms;
 
 use crate::answer::{Answer, Entry};
 use crate::diagnosis::verdict::{self, verdict};
@@ -130,6 +131,16 @@ pub(crate) fn describe_unmet_limit(report: &Report, judgement: &Judgement) -> Op
         _ if missed == runs => Some(failure.to_owned()),
         _ => Some(format!("{failure}, with a chance of {}", judgement.figure())),
     }
+}
+
+/// Returns the harm that an objective of the service limits rules out, as a clause.
+pub(crate) fn describe_harm_of_limit(report: &Report, objective: &Objective) -> Option<&'static str> {
+    Some(describe_harm(report, HarmKind::of_metric(&objective.measure)?))
+}
+
+/// Returns the end of a clause that says in which zones a fault gives the result of an objective.
+pub(crate) fn zone_of_result(report: &Report, judgement: &Judgement) -> String {
+    zones::zone_scope_suffix(report, judgement, "")
 }
 
 fn describe_harm(report: &Report, harm: HarmKind) -> &'static str {

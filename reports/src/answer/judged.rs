@@ -5,7 +5,7 @@ use crate::diagnosis::RunWarning;
 use crate::diagnosis::judge::{Judged, Reason, Unknown};
 use crate::diagnosis::scope::{Gap, Scope};
 use crate::results::numbers::show;
-use crate::results::sentence_format::capitalized;
+use crate::results::sentence_format::{capitalized, capitalized_unless_a_name, uncapitalized};
 use crate::results::short_answer::{NextStep, Topic, format_names};
 use crate::results::study_result::label::Label;
 use crate::results::summary::count_with_noun;
@@ -26,6 +26,8 @@ pub const DEPENDS_ON_REPLICAS: &str = "The verdict depends on replica counts tha
 
 /// The step that decides a verdict which rests on such counts.
 pub const STATE_REPLICAS: &str = "state the replicas with --set deployments.NAME.replicas=N";
+
+const ASSUMES_REPAIR: &str = "That is a miss before any incident, and the rest assumes that it is fixed";
 
 /// The verdict and the sentences that an answer opens with. Only a [`Judged`] gives it a verdict.
 pub struct Headline {
@@ -58,12 +60,12 @@ pub(super) fn input_entry(spec: Spec<'_>) -> Option<Entry> {
         name => format!("cluster {name} from {}", files.join(" and ")),
     });
     let mut parts = Vec::from_iter(cluster.into_iter().chain(chosen.map(|note| note.text.clone())));
-    let mut short = capitalized(&parts.join("; "));
+    let mut short = format!("The input is {}", parts.join("; "));
     let unread = SortedSet::from_iter(spec.unrendered_releases()).len() as u64;
     if unread > 0 {
         let can_pull = spec.objects().input.commands.iter().any(|it| it.contains("helm "));
         let hint = if can_pull { " (see ekssim check --format commands)" } else { "" };
-        short += &format!("; {} not read{hint}", count_with_noun(unread, "release"));
+        short += &format!(". It has {} that could not be read{hint}", count_with_noun(unread, "Helm release"));
     }
     // Scripts look for the environment at the start of the labeled line.
     parts.reverse();
@@ -100,11 +102,16 @@ impl Judged {
         let link = match self.overruling_reason() {
             None => return Headline { verdict: self.verdict(), ..of_runs.into() },
             Some(Reason::AssumedReplicas) => "With one replica",
-            _ if self.verdict() == Some(VerdictStatus::Missed) => "If that were fixed",
+            _ if self.verdict() == Some(VerdictStatus::Missed) => ASSUMES_REPAIR,
             _ if self.evidence().of_runs == Some(VerdictStatus::Missed) => "In the model",
             _ => "Apart from that",
         };
-        let sentences = self.describe_reason().into_iter().chain([format!("{link}: {of_runs}")]).collect();
+        let of_runs = if link == ASSUMES_REPAIR {
+            format!("{link}. {}", capitalized_unless_a_name(&of_runs))
+        } else {
+            format!("{link}, {}", uncapitalized(&of_runs))
+        };
+        let sentences = self.describe_reason().into_iter().chain([of_runs]).collect();
         Headline { verdict: self.verdict(), sentences, is_overruled: true }
     }
 
@@ -153,7 +160,7 @@ impl Judged {
                     format!("Service {name} fails for too long if its guessed calls are real")
                 }
                 LimitDoubt::GuessedCall(callee) => format!(
-                    "Service {name} fails for too long if it needs {callee}, as addresses in the manifests suggest"
+                    "Service {name} is down for too long if it needs {callee}, as an address in its manifest suggests"
                 ),
                 LimitDoubt::TimeLost(limit) => format!(
                     "Service {name} loses over {} of requests, and your limit covers only its time down",
@@ -201,7 +208,7 @@ impl Judged {
                 Gap::FaultWithoutEffect { .. } => "aim the fault at something that the cluster has at that time",
                 Gap::UndeliveredLoad { .. } => "raise the client's own limits, or lower its rate",
                 Gap::UndecidedLimit { doubt: LimitDoubt::GuessedCall(_), .. } => {
-                    "declare the guessed calls under [[calls]] in a TOML file, with required = false if there is a fallback"
+                    "state in a TOML file under [[calls]] which service needs which, with required = false where there is a fallback"
                 }
                 Gap::UndecidedLimit { doubt: LimitDoubt::TimeLost(_), .. } => {
                     "set its limit on time lost too, with --set service_limits.time_lost.services.NAME=DURATION"
@@ -223,7 +230,7 @@ impl Answer {
             let is_warning = matches!(reason, Some(Reason::AssumedReplicas | Reason::Gap(Gap::UndeliveredLoad { .. })));
             if let Some(reason) = reason.filter(|it| !is_warning && !seen.contains(it)) {
                 let name = if row.name == super::alternatives::UNCHANGED { "today's cluster" } else { &row.name };
-                self.add(Label::Caveat.entry(format!("{name} is not shown to pass. {}", judged.describe(reason))));
+                self.add(Label::Caveat.entry(format!("The verdict on {name} is open. {}", judged.describe(reason))));
                 seen.push(reason);
             }
             judged.deciding_step().into_iter().for_each(|step| self.screen.decide_by(step));
@@ -284,8 +291,12 @@ impl StudyResult {
         let mut scope = self.scope();
         scope.set_clusters(specs);
         scope.store_in(&mut self);
+        let has_rows_to_judge = ["compare", "sweep"].contains(&self.study.as_str());
         self.edit_answer(|answer| {
             answer.screen.next_steps.retain(|step| !(scope.uses_examples && *step == NextStep::Audit));
+            if has_rows_to_judge && !answer.screen.remarks.iter().any(|remark| remark.topic == Topic::Limits) {
+                answer.screen.add_targets_of_rows(specs);
+            }
             if !answer.screen.remarks.iter().any(|remark| remark.topic == Topic::Input) {
                 answer.extend(specs.first().copied().and_then(input_entry));
                 let step = specs.first().and_then(|spec| preparation(*spec, answer.screen.verdict));

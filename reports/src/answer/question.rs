@@ -2,6 +2,7 @@
 
 use super::Entry;
 use super::headline::set_flags;
+use crate::results::short_answer::Topic;
 use crate::results::study_result::label::Label;
 use crate::results::{Question, Sentence};
 
@@ -22,7 +23,8 @@ impl Question {
     pub fn entry(&self) -> Entry {
         match self.summary.as_str() {
             _ if self.has_not_helped() => {
-                Label::Question.entry(format!("it does not help to {}", self.name)).in_full(self.describe())
+                let entry = Label::Question.entry(format!("it does not help to {}", self.name));
+                entry.under(Topic::Also).in_full(self.describe())
             }
             "" => Label::Question.entry(self.describe()),
             summary => Label::Question.entry(format!("it would help to {summary}")).in_full(self.describe()),

@@ -4,13 +4,15 @@
 //! This file has the traffic sources and API clients. `row` gives them and the services their cells, `table` chooses the
 //! rows of a run, `comparison` those of a study, and `audience` those that compare alternatives.
 
+pub(crate) mod api_harm;
 pub(crate) mod audience;
 pub(crate) mod comparison;
 mod row;
 mod table;
 
-pub(crate) use row::service_table;
-pub(crate) use table::{describe_loss, has_one_harmed_party, has_row, public_services, table};
+pub(crate) use row::{NO_PERCENTILE, NO_PERCENTILE_NOTE, format_harm_time, service_table, services_of};
+pub use table::TIME_LOST_NOTE;
+pub(crate) use table::{UNFINISHED_NOTE, describe_loss, has_row, has_users, public_services, table};
 
 use crate::diagnosis::Report;
 use crate::results::numbers::show;
@@ -29,6 +31,8 @@ const LONG_OUTAGE_S: f64 = 600.0;
 /// The time lost, down or slow from which a headline names it. It is the default limit of a public service.
 pub(super) const NOTABLE_HARM_S: f64 = 60.0;
 
+/// The start of the name of an API client's row.
+const API_ROW_PREFIX: &str = "API, ";
 /// What a row of the table stands for.
 pub(crate) const ROW_NOUN: &str = "table row";
 /// Runs that are slow for this many times as long as the median run, and for over a minute, are a group of their own.
@@ -112,7 +116,7 @@ impl<'a> Requests<'a> {
     }
 
     fn name(self) -> String {
-        format!("{}{}", if self.is_traffic() { "" } else { "API, " }, self.short_name())
+        format!("{}{}", if self.is_traffic() { "" } else { API_ROW_PREFIX }, self.short_name())
     }
 
     fn estimate(self, metric: RequestMetric) -> Option<&'a Estimate> {
@@ -175,9 +179,10 @@ pub(crate) fn describe_long_runs(report: &Report) -> Option<String> {
     let long = times.iter().filter(|time| **time > (LONG_RUN_MULTIPLE * median).max(60.0)).count();
     let [median, longest] = [median, times[times.len() - 1]].map(|time| show(Unit::Seconds, time.round().max(1.0)));
     let (name, all) = (requests.short_name(), times.len());
+    let preposition = if requests.is_traffic() { "to" } else { "from" };
     (long > 0).then(|| {
         format!(
-            "the table has means: {name} is slow for {median} in a typical run, but up to {longest} in {long} of {all}"
+            "the runs differ widely: requests {preposition} {name} are slow for {median} in a typical run, but for up to {longest} in {long} of {all} runs"
         )
     })
 }

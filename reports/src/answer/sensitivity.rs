@@ -5,12 +5,15 @@ mod table;
 
 use crate::answer::Entry;
 use crate::diagnosis::sensitivity::{Conclusion, Effect, Reference, Sensitivity, TestedAssumption, TestedEnd};
+use crate::results::numbers::show;
 use crate::results::sentence_format::capitalized;
-use crate::results::short_answer::{Topic, Weight};
+use crate::results::short_answer::Topic;
 use crate::results::study_result::label::Label;
 use crate::results::summary::{count_with_noun, shell_quote};
 use crate::results::{Sentence, VerdictStatus};
 use sim_eks::internal::{ListStyle, short_list};
+use sim_kernel::Distribution;
+use sim_study::Unit;
 
 /// The maximum number of assumptions that are listed by name in one sentence.
 const LISTED_NAMES_MAX: usize = 3;
@@ -44,19 +47,20 @@ impl Sensitivity {
         std::iter::once(first).chain(texts.map(account)).collect()
     }
 
-    /// Names the assumption that may change the verdict, and counts the others.
+    /// Names the assumptions that may change the verdict.
     fn brief_entry(&self, deciding: &[&TestedAssumption], subject: &str) -> Option<Entry> {
         let count = |count: usize, noun| count_with_noun(count as u64, noun);
         if let Some((first, end)) = deciding.first().and_then(|it| Some((it, self.most_decisive_range_end(it)?))) {
             let result = self.describe_verdict_at(end).filter(|_| self.conclusion_at(end) == Conclusion::Decides);
             let result = result.unwrap_or_else(|| "is inconclusive".to_owned());
-            let others = match deciding.len() - 1 {
-                0 => String::new(),
-                others => format!(". It may also depend on {}", count(others, "other assumption")),
+            let others = match &deciding[1..] {
+                [] => String::new(),
+                others => format!(". The verdict may also depend on {}", list_titles(others)),
             };
+            let [assumed, other] = [&first.assumed, &end.value].map(|value| describe_value(value));
             let text = format!(
-                "{subject}if {} is {} (assumed: {}), the verdict {result}{others}",
-                first.title, end.value, first.assumed
+                "{subject}{} is assumed to be {assumed}. If it is {other}, the verdict {result}{others}",
+                first.title
             );
             Some(Label::InputToVerify.entry(text))
         } else if let holding @ 1.. = self.with_conclusion(Conclusion::Holds).len() {
@@ -65,7 +69,7 @@ impl Sensitivity {
             let rest: String = rest.map(|(count, state)| format!("; {count} {state}")).collect();
             let verb = if holding == 1 { "does" } else { "do" };
             let text = format!("{} {verb} not change this verdict{rest}", count(holding, "assumption"));
-            Some(Label::InputToVerify.entry(text).under(Topic::Trust).weighing(Weight::Useful))
+            Some(Label::InputToVerify.entry(text).under(Topic::Trust).in_details())
         } else {
             None
         }
@@ -183,6 +187,15 @@ fn set_flag_key<'a>(assumption: &'a TestedAssumption, end: &'a TestedEnd) -> &'a
     match &end.sets[..] {
         [only] => only.split_once('=').map_or(only.as_str(), |(key, _)| key),
         _ => &assumption.key,
+    }
+}
+
+/// Gives a distribution of times by its median, and a keyword in quotes.
+fn describe_value(value: &str) -> String {
+    match value.parse::<Distribution>() {
+        Ok(distribution) if value.contains('(') => format!("about {}", show(Unit::Seconds, distribution.median())),
+        _ if value.chars().all(|letter| letter.is_alphabetic() || letter == '-') => format!("\"{value}\""),
+        _ => value.to_owned(),
     }
 }
 

@@ -1,14 +1,15 @@
 //! Keeps an answer in a study's result, and converts the result's tables for the first screen.
 
 use super::{Answer, Entry};
-use crate::results::short_answer::{ShortAnswer, Table, TableRow, Topic, Weight};
-use crate::results::summary::count_with_noun;
+use crate::results::short_answer::{Place, ShortAnswer, Table, TableRow};
 use crate::results::{Cell, Column, Difference, Row, StudyResult, VerdictStatus, View};
 use serde::Deserialize;
 
 const JSON_KEY: &str = "short_answer";
 /// A table with more columns than this leaves out the objectives that every row meets.
 const COLUMNS_MAX: usize = 3;
+/// The most rows of which an answer has all.
+const ROWS_MAX: usize = 40;
 
 impl ShortAnswer {
     /// Adds the rows of a result's table that are not minor, without their confidence intervals. `noun` says what a row
@@ -23,17 +24,13 @@ impl ShortAnswer {
         // How latency grows is the point of a load sweep, whether or not it is met.
         settled.retain(|at| !columns[*at].name.contains(".latency.") && !columns[*at].name.starts_with("slo."));
         settled.drain(..settled.len().saturating_sub(columns.len().saturating_sub(COLUMNS_MAX)));
-        if !settled.is_empty() {
-            let others = count_with_noun(settled.len() as u64, "other objective");
-            self.add(Topic::Also, Weight::Important, format!("every row meets {others}"));
-        }
         let shown: Vec<usize> = (0..columns.len()).filter(|at| !settled.contains(at)).collect();
         let column = |at: &usize| (columns[*at].heading.clone(), cells(*at).any(|cell| cell.unit.is_some()));
         let row = |(index, row): (usize, &&Row)| {
             let texts = shown.iter().map(|at| row.cells.get(*at).map(format_cell).unwrap_or_default());
             let name = if row.name == super::alternatives::UNCHANGED { "today" } else { &row.name };
             let texts = std::iter::once(name.to_owned()).chain(texts).collect();
-            TableRow { is_chosen: row.is_chosen, ..TableRow::new(row.outcome, row_weight(&rows, index), texts) }
+            TableRow { is_chosen: row.is_chosen, ..TableRow::new(row.outcome, row_place(&rows, index), texts) }
         };
         self.add_table(Table {
             note: String::new(),
@@ -55,30 +52,17 @@ pub fn format_cell(cell: &Cell) -> String {
     }
 }
 
-/// The first row, the recommended one and those on either side of a change of the verdict are essential.
-fn row_weight(rows: &[&Row], index: usize) -> Weight {
+/// Of very many rows, an answer has the first, the last, the recommended one and those beside a change of the verdict.
+pub(crate) fn row_place(rows: &[&Row], index: usize) -> Place {
     let (row, neighbors) = (rows[index], &rows[index.saturating_sub(1)..rows.len().min(index + 2)]);
-    let has_result = |cell: &Cell| cell.difference.is_some() || cell.outcome.is_some_and(|it| it != VerdictStatus::Met);
-    match () {
-        () if row.is_chosen || index == 0 || neighbors.iter().any(|it| it.outcome != row.outcome) => Weight::Essential,
-        () if row.cells.iter().any(has_result) || index < COLUMNS_MAX => Weight::Important,
-        () => Weight::Useful,
-    }
+    let is_edge = index == 0 || index + 1 == rows.len() || neighbors.iter().any(|it| it.outcome != row.outcome);
+    Place::answer_if(rows.len() <= ROWS_MAX || row.is_chosen || is_edge)
 }
 
 impl StudyResult {
     /// Returns the key results, for the short summary and the top of the HTML report.
     pub fn view(&self) -> View {
-        let mut answer = self.short_answer().with_single_headline();
-        if ["compare", "sweep"].contains(&self.study.as_str()) {
-            for (index, table) in answer.tables.iter_mut().enumerate() {
-                // The rows of any other table are metrics.
-                if index == 0 || table.noun == super::requests::ROW_NOUN {
-                    table.require_rows();
-                }
-            }
-        }
-        View(answer)
+        View(self.short_answer())
     }
 
     /// Returns the stored answer, with the sentences that were added since. A result that stores none, such as one of

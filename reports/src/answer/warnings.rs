@@ -10,7 +10,7 @@ use crate::diagnosis::fit::Fit;
 use crate::diagnosis::judge::{Judged, LOCKED_OUT, Reason};
 use crate::diagnosis::run_warnings::is_same_warning;
 use crate::diagnosis::scope::Gap;
-use crate::results::short_answer::{Topic, Weight, format_names};
+use crate::results::short_answer::{Place, Topic, format_names};
 use crate::results::study_result::label::Label;
 use crate::results::summary::count_with_noun;
 use crate::results::{Sentence, StudyResult, VerdictStatus};
@@ -31,6 +31,8 @@ const SHOWN_WARNINGS_MAX: usize = 3;
 /// The maximum number of warnings about assumed traffic that are shown in full. They do not count towards
 /// `SHOWN_WARNINGS_MAX`.
 const SHOWN_TRAFFIC_WARNINGS_MAX: usize = 6;
+/// The most warnings about the input in an answer. It refers to `ekssim check` for any others.
+const INPUT_CAVEATS_MAX: usize = 4;
 /// If at least this many other configurations have the same run warning, the text counts them instead of naming them.
 const LISTED_CONFIGURATIONS_LIMIT: usize = 3;
 
@@ -161,8 +163,8 @@ fn input_warning_texts<'p>(
     groups.into_iter().map(describe).collect()
 }
 
-/// Returns the entries of warnings about the input. The account has the first few, and counts the others. On the first
-/// screen, one that plays no part in the result is only counted, and any other matters less if the verdict is MISSED.
+/// Returns the entries of warnings about the input. The account has the first few, and counts the others. The answer has
+/// those of them that play a part in the result and, if the verdict is MISSED, could excuse it.
 fn input_warning_entries(
     warnings: Vec<(NoteTopic<'_>, String)>,
     is_missed: bool,
@@ -170,26 +172,28 @@ fn input_warning_entries(
 ) -> Vec<Entry> {
     let (mut on_traffic, mut others) = (0..SHOWN_TRAFFIC_WARNINGS_MAX, 0..SHOWN_WARNINGS_MAX);
     let (mut entries, mut unlisted) = (Vec::new(), 0);
-    let has_pinned = warnings.iter().any(|(topic, _)| is_pinned(*topic));
+    let (mut caveats, mut has_further_caveats) = (0..INPUT_CAVEATS_MAX, false);
     for (topic, text) in warnings {
-        let weight = match is_missed {
-            _ if is_pinned(topic) => Weight::Essential,
-            _ if !plays_a_part(topic) || topic == NoteTopic::SkippedScenario => Weight::Background,
-            // A miss under an invented load may be none at the real one. Only a pinned warning matters more.
-            true if topic == NoteTopic::AssumedTraffic(TrafficGuess::Load) && !has_pinned => Weight::Essential,
-            true => Weight::Useful,
-            false => Weight::Important,
-        };
-        let entry = Label::Warning.entry(text).weighing(weight);
+        // A miss under an invented load may be none at the real one.
+        let could_change_verdict = (!is_missed || topic == NoteTopic::AssumedTraffic(TrafficGuess::Load))
+            && plays_a_part(topic)
+            && topic != NoteTopic::SkippedScenario;
+        let entry = Label::Warning.entry(text);
         let (entry, is_listed) = match topic {
             NoteTopic::AssumedTraffic(_) => (entry.under(Topic::Assumed), on_traffic.next().is_some()),
             _ => (entry, topic == NoteTopic::Fit || others.next().is_some()),
         };
+        let is_in_answer =
+            topic == NoteTopic::Fit || (is_pinned(topic) || could_change_verdict) && caveats.next().is_some();
+        has_further_caveats |= !is_in_answer && (is_pinned(topic) || could_change_verdict);
+        let entry = entry.placed(Place::answer_if(is_in_answer));
         unlisted += u64::from(!is_listed);
         entries.push(if is_listed { entry } else { entry.only_on_screen() });
     }
     let rest = format!("{}; result.json lists them all", count_with_noun(unlisted, "more warning"));
     entries.extend((unlisted > 0).then(|| Label::Warning.entry(rest).only_in_account()));
+    let rest = "the input has further warnings, which `ekssim check` lists";
+    entries.extend(has_further_caveats.then(|| Entry::context(Topic::Assumed, rest)));
     entries
 }
 
@@ -203,13 +207,14 @@ pub(super) fn unstated(warnings: &[RunWarning], judged: &Judged) -> Vec<RunWarni
 }
 
 /// Converts run warnings to entries. Warnings of the same kind from several configurations share one.
-fn run_warning_entries(warnings: &[RunWarning], weight: Weight) -> Vec<Entry> {
+/// `phrase_of` refers to a configuration on the first screen.
+fn run_warning_entries(warnings: &[RunWarning], phrase_of: &dyn Fn(&str) -> String) -> Vec<Entry> {
     let mut entries = Vec::new();
     for (at, warning) in warnings.iter().enumerate() {
         let is_same_kind = |other: &&RunWarning| is_same_warning(other, warning) && other.configuration.is_some();
         let Some(first) = &warning.configuration else {
             let label = if warning.is_about_verdict() { Label::Caveat } else { Label::Warning };
-            entries.push(label.entry(&warning.text).weighing(weight));
+            entries.push(label.entry(&warning.text));
             continue;
         };
         if warnings[..at].iter().any(|earlier| is_same_kind(&earlier)) {
@@ -218,24 +223,36 @@ fn run_warning_entries(warnings: &[RunWarning], weight: Weight) -> Vec<Entry> {
         let names = warnings[at..].iter().filter(is_same_kind).filter_map(|other| other.configuration.as_deref());
         let mut others: Vec<&str> = names.filter(|name| name != first).collect();
         others.dedup();
-        let likewise = match others.len() {
+        let likewise = |phrase_of: &dyn Fn(&str) -> String| match others.len() {
             0 => String::new(),
             count if count < LISTED_CONFIGURATIONS_LIMIT => {
-                format!(" (likewise with \"{}\")", others.join("\" and \""))
+                format!(" (likewise {})", Vec::from_iter(others.iter().map(|name| phrase_of(name))).join(" and "))
             }
             count => format!(" (likewise in {count} more configurations)"),
         };
-        let text = format!("with \"{first}\", {}{likewise}", warning.text);
-        entries.push(Label::Warning.entry(text).weighing(weight));
+        let text = |phrase_of: &dyn Fn(&str) -> String| {
+            format!("{}, {}{}", phrase_of(first), warning.text, likewise(phrase_of))
+        };
+        entries.push(Label::Warning.entry(text(phrase_of)).in_full(text(&quoted)));
     }
     entries
 }
 
+/// Returns whether an answer has already said for one row what a warning about some configurations says.
+fn is_stated_for_a_row(warning: &Entry, answer: &Answer) -> bool {
+    let statement = warning.text.split_once(" configurations, ").and_then(|(_, text)| text.split(". ").next());
+    statement
+        .is_some_and(|text| answer.screen.remarks.iter().any(|it| it.place == Place::Answer && it.text.contains(text)))
+}
+
+fn quoted(configuration: &str) -> String {
+    format!("with \"{configuration}\"")
+}
+
 impl Answer {
-    /// Adds warnings about the runs. They come before those about the input, and after the first problems.
+    /// Adds warnings about the runs. They come before those about the input.
     pub(super) fn add_run_warnings(&mut self, warnings: &[RunWarning]) {
-        let weight = if self.screen.problems.is_empty() { Weight::Essential } else { Weight::Important };
-        self.extend(run_warning_entries(warnings, weight));
+        self.extend(run_warning_entries(warnings, &quoted));
     }
 }
 
@@ -257,7 +274,7 @@ impl Report {
             _ => entry,
         });
         let on_input = on_input.chain(super::judged::input_entry(self.spec()));
-        run_warning_entries(&on_runs, Weight::Essential).into_iter().chain(on_input).collect()
+        run_warning_entries(&on_runs, &|name| self.variant_phrase(name)).into_iter().chain(on_input).collect()
     }
 }
 
@@ -277,8 +294,9 @@ impl StudyResult {
             let plays_a_part = |topic: NoteTopic<'_>| !(names_outages && topic == NoteTopic::SingleReplicas);
             let topics: Vec<NoteTopic<'_>> = texts.iter().map(|(topic, _)| *topic).collect();
             for (at, entry) in input_warning_entries(texts, is_missed, plays_a_part).into_iter().enumerate() {
-                let is_folded = is_of_change && topics.get(at).is_some_and(|topic| !limits_comparison(*topic));
-                answer.extend([if is_folded { entry.weighing(Weight::Background) } else { entry }]);
+                let is_folded = is_of_change && topics.get(at).is_some_and(|topic| !limits_comparison(*topic))
+                    || is_stated_for_a_row(&entry, answer);
+                answer.extend([if is_folded { entry.in_details() } else { entry }]);
             }
         });
         self.add_json_warnings(warnings.iter().map(input_warning_json));

@@ -1,7 +1,8 @@
 //! Renders a result as GitHub Flavored Markdown, for pull requests, wikis and job summaries.
 
+use crate::answer::composition::Composition;
 use crate::results::comparison::Comparison;
-use crate::results::short_answer::{ShortAnswer, Topic, Weight};
+use crate::results::short_answer::Table;
 use crate::results::study_result::BorrowedTable;
 use crate::results::text::harmless;
 use crate::results::{Row, StudyResult};
@@ -13,16 +14,12 @@ impl StudyResult {
             return self.to_pull_request_comment();
         }
         let mut blocks = vec![format!("## {}", escape_markdown(&self.title))];
-        blocks.extend(answer_blocks(&self.view().0));
-        if let Some(Comparison { table, note, .. }) = Comparison::of(self) {
-            blocks.push(render_table(BorrowedTable {
-                heading: &table.heading,
-                columns: &table.columns,
-                rows: &table.rows,
-            }));
-            blocks.push(escape_markdown(&note));
-        }
+        blocks.extend(answer_blocks(&self.view().0.compose()));
         blocks.push("### Details".to_owned());
+        if let Some(Comparison { table, note, .. }) = Comparison::of(self) {
+            let table = BorrowedTable { heading: &table.heading, columns: &table.columns, rows: &table.rows };
+            blocks.extend([render_table(table), escape_markdown(&note)]);
+        }
         blocks.push(render_list(self.sentences.iter().skip(1).map(|sentence| sentence.told())));
         for table_ref in self.for_display().tables().filter(|table_ref| table_ref.summary_rows().next().is_some()) {
             let row_remarks = |row: &Row| {
@@ -41,27 +38,42 @@ impl StudyResult {
     }
 }
 
-/// Renders the short answer. Its tables are left out, because the whole ones follow.
-fn answer_blocks(answer: &ShortAnswer) -> Vec<String> {
+/// Renders the answer.
+fn answer_blocks(answer: &Composition) -> Vec<String> {
     let verdict = answer.verdict.map_or_else(String::new, |verdict| format!("{}: ", verdict.word().to_uppercase()));
-    let entries = |problem: Option<usize>, indent: &str| {
-        let entries = answer.entries_of(problem, |_| true, |at| answer.remarks[at].weight < Weight::Useful);
-        let item =
-            |(topic, text): (Topic, String)| format!("{indent}- **{}** {}", topic.heading(), escape_markdown(&text));
-        entries.into_iter().map(item).collect::<Vec<_>>().join("\n")
-    };
-    let mut blocks = vec![format!("**{verdict}{}**", escape_markdown(&answer.conclusion_text()))];
-    for (index, problem) in answer.problems.iter().enumerate() {
-        let [title, harm] = [&problem.heading(), &problem.harm].map(|text| escape_markdown(text));
-        blocks.push(
-            format!("{}. **{title}** {harm}.\n{}", index + 1, entries(Some(index), "    ")).trim_end().to_owned(),
-        );
+    let mut blocks = vec![format!("**{verdict}{}**", escape_markdown(&answer.headline))];
+    if let Some(table) = &answer.table {
+        blocks.extend([render_answer_table(table), escape_markdown(&table.note)]);
     }
-    blocks.push(entries(None, ""));
-    blocks.extend(answer.scope_text().map(|text| escape_markdown(&text)));
+    for part in &answer.parts {
+        blocks.push(format!("**{}**", part.heading));
+        let items = part.paragraphs.iter().map(|paragraph| match paragraph.number {
+            Some(number) => format!("({number}) {}", paragraph.text),
+            None => paragraph.text.clone(),
+        });
+        blocks.push(render_list(items));
+    }
     let note = answer.next_note.as_ref().map_or_else(String::new, |note| format!(" {}", escape_markdown(note)));
     blocks.extend(answer.next_command.iter().map(|command| format!("Next:{note}\n\n    {}", harmless(command))));
     blocks
+}
+
+fn render_answer_table(table: &Table) -> String {
+    let has_verdicts = table.rows.iter().any(|row| row.verdict.is_some());
+    let line = |verdict: &str, mut cells: Vec<String>| {
+        if has_verdicts {
+            cells.insert(cells.len().min(1), verdict.to_owned());
+        }
+        format!("| {} |", cells.join(" | "))
+    };
+    let headings = table.columns.iter().map(|(heading, _)| escape_markdown(heading));
+    let alignments = table.columns.iter().map(|(_, is_numeric)| if *is_numeric { "--:" } else { "---" }.to_owned());
+    let mut lines = vec![line("verdict", headings.collect()), line("---", alignments.collect())];
+    for row in &table.rows {
+        let cells = (0..table.columns.len()).map(|column| escape_markdown(&row.text(column)));
+        lines.push(line(row.verdict.map_or("", |verdict| verdict.word()), cells.collect()));
+    }
+    lines.join("\n")
 }
 
 fn render_list(items: impl Iterator<Item = String>) -> String {

@@ -1,7 +1,7 @@
 //! Renders the result of `ekssim diff` as a pull request comment.
 
 use super::markdown::escape_markdown;
-use crate::results::short_answer::{Remark, ShortAnswer, Topic, Weight};
+use crate::answer::composition::Part;
 use crate::results::study_result::BorrowedTable;
 use crate::results::text::{harmless, truncate};
 use crate::results::{Row, StudyResult};
@@ -21,28 +21,14 @@ const COMMAND_WIDTH_MAX: usize = 2_000;
 /// The maximum number of table rows and of items per list. This limit is halved repeatedly if the comment is too long.
 const LISTED_ITEMS_MAX: usize = 64;
 
-/// The number of warnings that the comment shows outside its details.
-const SHOWN_WARNINGS_MAX: usize = 5;
-
-/// Returns the remarks that go above the table, below it, and into the details.
-fn remarks_by_section(answer: &ShortAnswer) -> [Vec<String>; 3] {
-    let fixes = answer.actions.iter().map(|action| format!("Fix: {}", action.text));
-    let (mut sections, mut warnings) = ([Vec::new(), fixes.collect(), Vec::new()], 0..SHOWN_WARNINGS_MAX);
-    for Remark { topic, text, weight, .. } in &answer.remarks {
-        let (section, heading) = match topic {
-            // The table already lists the causes.
-            Topic::Cause => continue,
-            Topic::Broken => (0, topic.heading()),
-            Topic::Removed => (0, "Not checked".to_owned()),
-            // The assumed traffic is the same in every comment.
-            Topic::Assumed => (2, Topic::Warning.heading()),
-            Topic::Warning if *weight == Weight::Background || warnings.next().is_none() => (2, topic.heading()),
-            _ => (1, topic.heading()),
-        };
-        sections[section].push(format!("{heading}: {text}"));
+/// Renders `Why`, `Do` and `Judged`, or their details.
+fn render_parts(parts: &[Part], max_items: usize) -> Vec<String> {
+    let mut blocks = Vec::new();
+    for part in parts {
+        blocks.push(format!("**{}**", part.heading));
+        blocks.push(render_list(part.paragraphs.iter().map(|it| it.text.clone()).collect(), max_items));
     }
-    sections[2].extend(answer.scope_text());
-    sections
+    blocks
 }
 
 impl StudyResult {
@@ -51,8 +37,7 @@ impl StudyResult {
         self.study == "diff"
     }
 
-    /// Renders the pull request comment. It starts with the verdict, what the change breaks or removes, the rows that
-    /// differ and the warnings. Everything else is in a collapsed section.
+    /// Renders the pull request comment: the answer, and everything else in a collapsed section.
     /// Lists are shortened until the comment fits GitHub's size limit.
     pub(super) fn to_pull_request_comment(&self) -> String {
         let mut max_items = LISTED_ITEMS_MAX;
@@ -72,15 +57,14 @@ impl StudyResult {
             Some(VerdictStatus::Met) => "✓ ",
             Some(VerdictStatus::Unknown) | None => "",
         };
-        let answer = self.view().0;
-        let first = truncate_and_escape(&answer.conclusion_text(), SENTENCE_WIDTH_MAX);
+        let answer = self.view().0.compose();
+        let first = truncate_and_escape(&answer.headline, SENTENCE_WIDTH_MAX);
         let mut blocks = vec![COMMENT_MARKER.to_owned(), format!("**{mark}{first}**")];
         let table_ref = BorrowedTable { heading: &self.heading, columns: &self.columns, rows: &self.rows };
-        let [above, below, details] = remarks_by_section(&answer).map(|remarks| render_list(remarks, max_items));
-        blocks.push(above);
         blocks.extend([render_table(table_ref, max_items), render_list(table_ref.row_explanations(), max_items)]);
-        blocks.push(below);
-        blocks.extend(["<details><summary>Details</summary>".to_owned(), details]);
+        blocks.extend(render_parts(&answer.parts, max_items));
+        blocks.push("<details><summary>Details</summary>".to_owned());
+        blocks.extend(render_parts(&answer.further_parts, max_items));
         for changes in self.details.iter().filter(|detail| !detail.rows.is_empty()) {
             blocks.push("Changes to the model:".to_owned());
             blocks.push(render_list(changes.rows.iter().map(|row| row.name.clone()).collect(), max_items));

@@ -1,7 +1,7 @@
 //! Terminal tables and text styles.
 
 use crate::formats::terminal::Style;
-use crate::results::text::{width, wrap, wrap_breaking_words};
+use crate::results::text::{two_line_width, width, wrap, wrap_breaking_words};
 use crate::results::text_table::TextTable;
 
 /// The emphasis or color of a piece of text.
@@ -61,27 +61,19 @@ pub struct Table {
     alignments: Vec<Align>,
     rows: Vec<Vec<(Tone, String)>>,
     has_header: bool,
-    /// Whether the header is dim, and is indented like the rows.
+    /// Whether the header is dim, is indented like the rows, and takes at most two lines.
     has_quiet_header: bool,
-    /// Whether the header folds to about two lines at most.
-    has_low_header: bool,
 }
 
 /// The gap before each column, in characters.
 const GAP: usize = 2;
-/// The width below which a text is wrapped only as a last resort, and to which a heading may widen a column of numbers.
+/// The width below which a text is wrapped only as a last resort.
 const TEXT_WIDTH_MIN: usize = 16;
 
 impl Table {
     /// Creates an empty table with one column for each of `alignments`.
     pub fn new(alignments: &[Align]) -> Table {
-        Table {
-            alignments: alignments.to_vec(),
-            rows: Vec::new(),
-            has_header: false,
-            has_quiet_header: false,
-            has_low_header: false,
-        }
+        Table { alignments: alignments.to_vec(), rows: Vec::new(), has_header: false, has_quiet_header: false }
     }
 
     /// Adds the header, whose first cell is the title of the table. Call this method before adding any row.
@@ -92,13 +84,8 @@ impl Table {
 
     /// Adds a header that draws less attention than the rows. Call this method before adding any row.
     pub fn set_quiet_header(&mut self, cells: Vec<String>) {
-        (self.has_header, self.has_quiet_header, self.has_low_header) = (true, true, true);
+        (self.has_header, self.has_quiet_header) = (true, true);
         self.rows.push(cells.into_iter().map(|cell| (Tone::Dim, cell)).collect());
-    }
-
-    /// Lets the headings take as many lines as they need.
-    pub fn fold_headings_freely(&mut self) {
-        self.has_low_header = false;
     }
 
     /// Adds a row, with a cell for each column. A cell may have several lines.
@@ -184,9 +171,8 @@ impl Table {
             [widest(heading), longest_word(heading)].map(|it| it.saturating_sub(self.heading_outdent(column)));
         let cells = texts.clone().map(widest).max().unwrap_or(0);
         let word = texts.map(longest_word).fold(title_word, usize::max);
-        let folded = title.div_ceil(2).clamp(title.min(TEXT_WIDTH_MIN / 2), TEXT_WIDTH_MIN);
         let readable = if self.alignments[column] == Align::Right { cells } else { cells.min(TEXT_WIDTH_MIN) };
-        let readable = readable.max(word).max(if self.has_low_header { folded } else { 0 });
+        let readable = readable.max(word).max(if self.has_quiet_header { two_line_width(heading) } else { 0 });
         [cells.max(title), readable, word, word.min(TEXT_WIDTH_MIN / 2)]
     }
 }

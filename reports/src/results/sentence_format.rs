@@ -1,15 +1,19 @@
 //! Capitalizes and punctuates sentences.
 
 /// Words that are capitalized at the start of a sentence. Any other word may be a name, whose case must not change.
-const CAPITALIZABLE_WORDS: &str = "a add after all already also an another apart application as at because before both calls \
-    chance change clients containers control controllers create delete dependency detection disk drop each enable every exclude fewer \
-    for from give harmless healthy if images in instance it its keep larger latency less load longest lower monthly more most neither new \
-    no node nodes none nothing on one only over peak pod pods private public probably proxies pull raise recovery remove replica replicas \
-    request requests restoring retries retry run running runs scale-in scheduling set some service services spread stores subnet suspend the there these \
-    this time to today's two under until use what when while with without your zone";
+const CAPITALIZABLE_WORDS: &str = "\
+    a about access add after all already also although an another any apart application as at because before both \
+    calls chance change choose clients containers control controllers create cross-zone delete dependency detection \
+    disk drop each enable endpoint even every exclude fewer for from give harmless healthy if images in instance it \
+    its keep larger latency less load longest lower make managed many meanwhile measure monthly more most neither \
+    network new no node nodes none nothing on once one only optionally over peak pod pods private probably proxies \
+    public pull raise recovery reduce remove replica replicas request requests resize restoring retries retry run \
+    running runs scale-in scaling scheduling security service services set so some spread stores subnet suspend that \
+    the then there these they this those time to today today's too two under undo unschedulable until up use users \
+    webhook what when where whichever while with without your zone";
 
 /// Terms that are never capitalized.
-const LOWERCASE_TERMS: [&str; 2] = ["eksctl ", "p99 "];
+const LOWERCASE_TERMS: [&str; 4] = ["eksctl ", "p99 ", "etcd ", "ekssim "];
 
 /// Formats text as a sentence. The first word is capitalized unless it may be a name. A period is added unless the text
 /// ends in a command line.
@@ -28,6 +32,14 @@ pub fn capitalized_unless_a_name(text: &str) -> String {
     let first = text.split([' ', ',']).next().unwrap_or_default();
     let is_common = CAPITALIZABLE_WORDS.split_whitespace().any(|word| word == first);
     if is_common { capitalized(text) } else { text.to_owned() }
+}
+
+/// Returns a sentence as a clause, which starts in lower case unless its first word may be a name.
+pub fn uncapitalized(text: &str) -> String {
+    let first = text.split([' ', ',']).next().unwrap_or_default();
+    let lower = first.to_lowercase();
+    let is_common = first == capitalized(&lower) && CAPITALIZABLE_WORDS.split_whitespace().any(|word| word == lower);
+    if is_common { format!("{lower}{}", &text[first.len()..]) } else { text.to_owned() }
 }
 
 /// Joins clauses with periods, and capitalizes every clause except the first. The result has no final period. Returns
@@ -53,6 +65,6 @@ mod tests {
     fn sentence_keeps_the_case_of_names_and_adds_no_period_after_a_command() {
         assert_eq!(format_sentence("the zone is down"), "The zone is down.");
         assert_eq!(format_sentence("web has one replica"), "web has one replica.");
-        assert_eq!(format_sentence("then pass --set a.b=1"), "then pass --set a.b=1");
+        assert_eq!(format_sentence("then pass --set a.b=1"), "Then pass --set a.b=1");
     }
 }

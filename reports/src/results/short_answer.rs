@@ -1,22 +1,16 @@
-//! The short answer of a run or a study: what is wrong, how bad it is, and what to do.
+//! The statements of a run or a study, as `result.json` stores them: what is wrong, how bad it is, and what to do.
 //!
-//! Each study builds an [`Answer`] from entries, and its first screen is a [`ShortAnswer`]. The terminal, Markdown and the top of the page render it,
-//! and never split or shorten a text. Where space is short, they leave out whole entries by their [`Weight`], and count
-//! them. The texts are not escaped.
+//! Each statement has a [`Topic`], which gives its part of the answer, and a [`Place`]. `answer::composition` arranges
+//! them for the terminal, Markdown and the page. The texts are not escaped.
 
 use crate::results::VerdictStatus;
-use crate::results::sentence_format::{capitalized, format_sentence};
+use crate::results::sentence_format::format_sentence;
 use serde::{Deserialize, Serialize};
 use sim_eks::internal::{ListStyle, short_list};
-use sim_kernel::internal::CompactSort;
 
 /// A list of names is given in full up to this many names, and up to this many characters.
 const LISTED_NAMES_MAX: usize = 8;
 const NAME_LIST_LENGTH_MAX: usize = 220;
-/// The most alternatives that a screen shows in full.
-const REQUIRED_ROWS_MAX: usize = 40;
-/// What decides a verdict that only the runs have left open.
-const MORE_RUNS: &str = "To get a verdict, raise --replications or, if a run ends too soon, add --set duration=2h.";
 
 /// The key results of a run or a study, as the short summary and the top of the HTML report show them.
 ///
@@ -33,7 +27,7 @@ pub struct ShortAnswer {
     /// The sentences that say what is wrong and how bad it is, without the verdict and without final periods. The
     /// first is the headline, and must be true alone.
     pub conclusion: Vec<String>,
-    /// The figures at the top of the page, each with its caption.
+    /// The main figures, each with its caption. They are stored for the programs that read them.
     pub figures: Vec<(String, String)>,
     /// The tables, each with few enough columns for a terminal.
     pub tables: Vec<Table>,
@@ -99,19 +93,23 @@ pub enum NextStep {
     RelaxTargets(Vec<String>),
 }
 
-/// How much an entry matters, from most to least.
+/// Where a statement appears. `result.json` calls this its `weight`, of which earlier releases had four.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Weight {
-    /// The answer would mislead without it.
+pub enum Place {
+    /// In the answer, which every format opens with.
     #[default]
-    Essential,
-    /// A part of the answer.
-    Important,
-    /// Context.
-    Useful,
-    /// A detail that the terminal never shows, and that the page folds away.
-    Background,
+    #[serde(rename = "essential", alias = "important")]
+    Answer,
+    /// Among the details that follow on the page.
+    #[serde(rename = "background", alias = "useful")]
+    Details,
+}
+
+impl Place {
+    /// Returns [`Place::Answer`] if `condition` holds.
+    pub fn answer_if(condition: bool) -> Place {
+        if condition { Place::Answer } else { Place::Details }
+    }
 }
 
 /// A table whose first column names the rows.
@@ -139,12 +137,13 @@ pub struct TableRow {
     pub is_chosen: bool,
     /// A text for each column.
     pub cells: Vec<String>,
-    /// How much the row matters.
-    pub weight: Weight,
-    /// Whether the row is what the user asked for, which a screen never leaves out.
+    /// Where the row appears.
+    #[serde(rename = "weight")]
+    pub place: Place,
+    /// Whether the row is in the answer. It is stored for the programs that read it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_required: bool,
-    /// How many things the row stands for besides its first.
+    /// How many things the row stands for besides its first. Only earlier releases have such rows.
     pub folded: usize,
 }
 
@@ -179,58 +178,64 @@ pub struct Action {
     pub before: String,
     /// The harm with all recommended changes.
     pub after: String,
-    /// How much the change matters.
-    pub weight: Weight,
+    /// Where the change appears.
+    #[serde(rename = "weight")]
+    pub place: Place,
     /// The index of the first problem that the change addresses.
     pub problem: Option<usize>,
 }
 
-/// A few sentences under a heading.
+/// A few whole sentences on one topic.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Remark {
     /// What the remark is about.
     pub topic: Topic,
     /// The sentences.
     pub text: String,
-    /// How much the remark matters.
-    pub weight: Weight,
+    /// Where the remark appears.
+    #[serde(rename = "weight")]
+    pub place: Place,
     /// The index of the problem that the remark belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<usize>,
 }
 
-/// The subject of a remark, in display order. The name of most variants is their heading.
+/// The subject of a remark, in display order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Topic {
-    /// The environment, the limits file and the rendered sources.
-    Input,
-    /// The scenario, and what it targets.
-    Tested,
-    /// The cluster without the recommended changes.
-    Today,
+    /// The fault, change or rise in load without which there is less harm.
+    Trigger,
     /// An object that is still needed after a change, but is gone.
     Broken,
-    /// An object that a change deletes, with an unknown effect.
-    Removed,
+    /// The success rate and latency of application requests.
+    Requests,
+    /// The cause of the verdict.
+    Cause,
     /// Services or dependencies that go down.
     Down,
     /// The services that stay within their limits.
     Services,
-    /// The success rate and latency of application requests.
-    Requests,
     /// The availability and latency of the Kubernetes API.
     Api,
     /// What etcd goes through.
     Etcd,
     /// What the pods go through.
     Pods,
-    /// The fault, change or rise in load without which there is less harm.
-    Trigger,
-    /// The cause of the verdict.
-    Cause,
+    /// An object that a change deletes, with an unknown effect.
+    Removed,
+    /// The cluster without the recommended changes.
+    Today,
+    /// The load that was planned for.
+    Load,
+    /// The spare capacity.
+    Margin,
     /// The control plane tier that the cluster needs.
     Tier,
+    /// A further finding.
+    Also,
+    /// Harm that needs two failures, or the loss of a node group.
+    Rarer,
     /// A remedy that is no [`Action`]. The actions come right before the remarks of this topic.
     Fix,
     /// The edit that applies a recommendation.
@@ -241,18 +246,14 @@ pub enum Topic {
     Left,
     /// A change that helps, but that only the owner can tell is safe.
     Question,
+    /// The targets and the limits of the services, and who set them.
+    Limits,
+    /// The scenario, its runs and its alternatives.
+    Tested,
+    /// The environment, the limits file and the rendered sources.
+    Input,
     /// A weakness that the team accepts, with its reason.
     Accepted,
-    /// A further finding.
-    Also,
-    /// Harm that needs two failures, or the loss of a node group.
-    Rarer,
-    /// The load that was planned for.
-    Load,
-    /// The spare capacity.
-    Margin,
-    /// The limits of the services, and who set them.
-    Limits,
     /// A caveat on the verdict.
     But,
     /// A value that may decide the verdict, and that the user should verify.
@@ -266,18 +267,9 @@ pub enum Topic {
 }
 
 impl Topic {
-    pub(crate) fn heading(self) -> String {
-        match self {
-            Topic::Api => "API".to_owned(),
-            Topic::Etcd => "etcd".to_owned(),
-            Topic::Question => "Option".to_owned(),
-            _ => format!("{self:?}"),
-        }
-    }
-
     /// Returns whether the topic is about the actions and what they leave.
     pub(crate) fn is_about_actions(self) -> bool {
-        (Topic::Fix..=Topic::Accepted).contains(&self)
+        (Topic::Fix..=Topic::Question).contains(&self)
     }
 
     /// Returns whether a remark of this topic could invalidate the verdict.
@@ -298,57 +290,21 @@ impl ShortAnswer {
     }
 
     /// Adds a remark.
-    pub(crate) fn add(&mut self, topic: Topic, weight: Weight, text: impl Into<String>) {
-        self.remarks.push(Remark { topic, text: text.into(), weight, problem: None });
+    pub(crate) fn add(&mut self, topic: Topic, place: Place, text: impl Into<String>) {
+        self.remarks.push(Remark { topic, text: text.into(), place, problem: None });
     }
 
     /// Adds a table without its empty columns, unless it has no rows.
-    pub fn add_table(&mut self, table: Table) {
+    pub fn add_table(&mut self, mut table: Table) {
+        for row in &mut table.rows {
+            row.is_required = row.place == Place::Answer;
+        }
         self.tables.extend(table.without_empty_columns());
-    }
-
-    /// Keeps the first sentence of the conclusion as the headline. The others become remarks.
-    pub(crate) fn with_single_headline(mut self) -> ShortAnswer {
-        let others = self.conclusion.split_off(self.conclusion.len().min(1));
-        let remark = |text| Remark { topic: Topic::Also, text, weight: Weight::Essential, problem: None };
-        self.remarks.splice(..0, others.into_iter().map(remark));
-        self
     }
 
     /// Returns the conclusion as one paragraph.
     pub(crate) fn conclusion_text(&self) -> String {
         self.conclusion.iter().map(|sentence| format_sentence(sentence)).collect::<Vec<_>>().join(" ")
-    }
-
-    /// Returns the sentences of the actions and remarks that belong to `problem`, or to no problem, in display order.
-    /// The two functions select actions and remarks by their index.
-    pub(crate) fn entries_of(
-        &self,
-        problem: Option<usize>,
-        has_action: impl Fn(usize) -> bool,
-        has_remark: impl Fn(usize) -> bool,
-    ) -> Vec<(Topic, String)> {
-        let actions = self.actions.iter().enumerate().filter(|(at, it)| it.problem == problem && has_action(*at));
-        let remarks = self.remarks.iter().enumerate().filter(|(at, it)| it.problem == problem && has_remark(*at));
-        let mut entries: Vec<(Topic, String)> = actions.map(|(_, action)| (Topic::Fix, action.sentences())).collect();
-        entries.extend(remarks.map(|(_, remark)| (remark.topic, format_sentence(&remark.text))));
-        entries.compact_sort_by_key(|(topic, _)| *topic);
-        entries
-    }
-
-    /// Returns what to say under `Next`, besides the command. Without a command, that is how the work ends.
-    pub(crate) fn next_text(&self) -> Option<&str> {
-        let ending = match self.verdict {
-            Some(VerdictStatus::Missed) => "Fix it by hand, or accept it (see `ekssim explain accept`).",
-            Some(VerdictStatus::Open) => self.deciding_step.as_deref().unwrap_or(MORE_RUNS),
-            _ => "Nothing more to run.",
-        };
-        self.next_note.as_deref().or(self.next_command.is_none().then_some(ending))
-    }
-
-    /// Returns the sentence on what the verdict does not cover.
-    pub(crate) fn scope_text(&self) -> Option<String> {
-        (!self.not_covered.is_empty()).then(|| format!("Not covered: {}.", self.not_covered.join("; ")))
     }
 }
 
@@ -370,13 +326,6 @@ impl Table {
         (!self.rows.is_empty()).then_some(self)
     }
 
-    /// Keeps every row on the screen, unless there are too many to read there.
-    pub(crate) fn require_rows(&mut self) {
-        if self.rows.len() <= REQUIRED_ROWS_MAX {
-            self.rows.iter_mut().for_each(|row| row.is_required = true);
-        }
-    }
-
     pub(crate) fn has_headings(&self) -> bool {
         self.columns.iter().any(|(heading, _)| !heading.is_empty())
     }
@@ -384,8 +333,8 @@ impl Table {
 
 impl TableRow {
     /// Creates a row.
-    pub fn new(verdict: Option<VerdictStatus>, weight: Weight, cells: Vec<String>) -> TableRow {
-        TableRow { verdict, weight, cells, ..TableRow::default() }
+    pub fn new(verdict: Option<VerdictStatus>, place: Place, cells: Vec<String>) -> TableRow {
+        TableRow { verdict, place, cells, ..TableRow::default() }
     }
 
     /// Returns the text of a cell. An arrow marks the recommended row.
@@ -396,23 +345,9 @@ impl TableRow {
 }
 
 impl Problem {
-    /// Returns how much the problem at `index` matters, and with it its fix.
-    pub fn weight_at(index: usize) -> Weight {
-        if index < 2 { Weight::Essential } else { Weight::Important }
-    }
-
     /// Returns the title with the source.
     pub(crate) fn heading(&self) -> String {
         if self.source.is_empty() { self.title.clone() } else { format!("{} ({})", self.title, self.source) }
-    }
-}
-
-impl Action {
-    /// Returns the change with its drawback, as sentences. Under a problem, only a change that is not free has its cost.
-    fn sentences(&self) -> String {
-        let has_cost = !self.cost.is_empty() && (self.problem.is_none() || !self.is_free);
-        let change = if has_cost { format!("{}, {}", self.text, self.cost) } else { self.text.clone() };
-        format!("{} {}", format_sentence(&capitalized(&change)), format_sentence(&self.check)).trim_end().to_owned()
     }
 }
 

@@ -83,6 +83,13 @@ pub fn wrap(text: &str, columns: usize) -> Vec<String> {
     lines
 }
 
+/// Returns the least width at which `text` wraps to at most two lines without a broken word.
+pub(crate) fn two_line_width(text: &str) -> usize {
+    let words = split_words_keeping_units(text);
+    let widths = (0..words.len()).map(|at| width(&words[..at].join(" ")).max(width(&words[at..].join(" "))));
+    widths.min().unwrap_or(0)
+}
+
 /// Splits text into words, keeping a number together with its unit.
 fn split_words_keeping_units(text: &str) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();

@@ -46,8 +46,10 @@ class Player {
     this.grouped.disabled = runs.every((run) => run.replay.is_aggregated);
     this.grouped.checked = (runs.find((run) => !run.replay.is_aggregated) ?? runs[0]).isGrouped;
     find(this.root, ".rp-grouping", HTMLElement).hidden = this.grouped.disabled || !runs.some((run) => run.isLarge);
-    const summary = runs.length === 1 && [runs[0].focus?.text, runs[0].result].filter(Boolean).join("; ");
-    render(find(this.root, "#rp-heading", HTMLElement), summary ? `Replay of one run: ${summary}` : "Replay");
+    // The answer has the one figure for an outage, so that of this run is only the heading's tooltip.
+    const heading = find(this.root, "#rp-heading", HTMLElement);
+    heading.title = runs.length === 1 ? [runs[0].focus?.text, runs[0].result].filter(Boolean).join("; ") : "";
+    render(heading, runs.length === 1 ? "Replay of one run" : "Replay");
     const service = this.stages.map((stage) => stage.selected).find((key) => key?.startsWith("service:"));
     const parent = find(this.root, ".rp-stages", HTMLElement);
     parent.replaceChildren();

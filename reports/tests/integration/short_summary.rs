@@ -1,5 +1,4 @@
-//! Tests that the short summary stays within its size limits for any input, cuts nothing, and counts what it leaves
-//! out.
+//! Tests that the short summary fits the terminal for any input, and cuts nothing.
 
 use crate::common;
 use reports::{Cell, Column, Report, Row, Sentence, StudyResult, Style, VerdictStatus, View};
@@ -7,11 +6,12 @@ use sim_eks::plan::{Note, NoteKind};
 use std::path::Path;
 use unicode_width::UnicodeWidthStr;
 
+const WIDTHS: [usize; 6] = [1, 40, 60, 80, 100, 500];
+
 /// Returns the summary with single spaces between its words.
 fn render_within_limits(view: &View, width: usize) -> String {
     let text = view.to_brief(Style { colour: false, width }, Some(Path::new("out/report.html")));
-    let prose = text.split("\n\n").filter(|block| !block.contains("  API, "));
-    assert!(text.lines().count() <= 25 && prose.flat_map(str::split_whitespace).count() <= 180, "{text}");
+    assert!(!text.contains("(not shown"), "{text}");
     assert!(text.lines().all(|line| line.width() <= width.clamp(40, 100)), "{width} columns:\n{text}");
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
@@ -27,9 +27,23 @@ fn study_result(sentences: Vec<Sentence>) -> StudyResult {
 }
 
 #[test]
-fn hundreds_of_objectives_and_warnings_are_shown_whole_or_counted() {
+fn each_miss_among_hundreds_of_objectives_is_stated() {
     let mut results = common::synthetic_results(8);
     results.plan.objectives = results.plan.objectives.iter().cycle().take(400).cloned().collect();
+    let view = Report::from(results).view();
+    for width in WIDTHS {
+        let text = render_within_limits(&view, width);
+        assert!(text.starts_with("MISSED "), "{text}");
+        assert!(text.contains("at least 99.95 % of API requests succeed"), "{text}");
+        assert!(text.contains("restoring all replicas takes at most 5m, but the result is 7m42s"), "{text}");
+        assert!(text.matches(" requires that ").count() < 10, "a repeated objective is no further miss: {text}");
+    }
+}
+
+#[test]
+fn first_of_hundreds_of_warnings_are_shown_whole_and_check_lists_the_others() {
+    let mut results = common::synthetic_results(8);
+    results.plan.objectives.clear();
     let warning = |number| Note {
         kind: NoteKind::Warning,
         place: format!("web.yaml:{number}"),
@@ -38,11 +52,11 @@ fn hundreds_of_objectives_and_warnings_are_shown_whole_or_counted() {
     };
     results.plan.notes = (0..300).map(warning).collect();
     let view = Report::from(results).view();
-    for width in [1, 40, 60, 80, 100, 500] {
+    for width in WIDTHS {
         let text = render_within_limits(&view, width);
-        let (missed, warnings) = (200 - text.matches("(target ").count(), 300);
-        assert!(text.starts_with("MISSED ") && text.contains(&format!("{missed} missed objectives")), "{text}");
-        assert!(text.contains(&format!("{} warnings", warnings - text.matches(" is ignored").count())), "{text}");
+        assert!(text.contains("setting 0 is ignored"), "{text}");
+        assert_eq!(text.matches("東").count(), 30 * text.matches(" is ignored").count(), "{text}");
+        assert!(text.contains("further warnings, which `ekssim check` lists"), "{text}");
     }
 }
 
@@ -59,10 +73,9 @@ fn long_table_keeps_the_recommended_row_and_every_column() {
     let study = StudyResult { columns, rows: (0..500).map(row).collect(), ..study_result(Vec::new()) };
     for width in [60, 80, 100] {
         let text = render_within_limits(&study.view(), width);
-        assert!(
-            text.contains("architecture-5: 5,000 USD") && text.contains(" missed rows") && !text.contains('…'),
-            "{text}"
-        );
+        assert!(text.contains("architecture-5: 5,000 USD") && !text.contains('…'), "{text}");
+        assert!(text.contains(&format!("missed: {} ", study.rows[249].name)), "{text}");
+        assert!(text.contains("The report has further rows."), "{text}");
     }
     assert!(render_within_limits(&study.view(), 80).contains(&format!("met: → {}", study.rows[250].name)));
 }
@@ -73,12 +86,8 @@ fn fix_keeps_its_drawback_and_is_not_displaced_by_caveats() {
         (0..40).map(|number| labeled_sentence("but", format!("caveat {number} has two sentences. This one too")));
     let study = study_result(caveats.chain([Sentence::fix("add a node. It costs more")]).collect());
     let text = render_within_limits(&study.view(), 80);
-    let shown = text.matches("has two sentences. This one too.").count();
-    assert!(
-        text.contains("Fix Add a node. It costs more.") && text.contains(&format!("{} warnings", 40 - shown)),
-        "{text}"
-    );
-    assert_eq!(shown, text.matches("But ").count());
+    assert!(text.contains("Do Add a node. It costs more. Judged "), "{text}");
+    assert_eq!(text.matches("has two sentences. This one too.").count(), 40, "{text}");
 }
 
 #[test]
@@ -86,7 +95,10 @@ fn result_of_an_earlier_release_and_later_sentences_reach_the_summary() {
     let mut study = study_result(vec![Sentence::why("the zone is down")]).with_warnings(&[]);
     study.sentences.push(labeled_sentence("but", "a smaller size may be enough"));
     let text = render_within_limits(&study.view(), 80);
-    assert!(text.starts_with("MET The cluster is large enough. Cause The zone is down. But A smaller size"), "{text}");
+    assert!(
+        text.starts_with("MET The cluster is large enough. Why The zone is down. Do Nothing. Judged A smaller size"),
+        "{text}"
+    );
     study.named.clear();
     assert_eq!(render_within_limits(&StudyResult::from_json(&study.to_json()).expect("a result").view(), 80), text);
 }

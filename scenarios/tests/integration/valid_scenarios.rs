@@ -40,7 +40,9 @@ fn every_built_in_scenario_has_a_header_comment_and_loads() {
             "asg-rebalance" | "nodegroup-upgrade" => note.text.contains("PodDisruptionBudget"),
             // These scenarios use features that a `Model` can represent but a `Plan` cannot. `load` returns a `Plan`,
             // so it warns about those features.
-            "rollout-behind-nginx" | "zone-loss-with-database" | "noisy-neighbour" => note.field == "objects",
+            "rollout-behind-nginx" | "zone-loss-with-database" | "noisy-neighbour" | "fargate-outage" => {
+                note.field == "objects"
+            }
             _ => false,
         };
         let mut warnings = plan.notes.iter().filter(|note| note.kind == NoteKind::Warning && !is_expected(note));

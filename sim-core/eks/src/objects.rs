@@ -284,6 +284,7 @@ impl Objects {
         objects.daily_load.declared_nodes.clear();
         objects.daily_load.judges_quiet_hour = false;
         objects.restated_defaults.clear();
+        objects.variant_labels.clear();
         objects.scalability = Scalability::default();
         let sources = (objects.workloads.values_mut().map(|each| &mut each.source))
             .chain(objects.disruption_budgets.iter_mut().map(|each| &mut each.source))

@@ -7,7 +7,7 @@ use crate::terminal::wrap_words;
 const TERMS: &[(&str, &str)] = &[
     (
         "MET, pass",
-        "No objective or limit is missed in what was simulated. `Scope` says what was not. The exit code is 0.",
+        "No objective or limit is missed in what was simulated. `Judged` says what was not. The exit code is 0.",
     ),
     ("MISSED, miss", "An objective or a limit is missed, or the cluster has a defect already. The exit code is 99."),
     (
@@ -19,7 +19,7 @@ const TERMS: &[(&str, &str)] = &[
     ("UNKNOWN", "The scenario does not apply to the cluster, or no run gave the metric a value."),
     ("verdict, result", "MET, MISSED, OPEN or UNKNOWN. In a table, ✗ marks a missed value and ? an open one."),
     (
-        "placement, pod placement, chance",
+        "placement, pod placement, chance, chance of a long outage",
         "Where the pods and volumes happen to be when an incident starts. \"42 % of pod placements\" means that in \
          42 of 100, the incident does this harm if it hits the worst zone or node. It says nothing about how often \
          the incident happens, or hits that zone. result.json calls this share `chance`. Only in `ekssim \
@@ -48,17 +48,17 @@ const TERMS: &[(&str, &str)] = &[
          scenario, relax the target, as with --set 'objectives.workload.recovery=<=30m' or --set \
          service_limits.other=30m.",
     ),
-    ("service", "The pods of one application, or a dependency. `Services` lists those that stay within their limits."),
+    ("service", "The pods of one application, or a dependency."),
     ("public, public service", "A service that a load balancer, an Ingress or a route leads to."),
     ("background, background service", "A service whose outage no user is known to notice."),
     ("dependency, dependencies", "A database or another service outside the cluster."),
     (
-        "down, downtime, down for, outage, pause",
+        "down, time down, downtime, down for, outage, pause",
         "A service is down while it does not work: it lacks pods, a quorum, a primary or a service that it needs, \
          or its requests fail. A pause is downtime within the limit.",
     ),
     (
-        "recovery time, recovery, restoring all replicas",
+        "recovery time, recovery, restoring all replicas, replicas back after",
         "The time until every lost replica is back. A service can work much earlier.",
     ),
     ("incident", "A failure or a routine operation that is simulated. `ekssim explain incidents` lists them."),
@@ -107,21 +107,24 @@ const TERMS: &[(&str, &str)] = &[
         "unsure",
         "The runs cannot tell whether this value meets its target. More --replications can, unless a warning gives another reason.",
     ),
-    ("p99", "The value that 99 % of the samples do not exceed."),
+    (
+        "p99, p99 before, p99 during, p99 after",
+        "The value that 99 % of the samples do not exceed. It is n/a if over 1 % of the requests fail.",
+    ),
     (
         "patch, manual step",
         "The fixes as files, which --patch DIR writes. A manual step is a fix that no diff can make.",
     ),
     (
-        "served",
+        "served, requests served",
         "The share of the requests that were due and were served. One that a blocked client never sent was not served.",
     ),
     (
-        "slow",
+        "slow, time slow",
         "The time in which a client's p99 was over its target, or else over three times its p99 before and 250 ms. It includes the time down, in which 75 % of its requests were not served.",
     ),
     (
-        "lost, time lost",
+        "time lost, lost",
         "The share of the requests that failed, summed over time: a third of them for 60 s is 20 s. A service's default limit applies to it, and service_limits.time_lost sets your own.",
     ),
     (
@@ -129,19 +132,25 @@ const TERMS: &[(&str, &str)] = &[
         "The share of the runs that a row describes, if the others have little or no harm. For a service, each pod placement counts with its worst zone.",
     ),
     ("etcd", "The database of the control plane. It takes writes while it has a leader and a quorum of its members."),
-    ("Pods", "What the pods in a failed zone go through."),
-    ("Input", "The cluster and the environment that were judged, where they came from, and what was left out."),
-    ("Tested", "The scenario that was simulated."),
-    ("Today", "The cluster without the recommended changes."),
-    ("Fix", "The remedy for a cause, with its drawback or what to check first."),
-    ("Change", "The lines to edit, or the --set options that simulate the edit."),
     (
-        "After, with the changes, retest, second audit, quick trial",
+        "Why, Pods, Today, Also, note, Services, Trigger",
+        "The part of an answer that gives the incident, the causes and their consequences. Several causes are numbered.",
+    ),
+    (
+        "Do, Fix, Change, Left",
+        "The part of an answer that gives the remedy for each cause, with its price, its drawback and what it leaves. \
+         For an OPEN verdict, it gives the step that would decide it.",
+    ),
+    (
+        "Judged, Input, Tested, Scope, not covered",
+        "The part of an answer that gives the limits and targets, the input, whatever could change the verdict, and \
+         what a MET says nothing about.",
+    ),
+    (
+        "trial, After, with the changes, retest, second audit, quick trial",
         "The simulated result with all changes. A retest has few runs, and the next audit confirms it. `ekssim advise` does so for a quick trial.",
     ),
-    ("Left", "The harm that the fixes leave, and why."),
-    ("Option, question", "A change that helps, but that only you can tell is safe. --patch DIR --only NAME writes it."),
-    ("Also, note", "A further finding that does not decide the verdict."),
+    ("question, Option", "A change that helps, but that only you can tell is safe. --patch DIR --only NAME writes it."),
     ("Rarer, pair", "Harm that needs two failures, or the loss of a node group. It decides only with --fail-on-pairs."),
     ("Broken", "An object that is still needed after a change, but is gone."),
     ("Removed", "An object that a change deletes, and whose loss is not simulated."),
@@ -153,16 +162,15 @@ const TERMS: &[(&str, &str)] = &[
     ("Tier", "The capacity of the EKS control plane: Standard, or a provisioned tier."),
     ("Load", "The traffic or the API load that was judged."),
     ("Margin", "The spare part of a resource, such as memory below a container's limit."),
-    ("But, caveat", "Something that the verdict leaves out, and that may matter to you."),
+    ("caveat, But", "Something that the verdict leaves out, and that may matter to you."),
     ("Check", "A value that can decide the verdict, and that you should verify or measure."),
     ("Warning", "A problem in the input or in the runs. `ekssim check` lists those of the input."),
     (
         "Assumed, assumption, trust",
-        "A value that neither your input nor a published source gives. `Trust` counts the assumptions that were \
-         varied without changing the verdict.",
+        "A value that neither your input nor a published source gives. `Judged` names one that changes the verdict, \
+         and the page says how many were varied without changing it.",
     ),
-    ("Scope, not covered", "What a MET says nothing about."),
-    ("Next", "The command to paste next, or how the work ends."),
+    ("Next", "The command to paste next."),
     ("Report, more", "The HTML page with all details. --verbose prints what the screen leaves out."),
 ];
 

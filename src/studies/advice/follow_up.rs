@@ -250,7 +250,7 @@ fn find_fix(
     }
     let mut caveats = Vec::new();
     if !(is_confirmed || prevents_outage) {
-        caveats.push("These few runs cannot tell its benefit from chance".to_owned());
+        caveats.push(reports::internal::UNPROVEN_FIX.to_owned());
     }
     let untested = Vec::from_iter(comparison.untested_limits(over_limit));
     if !untested.is_empty() {
@@ -269,7 +269,7 @@ fn find_fix(
         terms.push("It does not address the main cause of the miss".to_owned());
     }
     change.why = Some(terms.join(". "));
-    steps.add_result_of_fix(&change, &changed.blast_radius, caveats);
+    steps.add_result_of_fix(&change, [&report.blast_radius, &changed.blast_radius], caveats);
     Ok((Some(Fix::Found { change, sets, usd_a_month: search.added_monthly_cost_usd }), questions))
 }
 

@@ -11,7 +11,7 @@ use crate::studies::shared::root_cause::RootCause;
 use crate::{PROGRAM, Report};
 use reports::diagnosis::{Cause, Diagnosis, Subject};
 use reports::internal::answer::{
-    Answer, Entry, Label, NextStep, Table, TableRow, Weight, format_cell, format_chance, format_grouped_names,
+    Answer, Entry, Label, NextStep, Place, Table, TableRow, format_cell, format_chance, format_grouped_names,
 };
 use reports::internal::judge_deciding;
 use reports::internal::{
@@ -29,6 +29,8 @@ use sim_kernel::internal::SortedMap;
 
 /// The maximum number of `--set` arguments that the summary lists.
 const MAX_LISTED_SETS: usize = 12;
+/// The most causes of remaining outages in the answer. The page has all.
+const LISTED_OUTAGES_MAX: usize = 2;
 const UNKNOWN_CAUSE: &str = "cause unknown";
 
 pub(super) fn build_result(advice: &Advice) -> StudyResult {
@@ -64,16 +66,21 @@ fn answer(advice: &Advice, judged: &Judged, result: &StudyResult) -> Answer {
     let is_repaired = result.rows[0].outcome == Some(VerdictStatus::Missed) && judged.passes();
     let headline = judged.headline(conclusion(advice) + if is_repaired { ", but are missed today" } else { "" });
     let mut answer = Answer::naming_verdict(headline, Vec::new(), Some(conclusion(advice) + &effects));
+    // The doubt that leads the headline is about the changed cluster.
+    if advice.after.as_ref().is_some_and(|it| it.blast_radius.users.iter().any(|it| it.doubt.is_some()))
+        && let Some(doubt) = answer.screen.conclusion.first_mut().filter(|it| it.starts_with("Service "))
+    {
+        *doubt = format!("Even with the changes below, {}", reports::internal::answer::uncapitalized(doubt));
+    }
     answer.screen.add_table(objectives_table(advice, result));
     let (needed, others): (Vec<_>, Vec<_>) = advice.changes.iter().partition(|change| change.serves_objectives);
-    for (index, change) in needed.into_iter().chain(others).enumerate() {
+    for change in needed.into_iter().chain(others) {
         let mut action = change.to_action();
         if advice.changes.len() == 1 {
             action.protects = format_grouped_names(&[&advice.brought_within_limit[..], &advice.kept_up].concat());
         }
         if !change.serves_objectives {
             action.cost += " (no objective needs it)";
-            action.weight = if index == 0 { Weight::Essential } else { Weight::Important };
         }
         answer.add(change.entry(action));
     }
@@ -82,14 +89,12 @@ fn answer(advice: &Advice, judged: &Judged, result: &StudyResult) -> Answer {
         ..=MAX_LISTED_SETS => set_flags(&sets),
         count => format!("{count} settings. They are listed in result.json, and --patch DIR writes them as patches"),
     };
-    answer.extend((!sets.is_empty()).then(|| Label::Change.entry(settings).weighing(Weight::Background)));
-    let weight =
-        if advice.result().verdict == Some(VerdictStatus::Missed) { Weight::Essential } else { Weight::Important };
-    answer.extend(advice.questions.iter().map(|question| question.entry().weighing(weight)));
+    answer.extend((!sets.is_empty()).then(|| Label::Change.entry(settings).in_details()));
+    answer.extend(advice.questions.iter().map(|question| question.entry()));
     answer.extend(describe_exposed_quorums(&advice.result().model));
     answer.extend(describe_remaining_misses(advice));
-    let weights = std::iter::once(Weight::Important).chain(std::iter::repeat(Weight::Useful));
-    answer.extend(describe_remaining_outages(advice).into_iter().zip(weights).map(|(it, weight)| it.weighing(weight)));
+    let outages = describe_remaining_outages(advice).into_iter().enumerate();
+    answer.extend(outages.map(|(index, entry)| entry.placed(Place::answer_if(index < LISTED_OUTAGES_MAX))));
     let change = format!("{}{}", if advice.usd_a_month >= 0.5 { "+" } else { "" }, Cell::usd(advice.usd_a_month).text);
     answer.screen.figures = vec![
         ("changes to make".to_owned(), advice.changes.len().to_string()),
@@ -106,13 +111,13 @@ fn answer(advice: &Advice, judged: &Judged, result: &StudyResult) -> Answer {
 fn objectives_table(advice: &Advice, result: &StudyResult) -> Table {
     let row = |column: usize| {
         let cells: Vec<&Cell> = result.rows.iter().map(|row| &row.cells[column]).collect();
-        let [name, target] = name_and_target(advice.before.model.objectives.get(column)?);
+        let objective = advice.before.model.objectives.get(column).filter(|it| it.decides())?;
+        let (name, [_, target]) = (reports::internal::short_heading(objective), name_and_target(objective));
         let has = |verdict| cells.iter().any(|cell| cell.outcome == Some(verdict));
         let is_open = cells.last()?.outcome != Some(VerdictStatus::Met);
-        let weight =
-            if has(VerdictStatus::Missed) { Weight::Essential } else { is_open.then_some(Weight::Important)? };
+        (is_open || has(VerdictStatus::Missed)).then_some(())?;
         let values = cells.iter().map(|cell| format_cell(cell)).chain([String::new()]).take(2);
-        Some(TableRow::new(None, weight, [name].into_iter().chain(values).chain([target]).collect()))
+        Some(TableRow::new(None, Place::Answer, [name].into_iter().chain(values).chain([target]).collect()))
     };
     let is_left =
         |column: &usize| result.rows.last().is_some_and(|it| it.cells[*column].outcome == Some(VerdictStatus::Missed));
@@ -265,7 +270,7 @@ fn describe_remaining_misses(advice: &Advice) -> Vec<Entry> {
                 explained.push(main.cause);
             }
         }
-        Label::RemainingProblem.entry(text)
+        Label::RemainingProblem.entry(format!("this target is still missed: {text}")).in_full(text)
     };
     missed.map(sentence).collect()
 }

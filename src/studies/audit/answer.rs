@@ -11,7 +11,7 @@ use crate::studies::shared::fixes::obstacle::{Obstacle, obstacle};
 use crate::studies::shared::fixes::patch::{question_as_remedy, questions};
 use crate::studies::shared::fixes::recommendation::{format_cost, recommendation};
 use reports::internal::answer::{
-    Action, Answer, DEPENDS_ON_REPLICAS, Entry, Label, Problem, Topic, Weight, capitalized, capitalized_unless_a_name,
+    Action, Answer, DEPENDS_ON_REPLICAS, Entry, Label, Place, Problem, Topic, capitalized, capitalized_unless_a_name,
     format_chance, format_grouped_names,
 };
 use reports::internal::audit::{self as data, FixEffect, Harm};
@@ -42,24 +42,25 @@ pub(super) fn add_causes_and_fixes(
 ) {
     let causes = causes(weaknesses, described, survey);
     for (index, cause) in causes.iter().enumerate() {
-        answer.add(Entry::problem(problem(cause, &causes[..index], survey, fixes)));
+        answer.add(Entry::problem(problem(cause, &causes[..index], survey)));
         let members = Vec::from_iter(cause.iter().map(|(weakness, _)| *weakness));
         let mut entries = recommended_fixes(&members, Some(index), survey, fixes);
         for question in questions(members.iter().filter_map(|it| fixes.of(it)), |it| fixes.prices.of_fix(it)) {
             entries.push(question_as_remedy(&question));
         }
         entries.extend(remainders(cause, survey, fixes));
-        answer.extend(entries.into_iter().map(|entry| entry.about(index).weighing(Problem::weight_at(index))));
+        answer.extend(entries.into_iter().map(|entry| entry.about(index)));
     }
     let others = weaknesses.iter().filter(|it| !it.decides && fixes.all.iter().any(|fix| fix.weakness == it.id));
     answer.extend(recommended_fixes(&Vec::from_iter(others), None, survey, fixes));
-    let weight = if causes.is_empty() { Weight::Useful } else { Weight::Essential };
-    answer.extend(describe_result(weaknesses, fixes).map(|text| Label::After.entry(text).weighing(weight)));
+    let place = Place::answer_if(!causes.is_empty());
+    answer.extend(describe_result(weaknesses, fixes).map(|text| Label::After.entry(text).placed(place)));
     // The first screen has each question under its cause.
     answer.extend(fixes.questions.iter().map(|question| question.entry().only_in_account()));
     let accepted = described.iter().filter_map(|it| Some(format!("{}: {}", it.name, it.accepted.as_ref()?)));
     answer.extend(accepted.map(|text| Label::Accepted.entry(text)));
     answer.screen.figures = figures(weaknesses, survey, fixes);
+    answer.screen.add_table(super::outage_table::build(weaknesses, survey));
 }
 
 /// Groups the deciding weaknesses by their kind. Defects come first, and then those that harm a public service.
@@ -77,7 +78,7 @@ fn causes<'w>(weaknesses: &'w [Weakness], described: &'w [data::Weakness], surve
     causes
 }
 
-fn is_public(service: &str, survey: &Survey) -> bool {
+pub(super) fn is_public(service: &str, survey: &Survey) -> bool {
     survey.cluster.audience_of(service).is_public
 }
 
@@ -87,7 +88,7 @@ fn object(weakness: &Weakness) -> &str {
     impact.cause.id.object_name().unwrap_or(&impact.root)
 }
 
-fn problem(cause: &Cause<'_>, earlier: &[Cause<'_>], survey: &Survey, fixes: &Fixes) -> Problem {
+fn problem(cause: &Cause<'_>, earlier: &[Cause<'_>], survey: &Survey) -> Problem {
     let (first, described) = cause[0];
     let services: SortedSet<&str> = cause.iter().flat_map(|(weakness, _)| weakness.services()).collect();
     let has_same_limit = |other: &Finding| {
@@ -96,7 +97,7 @@ fn problem(cause: &Cause<'_>, earlier: &[Cause<'_>], survey: &Survey, fixes: &Fi
     let is_limit_stated = earlier.iter().any(|it| has_same_limit(it[0].0.main()));
     let mut harm = describe_harm(first, survey, !is_limit_stated);
     if services.len() > cause.len() {
-        harm += &format!(". It harms {}", counted(services.len(), "service"));
+        harm += &format!(". It harms {}", format_grouped_names(&Vec::from_iter(services.iter().copied())));
     }
     // Each defect has a reason of its own.
     let is_defect = first.id.kind.is(Role::Defect);
@@ -107,21 +108,12 @@ fn problem(cause: &Cause<'_>, earlier: &[Cause<'_>], survey: &Survey, fixes: &Fi
     if survey.cluster.prepared.policy_that_may_remove(first.id.kind).is_some() {
         harm += ". This may not be real, because an admission policy changes the pods";
     }
-    // Otherwise the fix and what it leaves name the other objects.
-    if fixes.is_skipped && cause.len() > 1 && !is_defect {
-        harm += &format!(
-            ". Likewise: {}",
-            format_grouped_names(&Vec::from_iter(cause[1..].iter().map(|(it, _)| object(it))))
-        );
-    }
     Problem {
         title: match cause.len() {
             1 => capitalized_unless_a_name(&described.title),
-            count => {
-                let is_workload =
-                    first.id.service().is_some_and(|service| !survey.cluster.workloads_of(service).is_empty());
-                let noun = if is_workload { "workload" } else { "case" };
-                format!("{}: {}", capitalized(&first.id.kind.name().replace('-', " ")), counted(count, noun))
+            _ => {
+                let names = Vec::from_iter(cause.iter().map(|(it, _)| object(it)));
+                format!("{}: {}", capitalized(&first.id.kind.name().replace('-', " ")), format_grouped_names(&names))
             }
         },
         source: described.source.clone().unwrap_or_default(),
@@ -153,11 +145,7 @@ pub(super) fn describe_harm(weakness: &Weakness, survey: &Survey, states_limit: 
         _ => survey.case_of(finding).title(),
     };
     let mut text = format!("{} in {}", wording::impact(&subject, main, &main.impact), incident(main, OF_PLACEMENTS));
-    let same = weakness.primary_findings().filter(|it| it.impact.service == *service && it.run.case != main.run.case);
-    let longest = same.max_by(|a, b| a.impact.downtime_s.total_cmp(&b.impact.downtime_s));
-    if let Some(worse) =
-        longest.filter(|it| main.impact.harm == Harm::Outage && it.impact.downtime_s > 1.5 * main.impact.downtime_s)
-    {
+    if let Some(worse) = much_longer_outage(weakness, main) {
         let bound = if worse.impact.is_unfinished { "more than " } else { "" };
         text += &format!(
             ", and {bound}{} in {}",
@@ -170,8 +158,17 @@ pub(super) fn describe_harm(weakness: &Weakness, survey: &Survey, states_limit: 
         .find(service)
         .and_then(|index| graph.services()[index].limit)
         .filter(|_| states_limit && main.impact.harm == Harm::Outage && main.impact.lost_s.is_none());
-    text + &limit
-        .map_or_else(String::new, |limit| format!("; limit {}", show_value(Unit::Seconds, limit.as_secs_f64())))
+    text + &limit.map_or_else(String::new, |limit| {
+        format!(", over its limit of {}", show_value(Unit::Seconds, limit.as_secs_f64()))
+    })
+}
+
+/// Returns the longest outage that a weakness gives the service of `usual` in another incident, if that is much longer.
+pub(super) fn much_longer_outage<'w>(weakness: &'w Weakness, usual: &Finding) -> Option<&'w Finding> {
+    let same = weakness.primary_findings().filter(|it| it.impact.service == usual.impact.service);
+    let longest = same.max_by(|a, b| a.impact.downtime_s.total_cmp(&b.impact.downtime_s))?;
+    let is_longer = longest.run.case != usual.run.case && longest.impact.downtime_s > 1.5 * usual.impact.downtime_s;
+    (usual.impact.harm == Harm::Outage && is_longer).then_some(longest)
 }
 
 /// Returns an entry for each remedy that is recommended for some of `weaknesses`.
@@ -190,7 +187,7 @@ fn recommended_fixes(weaknesses: &[&Weakness], problem: Option<usize>, survey: &
         };
         let change = recommendation(&change, usd);
         entries.push(change.entry(Action {
-            weight: problem.map_or(Weight::Useful, Problem::weight_at),
+            place: Place::answer_if(problem.is_some()),
             protects: format_grouped_names(&services),
             before: super::fix_table::describe_worst(own[0].0, survey),
             after: fixes.recommended.iter().map(|it| it.describe_effect(own[0].0, survey)).collect(),
@@ -257,13 +254,14 @@ fn describe_result(weaknesses: &[Weakness], fixes: &Fixes) -> Option<String> {
         usd += fixes.prices.of_fix(&fix.weakness);
         has_other_costs |= fix.has_other_costs();
     }
-    let changes = if with_all.is_some() { "all fixes".to_owned() } else { counted(fixes.changes.len(), "change") };
+    let changes =
+        if with_all.is_some() { "all fixes in the report".to_owned() } else { counted(fixes.changes.len(), "change") };
     let new = confirmation
         .remaining
         .iter()
         .filter(|new| new.decides && !weaknesses.iter().any(|old| old.decides && old.id == new.id));
     let new = wording::list(new.map(|weakness| weakness.id.name()));
-    let new = if new.is_empty() { new } else { format!(". Newly seen: {new}") };
+    let new = if new.is_empty() { new } else { format!(". The retest also finds these weaknesses: {new}") };
     Some(format!("with {changes}, {}, {}{new}", format_cost(usd, has_other_costs), describe_left(confirmation)))
 }
 
@@ -271,8 +269,10 @@ fn describe_left(Confirmation { survey, remaining, .. }: &Confirmation) -> Strin
     let (down, public) = services_down(remaining, survey);
     let public = if public == 0 { "none".to_owned() } else { public.to_string() };
     match (down.len(), remaining.iter().filter(|it| it.decides).count()) {
-        (_, 0) if survey.findings.iter().any(|it| it.counts) => "only rare harm is left".to_owned(),
-        (_, 0) => "a retest finds no miss".to_owned(),
+        (_, 0) if survey.findings.iter().any(|it| it.counts) => {
+            "a retest still finds some harm, but in too few of its runs to count as a miss".to_owned()
+        }
+        (_, 0) => "a retest finds no weakness that fails the audit".to_owned(),
         (0, count) => format!("a retest still finds {}", wording::count_weaknesses(count)),
         (count, _) => format!("{} ({public} public) can still be down for too long", counted(count, "service")),
     }
@@ -414,6 +414,7 @@ fn describe_misses(services: &str, weaknesses: &[Weakness], survey: &Survey) -> 
         sentences.push(format!("{names} can lose data for lack of a volume"));
     }
     let mut sentences = vec![sentences.join(", and ")];
+    sentences.extend(super::outage_table::describe_worst(weaknesses, survey));
     let harmed: SortedSet<&String> = findings().map(|finding| &finding.impact.service).collect();
     let all = survey.findings.iter().filter(|finding| harmed.contains(&&finding.impact.service));
     let cases: SortedSet<usize> = all.map(|finding| finding.run.case).collect();

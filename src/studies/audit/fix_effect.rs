@@ -89,7 +89,7 @@ impl Confirmation {
         let harm = format!("{} in {}{chance}", worst.impact.describe(), self.survey.case_of(worst).title());
         Some(match is_own(worst) {
             true => format!("some harm remains: {harm}"),
-            false => format!("another weakness shows: {harm}, because {}", worst.impact.cause.text),
+            false => format!("with that change, another weakness shows: {harm}, because {}", worst.impact.cause.text),
         })
     }
 

@@ -50,6 +50,8 @@ pub(super) struct Outcome {
     pub is_disrupted: bool,
     /// Whether any container was OOM-killed, or killed by a probe.
     pub has_restarts: bool,
+    /// The cost of the cluster before any fault, in US dollars a month.
+    pub usd_a_month: Option<f64>,
 }
 
 impl Outcome {
@@ -85,6 +87,7 @@ impl Outcome {
             undecided_service: within_limit.find(|(_, it)| it.down.is_unfinished).map(|(name, _)| name.clone()),
             dropped: dropped_requests::impacts(model, graph, record, &outcomes),
             steady_failure_causes,
+            usd_a_month: record.measures.iter().find(|it| it.name == "cost.month.total").and_then(|it| it.value),
             has_restarts: record
                 .timeline
                 .iter()

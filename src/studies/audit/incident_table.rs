@@ -4,7 +4,7 @@ use super::findings::Finding;
 use super::survey::Survey;
 use super::wording;
 use crate::studies::shared::cluster_incidents::Event;
-use reports::internal::answer::{Table, TableRow, Weight, capitalized};
+use reports::internal::answer::{Place, Table, TableRow, capitalized};
 use reports::{VerdictStatus, show_value};
 use sim_eks::quantity::counted;
 use sim_kernel::internal::SortedSet;
@@ -59,5 +59,5 @@ fn row(event: Option<Event>, cases: &[usize], survey: &Survey) -> TableRow {
     let count = if services.is_empty() { "none".to_owned() } else { services.len().to_string() };
     let count = if event.is_none() { count + " beyond those above" } else { count };
     let cells = vec![capitalized(&title), happens.to_owned(), count + remark, worst.or(pause).unwrap_or_default()];
-    TableRow::new(verdict, Weight::Essential, cells)
+    TableRow::new(verdict, Place::Answer, cells)
 }

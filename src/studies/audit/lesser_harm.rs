@@ -19,7 +19,7 @@ use crate::studies::shared::cluster_incidents::{Event, Scope};
 use crate::studies::shared::impact::{Impact, operation_impacts};
 use crate::studies::shared::root_cause::WeaknessId;
 use reports::diagnosis::Cause;
-use reports::internal::answer::{Entry, Label, Weight};
+use reports::internal::answer::{Entry, Label, Place};
 use reports::internal::audit::Harm;
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, SERVICE_RECOVERY};
@@ -37,7 +37,7 @@ const AT_REST: &[(&str, f64, Harm)] = &[
 ];
 /// Likewise of `zone-outage`.
 const IN_FAILURE: &[(&str, f64, Harm)] = &[(SERVICE_RECOVERY, 600.0, Harm::MissingReplicas)];
-/// The number of causes that a first screen keeps as long as it can.
+/// The most causes in the answer of an audit that passes.
 const LEADING_CAUSES: usize = 3;
 
 /// Returns the harm in one run to the services that have no other impact in `outcome`.
@@ -116,8 +116,9 @@ fn named(survey: &Survey, impact: Impact, run: PlannedRun, chance: f64, fix: Opt
     finding
 }
 
-/// Returns one entry for each kind of cause that no deciding weakness has. The first ones get `weight`.
-pub(super) fn entries(survey: &Survey, weaknesses: &[Weakness], weight: Weight) -> Vec<Entry> {
+/// Returns one entry for each kind of cause that no deciding weakness has. The answer has the first few, or
+/// only the first if the verdict `is_missed`.
+pub(super) fn entries(survey: &Survey, weaknesses: &[Weakness], is_missed: bool) -> Vec<Entry> {
     let mut by_kind: SortedMap<Cause, Vec<&Finding>> = SortedMap::new();
     for finding in survey.dropped.iter().filter(|it| it.usual_fix.is_some() && it.accepted.is_none()) {
         if !weaknesses.iter().any(|it| it.decides && it.id == finding.impact.cause.id) {
@@ -131,9 +132,11 @@ pub(super) fn entries(survey: &Survey, weaknesses: &[Weakness], weight: Weight) 
         let more = if objects.len() > 1 { format!(" ({} such cases)", objects.len()) } else { String::new() };
         let text = format!("{}{more}. {}", first.impact.explanation, first.usual_fix.as_deref().unwrap_or_default());
         match first.impact.cause.id.kind {
-            Cause::GuessedCall => Label::Caveat.entry(text).weighing(Weight::Essential),
-            Cause::NoReadinessProbe => Entry::also(text).weighing(Weight::Useful),
-            _ => Label::Caveat.entry(text).weighing(if position < LEADING_CAUSES { weight } else { Weight::Useful }),
+            Cause::GuessedCall => Label::Caveat.entry(text),
+            Cause::NoReadinessProbe => Entry::also(text),
+            _ => Label::Caveat
+                .entry(text)
+                .placed(Place::answer_if(position < if is_missed { 1 } else { LEADING_CAUSES })),
         }
     };
     causes.iter().enumerate().map(entry).collect()

@@ -15,7 +15,7 @@ use crate::studies::shared::fixes::patch::{WeaknessPatch, step_to_choose};
 use crate::studies::shared::margins::{not_judged, thinnest_passing};
 use crate::studies::shared::source::without_notes;
 use crate::studies::shared::tested::tested_incidents;
-use reports::internal::answer::{Answer, Entry, Label, NextStep, Topic, Weight};
+use reports::internal::answer::{Answer, Entry, Label, NextStep, Place, Topic};
 use reports::internal::audit::{
     self as data, AuditData, AuditFinding, AuditedIncident, AuditedService, FixEffect, Harm, OutageWithinLimit,
 };
@@ -95,6 +95,10 @@ pub(super) fn build(
     answer::add_causes_and_fixes(&mut answer, (weaknesses, &data.weaknesses), survey, fixes);
     add_remarks(&mut answer, weaknesses, survey, fixes);
     answer.extend(excused_outage(&data, verdict));
+    let steady = survey.runs.iter().find(|(run, _)| run.case == 0).filter(|_| !survey.cluster.is_stand_in);
+    if let Some(usd) = steady.and_then(|(_, outcome)| outcome.usd_a_month) {
+        answer.add_price(sim_eks::spec::Spec::of(&survey.cluster.model), usd);
+    }
     if survey.assumed_findings().next().is_some() {
         answer.screen.decide_by(reports::internal::answer::STATE_REPLICAS);
     } else if !survey.impossible.is_empty() {
@@ -208,23 +212,28 @@ fn next_steps(weaknesses: &[Weakness], fixes: &Fixes, patches: &[WeaknessPatch])
 /// Adds everything but the causes and their fixes.
 fn add_remarks(answer: &mut Answer, weaknesses: &[Weakness], survey: &Survey, fixes: &Fixes) {
     let Cluster { model, margins, .. } = &survey.cluster;
-    let [urgent, other] = match weaknesses.iter().any(|weakness| weakness.decides) {
-        true => [Weight::Important, Weight::Useful],
-        false => [Weight::Essential, Weight::Important],
-    };
+    let is_missed = weaknesses.iter().any(|weakness| weakness.decides);
     answer.screen.input_hash = model.hash().to_string();
     answer.screen.incidents = Some(incident_table::build(survey));
-    if !weaknesses.iter().any(|weakness| weakness.decides) {
+    if !is_missed {
         let cases = survey.cluster.cases.iter().enumerate().filter(|(at, _)| !survey.impossible.contains_key(at));
         answer.extend(tested_incidents(cases.map(|(_, case)| case.first.event.title())));
     }
     answer.screen.not_covered = wording::main_gaps(&survey.cluster);
     model.objects.service_limits.iter().for_each(|limits| answer.screen.add_limits(limits));
-    answer.extend(lesser_harm::entries(survey, weaknesses, urgent));
-    answer.extend(further_findings(weaknesses, survey, fixes).into_iter().map(|entry| entry.weighing(other)));
-    answer.extend(caveats(survey, weaknesses).into_iter().map(|entry| entry.weighing(urgent)));
+    answer.extend(lesser_harm::entries(survey, weaknesses, is_missed));
+    answer.extend(
+        further_findings(weaknesses, survey, fixes)
+            .into_iter()
+            .enumerate()
+            .map(|(at, entry)| entry.placed(Place::answer_if(!is_missed || at == 0))),
+    );
+    answer.extend(caveats(survey, weaknesses));
     answer.extend(not_judged(model, margins).map(|text| Label::InputToVerify.entry(text).only_in_account()));
-    answer.extend(thinnest_passing(model, margins).map(|text| Label::InputToVerify.entry(text).weighing(other)));
+    answer.extend(
+        thinnest_passing(model, margins)
+            .map(|text| Label::InputToVerify.entry(text).placed(Place::answer_if(!is_missed))),
+    );
 }
 
 /// Names the longest outage that is over its service's limit, and passes only because a default limit excuses it.
@@ -236,8 +245,7 @@ fn excused_outage(data: &AuditData, verdict: VerdictStatus) -> Option<Entry> {
         "{} is down for up to {time} in {}. A default limit excuses a managed database's failover, and a stated one does not",
         outage.service, outage.incident
     );
-    let weight = if verdict == VerdictStatus::Missed { Weight::Useful } else { Weight::Essential };
-    Some(Entry::also(text).under(Topic::Down).weighing(weight))
+    Some(Entry::also(text).under(Topic::Down).placed(Place::answer_if(verdict != VerdictStatus::Missed)))
 }
 
 /// Describes the harm that does not decide the verdict.

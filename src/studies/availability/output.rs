@@ -3,9 +3,9 @@
 
 use super::services::ServiceYear;
 use super::{Availability, Incident, REQUEST_AVAILABILITY};
-use crate::studies::shared::year::{describe_stray_failures, do_guesses_matter, is_routine};
+use crate::studies::shared::year::{YEAR_LEAVES_OUT, describe_stray_failures, do_guesses_matter, is_routine};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
-use reports::internal::answer::{Answer, Entry, Label, NextStep, Weight};
+use reports::internal::answer::{Answer, Entry, Label, NextStep, Topic};
 use reports::internal::{Judged, incident_name};
 use reports::{Cell, Column, Detail, Row, StudyResult, show_value, significant};
 use serde_json::{Map, Value, json};
@@ -21,9 +21,15 @@ use sim_study::years::{
 const CURVE_POINTS: u32 = 80;
 /// The number of services that the terminal and Markdown output list.
 const LISTED_SERVICES_MAX: usize = 4;
+/// The most incidents in the answer, the most harmful first.
+const LISTED_INCIDENTS_MAX: usize = 6;
 /// The factor by which failed requests must exceed the worst service's downtime to get a caveat. Requests always fail
 /// for a little longer than their service is down. The value is an assumption.
 const NOTABLE_REQUEST_LOSS_FACTOR: f64 = 1.25;
+/// No yearly availability is given as more than this, because the year leaves out many causes of outages.
+const HIGHEST_STATED_AVAILABILITY: f64 = 0.99999;
+/// The chance of meeting the target from which the answer advises no change. The value is an assumption.
+const SAFE_CHANCE: f64 = 0.99;
 /// The metric for the fraction of failed connections to services.
 const FAILED_CONNECTIONS_METRIC: &str = "workload.connections.failed";
 
@@ -103,10 +109,13 @@ pub(super) fn build_result(
         Detail { rows: rows.collect(), ..table }
     };
     let routine = shown(year.table("routine change", allowed, is_routine));
-    // The chances without a cause are details.
-    for table in [&shown(year.table("failure", allowed, |it| !is_routine(it))), &routine] {
-        answer.screen.add_rows("incident", &table.heading, &table.columns[..3], &table.rows);
+    let mut incidents = shown(year.table("incident", allowed, |_| true));
+    for (index, row) in incidents.rows.iter_mut().enumerate() {
+        row.name = row.name.replace('-', " ");
+        row.is_minor = index >= LISTED_INCIDENTS_MAX;
     }
+    // The chances without a cause are details.
+    answer.screen.add_rows("incident", &incidents.heading, &incidents.columns[..3], &incidents.rows);
     if let Some(mut table) = services_table(year.incidents, &year.services) {
         table
             .rows
@@ -152,13 +161,24 @@ fn build_answer(
         format_with_interval(probability, format_probability),
         describe_subject(&year.services)
     );
-    let mut answer = Answer::new(judged.headline_of_figure(chance).without_target());
+    let mut answer = Answer::new(judged.headline_of_figure(chance.clone()).without_target());
+    // Two percentages in one sentence are hard to tell apart.
+    let in_steps = format!(
+        "The target of {target} availability allows {} of downtime a year. The chance of staying within that is {}{}",
+        format_minutes(allowed),
+        format_with_interval(probability, format_probability),
+        describe_subject(&year.services)
+    );
+    if let Some(first) = answer.screen.conclusion.first_mut() {
+        *first = first.replace(&chance, &in_steps);
+    }
+    answer.add(Entry::conclusion(YEAR_LEAVES_OUT).only_on_screen());
     let [in_typical, in_bad] = [typical, bad].map(format_minutes);
     let mut years = format!("A typical year has {in_typical} of downtime, and 95 % of years have at most {in_bad}");
     if mean.value > bad {
         years += &format!(". Rare long outages raise the mean to {}", format_minutes(mean.value));
     }
-    answer.add(Entry::also(years).weighing(Weight::Essential));
+    answer.add(Entry::also(years));
     let caveat = caveat(availability, &year.by_metric, mean.value);
     if let Some(users) = users.filter(|it| it.omits_strays) {
         answer.add(Label::Caveat.entry(describe_stray_failures(&users.year.name)));
@@ -177,15 +197,29 @@ fn build_answer(
             text +=
                 &format!(". Without the guessed calls, they lose {}", format_minutes(without_guesses.minutes.value));
         }
-        answer.add(Entry::also(text).weighing(Weight::Essential));
+        answer.add(Entry::also(format!("{text}. That is downtime only while most requests fail")).in_full(text));
     }
-    let mean_availability = show_value(Unit::Share, (1.0 - mean.value / MINUTES_OF_A_YEAR).max(0.0));
+    let mean_availability = match 1.0 - mean.value / MINUTES_OF_A_YEAR {
+        share if share > HIGHEST_STATED_AVAILABILITY => {
+            format!("over {}", show_value(Unit::Share, HIGHEST_STATED_AVAILABILITY))
+        }
+        share => show_value(Unit::Share, share.max(0.0)),
+    };
     let average = format_with_interval(mean, format_minutes);
     let average = format!("The long-term average is {average} of downtime a year, or {mean_availability} availability");
-    answer.add(Entry::also(average).weighing(Weight::Background));
+    answer.add(Entry::also(average).in_details());
     let worst = year.order().first().copied().filter(|_| mean.value > 0.0);
     answer.extend(worst.map(|at| main_cause(availability, at, 100.0 * causes[at].minutes() / mean.value)));
     answer.extend(caveat.map(|text| Label::Caveat.entry(text)));
+    let step = match worst.filter(|_| probability.value < SAFE_CHANCE) {
+        Some(at) => format!(
+            "Reduce the downtime in the incident \"{}\" first. The audit finds its cause, and tests a fix",
+            incident_name(&availability.incidents[at].name).replace('-', " ")
+        ),
+        None => "Nothing is needed for this target".to_owned(),
+    };
+    // An input that is broken or incomplete has a step of its own.
+    answer.extend(answer.screen.verdict.is_none().then(|| Entry::context(Topic::Fix, step)));
     answer.suggest(NextStep::Audit);
     answer.screen.figures = vec![
         (format!("chance of {target}"), format_probability(probability.value)),
@@ -209,12 +243,14 @@ fn time_lost_to_json(incidents: &[Incident], Users { year: users, without_guesse
 }
 
 fn main_cause(availability: &Availability, incident: usize, percent: f64) -> Entry {
-    Label::Why.entry(match incident {
-        0 => format!(
-            "{percent:.0} % of the downtime occurs without any incident. For details, run `ekssim run incidents/none`"
-        ),
-        _ => format!("{} causes {percent:.0} % of the downtime", incident_name(&availability.incidents[incident].name)),
-    })
+    if incident == 0 {
+        let text = "of the downtime occurs without any incident. For details, run `ekssim run incidents/none`";
+        return Label::Why.entry(format!("{percent:.0} % {text}"));
+    }
+    let name = incident_name(&availability.incidents[incident].name);
+    let share = if percent >= 99.5 { "nearly all".to_owned() } else { format!("{percent:.0} %") };
+    let text = format!("the incident \"{}\" causes {share} of the downtime", name.replace('-', " "));
+    Label::Why.entry(text).in_full(format!("{name} causes {share} of the downtime"))
 }
 
 /// Returns the end of the headline, which names the service that it is about.

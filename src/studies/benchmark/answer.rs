@@ -4,9 +4,9 @@ use super::ranking::Ranking;
 use super::report::format_time_lost;
 use super::targets::NORMAL_OPERATION;
 use super::turning_points;
-use crate::studies::shared::year::{describe_stray_failures, do_guesses_matter};
+use crate::studies::shared::year::{YEAR_LEAVES_OUT, describe_stray_failures, do_guesses_matter};
 use reports::internal::answer::{
-    Answer, Entry, Label, NextStep, Problem, Table, TableRow, Topic, Weight, capitalized, format_names,
+    Answer, Entry, Label, NextStep, Place, Problem, TIME_LOST_NOTE, Table, TableRow, Topic, capitalized, format_names,
 };
 use reports::internal::benchmark::{FigureRow, Sample};
 use reports::{StudyResult, VerdictStatus};
@@ -14,8 +14,10 @@ use serde_json::{Value, json};
 use sim_eks::quantity::counted;
 use sim_kernel::internal::CompactSort;
 
-/// With more architectures than this, a numbered problem would not fit on the first screen.
+/// Of more architectures than this, the answer explains only the choice and the cheapest.
 const FEW_ARCHITECTURES: usize = 4;
+/// The most scenarios whose miss by the chosen architecture the answer describes.
+const DESCRIBED_MISSES_MAX: usize = 2;
 
 /// Puts a ranking into words.
 pub(super) struct Wording<'a> {
@@ -40,8 +42,10 @@ impl Wording<'_> {
         if !ranking.choice.lucky.is_empty() {
             let names = format_names(&Vec::from_iter(ranking.choice.lucky.iter().map(|it| &self.names[*it])));
             let reason = reports::internal::ACCIDENT;
-            answer
-                .add(Label::Caveat.entry(format!("ruled out as down less only by accident: {names}. There, {reason}")));
+            answer.add(
+                Label::Caveat
+                    .entry(format!("{names} cannot be chosen, because services stay up only by accident: {reason}")),
+            );
         }
         let blocked = Vec::from_iter(self.names.iter().zip(&ranking.years).filter(|it| it.1.is_upgrade_blocked));
         if !blocked.is_empty() {
@@ -49,13 +53,13 @@ impl Wording<'_> {
             let text = format!(
                 "a node upgrade does not complete with {names}, so the year lacks its harm. Run ekssim audit for the cause"
             );
-            answer.add(Label::Caveat.entry(text).weighing(Weight::Essential));
+            answer.add(Label::Caveat.entry(text));
         }
         if self.shares_nat_gateway {
             let text = "while the zone of its NAT gateway is down, no pod reaches the internet. Calls to that are not simulated";
-            answer.add(Label::Caveat.entry(format!("with {}, {text}", self.names[choice])).weighing(Weight::Essential));
+            answer.add(Label::Caveat.entry(format!("with {}, {text}", self.names[choice])));
         }
-        answer.extend(self.without_guesses().map(|text| Label::Caveat.entry(text).weighing(Weight::Essential)));
+        answer.extend(self.without_guesses().map(|text| Label::Caveat.entry(text)));
         if ranking.years[choice].omits_strays {
             answer.add(Label::Caveat.entry(describe_stray_failures(&ranking.years[choice].service)));
         }
@@ -69,7 +73,8 @@ impl Wording<'_> {
             answer.screen.next_note = Some(note.to_owned());
             answer.screen.next_steps.extend(is_missed.then_some(NextStep::Audit));
         } else if self.names.len() > 1 && ranking.is_decided() {
-            answer.add(Entry::conclusion(self.next_step()));
+            answer.add(Entry::context(Topic::Fix, format!("Choose {}", self.names[choice])));
+            answer.add(Entry::also(self.next_step()));
         } else if self.names.len() > 1 {
             let runs = (2 * ranking.yearly_replications()).max(crate::StoppingRule::FIRST as usize);
             answer.screen.next_note = Some(format!("To decide, repeat it with --replications {runs}."));
@@ -79,24 +84,24 @@ impl Wording<'_> {
             let pairs = Vec::from_iter(
                 beaten.iter().map(|(loser, by)| format!("{} by {}", self.names[*loser], self.names[*by])),
             );
-            answer.add(Entry::conclusion(format!(
-                "Beaten or matched on price and, within 10 %, on every row: {}",
-                format_names(&pairs)
-            )));
+            let text = format!("Beaten or matched on price and, within 10 %, on every row: {}", format_names(&pairs));
+            answer.add(Entry::also(text).in_details());
         }
         answer.screen.add_table(self.table());
-        let stress_tests = counted(ranking.stress_tests.len(), "stress test");
-        let mut tested = format!("Normal operation and a year of incidents, but not {stress_tests}");
+        let mut tested =
+            "The rule is to choose the cheapest that keeps the targets in normal operation and in a year of incidents. \
+                          The stress tests do not decide it"
+                .to_owned();
         if !self.has_requests {
             tested += ". No service is public, so only downtime counts";
         }
-        answer.add(Entry::context(Topic::Tested, Weight::Essential, tested));
+        answer.add(Entry::context(Topic::Tested, tested));
         for other in ranking.by_price.iter().rev().filter(|it| **it != choice) {
             let Some(loss) = ranking.advantages(choice, *other).first().map(|row| self.versus(row, *other, choice))
             else {
                 continue;
             };
-            answer.add(Entry::also(format!("with {}, {loss}", self.names[*other])).weighing(Weight::Useful));
+            answer.add(Entry::also(format!("with {}, {loss}", self.names[*other])).in_details());
         }
         self.add_weaknesses(result, &mut answer);
         answer
@@ -140,23 +145,27 @@ impl Wording<'_> {
         let Some(worst) = target.failed.first().filter(|it| it.judged.evidence().of_runs != Some(VerdictStatus::Met))
         else {
             let own = target.judged.describe_reason_beyond(&self.judged[self.ranking.choice()])?;
-            return Some(
-                Label::Caveat.entry(format!("{name} is not shown to pass. {own}")).weighing(Weight::Essential),
-            );
+            return Some(Label::Caveat.entry(format!("{name} is not shown to pass. {own}")));
         };
         let is_missed = worst.judged.verdict() == Some(VerdictStatus::Missed);
         let others = Vec::from_iter(target.missed().filter(|it| it.name != worst.name).map(|it| &it.name));
-        let mut text = format!("{name} {} a target in {}", if is_missed { "misses" } else { "may miss" }, worst.name);
+        let verb = if is_missed { "misses" } else { "may miss" };
+        let mut text = format!("{name} {verb} a target in the incident \"{}\"", worst.name);
+        if worst.name == NORMAL_OPERATION {
+            text = format!("{name} {verb} a target in {NORMAL_OPERATION}");
+        }
         if !worst.why.is_empty() {
             text += &format!(": {}", worst.why);
         }
         if !others.is_empty() && worst.name != NORMAL_OPERATION {
-            text += &format!(". It also does in {}", format_names(&others));
+            text += &format!(". It also misses one in {}", format_names(&others));
         }
         // The reader asks first why the choice is what it is, and why it is not the cheapest.
         let is_asked_about = at == self.ranking.choice() || self.ranking.by_price.first() == Some(&at);
-        let weight = if is_asked_about { Weight::Essential } else { Weight::Important };
-        Some(Entry::context(Topic::Cause, weight, text))
+        Some(
+            Entry::context(Topic::Cause, text)
+                .placed(Place::answer_if(is_asked_about || self.names.len() <= FEW_ARCHITECTURES)),
+        )
     }
 
     /// Gives the years without the guessed calls, where those change them much.
@@ -218,40 +227,44 @@ impl Wording<'_> {
             let cells = vec![
                 self.names[at].clone(),
                 usd(ranking.usd[at]),
-                ranking.yearly.samples[at].mean.text.clone(),
+                ranking.yearly.samples[at].mean.brief().to_owned(),
                 worst.map_or("", |it| it.mean.brief()).to_owned(),
-                cause.map(|it| it.name.clone()).unwrap_or_default(),
+                cause.map(|it| it.name.replace('-', " ")).unwrap_or_default(),
             ];
             let is_chosen = at == choice && self.names.len() > 1 && ranking.is_decided();
             let verdict = ranking.targets[at].judged.verdict();
-            rows.push(TableRow { is_chosen, is_required: true, ..TableRow::new(verdict, Weight::Essential, cells) });
+            rows.push(TableRow { is_chosen, ..TableRow::new(verdict, Place::Answer, cells) });
         }
-        let headings = ["architecture", "monthly cost", "time lost a year", "worst stress test", "main cause"];
-        Table::new("architecture", &headings, 1..4, rows)
+        let headings =
+            ["architecture", "monthly cost", "time lost a year", "worst stress test", "main cause in the year"];
+        let note = format!(
+            "{TIME_LOST_NOTE} A stress test is a rare event, and its column has the time lost. {YEAR_LEAVES_OUT}."
+        );
+        Table { note, ..Table::new("architecture", &headings, 1..4, rows) }
     }
 
     /// Adds the scenarios in which the choice misses the suite's target, each with its figures and its fix.
     fn add_weaknesses(&self, result: &StudyResult, answer: &mut Answer) {
-        let choice = self.ranking.choice();
+        let (choice, mut described) = (self.ranking.choice(), 0);
         for (rows, verdicts) in self.ranking.figures.by_scenario().zip(&result.rows) {
             let Some(fix) = &verdicts.cells[choice].fix else { continue };
             let harmed = rows.iter().filter(|row| row.samples[choice].value() > 0.0);
-            let mut figures =
-                Vec::from_iter(harmed.map(|row| format!("{} {}", row.figure, row.samples[choice].mean.brief())));
-            figures.push("the suite's target is missed".to_owned());
-            let (index, name, figures) = (answer.screen.problems.len(), &self.names[choice], figures.join("; "));
-            if index > 0 || self.names.len() > FEW_ARCHITECTURES {
-                let text = format!("for {name} when {} ({figures}): {fix}", verdicts.name);
-                answer.add(Entry::context(Topic::Fix, Weight::Important, text));
-                continue;
+            let figures = harmed.take(2).map(|row| format!("{}: {}", row.figure, row.samples[choice].mean.brief()));
+            let figures = figures.reduce(|all, next| format!("{all}; {next}")).map(|it| format!(" ({it})"));
+            let (name, when, place) =
+                (&self.names[choice], &verdicts.name, Place::answer_if(described < DESCRIBED_MISSES_MAX));
+            let text = format!(
+                "when {when}, {name} misses a stricter target, which does not decide the choice{}",
+                figures.unwrap_or_default()
+            );
+            let remedy = Entry::context(Topic::Question, format!("for when {when}, {fix}"));
+            if described == 0 {
+                let problem = Problem { title: capitalized(&text), ..Problem::default() };
+                answer.extend([Entry::problem(problem).only_on_screen(), remedy.about(0)]);
+            } else {
+                answer.extend([Entry::context(Topic::Down, text).placed(place), remedy.placed(place)]);
             }
-            let problem = Problem {
-                title: capitalized(&verdicts.name),
-                source: String::new(),
-                harm: format!("With {name}: {figures}"),
-            };
-            answer.add(Entry::problem(problem).only_on_screen());
-            answer.add(Entry::context(Topic::Fix, Weight::Important, fix).about(index));
+            described += 1;
         }
     }
 

@@ -1,7 +1,7 @@
 //! The answer by the suite's targets: the verdicts of every architecture, and an entry for each scenario in which one
 //! misses an objective. It leads only in suite 3, which has no figures.
 
-use reports::internal::answer::{Answer, Entry, Label, Problem, Table, TableRow, Topic, Weight, capitalized};
+use reports::internal::answer::{Answer, Entry, Label, Place, Problem, Table, TableRow, Topic, capitalized};
 use reports::{Cell, Column, Row, StudyResult, VerdictStatus};
 use serde_json::json;
 use sim_eks::quantity::counted;
@@ -37,8 +37,7 @@ pub(super) fn build(result: &StudyResult, leading: Option<Answer>, study: &repor
             count(&[VerdictStatus::Met]),
             prices.cells[column].brief().to_owned(),
         ];
-        // An architecture is never left out for a scenario.
-        TableRow::new(None, if is_leading { Weight::Essential } else { Weight::Background }, cells)
+        TableRow::new(None, Place::answer_if(is_leading), cells)
     };
     let rows = result.columns.iter().enumerate().map(row).collect();
     let noun = if is_leading { "architecture" } else { "verdict count" };
@@ -62,10 +61,7 @@ pub(super) fn build(result: &StudyResult, leading: Option<Answer>, study: &repor
         answer.add(placed(Entry::problem(problem(row, &result.columns))));
         let mut cells = row.cells.iter().zip(&result.columns);
         let fix = cells.find_map(|(cell, column)| Some(format!("For {}: {}", column.name, cell.fix.as_ref()?)));
-        answer.extend(
-            fix.map(|text| Label::Fix.entry(text).under(Topic::Fix).weighing(Weight::Important).about(index))
-                .map(placed),
-        );
+        answer.extend(fix.map(|text| Label::Fix.entry(text).under(Topic::Fix).about(index)).map(placed));
     }
     let undecided = scenarios.iter().filter(|row| has(row, VerdictStatus::Open) || has(row, VerdictStatus::Unknown));
     let undecided = undecided.map(|row| row.name.clone()).reduce(|all, next| format!("{all}; {next}"));

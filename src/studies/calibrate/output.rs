@@ -144,6 +144,10 @@ fn compare(calibration: &Calibration<'_>, findings: &Findings, gap: Option<f64>)
     let mut answer = Answer::default();
     answer
         .add(Entry::conclusion(first).stating(calibration.agrees_with_drill(&simulated).then_some(VerdictStatus::Met)));
+    if gap.is_none() && simulated.value.is_some() {
+        let text = "No parameter needs a change. If the interval is wide, raise --replications for a stricter test";
+        answer.add(Entry::context(reports::internal::answer::Topic::Fix, text));
+    }
     if let [low, .., high] = sorted_run_values(calibration, findings)[..]
         && gap.is_some()
         && simulated.value.is_some()

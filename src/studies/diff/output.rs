@@ -11,7 +11,7 @@ use super::limits::format_percent;
 use super::table_lines::TableLine;
 use crate::RunOptions;
 use crate::studies::shared::tested::tested_incidents;
-use reports::internal::answer::{Answer, Entry, Label};
+use reports::internal::answer::{Answer, Entry, Label, Topic};
 use reports::internal::{Evidence, Gap, Judged, judge};
 use reports::{Cell, Column, Detail, RunWarning, StudyResult};
 use serde_json::{Value, json};
@@ -66,6 +66,10 @@ impl Diff<'_> {
         answer.extend(self.removal_entries());
         answer.extend(regression_causes(rows));
         answer.extend(rows.iter().filter_map(|row| Some(Label::Fix.entry(row.safer_update_advice.as_ref()?))));
+        let has_advice = rows.iter().any(|row| row.safer_update_advice.is_some());
+        if regression_causes(rows).is_some() && !has_advice {
+            answer.add(Entry::context(Topic::Fix, "Undo that part of the change, or accept the harm if you intend it"));
+        }
         answer.extend(self.caveats(rows));
         if result.rows.iter().all(|row| row.is_minor) {
             let simulated = self.incidents.iter().zip(rows).filter(|(_, row)| row.total_runs > 0);
@@ -246,5 +250,8 @@ fn regression_causes(rows: &[IncidentResult]) -> Option<Entry> {
     }
     let more = causes.split_off(causes.len().min(MAX_LISTED)).len();
     let rest = if more > 0 { format!("; and {}", counted(more, "other change")) } else { String::new() };
-    (!causes.is_empty()).then(|| Label::Why.entry(causes.join("; ") + &rest))
+    (!causes.is_empty()).then(|| {
+        let changes = causes.join("; ") + &rest;
+        Label::Why.entry(format!("the harm comes from this part of the change: {changes}")).in_full(changes)
+    })
 }

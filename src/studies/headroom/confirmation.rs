@@ -42,6 +42,8 @@ pub(super) struct Sample {
     pub growth: f64,
     /// The cost without that of requests.
     pub usd_a_month: Option<f64>,
+    /// The whole cost before any growth, as other studies give it.
+    pub usd_a_month_today: Option<f64>,
     pub experience: Experience,
 }
 
@@ -113,6 +115,7 @@ impl Search<'_> {
         self.samples.push(Sample {
             growth,
             usd_a_month: reports::Cell::measured(&trial.findings, MONTHLY_COST).value,
+            usd_a_month_today: reports::month(&trial.findings).filter(|_| growth == 1.0),
             experience: Experience::of_whole_run(&trial.findings),
         });
         match harm {

@@ -104,7 +104,7 @@ impl Fix {
             let alike: Vec<String> = steps.extract_if(.., |step| step.kind.name() == kind).map(|it| it.text).collect();
             match &alike[..] {
                 [first, others @ ..] if others.len() > 1 => {
-                    clauses.push(format!("{first} and {} more likewise", others.len()))
+                    clauses.push(format!("{first} (the report has {} more such changes)", others.len()))
                 }
                 _ => clauses.extend(alike),
             }

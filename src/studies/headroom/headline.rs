@@ -60,13 +60,17 @@ fn sentence_of_range(
 ) -> String {
     let high = range.high.map_or_else(|| format!("over {}", format_factor(study.horizon())), format_reach);
     let GrowthRange { unknown, how_to_narrow, .. } = range;
-    let earlier = earlier_limit(study, limits, range.low).map(|clause| format!(", {clause}")).unwrap_or_default();
+    let earlier = earlier_limit(study, limits, range.low).map(|clause| format!(". But {clause}")).unwrap_or_default();
     let (low, how) = (format_reach(range.low), how(study));
     // Without a limit of its own, a lost zone has the same range.
     let zone_lost =
         zone_lost.filter(|it| it.needs_more_than_capacity() || it.breaks_at().is_some_and(|at| Some(at) != range.high));
     let zone = zone_lost.map(|it| format!(", {}", it.describe(study, limits.first()))).unwrap_or_default();
-    format!("The cluster can grow {low} to {high}{how}{zone}, depending on {unknown}{earlier}. {how_to_narrow}")
+    // That figure is for the high end of the range.
+    let zone = zone.strip_prefix(", and ").map_or(zone.clone(), |rest| format!(", and at most {rest}"));
+    format!(
+        "The cluster can grow {low} to {high}{how}{zone}. That range depends on {unknown}. {how_to_narrow}{earlier}"
+    )
 }
 
 /// Returns the clause on an assumed limit that may come before `reach`.
@@ -75,9 +79,11 @@ fn earlier_limit(study: &Headroom<'_>, limits: &[Limit], reach: f64) -> Option<S
     let growth = first.breaks_at.filter(|at| *at < reach)?;
     let when = if growth <= 1.0 { "today".to_owned() } else { format!("at {}", format_reach(growth)) };
     Some(match study.unmeasured_hpa(first) {
-        Some(name) if growth < BARELY_GROWN => format!("but the HPA of {name} may be at its maximum already"),
-        Some(name) => format!("but the HPA of {name} may reach its maximum {when}"),
-        None => format!("but an assumed limit may be reached {when} ({})", first.today.name),
+        Some(name) if growth < BARELY_GROWN => format!(
+            "the HPA of {name} may be at its maximum already, and its maxReplicas would then have to rise first"
+        ),
+        Some(name) => format!("the HPA of {name} may reach its maximum {when}"),
+        None => format!("an assumed limit may be reached {when} ({})", first.today.name),
     })
 }
 
@@ -105,12 +111,19 @@ fn sentence(
     let earlier = earlier_limit(study, limits, reach);
     // An optional next step would hide the limit that may come first.
     let is_needed = reach <= study.required_growth;
+    let priced = fix.filter(|it| reach > 1.0 && it.added_usd_a_month.is_some());
     clauses.extend(
-        fix.filter(|_| reach > 1.0 && (is_needed || earlier.is_none())).and_then(|fix| next_step(fix, is_needed)),
+        priced.filter(|_| is_needed).map(|it| format!("and needs {} to reach {}x", it.with_price(), it.growth)),
     );
     clauses.extend(condition.map(str::to_owned));
-    clauses.extend(earlier);
-    clauses.join(", ")
+    let further = match (earlier, priced.filter(|_| !is_needed)) {
+        (Some(clause), _) => format!(". But {clause}"),
+        (None, Some(fix)) => {
+            format!(". With {}, it could grow {}x while no zone is lost", fix.with_price(), fix.growth)
+        }
+        (None, None) => String::new(),
+    };
+    clauses.join(", ") + &further
 }
 
 fn figure(study: &Headroom<'_>, limit: Option<&Limit>, reach: f64) -> String {
@@ -133,13 +146,4 @@ fn figure(study: &Headroom<'_>, limit: Option<&Limit>, reach: f64) -> String {
             )
         }
     }
-}
-
-fn next_step(fix: &Fix, is_needed: bool) -> Option<String> {
-    let price = fix.added_usd_a_month.map(|_| fix.with_price())?;
-    Some(if is_needed {
-        format!("and needs {price} to reach {}x", fix.growth)
-    } else {
-        format!("or {}x in all zones with {price}", fix.growth)
-    })
 }

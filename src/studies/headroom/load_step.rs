@@ -168,14 +168,19 @@ impl LoadStep {
 
     pub fn describe(&self) -> String {
         let step = match (self.largest > 1.0, self.is_bounded) {
-            (false, _) => "No sudden step keeps the targets".to_owned(),
-            (true, true) => format!("A sudden step of up to {} keeps the targets", format_factor(self.largest)),
-            (true, false) => format!("A sudden step of {} keeps the targets too", format_factor(self.largest)),
+            (false, _) => "Any sudden jump in traffic misses a target".to_owned(),
+            (true, true) => format!(
+                "The traffic can jump by up to {} at once without missing a target",
+                format_factor(self.largest)
+            ),
+            (true, false) => {
+                format!("The traffic can even jump by {} at once without missing a target", format_factor(self.largest))
+            }
         };
         match &self.doubling {
             Some(doubling) => format!("{step}. {}", doubling.describe()),
             None if self.has_hpa => step,
-            None => format!("{step}. No HPA adds pods for more"),
+            None => format!("{step}. There is no HPA that would add pods"),
         }
     }
 

@@ -13,7 +13,7 @@ use crate::studies::shared::limits::limit::{JUST_ABOVE, Kind, Limit};
 use crate::studies::shared::limits::tiers::TierReach;
 use crate::studies::shared::margins::{Margin, unjudged_resources};
 use crate::studies::shared::remedies::remedy_for_margin;
-use reports::internal::answer::{Answer, Entry, Label, NextStep, STATE_REPLICAS, Topic, Weight};
+use reports::internal::answer::{Answer, Entry, Label, NextStep, Place, STATE_REPLICAS, Topic, uncapitalized};
 use reports::internal::{Evidence, assumed_replicas_warning, judge};
 use reports::{Cell, Column, Row, StudyResult, set_flags, significant};
 use scenarios::internal::{PlatformLimit, WorkloadGrowth};
@@ -105,7 +105,7 @@ pub(super) fn build_result(study: &Headroom<'_>, findings: Findings<'_>, empty: 
             None if nearest.is_some_and(|it| it.harms_at.is_some() && matches!(it.today.kind, Kind::NodeGroup(_))) => {
                 "raise the node groups' maximum"
             }
-            None => "replace the assumed value as Check says, or use ekssim snapshot",
+            None => "replace the assumed value that Judged names, or use ekssim snapshot",
         });
     }
     answer.extend((!doubtful.is_empty()).then(|| Label::Caveat.entry(assumed_replicas_warning(&doubtful).text)));
@@ -200,10 +200,9 @@ pub(super) fn build_result(study: &Headroom<'_>, findings: Findings<'_>, empty: 
 fn add_unknowns(answer: &mut Answer, unknowns: Unknowns, further_caveats: impl Iterator<Item = String>) {
     let unsaid = unknowns.open.into_iter().map(|it| it.statement).chain(unknowns.guesses);
     answer.extend(unsaid.chain(further_caveats).map(|text| Label::Caveat.entry(text)));
-    answer.extend(unknowns.caveats.into_iter().map(|text| Label::Caveat.entry(text).weighing(Weight::Important)));
+    answer.extend(unknowns.caveats.into_iter().map(|text| Label::Caveat.entry(text)));
     for (at, check) in unknowns.checks.into_iter().enumerate() {
-        let weight = if at == 0 { Weight::Essential } else { Weight::Useful };
-        answer.add(Label::InputToVerify.entry(check).weighing(weight));
+        answer.add(Label::InputToVerify.entry(check).placed(Place::answer_if(at == 0)));
     }
 }
 
@@ -213,10 +212,10 @@ fn add_fixes(answer: &mut Answer, fixes: Vec<(String, Vec<String>)>, verdict: Ve
     answer.screen.next_steps = next_steps(verdict, &fixes, broken);
     for (text, sets) in fixes {
         let in_full = if sets.is_empty() { text.clone() } else { format!("{text}. Try it with {}", set_flags(&sets)) };
-        let brief = if is_optional { format!("Only to grow further: {text}") } else { text };
+        let brief = if is_optional { format!("To grow further, {}", uncapitalized(&text)) } else { text };
         answer.add(Label::Fix.entry(brief).in_full(in_full));
-        let weight = if is_optional { Weight::Useful } else { Weight::Important };
-        answer.extend((!sets.is_empty()).then(|| Entry::context(Topic::Change, weight, set_flags(&sets))));
+        let flags = (!sets.is_empty()).then(|| format!("to simulate that, add {}", set_flags(&sets)));
+        answer.extend(flags.map(|text| Entry::context(Topic::Change, text).in_details()));
     }
 }
 
@@ -394,7 +393,8 @@ fn describe_unmeasured(
         () if etcd == EtcdOutlook::Unmeasured => "Add scrapes of /metrics that are a day apart",
         () => "The report says how to add them",
     };
-    (!names.is_empty()).then(|| format!("Not measured, so not judged: {}. {advice}", names.join(", ")))
+    (!names.is_empty())
+        .then(|| format!("These were not measured, so they are not judged: {}. {advice}", names.join(", ")))
 }
 
 /// Explains a node group that is well used, but never fills.

@@ -70,7 +70,7 @@ impl Unknowns {
                     [name] => format!("if {name} bears the load without more replicas"),
                     names => format!("if {} unmeasured services bear the load without more replicas", names.len()),
                 };
-                unknowns.add_open(condition, services, "measure that load with ekssim snapshot");
+                unknowns.add_open(condition, services, "measure the services' load with ekssim snapshot");
                 unknowns.checks.extend(unknowns.checks.is_empty().then(|| HOW_TO_MEASURE_LOAD.to_owned()));
             }
             if let Some(statement) = assumed_replicas(cluster) {

@@ -4,7 +4,7 @@
 
 use super::experience::has_known_traffic;
 use super::survivors::{left_of, zone_count, zones_of_workloads};
-use reports::internal::answer::{Answer, Label, Weight};
+use reports::internal::answer::{Answer, Label};
 use reports::{show_value, significant};
 use scenarios::internal::{ASSUMED_CPU_PER_REQUEST, ASSUMED_SERVICE_TIME, RequestLoad, is_metrics_server_assumed};
 use serde::Serialize;
@@ -101,7 +101,7 @@ impl Arithmetic {
         let on_nodes = if nodes > 0 { format!(" on {}", counted(nodes as usize, "node")) } else { String::new() };
         let left = match self.pods_with_zone_lost {
             Some(0) => ". A lost zone can leave none".to_owned(),
-            Some(pods) => format!(". A lost zone leaves {pods}, {} busy", used(pods)),
+            Some(pods) => format!(". A lost zone leaves {pods} of them, {} busy", used(pods)),
             None => String::new(),
         };
         format!(
@@ -122,7 +122,7 @@ impl Arithmetic {
     pub fn add_to(all: &[Arithmetic], nodes: u32, answer: &mut Answer) {
         for (position, arithmetic) in all.iter().take(DESCRIBED_MAX).enumerate() {
             let entry = Label::PeakLoad.entry(arithmetic.describe(nodes));
-            answer.add(if position == 0 { entry.weighing(Weight::Essential) } else { entry.only_in_account() });
+            answer.add(if position == 0 { entry } else { entry.only_in_account() });
         }
     }
 }

@@ -1,11 +1,11 @@
-//! The line of a first screen that says which incidents a study has simulated.
+//! The sentences of an answer that say which incidents a study has simulated.
 
-use reports::internal::answer::{Entry, Topic, Weight, capitalized};
+use reports::internal::answer::{Entry, Topic, uncapitalized};
 use sim_eks::Model;
 use sim_eks::internal::{ListStyle, short_list};
 use sim_eks::spec::Spec;
 
-const LISTED_MAX: usize = 6;
+const LISTED_MAX: usize = 16;
 
 /// Lists the distinct `titles`, for a screen whose table does not.
 pub(crate) fn tested_incidents<'t>(titles: impl IntoIterator<Item = &'t str>) -> Option<Entry> {
@@ -16,17 +16,21 @@ pub(crate) fn tested_incidents<'t>(titles: impl IntoIterator<Item = &'t str>) ->
         }
     }
     (!distinct.is_empty()).then(|| {
-        Entry::context(Topic::Tested, Weight::Useful, capitalized(&short_list(distinct, LISTED_MAX, ListStyle::And)))
+        Entry::context(
+            Topic::Tested,
+            format!("these incidents were simulated: {}", short_list(distinct, LISTED_MAX, ListStyle::And)),
+        )
     })
 }
 
 /// Adds to the title of a scenario what it may hide: that nothing fails, or that a share of requests includes the failure.
 pub(crate) fn describe_scenario(title: &str, model: &Model, is_missed: bool) -> String {
+    let title = format!("each size was tested in this scenario: {}", uncapitalized(title));
     if Spec::of(model).steps().next().is_none() {
         format!("{title}, without any incident: no zone or node is lost")
     } else if is_missed && model.objectives.iter().any(|it| it.measure == "traffic.availability") {
         format!("{title}. The target for requests includes it; see `ekssim explain normal_operation`")
     } else {
-        title.to_owned()
+        title
     }
 }

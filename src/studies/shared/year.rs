@@ -18,6 +18,10 @@ use sim_study::ReplicableModel;
 use sim_study::years::{MINUTES_OF_A_YEAR, Rate, overlaps};
 use std::sync::Arc;
 
+/// The sentence that stands beside every yearly figure.
+pub(crate) const YEAR_LEAVES_OUT: &str =
+    "The year leaves out bad releases and other human errors, which cause more outages than AWS does";
+
 /// A failure or a routine change that recurs.
 pub(crate) struct YearlyIncident {
     pub name: &'static str,

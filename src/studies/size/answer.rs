@@ -4,7 +4,7 @@
 use super::output::format_usd;
 use super::search::{CandidateState, SearchState};
 use crate::studies::shared::tested::describe_scenario;
-use reports::internal::answer::{Answer, Entry, Table, TableRow, Topic, Weight};
+use reports::internal::answer::{Answer, Entry, Place, Table, TableRow, Topic};
 use reports::{Cell, Column, Row, StudyResult, VerdictStatus};
 use sim_study::Unit;
 
@@ -17,11 +17,8 @@ pub(super) fn add_sizes(answer: &mut Answer, result: &StudyResult, searcher: &Se
     let rows: Vec<&Row> = result.rows.iter().filter(|row| !row.is_minor).collect();
     let chosen = rows.iter().position(|row| row.is_chosen);
     let row = |(index, row): (usize, &&Row)| {
-        let weight = match chosen.unwrap_or(rows.len()).checked_sub(index) {
-            Some(0 | 1) => Weight::Essential,
-            _ if index + 1 == rows.len() => Weight::Important,
-            _ => Weight::Useful,
-        };
+        let is_near = matches!(chosen.unwrap_or(rows.len()).checked_sub(index), Some(0 | 1));
+        let place = Place::answer_if(is_near || index + 1 == rows.len());
         let is_unchanged = state_of(row, searcher).is_some_and(|it| it.candidate.changes.display_lines.is_empty());
         let cells = vec![
             row.name.clone() + if is_unchanged { " (today)" } else { "" },
@@ -30,7 +27,7 @@ pub(super) fn add_sizes(answer: &mut Answer, result: &StudyResult, searcher: &Se
         ];
         TableRow {
             is_chosen: row.is_chosen && row.outcome == Some(VerdictStatus::Met),
-            ..TableRow::new(row.outcome, weight, cells)
+            ..TableRow::new(row.outcome, place, cells)
         }
     };
     answer.screen.add_table(Table::new(
@@ -44,14 +41,14 @@ pub(super) fn add_sizes(answer: &mut Answer, result: &StudyResult, searcher: &Se
         answer.screen.figures.push(("chosen size".to_owned(), state.candidate.name.clone()));
         answer.screen.figures.push(("monthly cost".to_owned(), format_usd(state.monthly_cost_usd)));
         if searcher.are_objectives_met() && state.runs < USUAL_RUNS_MIN {
-            let text = "with so few replications, a placement that needs more nodes can go unseen";
-            answer.add(Entry::context(Topic::Check, Weight::Important, text));
+            let text = "with so few runs, the search can overlook a placement of pods that needs more nodes";
+            answer.add(Entry::context(Topic::Check, text));
         }
     }
     let is_missed = rows.iter().all(|row| row.outcome == Some(VerdictStatus::Missed));
     let tested =
         searcher.candidate_states.first().map(|it| describe_scenario(&result.title, &it.candidate.model, is_missed));
-    answer.add(Entry::context(Topic::Tested, Weight::Important, tested.as_ref().unwrap_or(&result.title)));
+    answer.add(Entry::context(Topic::Tested, tested.as_ref().unwrap_or(&result.title)));
     answer.screen.not_covered.push("other incidents and loads".to_owned());
 }
 
@@ -75,5 +72,6 @@ fn describe(row: &Row, searcher: &SearchState<'_>) -> String {
     reason
         .or_else(|| row.why.clone())
         .filter(|_| !row.is_chosen)
-        .unwrap_or_else(|| values.collect::<Vec<_>>().join("; "))
+        .or_else(|| values.reduce(|all, next| format!("{all}; {next}")))
+        .unwrap_or_else(|| if row.outcome == Some(VerdictStatus::Met) { "every pod has a node" } else { "" }.to_owned())
 }

@@ -5,7 +5,7 @@ use super::groups::EquallySizedGroups;
 use super::size_sequence::has_zone_failure;
 use crate::studies::shared::survivors::zone_count;
 use reports::Cell;
-use reports::internal::answer::{Entry, Label, Weight};
+use reports::internal::answer::{Entry, Label, Place};
 use scenarios::catalogue::{InstanceType, instance_type, instance_types};
 use serde_json::{Value, json};
 use sim_eks::Model;
@@ -89,6 +89,6 @@ impl OtherType {
         let (name, nodes, usd) = (self.name, self.nodes, Cell::usd(saving).text);
         let text = format!("By arithmetic, {nodes} × {name} would save {usd} a month. Test that with {}", self.flags);
         let fields = json!({ "instance_type": name, "nodes": nodes, "saves_usd_a_month": saving.round() });
-        Some((Label::Question.entry(text).weighing(Weight::Important), fields))
+        Some((Label::Question.entry(text).placed(Place::Answer), fields))
     }
 }

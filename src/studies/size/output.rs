@@ -21,7 +21,7 @@ use crate::studies::shared::missing_requests::{MissingRequests, SET_REQUESTS};
 use crate::studies::shared::pod_limit::lacks_addresses;
 use crate::trial::{Trial, replications_that_miss};
 use reports::diagnosis::Cause;
-use reports::internal::answer::{Answer, Entry, Label, NextStep, STATE_REPLICAS, Topic, Weight};
+use reports::internal::answer::{Answer, Entry, Label, NextStep, Place, STATE_REPLICAS, Topic};
 use reports::internal::{Evidence, Judged, Miss, added_defect, judge};
 use reports::{Cell, Column, Detail, Row, RunWarning, StudyResult};
 use serde_json::{Value, json};
@@ -129,12 +129,12 @@ pub(super) fn build_result(
     let steps = [
         (!search.assumed_replicas.is_empty(), STATE_REPLICAS),
         (may_need_more, SET_REQUESTS),
-        (!doubts.is_empty(), "settle the doubt under But"),
+        (!doubts.is_empty(), "settle the doubt under Judged"),
     ];
     if let Some((_, step)) = steps.iter().find(|(applies, _)| *applies && verdict == Some(VerdictStatus::Open)) {
         answer.screen.decide_by(step);
     }
-    answer.extend(doubts.into_iter().map(|text| Label::Caveat.entry(text).weighing(Weight::Essential)));
+    answer.extend(doubts.into_iter().map(|text| Label::Caveat.entry(text)));
     let (replicas, fewer_replicas) = replicas.unzip();
     answer.extend(replicas);
     let arithmetic = chosen.as_ref().map_or_else(Vec::new, |it| Arithmetic::of(&it.state.candidate.model));
@@ -148,7 +148,7 @@ pub(super) fn build_result(
         answer.add(if kept.is_assumed { Label::Caveat } else { Label::Why }.entry(&kept.reason));
     }
     // Fargate has its row, and needs an explanation only if it is the best choice.
-    answer.extend(best_fargate.iter().map(|fargate| fargate.entry().weighing(Weight::Essential)));
+    answer.extend(best_fargate.iter().map(|fargate| fargate.entry().placed(Place::Answer)));
     answer.extend(entries_of_size);
     answer.extend(inconclusive_candidates(
         &entries[..chosen.as_ref().filter(|_| is_met).map_or(entries.len(), |it| it.state_index)],
@@ -219,11 +219,11 @@ fn describe_replicas(advice: &ReplicaAdvice, usd: Option<f64>) -> Option<(Entry,
         ReplicaAdvice::Fewer { text, size, sets } => {
             let saving = Some(usd? - size.monthly_cost_usd?).filter(|saving| *saving >= 1.0)?;
             let brief = format!(
-                "If the stated rate is the peak, {text} keep the targets, with {} for {} a month less",
+                "If the stated rate is the peak, you can go further: {text} keep the targets, with {} for another {} a month less",
                 counted(size.nodes_before as usize, "node"),
                 format_usd(Some(saving))
             );
-            let entry = Label::Replicas.entry(format!("{brief}: {}", reports::set_flags(sets)));
+            let entry = Label::Replicas.entry(format!("{brief}: {}", reports::set_flags(sets))).under(Topic::Question);
             Some((entry, Some(json!({ "name": size.name, "usd_a_month": size.cost_in_whole_cents(), "set": sets }))))
         }
     }
@@ -408,15 +408,13 @@ impl<'c> ChosenSize<'c> {
     }
 
     fn entries(&self, comparisons: &ComparisonResults<'_>) -> Vec<Entry> {
-        let mut entries = Vec::from_iter(self.describe_current(comparisons).map(|text| {
-            Entry::also(format!("the cluster has {text}"))
-                .under(Topic::Today)
-                .weighing(Weight::Essential)
-                .in_full(format!("Today the cluster has {text}"))
-        }));
+        let mut entries = Vec::from_iter(
+            self.describe_current(comparisons)
+                .map(|text| Entry::also(format!("Today the cluster has {text}")).under(Topic::Today)),
+        );
         if comparisons.request_range.is_some() {
-            let text = format!("{}. The results below are for {}", SizeRange::assumption(), self.summary().name);
-            entries.push(Label::Caveat.entry(text).weighing(Weight::Essential));
+            let text = format!("{}. The table is for {}", SizeRange::assumption(), self.summary().name);
+            entries.push(Label::Caveat.entry(text));
         }
         entries.extend(self.frequent_failures_caveat());
         let search = self.searcher.search;
@@ -438,17 +436,25 @@ impl<'c> ChosenSize<'c> {
         entries.extend(missing_requests_warning(search).filter(|_| !is_decisive));
         match &self.changes.display_lines[..] {
             _ if search.shrinks(self.state.candidate) && !self.searcher.are_objectives_met() => {
-                entries.push(Label::Change.entry("none, because a cluster that misses an objective should not shrink"))
+                entries.push(no_change("because a cluster that misses an objective should not shrink"))
             }
-            _ if !self.is_safe() => entries.push(Label::Change.entry("none, until that problem is solved")),
+            _ if !self.is_safe() => entries.push(no_change("until that problem is solved")),
             [] if !search.completeness.is_complete() => {
-                entries.push(Label::Change.entry("none, because a smaller size can be judged only with all workloads"))
+                entries.push(no_change("because a smaller size can be judged only with all workloads"))
             }
-            [] => entries.push(Label::Change.entry("none, the cluster already has this size")),
+            [] => entries.push(
+                Label::Change
+                    .entry(if is_decisive {
+                        "do not shrink the cluster, which may even need more nodes"
+                    } else {
+                        "keep the size that the cluster has"
+                    })
+                    .in_full("none, the cluster already has this size"),
+            ),
             lines => {
                 entries.extend(lines.iter().map(|line| Label::Change.entry(line).only_in_account()));
                 // The screen has all edits or none: without its new minimum, an autoscaler would shrink a group again.
-                entries.push(Label::Change.entry(lines.join("; ")).only_on_screen());
+                entries.push(Label::Change.entry(format!("change {}", lines.join("; "))).only_on_screen());
             }
         }
         for zone in comparisons.rows_by_zone.iter().filter(|zone| {
@@ -744,6 +750,10 @@ impl<'c> ChosenSize<'c> {
             "single_replica_down": names(false),
         })
     }
+}
+
+fn no_change(reason: &str) -> Entry {
+    Label::Change.entry(format!("keep today's size, {reason}")).in_full(format!("none, {reason}"))
 }
 
 fn missing_requests_warning(search: &SizeSearch) -> Option<Entry> {

@@ -29,7 +29,7 @@ use crate::studies::shared::{AssumptionCheck, Baseline, Depth, FitCheck, Growth,
 use crate::studies::{StudyDefinition, StudyResult};
 use crate::trial::Trial;
 use crate::{PlannedRuns, RunOptions};
-use reports::internal::answer::{Label, Weight};
+use reports::internal::answer::{Label, Place};
 use scenarios::InputErrors;
 use scenarios::internal::is_application;
 use scenarios::measured::{self, AT_PEAK};
@@ -352,7 +352,7 @@ impl Sizing<'_> {
                 super::output::format_usd(saving)
             );
             let in_full = format!("{brief}: {}", reports::set_flags(&sets));
-            result.edit_answer(|answer| answer.add(Label::Question.entry(in_full).weighing(Weight::Essential)));
+            result.edit_answer(|answer| answer.add(Label::Question.entry(in_full).placed(Place::Answer)));
             let fields =
                 serde_json::json!({ "name": size.name, "usd_a_month": size.cost_in_whole_cents(), "set": sets });
             result.named.insert("smaller_requests".to_owned(), fields);

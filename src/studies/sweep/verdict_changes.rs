@@ -2,7 +2,7 @@
 //! verdict. `result.json` lists these verdict changes under `cliffs`.
 
 use super::{Series, SweepPoint};
-use reports::internal::answer::{Answer, Entry, Label, NextStep, Weight, format_names};
+use reports::internal::answer::{Answer, Entry, Label, NextStep, Topic, format_names};
 use reports::internal::{Judged, judge_study};
 use reports::{Cell, Column, Row};
 use serde_json::{Value, json};
@@ -16,7 +16,12 @@ const DESCRIBED_SERIES_MAX: usize = 12;
 
 /// Returns the answer of a sweep. Each [`Series`] gets one sentence that describes its verdicts. Further
 /// sentences give the cause of the first verdict change, and the metrics that change at the same point.
-pub(super) fn answer(all_series: &[Series<'_>], columns: &[Column], rows: &[Judged]) -> (Answer, Judged) {
+pub(super) fn answer(
+    all_series: &[Series<'_>],
+    points: &[SweepPoint],
+    columns: &[Column],
+    rows: &[Judged],
+) -> (Answer, Judged) {
     let verdicts = Vec::from_iter(all_series.iter().flat_map(Series::verdicts));
     let first = verdicts.iter().copied().find(|it| *it != VerdictStatus::Unknown);
     // Points that differ have no verdict together, unless a reason that they share gives one.
@@ -29,7 +34,7 @@ pub(super) fn answer(all_series: &[Series<'_>], columns: &[Column], rows: &[Judg
     });
     let mut answer = Answer::new(if is_mixed { headline.without_target() } else { headline });
     answer.extend(described.map(|(verdict, text)| {
-        Entry::also(text).weighing(Weight::Background).stating(verdict.filter(|_| study.describe_reason().is_none()))
+        Entry::also(text).in_details().stating(verdict.filter(|_| study.describe_reason().is_none()))
     }));
     let more = all_series.len().saturating_sub(DESCRIBED_SERIES_MAX);
     answer.extend((more > 0).then(|| Entry::also(format!("The table has {more} more combinations")).only_in_account()));
@@ -41,22 +46,52 @@ pub(super) fn answer(all_series: &[Series<'_>], columns: &[Column], rows: &[Judg
             answer.extend(describe_largest_change(all_series, columns));
         }
     }
-    answer.screen.next_steps.extend(next_step(all_series).filter(|_| study.describe_reason().is_none()));
+    answer.extend(describe_choice(points).filter(|_| is_mixed).map(|text| Entry::context(Topic::Fix, text)));
+    answer.screen.next_steps.extend(next_step(all_series, points).filter(|_| study.describe_reason().is_none()));
     (answer, study)
 }
 
+/// Returns the index and the monthly cost of the cheapest point that passes by design, if the points differ in cost.
+pub(super) fn cheapest_passing(points: &[SweepPoint]) -> Option<(usize, f64)> {
+    let price = |point: &SweepPoint| {
+        let mut cells = point.row.cells.iter();
+        cells.find(|cell| cell.measure.as_deref() == Some("cost.month.total"))?.value.map(f64::round)
+    };
+    let passes = |it: &SweepPoint| it.row.outcome == Some(VerdictStatus::Met) && !it.requests.is_served_by_accident;
+    let passing = points.iter().enumerate().filter(|(_, it)| passes(it)).filter_map(|(at, it)| Some((at, price(it)?)));
+    passing.min_by_key(|(_, usd)| *usd as i64).filter(|(_, usd)| points.iter().any(|it| price(it) != Some(*usd)))
+}
+
+fn describe_choice(points: &[SweepPoint]) -> Option<String> {
+    points.iter().find(|it| it.row.outcome == Some(VerdictStatus::Met) && !it.requests.is_served_by_accident)?;
+    Some(match cheapest_passing(points) {
+        Some((at, usd)) => {
+            format!(
+                "the cheapest row that meets every target is {}, at {} a month",
+                points[at].row.name,
+                Cell::usd(usd).text
+            )
+        }
+        None => "keep to a row that is marked as met".to_owned(),
+    })
+}
+
 /// Suggests a run of the first point that meets the objectives at a threshold. Only if none does is a fix needed.
-fn next_step(all_series: &[Series<'_>]) -> Option<NextStep> {
+fn next_step(all_series: &[Series<'_>], points: &[SweepPoint]) -> Option<NextStep> {
     let sets = |row: &Row| row.settings.iter().map(|(path, value)| format!("{path}={value}")).collect();
     let rows = all_series.iter().flat_map(|series| &series.points).map(|(_, point)| &point.row);
     let missed = rows.clone().find(|row| row.outcome == Some(VerdictStatus::Missed))?;
     let at_thresholds = all_series.iter().flat_map(|series| {
         find_verdict_changes(&series.verdicts()).into_iter().flatten().map(|at| &series.points[at].1.row)
     });
-    Some(match at_thresholds.chain(rows).find(|row| row.outcome == Some(VerdictStatus::Met)) {
-        Some(met) => NextStep::Run(sets(met)),
-        None => NextStep::Advise(sets(missed)),
-    })
+    let cheapest = cheapest_passing(points).map(|(at, _)| &points[at].row);
+    Some(
+        match cheapest.into_iter().chain(at_thresholds).chain(rows).find(|row| row.outcome == Some(VerdictStatus::Met))
+        {
+            Some(met) => NextStep::Run(sets(met)),
+            None => NextStep::Advise(sets(missed)),
+        },
+    )
 }
 
 /// Returns every change of the verdict as JSON.
@@ -177,7 +212,11 @@ fn verdict_label(verdict: VerdictStatus) -> &'static str {
 
 fn explain_miss(SweepPoint { row, verdict, .. }: &SweepPoint) -> Option<Entry> {
     let why = row.why.as_ref().filter(|_| row.outcome == *verdict && *verdict == Some(VerdictStatus::Missed))?;
-    Some(Label::Why.entry(format!("{} misses: {why}", row.name)))
+    Some(
+        Label::Why
+            .entry(format!("with {}, {} is missed: {why}", row.name, reports::internal::name_missed_target(row)))
+            .in_full(format!("{} misses: {why}", row.name)),
+    )
 }
 
 fn describe_verdict_change(series: &Series<'_>, verdict_change: [usize; 2]) -> impl Iterator<Item = Entry> {
@@ -190,7 +229,8 @@ fn describe_verdict_change(series: &Series<'_>, verdict_change: [usize; 2]) -> i
         .take(LISTED_METRICS_MAX)
         .map(|(old, new)| format_metric_change(old, new))
         .reduce(|all, next| format!("{all}; {next}"));
-    why.into_iter().chain(description.map(|description| Entry::also(format!("At the threshold: {description}"))))
+    why.into_iter()
+        .chain(description.map(|description| Entry::also(format!("At the threshold: {description}")).in_details()))
 }
 
 /// Describes the largest change of a metric between two adjacent points. The summary uses this sentence if the verdict

@@ -149,7 +149,8 @@ fn nlb_gets_a_question_with_a_short_sleep_instead_of_one_of_minutes() {
 fn page_has_each_edit_under_its_weakness_with_its_line_and_price() {
     let (dir, _) = audit_of(&[NODES, WEB, SERVICE, INGRESS]);
     let page = dir.read("out/report.html");
-    let table = page.split("What to do").nth(1).and_then(|rest| rest.split("</table>").next()).expect("a table");
+    let table =
+        page.split("<section id=\"actions\"").nth(1).and_then(|rest| rest.split("</table>").next()).expect("a table");
     for text in ["single-replica:", "run 2 replicas", "all.yaml:8", "no extra cost", "drawback"] {
         assert!(table.contains(text), "no {text} in {table}");
     }

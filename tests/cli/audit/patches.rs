@@ -2,6 +2,7 @@
 
 use super::edits::{CLUSTER, INGRESS, NODES, SERVICE, WEB, audit_of, offered};
 use super::{audit, weakness};
+use crate::short_summary::{numbered, part};
 use crate::support::TestDir;
 use serde_json::Value;
 
@@ -71,13 +72,10 @@ fn field_beside_a_possible_secret_gets_a_diff_without_it() {
 #[ignore = "slow"]
 fn problem_is_on_the_screen_only_with_its_remedy() {
     let (_, screen, _) = with_one_nat_gateway().run(&format!("audit {OPTIONS} --brief"));
-    let problems: Vec<&str> = screen.split("\n\n").filter(|block| block.starts_with(char::is_numeric)).collect();
-    assert!(!problems.is_empty(), "{screen}");
-    for problem in problems {
-        assert!(
-            problem.contains(if problem.contains("NAT") { "Fix   Add a NAT" } else { "Fix   Run 2 replicas" }),
-            "{screen}"
-        );
+    let [problems, remedies] = ["Why", "Do"].map(|heading| numbered(&screen, heading));
+    assert!(!problems.is_empty() && problems.len() == remedies.len(), "{screen}");
+    for (problem, remedy) in problems.iter().zip(&remedies) {
+        assert!(remedy.starts_with(if problem.contains("NAT") { "Add a NAT" } else { "Run 2 replicas" }), "{screen}");
     }
 }
 
@@ -218,7 +216,9 @@ fn no_other_edit_stands_in_for_a_fix_that_awaits_its_owner() {
     dir.write("all.yaml", &[CLUSTER, NODES, &pinned, SERVICE, INGRESS].concat());
     let (_, screen, _) = dir.run(&format!("advise zone-outage {OPTIONS} --brief"));
     assert!(screen.contains("remove the zone constraint"), "{screen}");
-    assert!(!screen.contains("\nFix"), "{screen}");
+    // A recommended edit has a price.
+    let remedies = part(&screen, "Do");
+    assert!(!remedies.contains("at no extra cost") && !remedies.contains("USD a month"), "{screen}");
 }
 
 #[test]

@@ -89,7 +89,11 @@ fn sole_instance_gets_a_standby_in_its_custom_resource() {
     assert!(result["remedies"].to_string().contains("replicas=2"), "{}", result["audit"]["weaknesses"]);
     let patch = patch_text(&dir);
     assert!(patch.contains("/spec/instances") && patch.contains("topologySpreadConstraints"), "{patch}");
-    assert!(result["answer"].to_string().contains("Newly seen: failover-trigger:default/db"), "{}", result["answer"]);
+    assert!(
+        result["answer"].to_string().contains("The retest also finds these weaknesses: failover-trigger:default/db"),
+        "{}",
+        result["answer"]
+    );
 }
 
 #[test]

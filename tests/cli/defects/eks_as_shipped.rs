@@ -2,6 +2,7 @@
 
 use super::conditions::reasons;
 use super::diagnostics::{BASE, healthy_cluster, input, run, stored, verdict};
+use crate::short_summary::words;
 use crate::support::TestDir;
 use crate::support::data;
 
@@ -146,7 +147,7 @@ fn fix_that_opens_a_flow_removes_its_defect() {
     let dir = healthy_cluster();
     let arguments = "--set network.nat=Disable --set network.vpc_endpoints=ecr.api,ecr.dkr,s3 --replications 2";
     let (_, screen, _) = dir.run(&format!("audit {BASE} {arguments} --brief --out out"));
-    assert!(screen.contains("a retest finds no miss"), "{screen}");
+    assert!(words(&screen).contains("a retest finds no weakness that fails the audit"), "{screen}");
     assert!(!screen.contains("still there"), "{screen}");
 }
 

@@ -223,7 +223,7 @@ fn long_list_of_inputs_leaves_the_findings_on_the_first_screen() {
         command += &format!(" -f {file}");
     }
     let (_, screen, _) = dir.run(&command);
-    assert!(screen.contains("\n1  shop/web"), "{screen}");
+    assert!(screen.contains("\nWhy     shop/web has a single replica"), "{screen}");
 }
 
 #[test]

@@ -46,9 +46,12 @@ fn lockout_misses_an_own_scenario_unless_an_objective_intends_it() {
 fn harm_without_an_objective_is_in_the_headline_and_decides_between_equal_prices() {
     let slow = "faults = [{ kind = 'zone.impair', zone = 'a', latency = '200ms', at = '2m', duration = '8m' }]\n";
     let dir = scenario(&[TRAFFIC, slow]);
-    assert!(headline(&result_of(&dir, RUN)).contains("but requests to web are slow"));
-    assert!(!headline(&result_of(&dir, &format!("{RUN} --set faults=[]"))).contains("but"));
-    assert!(!headline(&result_of(&dir, &format!("{RUN} --objective traffic.time_slow<=10m"))).contains("but"));
+    assert!(headline(&result_of(&dir, RUN)).starts_with("Some requests to default/web are slow"));
+    assert!(!headline(&result_of(&dir, &format!("{RUN} --set faults=[]"))).contains("slow"));
+    // With an objective, the harm is no caveat on the verdict, and is stated once.
+    let judged = result_of(&dir, &format!("{RUN} --objective traffic.time_slow<=10m"));
+    assert!(!judged["answer"][0]["text"].to_string().contains("but"), "{}", judged["answer"]);
+    assert_eq!(headline(&judged).matches("web are slow").count(), 1, "{}", headline(&judged));
     let compare = "compare own.toml --replications 6 --try";
     assert_eq!(result_of(&dir, &format!("{compare} faults.0.duration=1m"))["recommended"], "faults.0.duration=1m");
     assert_eq!(result_of(&dir, &format!("{compare} faults.0.duration=475s"))["recommended"], "as it is");

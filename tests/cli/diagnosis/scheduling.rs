@@ -52,7 +52,7 @@ fn always_unschedulable_pods_are_not_blamed_on_the_fault() {
         "deployments = [{UNSCHEDULABLE_WORKLOAD}]\nobjectives = {{ 'workload.recovery' = '<= 5m' }}"
     ));
     let why = "why: 4 pods of shop/web (nodeSelector lane=front) are unschedulable before the fault: 0/3 nodes are";
-    assert_contains_all(&text, &["MISSED", why, "is about the same without this: zone eu-west-1a loses power"]);
+    assert_contains_all(&text, &["MISSED", why, "trigger: it hardly matters that zone eu-west-1a loses power"]);
     assert!(!text.contains("marked NotReady"), "{text}");
 }
 

@@ -25,7 +25,7 @@ fn broken_selector_fails_the_diff_unless_accepted_and_check_warns_of_it() {
     let (code, comment, _) = dir.run("diff old.yaml new.yaml -f cluster.yaml --format markdown");
     let start = "**✗ This change breaks 1 reference, so nothing was simulated.**";
     assert!(
-        code == 99 && comment.contains(&format!("{start}\n\n- Broken: Service shop/cart {problem} \\[new.yaml:")),
+        code == 99 && comment.contains(&format!("{start}\n\n**Why**\n\n- Service shop/cart {problem} \\[new.yaml:")),
         "{comment}"
     );
     assert!(!comment.contains("saves"), "{comment}");
@@ -66,7 +66,7 @@ fn run_misses_for_a_contradiction_and_names_an_absent_target() {
         (
             "http://cart",
             "http://planted",
-            "MET Every service",
+            "MET Users notice nothing",
             "shop/storefront has the address of a Service that is not in",
         ),
     ] {

@@ -175,7 +175,7 @@ fn comment_shows_new_warnings_and_folds_old_ones() {
     let dir = sides(&old, &(old.clone() + &deployment("zeta", 1, "")));
     let comment = dir.run("diff old.yaml new.yaml --format markdown").1;
     let (shown, folded) = comment.split_once("<details>").unwrap();
-    assert!(shown.contains("new with this change: loans/zeta has a single replica"), "{comment}");
+    assert!(shown.contains("New with this change: loans/zeta has a single replica"), "{comment}");
     assert!(!shown.contains("alone") && !shown.contains("index"), "{comment}");
     assert!(folded.contains("loans/index"), "{comment}");
 }

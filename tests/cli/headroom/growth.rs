@@ -202,7 +202,8 @@ fn an_unmeasured_hpa_does_not_hide_the_known_limit() {
     let others = format!("{worker}, {{ name = 'bare', replicas = 8, cpu = '0', memory = '0' }}");
     let result = headroom(&edited(cluster_dir(9, ""), "'256Mi' }", &others), "");
     let headline = result["answer"][0]["text"].to_string();
-    assert!(headline.contains("without requests, but the HPA of default/worker"), "{headline}");
+    assert!(headline.contains("pods without requests"), "{headline}");
+    assert!(headline.contains("But the HPA of default/worker may be at its maximum already"), "{headline}");
 }
 
 #[test]
@@ -283,9 +284,15 @@ fn stated_traffic_is_charted_with_and_without_a_zone_and_today_has_one_price() {
     let dir = edited(cluster_dir(3, ""), "replicas = 20", "replicas = 12");
     for command in ["headroom", "size --nodes 3..4 --replications 2"] {
         let result = study(&dir, &format!("{command} -f cluster.toml --traffic web=5/s")).1;
-        let page = dir.read("out/report.html");
-        assert_eq!(page.matches("<section id=\"users-").count(), 2, "{command}");
-        assert!(page.contains("with a zone lost") || page.contains("the worst zone is lost"), "{command}");
+        // The page leaves out a chart that shows no trend, but its file is written.
+        for (number, title) in [(3, "Latency p99 of users"), (4, "Share of users")] {
+            let chart = dir.read(&format!("out/plots/picture-{number}.svg"));
+            assert!(chart.contains(title), "{command}");
+            assert!(chart.contains("with a zone lost") || chart.contains("the worst zone is lost"), "{command}");
+        }
+        if command == "headroom" {
+            assert!(dir.read("out/report.html").contains("Chart: Latency p99 of users"));
+        }
         if let Some(today) = result["current_usd_a_month"].as_f64() {
             let mut cells = result["rows"][0]["cells"].as_array().into_iter().flatten();
             let price = number(&cells.find(|it| it["unit"] == "usd").expect("a price")["value"]);

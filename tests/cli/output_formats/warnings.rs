@@ -43,7 +43,10 @@ fn warnings_after_a_met_verdict_are_grouped_and_counted() {
     assert_eq!(lines[2..5], expected);
     assert!(lines[5].starts_with("Warning: 1 more warning"), "{text}");
     let result = report.answer();
-    assert!(report.to_html().contains("Warning</dt><dd>A and 1 other: ignored"));
+    let page = report.to_html();
+    let opening =
+        page.split("<section id=\"verdict\"").nth(1).and_then(|it| it.split("</section>").next()).expect("the answer");
+    assert!(opening.to_lowercase().contains("<p class=\"caveat\">a and 1 other: ignored"), "{opening}");
     for format in [result.to_markdown(), result.to_junit(), result.to_json()] {
         assert!(format.contains("Warning: a and 1 other: ignored"), "{format}");
     }

@@ -7,7 +7,7 @@ use super::{AUDIT, Repository};
 #[ignore = "slow"]
 fn weakness_of_the_cluster_is_missed_and_a_well_built_one_has_none() {
     let repository = Repository::of(&MANAGED);
-    repository.assert_prints(&format!("{AUDIT} ."), &["No single incident takes a well-built service"]);
+    repository.assert_prints(&format!("{AUDIT} ."), &["no single incident takes a well-built service"]);
     assert_eq!(repository.verdict(&format!("{AUDIT} .")), "open");
     let audit = format!("{AUDIT} . --var single_nat_gateway=true");
     repository.assert_prints(&audit, &["OPEN", "Use a NAT gateway in each zone"]);

@@ -1,6 +1,7 @@
 //! Finding and choosing environments.
 
 use super::{AUDIT, CLUSTER, Repository, workload};
+use crate::short_summary::words;
 
 const LIMITS: &str = "[service_limits]\nother = \"2h\"\n";
 
@@ -242,7 +243,7 @@ fn production_is_judged_and_the_others_are_named() {
     for command in [AUDIT, "run zone-outage --replications 2 --sensitivity off"] {
         let (_, screen, errors) = repository.run(&format!("{command} . --brief"));
         assert!(screen.starts_with("MET"), "{screen}{errors}");
-        assert!(screen.contains("environment production (--env also takes dev and staging)"), "{screen}");
+        assert!(words(&screen).contains("environment production (--env also takes dev and staging)"), "{screen}");
     }
 }
 

@@ -1,5 +1,6 @@
 //! A screen has every row that was asked for, and each problem with its own remedy.
 
+use super::{numbered, part};
 use crate::support::TestDir;
 
 fn screen(command: &str) -> String {
@@ -20,7 +21,7 @@ fn block(screen: &str, start: &str) -> String {
 #[ignore = "slow"]
 fn fix_of_an_allowed_outage_does_not_stand_for_the_miss() {
     let screen = screen("run zone-outage --replications 6 --sensitivity off");
-    assert!(block(&screen, "1  ").contains("replicas of default/wiki are not safe"), "{screen}");
+    assert!(part(&screen, "Do").starts_with("More replicas of default/wiki are not safe"), "{screen}");
     assert!(!screen.contains("replicas of thumbnails"), "{screen}");
 }
 
@@ -28,8 +29,10 @@ fn fix_of_an_allowed_outage_does_not_stand_for_the_miss() {
 #[ignore = "slow"]
 fn misses_of_one_kind_with_different_remedies_are_separate_problems() {
     let screen = screen("run zone-outage --replications 6 --sensitivity off --set service_limits.other=1m");
-    assert!(!block(&screen, "1  ").contains("thumbnails"), "{screen}");
-    assert!(block(&screen, "2  ").contains("Fix Run 2 replicas of thumbnails"), "{screen}");
+    let [problems, remedies] = ["Why", "Do"].map(|heading| numbered(&screen, heading));
+    assert!(!problems[0].contains("thumbnails") && !remedies[0].contains("thumbnails"), "{screen}");
+    assert!(problems[1].starts_with("thumbnails has a single replica"), "{screen}");
+    assert!(remedies[1].starts_with("Run 2 replicas of thumbnails"), "{screen}");
 }
 
 #[test]
@@ -37,16 +40,18 @@ fn misses_of_one_kind_with_different_remedies_are_separate_problems() {
 fn run_without_a_search_gives_the_cause_for_each_service() {
     let screen = screen("run zone-outage --replications 2 --sensitivity off --set service_limits.other=1m");
     assert!(screen.contains("wiki has a single replica"), "{screen}");
-    assert!(screen.contains("For default/thumbnails: single replica"), "{screen}");
+    assert!(screen.contains("default/thumbnails is harmed because thumbnails has a single replica"), "{screen}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn sweep_of_two_settings_is_a_grid_and_its_headline_names_both() {
+fn sweep_of_two_settings_has_every_combination_and_its_headline_names_both() {
     let screen = screen("sweep zone-outage deployments.thumbnails.cpu=101m,102m,103m nodes=3,4,5 --replications 1");
     let (headline, grid) = (block(&screen, ""), block(&screen, "  "));
     assert!(headline.contains("nodes") && headline.contains("thumbnails.cpu"), "{screen}");
-    assert!(grid.contains(" 3 4 5 101m "), "{screen}");
+    for cpu in ["101m", "102m", "103m"] {
+        assert!((3..=5).all(|nodes| grid.contains(&format!(" {cpu} {nodes} "))), "{screen}");
+    }
     assert_eq!(grid.split(' ').filter(|it| ["met", "missed", "open"].contains(it)).count(), 9, "{screen}");
 }
 

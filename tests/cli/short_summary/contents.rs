@@ -13,9 +13,9 @@ fn screen(command: &str) -> String {
 fn partial_fix_names_the_service_that_it_leaves_down_and_the_rest_of_the_fix() {
     let screen =
         screen("run zone-outage . --replications 6 --sensitivity off --set deployments.payments.keeps_sessions=true");
-    assert!(screen.contains("Not enough: shop/storefront can be down for "), "{screen}");
+    assert!(screen.contains("still missed in a trial with that change: shop/storefront can be down for "), "{screen}");
     assert!(screen.contains("Nodes cannot reach the API server"), "{screen}");
-    assert!(screen.contains("Fix Run 2 replicas of payments"), "{screen}");
+    assert!(screen.contains("2. Run 2 replicas of payments"), "{screen}");
 }
 
 #[test]
@@ -33,27 +33,36 @@ fn downtime_over_a_limit_is_marked_if_it_is_excused() {
 #[ignore = "slow"]
 fn sweep_that_misses_everywhere_gives_the_cause() {
     let screen = screen("sweep zone-outage.toml . nodes=6,9 --replications 2");
-    assert!(screen.contains("Cause nodes=9 misses: "), "{screen}");
+    assert!(
+        screen.contains("Why With nodes=9, the target for \"recovery time\" is missed: nodes cannot reach"),
+        "{screen}"
+    );
 }
 
 #[test]
 #[ignore = "slow"]
 fn full_comparison_keeps_what_the_alternative_leaves_down() {
     let screen = screen("compare zone-outage . --try network.nat=HighlyAvailable --replications 6");
-    assert!(screen.contains("With network.nat=HighlyAvailable too, shop/storefront can be down for "), "{screen}");
+    assert!(screen.contains("Without a change, shop/storefront can be down for "), "{screen}");
+    assert!(screen.contains("A limit is still exceeded with \"network.nat=HighlyAvailable\""), "{screen}");
+    // The table says for how long.
+    assert!(screen.contains("missed network.nat=HighlyAvailable 6m"), "{screen}");
+    assert!(screen.contains("Time lost and p99 are for requests to shop/storefront"), "{screen}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn comparison_does_not_pass_off_a_new_miss_as_an_old_one() {
     let screen = screen("compare node-failure:shop/payments . --try service_limits.other=1m --replications 2");
-    assert!(screen.contains("With service_limits.other=1m, shop/"), "{screen}");
+    assert!(screen.contains("With \"service_limits.other=1m\", shop/"), "{screen}");
+    assert!(!screen.contains("A limit is still exceeded"), "{screen}");
 }
 
 #[test]
 fn comparison_names_the_service_over_its_limit_and_an_alternative_without_effect() {
     let screen = screen("compare node-failure:shop/payments . --try network.nat=Single --replications 2");
-    assert!(screen.contains("With network.nat=Single too, shop/storefront can be down for "), "{screen}");
+    assert!(screen.contains("Without a change, shop/storefront can be down for "), "{screen}");
+    assert!(screen.contains("A limit is still exceeded with \"network.nat=Single\""), "{screen}");
     assert!(screen.contains("network.nat=Single changes no result"), "{screen}");
 }
 
@@ -62,7 +71,8 @@ fn comparison_names_the_service_over_its_limit_and_an_alternative_without_effect
 fn undecided_benchmark_names_the_incident_behind_its_choice() {
     let screen = screen("benchmark three-zones auto-mode --replications 2");
     assert!(
-        screen.contains("cannot prove it") && screen.contains("auto-mode misses a target in zone-outage"),
+        screen.contains("cannot prove it")
+            && screen.contains("auto-mode misses a target in the incident \"zone-outage\""),
         "{screen}"
     );
 }

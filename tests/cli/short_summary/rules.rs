@@ -1,5 +1,6 @@
 //! Renders every study on a small and on a large cluster, at 80 and 100 columns, and checks the rules of a first screen.
 
+use super::{assert_layout, part};
 use crate::support::TestDir;
 use reports::{StudyResult, Style};
 use serde_json::Value;
@@ -51,13 +52,12 @@ fn checked_answer(dir: &TestDir, command: &str) -> (Value, String) {
     let result = StudyResult::from_json(&dir.read("out/result.json")).expect("a result");
     let screens = [80, 100].map(|width| {
         let screen = result.view().to_brief(Style { colour: false, width }, Some(Path::new("out/report.html")));
-        assert!(screen.lines().count() <= 25 && words_to_read(&screen) <= 180, "{command}:\n{screen}");
-        assert!(screen.lines().all(|line| line.chars().count() <= width), "{command}:\n{screen}");
+        assert_layout(&screen, width);
         screen
     });
     // Only the terminal says where `--patch` finds this result.
     assert_eq!(
-        printed.replace(" \\\n         --out out\n", "\n").replace(" --out out\n", "\n"),
+        printed.replace(" \\\n        --out out\n", "\n").replace(" --out out\n", "\n"),
         screens[1],
         "{command}"
     );
@@ -69,16 +69,13 @@ fn checked_answer(dir: &TestDir, command: &str) -> (Value, String) {
     assert!(!printed.contains('…') && !has_odds, "{printed}");
     let is_cut = |word: &&&str| word.contains("receipts-") && !word.contains("-api-for-burst-traffic");
     assert_eq!(words.iter().find(is_cut), None, "{printed}");
-    assert!(
-        printed.contains("\nNext     ") && printed.starts_with("MET") == printed.contains("\nScope    Not covered: "),
-        "{printed}"
-    );
+    assert!(answer["verdict"].is_null() || printed.contains("\nDo      "), "{printed}");
+    assert_eq!(printed.contains("\nNext    "), answer["next_command"].is_string(), "{printed}");
+    assert_eq!(printed.starts_with("MET"), part(&printed, "Judged").contains("This says nothing about "), "{printed}");
     let remarks = answer["remarks"].as_array().expect("remarks").iter().filter_map(|it| it["topic"].as_str());
     for term in remarks.chain(answer["verdict"].as_str()) {
         assert!(dir.run(&format!("explain {term}")).1.contains("(a term)"), "{term}");
     }
-    let headline = Vec::from_iter(printed.lines().take_while(|line| !line.is_empty())).join(" ");
-    assert!(!headline.contains(". "), "a headline is one sentence: {printed}");
     let conclusion = answer["conclusion"].as_array().expect("sentences").iter().filter_map(Value::as_str);
     assert!(conclusion.flat_map(|it| it.split(". ")).all(|it| it.split(' ').count() <= 30), "{printed}");
     (answer, words.join(" "))
@@ -142,7 +139,8 @@ fn audit_has_one_entry_for_a_cause_and_leads_with_the_public_service() {
             |problem: &&Value| problem["title"].to_string().to_lowercase().contains("single replica");
         assert_eq!(problems.iter().filter(is_single_replica).count(), 1, "{screen}");
         assert!(screen.contains(&format!("{NAMESPACE}/{} (public) can go down", name(count - 1))), "{screen}");
-        assert!(screen.contains("Fix Run 2 replicas of ") && screen.contains("After With "), "{screen}");
+        assert!(part(&screen, "Do").starts_with("Run 2 replicas of "), "{screen}");
+        assert!(part(&screen, "Do").contains("a retest finds"), "{screen}");
     }
 }
 
@@ -200,10 +198,4 @@ fn chance_of_a_miss_counts_the_runs_after_the_objective_was_decided() {
     findings.runs.push(findings.runs[0].clone());
     findings.runs[6].values[column] = Some(1.0);
     assert_eq!(chance(&report), "14 %");
-}
-
-/// Counts the words of a screen, apart from the table of what was served.
-fn words_to_read(screen: &str) -> usize {
-    let is_figures = |block: &&str| block.starts_with("  ") && block.contains(" lost") && block.contains("p99");
-    screen.split("\n\n").filter(|block| !is_figures(block)).flat_map(str::split_whitespace).count()
 }

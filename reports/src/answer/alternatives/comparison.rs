@@ -1,7 +1,7 @@
 //! Builds the result of `ekssim compare`, which lists every metric that differs, the largest differences first.
 
 use super::choice::{Choice, Contender, gain_for_users, usd};
-use super::{COMPARED_METRICS_MAX, columns, metric_comparison_cells, row_with_differences};
+use super::{COMPARED_METRICS_MAX, RESIZED, columns, metric_comparison_cells, row_with_differences};
 use crate::answer::accident;
 use crate::answer::headline::limits::describe_first_over_limit;
 use crate::answer::requests::audience::Side;
@@ -11,7 +11,10 @@ use crate::diagnosis::blast_radius::BlastRadius;
 use crate::diagnosis::judge::Judged;
 use crate::diagnosis::scope::base_scenario;
 use crate::diagnosis::{Report, RunWarning, variants};
-use crate::results::short_answer::{NextStep, Topic, Weight};
+use crate::results::Fix;
+use crate::results::comparison::Comparison;
+use crate::results::sentence_format::{capitalized, uncapitalized};
+use crate::results::short_answer::{NextStep, Topic, format_names};
 use crate::results::study_result::label::Label;
 use crate::results::{Cell, Column, Detail, Row, RunResults, StudyResult, VerdictStatus};
 use serde_json::json;
@@ -24,6 +27,9 @@ use sim_study::{Unit, paired_among};
 /// The terminal shows the values of at most this many metrics that have no objective. Further metrics are listed by
 /// name only.
 const SHOWN_METRICS_MAX: usize = 12;
+
+/// The start of the note that lists those, which the page does not need.
+pub(crate) const OTHER_METRICS_NOTE: &str = "These metrics differ too (see report.html): ";
 
 /// The name of the row without any change.
 pub const UNCHANGED: &str = "as it is";
@@ -80,7 +86,7 @@ impl Report {
         result.named.insert("recommended".to_owned(), json!(recommended.map(|at| &result.rows[at].name)));
         let mut answer = conclude(&result.rows, &choice, &others, unchanged);
         answer.add_open_rows(&result.rows, &judged, &choice.study);
-        answer.extend(self.exceeded_limits(&order));
+        answer.extend(self.exceeded_limits(&order, result.rows[0].outcome == Some(VerdictStatus::Missed)));
         for variant in self.variants.iter().filter(|it| it.findings.runs == self.findings.runs) {
             answer.add(Entry::also(format!("{} changes no result of any run", variant.name)));
         }
@@ -95,12 +101,19 @@ impl Report {
             minor.push("service.*");
         }
         if !minor.is_empty() {
-            result.notes.insert(0, format!("These metrics differ too (see report.html): {}.", minor.join(", ")));
+            result.notes.insert(0, format!("{OTHER_METRICS_NOTE}{}.", minor.join(", ")));
         }
         // If the runs have no objectives in common, only other metrics show how they differ.
         let differing = others.rows.iter().filter(|_| answer.screen.verdict.is_none()).take(COMPARED_METRICS_MAX);
         let metrics = Vec::from_iter(differing.filter_map(|row| row.cells.iter().find_map(|it| it.measure.as_deref())));
         let (comparison, table) = self.side_by_side(&order, &result, recommended, &metrics);
+        if let Some(best) = recommended.filter(|_| result.rows.len() > 1) {
+            answer.extend(explain_choice(&comparison, best, unchanged));
+        }
+        answer.add(Entry::context(
+            Topic::Tested,
+            format!("every row was tested in this scenario: {}", uncapitalized(&self.plan.title)),
+        ));
         comparison.attach_to(&mut result);
         answer.screen.add_table(table);
         result.details.push(others);
@@ -144,21 +157,33 @@ impl Report {
     }
 
     /// Names a service over its limit for each row that has one. The table has only the chance of that.
-    fn exceeded_limits(&self, order: &[usize]) -> Vec<Entry> {
-        let (over_today, mut texts) = (names_over_limit(&self.blast_radius), Vec::new());
+    fn exceeded_limits(&self, order: &[usize], is_missed_today: bool) -> Vec<Entry> {
+        let (over_today, mut texts, mut alike) = (names_over_limit(&self.blast_radius), Vec::new(), Vec::new());
         for &index in order {
             if let Some(radius) = self.variant_blast_radii.get(index)
                 && let Some(outage) = describe_first_over_limit(radius)
             {
-                // Today's line may not fit, and an old outage must not look like the alternative's doing.
-                let is_old = names_over_limit(radius).iter().all(|name| over_today.contains(name));
-                let too = if is_old { " too" } else { "" };
-                texts.push(format!("with {}{too}, {outage}", self.variants[index].name));
+                // An old outage must not look like the alternative's doing.
+                let label = self.label_of_row(&self.variants[index].name);
+                match names_over_limit(radius).iter().all(|name| over_today.contains(name)) {
+                    true => alike.push(format!("\"{label}\"")),
+                    false => texts.push(format!("with \"{label}\", {outage}")),
+                }
             }
         }
-        // The question is about the alternatives, so they come first on a full screen.
-        texts.extend(describe_first_over_limit(&self.blast_radius).map(|it| format!("without a change, {it}")));
-        texts.into_iter().map(|text| Entry::context(Topic::Down, Weight::Important, text)).collect()
+        if let Some(outage) = describe_first_over_limit(&self.blast_radius) {
+            let mut text = format!("without a change, {outage}");
+            // A row that misses has its cause already.
+            let first = self.blast_radius.limits.iter().flat_map(|it| it.with_status(LimitStatus::Over)).next();
+            if let Some(service) = first.filter(|it| !is_missed_today && !it.explanation.is_empty()) {
+                text += &format!(". The cause is that {}", uncapitalized(&service.explanation));
+            }
+            text.extend(
+                (!alike.is_empty()).then(|| format!(". A limit is still exceeded with {}", format_names(&alike))),
+            );
+            texts.insert(0, text);
+        }
+        texts.into_iter().map(|text| Entry::context(Topic::Down, text)).collect()
     }
 
     /// Returns the warnings about the runs. Each warning is labeled with the name of its table row: the base plan or a
@@ -170,6 +195,39 @@ impl Report {
         };
         self.run_warnings().into_iter().map(named).collect()
     }
+}
+
+/// Says what to do with the recommended row, and where its price differs most from that of the first.
+fn explain_choice(Comparison { table, costs, .. }: &Comparison, best: usize, unchanged: &str) -> Vec<Entry> {
+    if best == 0 {
+        return vec![Entry::context(Topic::Fix, format!("Nothing: keep {unchanged}"))];
+    }
+    let price = |row: usize| costs.rows.get(row)?.cells.last()?.value.map(f64::round);
+    let (name, difference) = (&table.rows[best].name, price(best).zip(price(0)).map_or(0.0, |(own, base)| own - base));
+    let change = if name == RESIZED { "resize the cluster".to_owned() } else { format!("choose {name}") };
+    let mut entries = vec![Entry::context(Topic::Fix, format!("{}, {}", capitalized(&change), Fix::price(difference)))];
+    let items = costs.rows.get(best).into_iter().flat_map(|row| costs.columns.iter().zip(&row.cells).rev().skip(1));
+    let changes = items.filter_map(|(column, cell)| Some((&column.heading, cell.difference.as_ref()?.value)));
+    if let Some((item, usd)) =
+        changes.max_by(|a, b| (a.1 * difference).total_cmp(&(b.1 * difference))).filter(|_| difference != 0.0)
+    {
+        let (amount, side) = (Cell::usd(usd.abs()).text, if usd < 0.0 { "less" } else { "more" });
+        let text = format!(
+            "the largest difference from {unchanged} is in the bill for {item}, which is {amount} a month {side}"
+        );
+        let rest = (difference - usd).round();
+        let side = if rest < 0.0 { "less" } else { "more" };
+        let rest = (rest.abs() >= 1.0).then(|| format!(". The other items cost {} {side}", Cell::usd(rest.abs()).text));
+        entries.push(Entry::context(Topic::Also, text + &rest.unwrap_or_default()));
+    }
+    let resized = table.rows.iter().position(|row| row.name == RESIZED && row.outcome == Some(VerdictStatus::Met));
+    let saving = resized.filter(|at| *at != best).and_then(|at| Some(price(0)? - price(at)?));
+    if let Some(usd) = saving.filter(|usd| *usd >= 1.0) {
+        let text =
+            format!("If you would rather keep the architecture, resizing alone saves {} a month", Cell::usd(usd).text);
+        entries.push(Entry::context(Topic::Question, text));
+    }
+    entries
 }
 
 fn names_over_limit(radius: &BlastRadius) -> Vec<&String> {
@@ -196,15 +254,15 @@ pub fn pairs(results: &RunResults) -> Detail {
 
 /// `unchanged` is what a sentence calls the row without any change.
 fn conclude(rows: &[Row], choice: &Choice, others: &Detail, unchanged: &str) -> Answer {
-    let subject = |row: &Row| if row.name == UNCHANGED { unchanged.to_owned() } else { row.name.clone() };
+    let subject = |row: &Row| match row.name.as_str() {
+        UNCHANGED => unchanged.to_owned(),
+        RESIZED => "today's architecture at its cheapest size".to_owned(),
+        name => name.to_owned(),
+    };
     let Some((base, verdict)) = rows.first().and_then(|row| Some((row, row.outcome?))) else {
         let largest = others.rows.first().map(|row| {
             let values = rows.iter().zip(&row.cells).map(|(it, cell)| format!("{} with {}", cell.brief(), subject(it)));
-            format!(
-                "the largest difference is in {}: {}",
-                row.name,
-                crate::results::short_answer::format_names(&Vec::from_iter(values))
-            )
+            format!("the largest difference is in {}: {}", row.name, format_names(&Vec::from_iter(values)))
         });
         return Answer::new(largest.unwrap_or_else(|| "no difference found".to_owned()));
     };
@@ -243,8 +301,10 @@ fn conclude(rows: &[Row], choice: &Choice, others: &Detail, unchanged: &str) -> 
                 others => format!("any of {} alternatives", others.len()),
             };
             let is_decided = choice.study.evidence().of_runs == Some(VerdictStatus::Missed);
-            let verb = if is_decided { "meets" } else { "is shown to meet" };
-            format!("neither {} nor {alternatives} {verb} every objective", subject(base))
+            match is_decided {
+                true => format!("neither {} nor {alternatives} meets every objective", subject(base)),
+                false => format!("it is undecided whether {} or {alternatives} meets every objective", subject(base)),
+            }
         }
     };
     let mut answer = Answer::new(choice.study.headline(text));
@@ -257,12 +317,15 @@ fn conclude(rows: &[Row], choice: &Choice, others: &Detail, unchanged: &str) -> 
     if let Some(why) = why_missed(base) {
         let is_shared = rows.iter().all(|row| why_missed(row) == why_missed(base));
         let who = if is_shared { "every row".to_owned() } else { subject(base) };
-        answer
-            .add(Label::Why.entry(format!("{who} misses: {why}")).in_full(format!("\"{}\" misses: {why}", base.name)));
+        answer.add(
+            Label::Why
+                .entry(format!("{who} misses a target: {why}"))
+                .in_full(format!("\"{}\" misses: {why}", base.name)),
+        );
     }
     for row in rows.iter().filter(|row| why_missed(row) != why_missed(base)) {
-        let text = why_missed(row).map(|why| format!("{} misses: {why}", row.name));
-        answer.extend(text.map(|text| Entry::context(Topic::Cause, Weight::Important, text)));
+        let text = why_missed(row).map(|why| format!("{} misses a target: {why}", subject(row)));
+        answer.extend(text.map(|text| Entry::context(Topic::Cause, text)));
     }
     if verdict == VerdictStatus::Missed && choice.study.overruling_reason().is_none() {
         // An alternative of `--try` is named after its setting. The command drops this step for any other.

@@ -2,24 +2,24 @@
 //!
 //! The page has every column. A terminal has those that fit into 80 characters, and any other miss below the table.
 
-use super::{MONTHLY_COST_METRIC, UNCHANGED, month};
+use super::{MONTHLY_COST_METRIC, RESIZED, RESIZED_LABEL, UNCHANGED, month, short_heading};
 use crate::answer::cost::{cost_item_heading, monthly_cost_items};
 use crate::answer::requests::audience::{Audience, Side, request_metric};
 use crate::answer::requests::comparison::cost_after;
+use crate::answer::requests::{NO_PERCENTILE, NO_PERCENTILE_NOTE, UNFINISHED_NOTE};
 use crate::answer::study::format_cell;
 use crate::diagnosis::Report;
 use crate::diagnosis::blast_radius::BlastRadius;
 use crate::diagnosis::verdict::limits::{RECOVERY, is_limit, judged_metric};
 use crate::results::comparison::{Comparison, VARIANT_NOUN};
 use crate::results::numbers::MISSING_VALUE;
-use crate::results::sentence_format::capitalized;
-use crate::results::short_answer::{Table, TableRow, Weight};
+use crate::results::short_answer::{Place, Table, TableRow, format_names};
 use crate::results::summary::find_estimate;
-use crate::results::text::{width, wrap};
+use crate::results::text::{two_line_width, width, wrap};
 use crate::results::{Cell, Column, Detail, Difference, Row, StudyResult, VerdictStatus};
 use sim_eks::internal::HarmKind;
 use sim_eks::measures::requests::{RequestMetric, Requester};
-use sim_eks::record::{RunPhase, SERVICE_RECOVERY};
+use sim_eks::record::{RunPhase, SERVICE_RECOVERY, SERVICES_OVER_LIMIT};
 use sim_kernel::internal::CompactSort;
 use sim_study::Objective;
 
@@ -28,7 +28,7 @@ const SCREEN_WIDTH: usize = 72;
 const GAP: usize = 2;
 /// The width at which a name wraps between its words, and beyond which it gets a line of its own.
 const NAME_WIDTHS: [usize; 2] = [16, 30];
-const HEADING_LINES_MAX: usize = 3;
+const COST_AFTER: &str = "usd_a_month_after";
 const GROWTH: &str = "workload.growth";
 
 /// How much a terminal needs a column, from most to least.
@@ -38,10 +38,14 @@ enum Need {
     /// If it does not fit, the figures that are not met follow the table.
     ColumnOrNote,
     IfItFits,
+    /// It has no figure, but the stored table keeps it.
+    Never,
 }
 
 struct Figure {
     column: Column,
+    /// The heading in the answer, which leaves the target to `Judged`.
+    heading: String,
     /// A cell for each alternative.
     cells: Vec<Cell>,
     need: Need,
@@ -74,6 +78,11 @@ impl Report {
         figures.add_metrics(metrics);
         figures.add_other_objectives();
         figures.add_costs();
+        if self.plan.has_traffic()
+            && figures.chosen.iter().any(|it| it.column.name == COST_AFTER && it.need != Need::IfItFits)
+        {
+            notes.push("The cost afterward leaves out what the requests cost.".to_owned());
+        }
 
         let mut table = Detail { heading: choices.heading.clone(), ..Detail::default() };
         table.columns.extend(figures.chosen.iter().map(|it| it.column.clone()));
@@ -81,7 +90,7 @@ impl Report {
             let cells = Vec::from_iter(figures.chosen.iter().map(|it| it.cells[at].clone()));
             for (cell, column) in cells.iter().zip(&table.columns) {
                 if cell.difference.as_ref().is_some_and(Difference::has_survivor_bias_remark) {
-                    notes.push(format!("With {}, {}: {}.", side.name, column.heading, cell.display_text()));
+                    notes.push(format!("With {}, {}: {}.", side.label, column.heading, cell.display_text()));
                 }
             }
             table.rows.push(Row {
@@ -92,18 +101,30 @@ impl Report {
             });
         }
         let note = notes.join(" ");
-        let on_screen = screen_table(&table, &figures.chosen, notes);
+        let on_screen = screen_table(&table, &sides, &figures.chosen, notes);
         let overlays = audience.map(|it| it.overlays()).unwrap_or_default();
         (Comparison { table, note, costs: cost_items(&sides), overlays }, on_screen)
+    }
+
+    /// Returns what an answer calls a row.
+    pub(crate) fn label_of_row<'a>(&'a self, name: &'a str) -> &'a str {
+        if name == RESIZED { RESIZED_LABEL } else { self.variant_label(name) }
     }
 
     /// Returns the base plan and the variants of `order`. An old record has `no_outages` for its variants.
     pub(crate) fn sides<'a>(&'a self, order: &[usize], no_outages: &'a BlastRadius) -> Vec<Side<'a>> {
         let name = if self.plan.base == UNCHANGED { "today" } else { &self.plan.base };
-        let mut sides = vec![Side { name, spec: self.spec(), findings: &self.findings, radius: &self.blast_radius }];
+        let mut sides = vec![Side {
+            name,
+            label: self.label_of_row(name),
+            spec: self.spec(),
+            findings: &self.findings,
+            radius: &self.blast_radius,
+        }];
         for &index in order {
             sides.push(Side {
                 name: &self.variants[index].name,
+                label: self.label_of_row(&self.variants[index].name),
                 spec: self.variant_specs().nth(index).unwrap_or(self.spec()),
                 findings: &self.variants[index].findings,
                 radius: self.variant_blast_radii.get(index).unwrap_or(no_outages),
@@ -116,10 +137,15 @@ impl Report {
 impl Figures<'_> {
     /// Adds a column, unless it is there already or has no figure.
     fn push(&mut self, column: Column, cells: Vec<Cell>, need: Need) {
+        let heading = column.heading.clone();
+        self.push_with_heading(column, heading, cells, need);
+    }
+
+    fn push_with_heading(&mut self, column: Column, heading: String, cells: Vec<Cell>, need: Need) {
         let is_known =
             self.chosen.iter().any(|it| it.column.name == column.name && it.cells[0].wanted == cells[0].wanted);
         if !is_known && cells.iter().any(|cell| cell.text != MISSING_VALUE) {
-            self.chosen.push(Figure { column, cells, need });
+            self.chosen.push(Figure { column, heading, cells, need });
         }
     }
 
@@ -129,7 +155,17 @@ impl Figures<'_> {
         if let Some(label) = label {
             column.heading = format!("{label} {}", self.objectives[at].text);
         }
-        self.push(column, self.choices.rows.iter().map(|row| row.cells[at].clone()).collect(), need);
+        let heading = match (label, self.objectives.get(at)) {
+            (Some(label), _) => label.to_owned(),
+            (None, Some(objective)) => short_heading(objective),
+            (None, None) => column.heading.clone(),
+        };
+        self.push_with_heading(
+            column,
+            heading,
+            self.choices.rows.iter().map(|row| row.cells[at].clone()).collect(),
+            need,
+        );
     }
 
     fn measured(&self, metric: &str) -> Vec<Cell> {
@@ -139,15 +175,14 @@ impl Figures<'_> {
     /// Adds the time lost and the p99, and returns the sentences that say whose they are.
     fn add_requests(&mut self, audience: &Audience<'_>) -> String {
         use RequestMetric::{Latency, Served, TimeLost, TimeSlow};
-        if audience.is_about_api {
-            self.push(Column::new("served", "served"), audience.cells(Served), Need::IfItFits);
+        let is_judged = |objective| matches!(request_metric(objective, self.sides[0].findings), Some((whose, Served)) if audience.is_same_as(whose));
+        if audience.is_about_api && !self.objectives.iter().any(is_judged) {
+            self.push(Column::new("served", "requests served"), audience.cells(Served), Need::IfItFits);
         }
-        self.push(Column::new("time_lost", "lost"), audience.cells(TimeLost), Need::Always);
+        self.push(Column::new("time_lost", "time lost"), audience.cells(TimeLost), Need::Always);
         let slow = audience.cells(TimeSlow);
-        if audience.is_about_api {
-            self.push(Column::new("time_slow", "slow"), slow, Need::IfItFits);
-        } else if differ_much(&slow) {
-            self.push(Column::new("time_slow", "slow"), slow, Need::ColumnOrNote);
+        if audience.is_about_api || differ_much(&slow) {
+            self.push(Column::new("time_slow", "time slow"), slow, Need::IfItFits);
         }
         let mut has_target = false;
         for (at, objective) in self.objectives.iter().enumerate() {
@@ -164,7 +199,9 @@ impl Figures<'_> {
             let minor = Some(if audience.is_api() { RunPhase::Before } else { RunPhase::During });
             for phase in [None, Some(RunPhase::Before), Some(RunPhase::During)] {
                 let need = if phase == minor { Need::IfItFits } else { Need::Always };
-                self.push(p99_column(phase), audience.cells(Latency(99, phase)), need);
+                let cells = audience.cells(Latency(99, phase));
+                let has_figure = cells.iter().any(|cell| cell.text != NO_PERCENTILE);
+                self.push(p99_column(phase), cells, if has_figure { need } else { Need::Never });
             }
         }
         audience.legend(!has_target)
@@ -172,7 +209,9 @@ impl Figures<'_> {
 
     /// Adds the time to recover or to scale out.
     fn add_recovery(&mut self) {
-        for (metrics, label) in [(&[RECOVERY, SERVICE_RECOVERY][..], "recovery"), (&[GROWTH][..], "scale-out")] {
+        for (metrics, label) in
+            [(&[RECOVERY, SERVICE_RECOVERY][..], "replicas back after"), (&[GROWTH][..], "scale-out time")]
+        {
             let cells = self.measured(metrics[0]);
             if let Some(at) = self.objectives.iter().position(|it| metrics.contains(&it.measure.as_str())) {
                 self.push_choice(at, Some(label), Need::Always);
@@ -225,7 +264,7 @@ impl Figures<'_> {
             // After a fault alone, the bill differs only by the nodes that are still being replaced.
             let is_planned = self.sides.iter().any(|it| it.spec.steps().any(|step| !step.is_fault()));
             let need = if is_planned { Need::ColumnOrNote } else { Need::IfItFits };
-            self.push(Column::new("usd_a_month_after", "monthly cost after"), cells, need);
+            self.push(Column::new(COST_AFTER, "monthly cost afterward"), cells, need);
         }
     }
 }
@@ -239,7 +278,7 @@ fn differ_much(times: &[Cell]) -> bool {
 
 fn p99_column(phase: Option<RunPhase>) -> Column {
     match phase {
-        None => Column::new("p99", "p99"),
+        None => Column::new("p99", "p99 latency"),
         Some(RunPhase::Before) => Column::new("p99_before", "p99 before"),
         Some(RunPhase::During) => Column::new("p99_during", "p99 during"),
         Some(_) => Column::new("p99_after", "p99 after"),
@@ -252,24 +291,37 @@ impl Figure {
     }
 
     fn screen_width(&self) -> usize {
-        let heading = &self.column.heading;
         let cells = (0..self.cells.len()).map(|row| width(&self.text(row)));
-        GAP + cells.fold(longest_word(heading).max(width(heading).div_ceil(HEADING_LINES_MAX)), usize::max)
+        GAP + cells.fold(two_line_width(&self.heading), usize::max)
+    }
+
+    /// Returns whether this is the chance of a long outage, and the `shown` columns already mark each row that misses it.
+    fn repeats_misses_of(&self, shown: &[usize], figures: &[Figure]) -> bool {
+        let is_marked =
+            |row: usize| shown.iter().any(|at| figures[*at].cells[row].outcome == Some(VerdictStatus::Missed));
+        let is_met = |row: usize| self.cells[row].outcome == Some(VerdictStatus::Met);
+        self.column.name == SERVICES_OVER_LIMIT && (0..self.cells.len()).all(|row| is_met(row) || is_marked(row))
     }
 
     /// Returns a sentence with the figures that are not met.
-    fn as_note(&self, rows: &[Row]) -> Option<String> {
-        let unmet = (0..rows.len()).filter(|at| self.cells[*at].outcome != Some(VerdictStatus::Met));
-        let mut figures = Vec::from_iter(unmet.map(|at| format!("{} {}", rows[at].name, self.text(at))));
-        if figures.is_empty() {
-            return None;
-        }
-        if (1..rows.len()).all(|at| self.text(at) == self.text(0)) {
-            figures = vec![format!("every row {}", self.text(0))];
-        } else if rows.len() > 2 && self.cells.iter().all(|it| it.outcome == Some(VerdictStatus::Missed)) {
-            figures = vec!["every row misses it".to_owned()];
-        }
-        Some(format!("{}: {}.", capitalized(&self.column.heading), figures.join("; ")))
+    fn as_note(&self, sides: &[Side<'_>]) -> Option<String> {
+        let unmet = Vec::from_iter((0..sides.len()).filter(|at| self.cells[*at].outcome != Some(VerdictStatus::Met)));
+        let (first, is_target) = (self.cells[*unmet.first()?].brief(), self.cells[0].outcome.is_some());
+        let figures = match self.cells.iter().all(|cell| cell.brief() == first) {
+            true => format!("{first} in every row"),
+            false => format_names(&Vec::from_iter(
+                unmet.iter().map(|at| format!("{} with {}", self.cells[*at].brief(), sides[*at].label)),
+            )),
+        };
+        let is_missed = unmet.iter().all(|at| self.cells[*at].outcome == Some(VerdictStatus::Missed));
+        Some(match is_target {
+            true => format!(
+                "A further target is {}: \"{}\" is {figures}.",
+                if is_missed { "missed" } else { "not shown to be met" },
+                self.heading
+            ),
+            false => format!("The {} is {figures}.", self.heading),
+        })
     }
 }
 
@@ -277,33 +329,41 @@ fn longest_word(text: &str) -> usize {
     wrap(text, 0).iter().map(|word| width(word)).max().unwrap_or(0)
 }
 
-fn screen_table(all: &Detail, figures: &[Figure], legend: Vec<String>) -> Table {
-    let (mut table, mut used) = (Table::new(VARIANT_NOUN, &[all.heading.as_str()], 0..0, Vec::new()), 0);
-    for row in &all.rows {
-        let mut line = TableRow::new(row.outcome, Weight::Essential, vec![row.name.clone()]);
-        (line.is_chosen, line.is_required) = (row.is_chosen, true);
+fn screen_table(all: &Detail, sides: &[Side<'_>], figures: &[Figure], mut legend: Vec<String>) -> Table {
+    let (mut table, mut used) = (Table::new(VARIANT_NOUN, &[""], 0..0, Vec::new()), 0);
+    for (row, side) in all.rows.iter().zip(sides) {
+        let line = TableRow {
+            is_chosen: row.is_chosen,
+            ..TableRow::new(row.outcome, Place::Answer, vec![side.label.to_owned()])
+        };
         let name = line.text(0);
-        let unbroken = longest_word(&row.name) + width(&name).saturating_sub(width(&row.name));
+        let unbroken = longest_word(side.label) + width(&name).saturating_sub(width(side.label));
         used = used.max(GAP + width(&name).min(NAME_WIDTHS[0]).max(unbroken).min(NAME_WIDTHS[1]));
         table.rows.push(line);
     }
     let (mut by_need, mut shown, mut notes) = (Vec::from_iter(0..figures.len()), Vec::new(), Vec::new());
     by_need.compact_sort_by_key(|at| figures[*at].need);
-    for at in by_need {
+    for at in by_need.into_iter().filter(|at| figures[*at].need != Need::Never) {
         let figure = &figures[at];
         if figure.need == Need::Always || used + figure.screen_width() <= SCREEN_WIDTH {
             used += figure.screen_width();
             shown.push(at);
-        } else if figure.need == Need::ColumnOrNote {
-            notes.extend(figure.as_note(&all.rows));
+        } else if figure.need == Need::ColumnOrNote && !figure.repeats_misses_of(&shown, figures) {
+            notes.extend(figure.as_note(sides));
         }
     }
     shown.compact_sort();
     for at in shown {
-        table.columns.push((figures[at].column.heading.clone(), true));
+        table.columns.push((figures[at].heading.clone(), true));
         for (index, row) in table.rows.iter_mut().enumerate() {
             row.cells.push(figures[at].text(index));
         }
+    }
+    if table.rows.iter().flat_map(|row| &row.cells).any(|cell| cell == NO_PERCENTILE) {
+        legend.push(NO_PERCENTILE_NOTE.to_owned());
+    }
+    if table.rows.iter().flat_map(|row| row.cells.iter().skip(1)).any(|cell| cell.contains("> ")) {
+        legend.push(UNFINISHED_NOTE.to_owned());
     }
     Table { note: [notes, legend].concat().join(" "), ..table }
 }

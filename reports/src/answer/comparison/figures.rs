@@ -2,7 +2,7 @@
 
 use crate::answer::{Answer, Entry};
 use crate::results::benchmark::{FigureRow, Figures, Order, Sample};
-use crate::results::short_answer::{Table, TableRow, Weight};
+use crate::results::short_answer::{Place, Table, TableRow};
 use crate::results::study_result::scorecard::CHANGED_FIGURES_KEY;
 use crate::results::summary::count_with_noun;
 use crate::results::{Cell, Column, Detail, Difference, Row, StudyResult, VerdictStatus};
@@ -25,10 +25,10 @@ pub(super) fn with_changes(
             let (old, new) = (&old.samples[from], &new.samples[to]);
             let order = new.compare(old, columns.len());
             orders.push(order);
-            let (change, weight) = match order {
-                Order::Worse => ("worse", Weight::Essential),
-                Order::Better => ("better", Weight::Important),
-                Order::MaybeBetter | Order::MaybeWorse => ("undecided", Weight::Useful),
+            let (change, place) = match order {
+                Order::Worse => ("worse", Place::Answer),
+                Order::Better => ("better", Place::Answer),
+                Order::MaybeBetter | Order::MaybeWorse => ("undecided", Place::Details),
                 Order::Close | Order::Unknown => {
                     row.cells.push(Cell::words(if order == Order::Close { "no difference" } else { "n/a" }));
                     continue;
@@ -36,7 +36,7 @@ pub(super) fn with_changes(
             };
             row.cells.push(changed_cell(old, new, order, change));
             let texts = [&row.name, &column.heading, old.mean.brief(), new.mean.brief(), change];
-            lines.push(TableRow::new(None, weight, texts.map(str::to_owned).into()));
+            lines.push(TableRow::new(None, place, texts.map(str::to_owned).into()));
         }
         rows.push(row);
     }
@@ -82,17 +82,14 @@ pub(super) fn reversed_verdicts(before: &StudyResult, after: &StudyResult, colum
     for (old, new) in before.rows.iter().zip(&after.rows) {
         for &(from, to) in columns {
             let Some((was, is)) = old.cells.get(from).zip(new.cells.get(to)) else { continue };
-            let (verb, weight) = match (was.outcome, is.outcome) {
-                (Some(VerdictStatus::Met), Some(VerdictStatus::Missed)) => ("now misses", Weight::Essential),
-                (Some(VerdictStatus::Missed), Some(VerdictStatus::Met)) => ("now meets", Weight::Important),
-                (Some(_), None) => ("is no longer judged by", Weight::Essential),
+            let verb = match (was.outcome, is.outcome) {
+                (Some(VerdictStatus::Met), Some(VerdictStatus::Missed)) => "now misses",
+                (Some(VerdictStatus::Missed), Some(VerdictStatus::Met)) => "now meets",
+                (Some(_), None) => "is no longer judged by",
                 _ => continue,
             };
             let (name, was, is) = (&after.columns[to].heading, was.brief(), is.brief());
-            entries.push(
-                Entry::also(format!("when {}, {name} {verb} the suite's target: {is}, was {was}", new.name))
-                    .weighing(weight),
-            );
+            entries.push(Entry::also(format!("when {}, {name} {verb} the suite's target: {is}, was {was}", new.name)));
         }
     }
     entries
@@ -101,7 +98,7 @@ pub(super) fn reversed_verdicts(before: &StudyResult, after: &StudyResult, colum
 fn changed_cost((cell, column): (&Cell, &Column)) -> Option<Entry> {
     let change = Difference::usd(cell.difference.as_ref()?.value).text;
     let text = format!("the monthly cost of {} is {} ({change})", column.heading, cell.brief());
-    Some(Entry::also(text).weighing(Weight::Essential))
+    Some(Entry::also(text))
 }
 
 fn changed_cell(old: &Sample, new: &Sample, order: Order, change: &str) -> Cell {

@@ -21,6 +21,7 @@ const CLAUSE_TEMPLATES: &[(&str, &str, &str)] = &[
     ("workload.*.degraded", "service * lacks a replica for {}", "service * keeps all its replicas"),
     ("workload.*.replicas.peak", "service * reaches a replica count of {}", ""),
     ("workload.down", "{} services go down", "no service goes down"),
+    ("service.recovery", "restoring all replicas takes {}", "no replica is lost"),
     ("service.downtime", "the longest service outage lasts {}", "no service goes down"),
     ("service.public_downtime", "the longest outage of a public service lasts {}", "no public service goes down"),
     ("service.*.downtime", "service * is down for {}", "service * stays up"),
@@ -42,9 +43,10 @@ const CLAUSE_TEMPLATES: &[(&str, &str, &str)] = &[
     ("dependency.downtime", "a dependency is down for {}", "no dependency goes down"),
     ("dependency.*.downtime", "the * dependency is down for {}", "the * dependency stays up"),
     ("traffic.availability", "{} of requests succeed", "every request succeeds"),
-    ("traffic.availability.before", "{} of requests succeed beforehand", ""),
+    ("traffic.availability.before", "{} of requests succeed before the incident", ""),
     ("traffic.availability.during", "{} of requests succeed during the event", ""),
     ("traffic.availability.after", "{} of requests succeed afterward", "every request succeeds afterward"),
+    ("traffic.latency.p99.before", "p99 latency before the incident is {}", ""),
     ("traffic.failed", "{} requests fail", "no request fails"),
     ("traffic.error_burst", "requests fail for {}", "no request fails"),
     ("api.availability", "{} of API requests succeed", "no API request fails"),
@@ -153,9 +155,8 @@ pub(crate) fn clause_with_value(estimate: &Estimate, value: &str) -> String {
     };
     let Some((before, after)) = clause.split_once("{}") else { return clause };
     // The trailing spaces let the last pattern in `SINGULAR_REPLACEMENTS` match a plural at the end of the clause.
-    let mut after = format!("{after}  ");
-    if let Some((plural, singular)) =
-        SINGULAR_REPLACEMENTS.iter().find(|(plural, _)| value == "1" && after.contains(plural))
+    let (mut after, is_one) = (format!("{after}  "), value.rsplit(' ').next() == Some("1"));
+    if let Some((plural, singular)) = SINGULAR_REPLACEMENTS.iter().find(|(plural, _)| is_one && after.contains(plural))
     {
         after = after.replacen(plural, singular, 1);
     }
@@ -187,7 +188,7 @@ pub(crate) fn has_best_possible_value(estimate: &Estimate) -> bool {
     estimate.mean == Some(best) && estimate.unfinished == 0
 }
 
-fn best_value_clause(estimate: &Estimate) -> Option<String> {
+pub(crate) fn best_value_clause(estimate: &Estimate) -> Option<String> {
     clause_templates(&estimate.name)
         .map(|(_, best)| best)
         .filter(|best| !best.is_empty() && has_best_possible_value(estimate))

@@ -1,5 +1,4 @@
-//! The conclusion of a run: up to two sentences, each from one source of data. The first one is the headline of
-//! every output format.
+//! The first sentence of a run's detailed summary, which states the deciding objective, and the clauses on objectives.
 
 use super::focus::{Focus, is_client_outage_metric, longest_outage_per_client};
 use super::{clause, describe_unmet_limit, effect_estimates, effects, limits, metric_display_name, zones};
@@ -7,25 +6,15 @@ use crate::answer::warnings;
 use crate::diagnosis::blast_radius::BlastRadius;
 use crate::diagnosis::verdict::limits::{RECOVERY, is_limit, judged_metric};
 use crate::diagnosis::{Judgement, Report};
-use crate::results::VerdictStatus;
 use crate::results::numbers::{format_chance, format_longest_time, show};
 use crate::results::short_answer::format_names;
 use crate::results::summary::{self, count_with_noun};
+use crate::results::{Cell, VerdictStatus};
 use sim_eks::record::{DOWNTIME, LimitStatus, SERVICES_OVER_LIMIT};
 use sim_study::{Estimate, Findings, Unit};
 
 /// A mean is called one if some run exceeds it by this factor.
 pub(super) const NOTABLE_SPREAD: f64 = 1.25;
-
-/// Like [`sentences`], but the first can stand alone: that services keep working says little without the objective.
-pub(crate) fn for_first_screen(report: &Report, focus: &Focus<'_>) -> Vec<String> {
-    let mut sentences = sentences(report, focus);
-    if sentences.len() > 1 && focus.leads_with_services(report) {
-        let second = sentences.remove(1);
-        sentences[0] += &format!(", and {second}");
-    }
-    sentences
-}
 
 /// Returns the sentences of the conclusion, without final periods. There is at least one.
 pub(crate) fn sentences(report: &Report, focus: &Focus<'_>) -> Vec<String> {
@@ -102,43 +91,61 @@ fn outlasts_services(report: &Report, effect: &Estimate) -> bool {
         && down.iter().all(|it| !is_public(&it.name) && harm_s > effects::WORSE_HARM_FACTOR * it.downtime_s)
 }
 
-/// Describes the result of an objective, with its target.
-pub(crate) fn describe_objective(report: &Report, judgement: &Judgement) -> String {
+/// Returns the estimate on which an objective is judged, if any run has a value.
+fn estimate_of<'r>(report: &'r Report, judgement: &'r Judgement) -> Option<&'r Estimate> {
+    let metric = &judgement.objective.measure;
+    let is_replaced = judgement.objective.variant.is_none() && judged_metric(metric, &report.findings) != metric;
+    let estimate = if is_replaced { report.judged_estimate(metric) } else { judgement.estimate.as_ref() };
+    estimate.filter(|estimate| estimate.mean.is_some())
+}
+
+/// Describes the result of an objective, without its target.
+pub(crate) fn describe_result(report: &Report, judgement: &Judgement) -> String {
     let Judgement { objective, missed_runs: (missed, runs), .. } = judgement;
     if let Some(text) = describe_unmet_limit(report, judgement) {
         return text;
     }
     let variant = objective.variant.as_ref().map_or_else(String::new, |name| format!("{}, ", variant_phrase(name)));
-    let is_replaced =
-        objective.variant.is_none() && judged_metric(&objective.measure, &report.findings) != objective.measure;
-    let estimate = if is_replaced { report.judged_estimate(&objective.measure) } else { judgement.estimate.as_ref() };
-    let Some(estimate) = estimate.filter(|estimate| estimate.mean.is_some()) else {
+    let Some(estimate) = estimate_of(report, judgement) else {
         return format!("{variant}no run has a value for {}", objective.measure);
     };
-    let (name, value) = (metric_display_name(&objective.measure), judgement.value_and_interval().0);
+    let (name, value) = (metric_display_name(&objective.measure), report.value_of(judgement));
     if is_limit(objective) {
         return format!("{name}: {value}");
     }
     if objective.share_of_runs.is_some() {
-        return format!("{variant}{name}: {value} (target {})", objective.text);
+        return format!("{variant}{name}: {value}");
     }
     let is_pooled = sim_study::is_pooled(judged_metric(&objective.measure, &report.findings));
     let estimate = Estimate { name: objective.measure.clone(), ..estimate.clone() };
-    // If no outage at all is allowed, the longest one says more than a mean that counts the runs without any.
+    // If none at all is allowed, the worst run says more than a mean that counts the runs without any.
     let rare = estimate.range.filter(|[low, high]| *low == 0.0 && *high > 0.0 && objective.threshold == 0.0);
-    let longest = rare.filter(|_| estimate.unit == Unit::Seconds).map(|[_, high]| show(Unit::Seconds, high));
     let with_value = |value: &str| clause::clause_with_value(&estimate, value);
-    let result = match (estimate.unfinished, &longest) {
+    let result = match (estimate.unfinished, rare) {
         (unfinished @ 1.., _) => {
             with_value(&format!("more than {}", show(estimate.unit, estimate.mean.unwrap_or_default())))
                 + if unfinished < estimate.n { " on average" } else { "" }
         }
-        (_, Some(longest)) => with_value(&format!("up to {longest}")),
+        (_, Some([_, high])) if (1..*runs).contains(missed) => {
+            let bound = if estimate.unit == Unit::Count && high <= 1.0 { "" } else { "up to " };
+            with_value(&format!("{bound}{}", show(estimate.unit, high))) + &format!(" in {missed} of {runs} runs")
+        }
         _ if clause::has_best_possible_value(&estimate) => clause::clause_with_mean(&estimate),
         _ => with_value(&value) + if is_spread(&estimate) && !is_pooled { " on average" } else { "" },
     };
+    variant + &result
+}
+
+/// Describes the result of an objective, with its target.
+fn describe_objective(report: &Report, judgement: &Judgement) -> String {
+    let (Judgement { objective, missed_runs: (missed, runs), .. }, result) =
+        (judgement, describe_result(report, judgement));
+    let Some(estimate) = estimate_of(report, judgement).filter(|_| !is_limit(objective)) else { return result };
+    if objective.share_of_runs.is_some() {
+        return format!("{result} (target {})", objective.text);
+    }
     let results = report.blast_radius.limits.as_ref();
-    let has_chance = (1..*runs).contains(missed) && (judgement.outcome == VerdictStatus::Met || longest.is_some());
+    let has_chance = (1..*runs).contains(missed) && judgement.outcome == VerdictStatus::Met;
     let chance = format!("missed in {} of runs", format_chance(f64::from(*missed) / f64::from((*runs).max(1))));
     let waits = objective.measure == RECOVERY && results.is_some_and(|it| !it.reduced_redundancy.is_empty());
     let is_understated = objective.measure == DOWNTIME
@@ -152,7 +159,7 @@ pub(crate) fn describe_objective(report: &Report, judgement: &Judgement) -> Stri
         (is_understated, "counts only a lack of pods"),
     ];
     let remarks: String = remarks.iter().filter(|(applies, _)| *applies).map(|(_, text)| format!("; {text}")).collect();
-    format!("{variant}{result} (target {}{remarks})", objective.text)
+    format!("{result} (target {}{remarks})", objective.text)
 }
 
 /// Returns whether single runs differ so much from the mean that it must be called one.
@@ -173,7 +180,7 @@ fn describe_metric(findings: &Findings, estimate: &Estimate) -> Option<String> {
 }
 
 /// Describes how long eksctl takes to create the cluster. The time is taken from the first recorded run.
-fn describe_creation(report: &Report) -> Option<String> {
+pub(crate) fn describe_creation(report: &Report) -> Option<String> {
     let ended = report.records.first()?.creation.as_ref()?.ended?;
     let seconds = ended.saturating_since(sim_kernel::SimTime::ZERO).as_secs_f64();
     Some(format!("eksctl creates the cluster in about {}", show(Unit::Seconds, (seconds / 60.0).round() * 60.0)))
@@ -249,7 +256,33 @@ fn describe_client_outages(findings: &Findings) -> Option<String> {
     })
 }
 
-/// Returns the phrase that refers to a variant in a sentence: `with "Karpenter"`, `without Spot` or `in the base
+impl Report {
+    /// Returns the result of an objective. If a table of variants has it too, it has the same digits.
+    pub(crate) fn value_of(&self, judgement: &Judgement) -> String {
+        let Judgement { objective, estimate, .. } = judgement;
+        let is_mean = objective.share_of_runs.is_none() && estimate.as_ref().is_some_and(|it| it.unfinished == 0);
+        match is_mean && objective.variant.is_none() && !self.variants.is_empty() && !is_limit(objective) {
+            true => Cell::judged(&self.findings, judgement).brief().to_owned(),
+            false => judgement.value_and_interval().0,
+        }
+    }
+
+    /// Returns what an answer calls the base scenario or a variant.
+    pub(crate) fn variant_label<'r>(&'r self, name: &'r str) -> &'r str {
+        self.objects().variant_labels.get(name).map_or(name, String::as_str)
+    }
+
+    /// Returns the phrase with which an answer refers to it: `with a retry budget`.
+    pub(crate) fn variant_phrase(&self, name: &str) -> String {
+        match self.variant_label(name) {
+            "" | "base" => "in the base scenario".to_owned(),
+            label if label.starts_with("with ") || label.starts_with("without ") => label.to_owned(),
+            label => format!("with {label}"),
+        }
+    }
+}
+
+/// Returns the phrase that refers to a variant in the detailed summary: `with "Karpenter"`, `without Spot` or `in the base
 /// scenario`.
 fn variant_phrase(name: &str) -> String {
     match name {

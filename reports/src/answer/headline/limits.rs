@@ -73,16 +73,25 @@ pub(crate) fn describe_unmet_limits(spec: Spec<'_>, radius: &BlastRadius, outcom
     Some(format!("{name} {verb} down {time} over its limit of {limit}{chance}{remark}"))
 }
 
-/// Returns a clause on the most important service that exceeds its limit, and counts the others.
+/// Returns a clause on the most important service that exceeds its limit, and names the others.
 pub(crate) fn describe_first_over_limit(radius: &BlastRadius) -> Option<String> {
     let over = radius.limits.as_ref()?.with_status(LimitStatus::Over);
     let (first, others) = over.split_first()?;
-    let time = format_outage_duration(first.longest_downtime_s.unwrap_or(first.downtime_s), first.has_no_bound());
-    let more = if others.is_empty() { String::new() } else { format!("; {} more over the limit", others.len()) };
+    let names = short_list(others.iter().map(|it| &it.name), LISTED_NAMES_MAX, ListStyle::And);
+    let more = match others.len() {
+        0 => String::new(),
+        1 => format!(". {names} exceeds its limit too"),
+        _ => format!(". {names} exceed their limits too"),
+    };
     if let Some(lost) = first.describe_time_lost() {
         return Some(format!("{} can lose {lost}{more}", first.name));
     }
-    Some(format!("{} can be down for {time} (limit {}{more})", first.name, show(Unit::Seconds, first.limit_s?)))
+    let time = requests::format_harm_time(first.downtime_s, first.has_no_bound());
+    Some(format!(
+        "{} can be down for {time}, over its limit of {}{more}",
+        first.name,
+        show(Unit::Seconds, first.limit_s?)
+    ))
 }
 
 /// Says how long an outage lasts that only the end of the fault ends.
@@ -216,7 +225,7 @@ pub(super) fn overview_sentences(report: &Report) -> Vec<Entry> {
     let limits = report.blast_radius.limits.as_ref();
     let texts = [
         (Label::ProbablyAffected, limits.and_then(describe_guessed_callers)),
-        (Label::WithinLimits, limits.and_then(|limits| describe_services_within_limits(report, limits, true))),
+        (Label::WithinLimits, limits.and_then(|limits| describe_services_within_limits(report, limits))),
         (Label::Redundancy, limits.and_then(describe_reduced_redundancy)),
         (Label::Api, requests::describe_api(report)),
         (Label::Requests, requests::describe_traffic(report)),
@@ -236,18 +245,10 @@ fn describe_guessed_callers(limits: &LimitResults) -> Option<String> {
     Some(format!("{}, by {calls}", format_names(&Vec::from_iter(callers))))
 }
 
-/// Describes the services that keep working or pause briefly. The table of the short answer has the others.
-pub(crate) fn describe_services_not_in_table(report: &Report) -> Option<String> {
-    describe_services_within_limits(report, report.blast_radius.limits.as_ref()?, false)
-}
-
-fn describe_services_within_limits(report: &Report, limits: &LimitResults, has_pauses: bool) -> Option<String> {
-    let mut paused = limits.with_status(LimitStatus::Within);
-    let in_table = Vec::from_iter(report.blast_radius.users.iter().filter(|it| !has_pauses && requests::has_row(it)));
-    paused.retain(|service| has_pauses || service.is_brief() && in_table.iter().all(|it| it.name != service.name));
+fn describe_services_within_limits(report: &Report, limits: &LimitResults) -> Option<String> {
+    let paused = limits.with_status(LimitStatus::Within);
     let callers = limits.services.iter().filter(|it| !it.is_brief()).flat_map(|it| &it.probably_affected);
-    let mut names: BTreeSet<&String> = limits.services.iter().map(|service| &service.name).chain(callers).collect();
-    names.extend(in_table.iter().map(|service| &service.name));
+    let names: BTreeSet<&String> = limits.services.iter().map(|service| &service.name).chain(callers).collect();
     let is_listed = |name: &String| names.contains(name);
     // DaemonSets and dependencies have no namespace in their names, and do not count as services.
     let listed = names.iter().filter(|name| name.contains('/')).count();
@@ -256,7 +257,7 @@ fn describe_services_within_limits(report: &Report, limits: &LimitResults, has_p
     // A service is down only while most of its requests fail, so one that is up may still fail many.
     let success_rate = find_estimate(&report.findings.total, "traffic.availability").and_then(|it| it.mean);
     let fails_requests = success_rate.is_some_and(|it| it < WORKING_SUCCESS_RATE_MIN);
-    let is_understated = has_pauses && fails_requests && paused.iter().any(|service| service.is_public);
+    let is_understated = fails_requests && paused.iter().any(|service| service.is_public);
     let remark = if is_understated { "apart from failed requests, " } else { "" };
     // The headline leaves out brief outages, so they are counted separately here.
     let (brief, lasting): (Vec<&ServiceResult>, Vec<_>) =
@@ -269,10 +270,7 @@ fn describe_services_within_limits(report: &Report, limits: &LimitResults, has_p
             Some(format!("{count} {verb} for {}, and {} briefly", longest_downtime(&lasting), brief.len()))
         }
         [only] => Some(format!("{} pauses for {}", only.name, longest_downtime(&paused))),
-        _ => {
-            let other = if in_table.is_empty() { "" } else { " other" };
-            Some(format!("{}{other} services pause for {}", paused.len(), longest_downtime(&paused)))
-        }
+        _ => Some(format!("{} services pause for {}", paused.len(), longest_downtime(&paused))),
     };
     let up = (up > 0).then(|| {
         let verb = if up == 1 { "keeps" } else { "keep" };

@@ -18,13 +18,19 @@ pub(super) fn harms(report: &Report, outages: Option<String>) -> Vec<String> {
     let of_requests = requests.iter().find_map(|it| it.describe_uncovered_harm(&report.plan));
     let outages = outages.or_else(|| describe_time_lost(report));
     let mut harms = Vec::from_iter(outages.into_iter().chain(of_requests));
-    let (model, records) = (report.model(), report.detailed_records());
+    harms.extend(unjudged_harms(report));
+    harms.truncate(HARMS_MAX);
+    harms
+}
+
+/// Returns a clause for each harm to pods or operations that no objective judges.
+pub(crate) fn unjudged_harms(report: &Report) -> Vec<String> {
+    let (model, records, mut harms) = (report.model(), report.detailed_records(), Vec::new());
     for harm in HarmKind::ALL.into_iter().filter(|it| *it != HarmKind::LockedOutClient && !it.is_judged(&model)) {
         if records.iter().any(|record| harm.count(&model, record, model.end()) > Some(0)) {
             harms.push(super::describe_harm(report, harm).to_owned());
         }
     }
-    harms.truncate(HARMS_MAX);
     harms
 }
 

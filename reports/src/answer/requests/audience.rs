@@ -15,6 +15,8 @@ use sim_study::{Band, Findings, Objective, Unit};
 /// The results of one alternative.
 pub(crate) struct Side<'a> {
     pub name: &'a str,
+    /// What an answer calls it.
+    pub label: &'a str,
     pub spec: Spec<'a>,
     pub findings: &'a Findings,
     pub radius: &'a BlastRadius,
@@ -110,19 +112,33 @@ impl<'a> Audience<'a> {
 
     /// Says whose the figures are, and explains their marks.
     pub fn legend(&self, has_marked_latency: bool) -> String {
-        let mut text = format!("Requests: {}", self.name);
+        let whose = match self.requester {
+            requester if self.is_api() => {
+                let client = Requests { requester, findings: self.sides[0].findings }.short_name();
+                format!("from {client} to the Kubernetes API")
+            }
+            _ => format!("to {}", self.name),
+        };
+        let mut text = format!("Time lost and p99 are for requests {whose}");
         for (side, row) in self.sides.iter().zip(&self.most_harmed).filter(|(_, row)| row.name != self.name) {
-            text += &format!("; lost in {}: {}", side.name, row.name);
+            text += &format!(", but with {}, the time lost is that of {}", side.label, row.name);
         }
         text += ".";
-        if self.most_harmed.iter().any(|it| it.share_of_runs < 1.0) {
-            text += " (%) In that share of runs.";
-        }
-        if self.rows.iter().any(|it| it.assumes_latency) {
-            text += if has_marked_latency { " ~ Assumed service time." } else { " Assumed service time." };
-        }
-        if self.most_harmed.iter().any(|it| it.has_guessed_calls) {
-            text += " * With guessed calls.";
+        let notes = [
+            (self.most_harmed.iter().any(|it| it.expected_loss_s() > 0.0), super::TIME_LOST_NOTE),
+            (
+                self.most_harmed.iter().any(|it| it.share_of_runs < 1.0),
+                "A percentage beside it is the share of runs with that loss.",
+            ),
+            (
+                has_marked_latency && self.rows.iter().any(|it| it.assumes_latency),
+                "~ marks an estimate, because the input gives no response time.",
+            ),
+            (!has_marked_latency && self.rows.iter().any(|it| it.assumes_latency), "The service time is assumed."),
+            (self.most_harmed.iter().any(|it| it.has_guessed_calls), super::table::GUESSED_CALLS_NOTE),
+        ];
+        for (_, note) in notes.into_iter().filter(|(applies, _)| *applies) {
+            text += &format!(" {note}");
         }
         text
     }

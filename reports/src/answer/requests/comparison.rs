@@ -2,21 +2,24 @@
 
 use super::Requests;
 use super::row::{RequestRow, detail};
-use super::table::{has_users, screen_table};
-use crate::answer::alternatives::grid::SweepGrid;
+use super::table::has_users;
+use crate::answer::alternatives::sweep_table;
 use crate::answer::alternatives::{SAME_HARM_FACTOR, month};
 use crate::answer::{Answer, accident};
 use crate::diagnosis::blast_radius::BlastRadius;
 use crate::diagnosis::verdict::limits::RECOVERY;
-use crate::results::short_answer::Weight;
+use crate::results::short_answer::Table;
 use crate::results::{Cell, Column, Row, StudyResult, VerdictStatus};
 use sim_eks::Plan;
 use sim_eks::measures::requests::{RequestMetric, Requester};
 use sim_kernel::internal::CompactSort;
-use sim_study::Findings;
+use sim_study::{Findings, Objective};
 
 /// The most services that get a table, and the most traffic sources and API clients.
 const TABLES_MAX: usize = 4;
+
+/// The field of a sweep's result that names the service or client whose requests its answer has.
+pub(crate) const LEADING_REQUESTS_KEY: &str = "requests_of";
 
 /// Rows with their relevance.
 type RankedRows = Vec<((bool, bool, u64), RequestRow)>;
@@ -30,7 +33,8 @@ pub struct RequestRows {
     pub(super) is_about_api: bool,
     /// The monthly cost after the change, and whether it differs from that before.
     cost_after: (Cell, bool),
-    is_served_by_accident: bool,
+    /// Whether its services outlast the fault only because it cuts off every node.
+    pub is_served_by_accident: bool,
 }
 
 impl RequestRows {
@@ -105,9 +109,13 @@ fn most_relevant_names<'r>(all: &[&'r RequestRows], rows: fn(&RequestRows) -> &R
     names
 }
 
-/// Stores the answer of a sweep that has one row for each of `all`. Its first screen has grids or, for one setting, the
-/// main table and that of the most relevant requests.
-pub fn with_sweep_tables(mut result: StudyResult, mut answer: Answer, all: &[&RequestRows]) -> StudyResult {
+/// Stores the answer of a sweep that has one row for each of `all`, and one column for each of `objectives`.
+pub fn with_sweep_tables(
+    mut result: StudyResult,
+    mut answer: Answer,
+    all: &[&RequestRows],
+    objectives: &[Objective],
+) -> StudyResult {
     add_request_tables(&mut result, all);
     let lucky = result
         .rows
@@ -115,25 +123,30 @@ pub fn with_sweep_tables(mut result: StudyResult, mut answer: Answer, all: &[&Re
         .zip(all)
         .filter(|(row, it)| it.is_served_by_accident && row.outcome != Some(VerdictStatus::Missed));
     answer.extend(accident::caveat(&Vec::from_iter(lucky.map(|(row, _)| row.name.clone()))));
-    let name = leading_name(all);
-    if let Some(grid) = SweepGrid::of(&result.rows) {
-        let lost = name.map(|name| {
-            let cells = all.iter().map(|it| it.row_or_blank(name).standalone_cell(RequestMetric::TimeLost));
-            (format!("time lost, {name}"), cells.collect())
-        });
-        answer.screen.tables = grid.screen_tables(&result.for_display(), lost);
-        return result.with_answer(answer);
-    }
-    result.add_tables(&mut answer.screen, 1);
-    if let (Some(name), Some(main)) = (name, answer.screen.tables.first()) {
-        let mut rows = Vec::new();
-        for (row, figures) in main.rows.iter().zip(all) {
-            let figures = RequestRow { name: row.cells[0].clone(), ..figures.row_or_blank(name) };
-            rows.push((figures, row.weight.max(Weight::Important)));
+    let (mut requests, mut notes) = (Vec::new(), Vec::new());
+    if let Some(name) = leading_name(all) {
+        let cells = |metric| Vec::from_iter(all.iter().map(|it| it.row_or_blank(name).standalone_cell(metric)));
+        requests.push(("time lost".to_owned(), cells(RequestMetric::TimeLost)));
+        notes.extend([format!("Time lost is for {}.", describe_requests_of(name)), super::TIME_LOST_NOTE.to_owned()]);
+        if all.iter().any(|it| it.row_or_blank(name).share_of_runs < 1.0) {
+            notes.push("A percentage beside it is the share of runs with that loss.".to_owned());
         }
-        answer.screen.add_table(screen_table(name, &rows, Vec::new()));
+        if all.iter().any(|it| it.row_or_blank(name).has_guessed_calls) {
+            notes.push(super::table::GUESSED_CALLS_NOTE.to_owned());
+        }
+        result.named.insert(LEADING_REQUESTS_KEY.to_owned(), name.into());
     }
+    let table = sweep_table::build(&result, objectives, requests);
+    let note = format!("{} {}", table.note, notes.join(" ")).trim().to_owned();
+    answer.screen.add_table(Table { note, ..table });
     result.with_answer(answer)
+}
+
+fn describe_requests_of(row: &str) -> String {
+    match row.strip_prefix(super::API_ROW_PREFIX) {
+        Some(client) => format!("requests from {client} to the Kubernetes API"),
+        None => format!("requests to {row}"),
+    }
 }
 
 /// Adds the cost after the change to the main table, which has one row for each of `all`. The most relevant services

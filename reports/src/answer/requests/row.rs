@@ -23,6 +23,10 @@ pub(super) const COLUMNS: [(RequestMetric, &str, &str); 9] = [
     (Latency(99, Some(RunPhase::After)), "p99_after", "after"),
 ];
 
+/// What an answer's table has in place of a percentile that falls among the failed requests, and its explanation.
+pub(crate) const NO_PERCENTILE: &str = "n/a";
+pub(crate) const NO_PERCENTILE_NOTE: &str = "A p99 is n/a if over 1 % of requests fail.";
+
 #[derive(Clone, Default)]
 pub(super) struct RequestRow {
     pub name: String,
@@ -32,6 +36,8 @@ pub(super) struct RequestRow {
     pub share_of_runs: f64,
     pub assumes_latency: bool,
     pub has_guessed_calls: bool,
+    /// The latencies whose texts give the share of failed requests instead.
+    pub lacking_percentiles: Vec<RequestMetric>,
 }
 
 impl RequestRow {
@@ -40,17 +46,20 @@ impl RequestRow {
         let served = requests.value(Served).map(|it| (1.0 - (1.0 - it) / share).max(0.0));
         let [during, after] =
             [ServedDuring, ServedAfter].map(|it| Some((1.0 - (1.0 - requests.value(it)?) / share).max(0.0)));
+        let mut lacking_percentiles = Vec::new();
         let cells = COLUMNS.map(|(metric, ..)| {
             let estimate = requests.estimate(metric)?;
             let text = match (metric, estimate.mean) {
-                (Latency(..), _) => return latency_cell(requests, metric, [served, during, after], ""),
+                (Latency(..), _) => {
+                    return latency_cell(requests, metric, [served, during, after], "", &mut lacking_percentiles);
+                }
                 (_, None) => MISSING_VALUE.to_owned(),
                 (Served, _) => show(Unit::Share, served?),
                 (_, Some(seconds)) => format_time(seconds / share, estimate.unfinished > 0),
             };
             Some((Cell::measured(requests.findings, &estimate.name), text))
         });
-        RequestRow { name: requests.name(), cells, share_of_runs: share, ..RequestRow::default() }
+        RequestRow { name: requests.name(), cells, share_of_runs: share, lacking_percentiles, ..RequestRow::default() }
     }
 
     pub fn of_service(service: &ServiceFigures, findings: &Findings) -> RequestRow {
@@ -59,6 +68,7 @@ impl RequestRow {
             [service.served, service.served_during, service.served_after],
             if service.assumes_latency { "~" } else { "" },
         );
+        let mut lacking_percentiles = Vec::new();
         let cells = COLUMNS.map(|(metric, ..)| {
             let time =
                 |seconds, is_unfinished| Cell::figure(Unit::Seconds, seconds, format_time(seconds, is_unfinished));
@@ -67,7 +77,10 @@ impl RequestRow {
                 TimeLost => time(service.time_lost_s?, service.is_losing_at_end),
                 TimeDown => time(service.time_down_s, service.is_down_at_end),
                 TimeSlow => time(service.time_slow_s?, service.is_slow_at_end),
-                _ => return latency_cell(requests, metric, served, mark).filter(|_| !service.is_dependency),
+                _ => {
+                    return latency_cell(requests, metric, served, mark, &mut lacking_percentiles)
+                        .filter(|_| !service.is_dependency);
+                }
             };
             Some((cell.clone(), cell.text))
         });
@@ -77,12 +90,23 @@ impl RequestRow {
             share_of_runs: service.share_of_placements,
             assumes_latency: service.assumes_latency,
             has_guessed_calls: service.has_guessed_harm(),
+            lacking_percentiles,
         }
     }
 
     /// Returns the text of a column. It is empty if the row has no such figure.
     pub fn text(&self, metric: RequestMetric) -> &str {
         self.cell(metric).map_or("", |(_, text)| text)
+    }
+
+    /// Like [`RequestRow::text`], but a column of latencies never holds a share of failed requests.
+    pub fn answer_text(&self, metric: RequestMetric) -> &str {
+        if self.lacking_percentiles.contains(&metric) { NO_PERCENTILE } else { self.text(metric) }
+    }
+
+    /// Returns the number in a column.
+    pub fn value(&self, metric: RequestMetric) -> Option<f64> {
+        self.cell(metric)?.0.value
     }
 
     fn cell(&self, metric: RequestMetric) -> Option<&(Cell, String)> {
@@ -96,7 +120,8 @@ impl RequestRow {
 
     /// Returns a figure for use outside its row. The time lost carries the row's marks.
     pub fn standalone_cell(&self, metric: RequestMetric) -> Cell {
-        let Some((cell, mut text)) = self.cell(metric).cloned() else { return Cell::words(MISSING_VALUE) };
+        let Some((cell, _)) = self.cell(metric) else { return Cell::words(MISSING_VALUE) };
+        let mut text = self.answer_text(metric).to_owned();
         if metric == TimeLost && self.has_guessed_calls {
             text += "*";
         }
@@ -135,13 +160,19 @@ fn format_time(seconds: f64, is_unfinished: bool) -> String {
     format_outage_duration(if seconds > 0.0 { seconds.round().max(1.0) } else { 0.0 }, is_unfinished)
 }
 
-/// Formats a percentile. If it falls among the unserved requests, their share takes its place. The shares served are
-/// those of the whole run, during the incident and after it.
+/// Formats a time lost, down or slow for a sentence, with the figure that the table has.
+pub(crate) fn format_harm_time(seconds: f64, is_unfinished: bool) -> String {
+    format!("{}{}", if is_unfinished { "more than " } else { "" }, format_time(seconds, false))
+}
+
+/// Formats a percentile. If it falls among the unserved requests, their share takes its place, and it is added to
+/// `lacking_percentiles`. The shares served are those of the whole run, during the incident and after it.
 fn latency_cell(
     requests: Requests<'_>,
     metric: RequestMetric,
     [whole, during, after]: [Option<f64>; 3],
     mark: &str,
+    lacking_percentiles: &mut Vec<RequestMetric>,
 ) -> Option<(Cell, String)> {
     let Latency(percentile, phase) = metric else { return None };
     let has_phases = RunPhase::ALL.into_iter().any(|phase| requests.value(Latency(99, Some(phase))).is_some());
@@ -155,9 +186,13 @@ fn latency_cell(
     let text = match (estimate.mean, served) {
         (None, _) => MISSING_VALUE.to_owned(),
         (Some(seconds), Some(served)) if is_not_served(seconds) || 100.0 * served < f64::from(percentile) => {
+            lacking_percentiles.push(metric);
             format!("{:.0} % fail", (100.0 * (1.0 - served)).max(1.0))
         }
-        (Some(seconds), _) if is_not_served(seconds) => format!("> {} % fail", 100 - percentile),
+        (Some(seconds), _) if is_not_served(seconds) => {
+            lacking_percentiles.push(metric);
+            format!("> {} % fail", 100 - percentile)
+        }
         (Some(seconds), _) => format!("{mark}{}", show(Unit::Seconds, seconds)),
     };
     let mut cell = Cell::measured(requests.findings, &estimate.name);
@@ -168,7 +203,7 @@ fn latency_cell(
 }
 
 /// Returns the figures of the services. An old record has only their downtime.
-pub(super) fn services_of(radius: &BlastRadius) -> Vec<ServiceFigures> {
+pub(crate) fn services_of(radius: &BlastRadius) -> Vec<ServiceFigures> {
     if !radius.users.is_empty() {
         return radius.users.clone();
     }

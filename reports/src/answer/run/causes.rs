@@ -1,84 +1,138 @@
-//! The `Cause` lines of a run, which explain what its numbered problems do not.
+//! The causes in a run's answer that its numbered problems do not give.
 
+use super::remedies::UNPROVEN_FIX;
+use super::services::RARE_CHANCE;
 use crate::answer::accident::{ACCIDENT, is_served_by_accident};
 use crate::answer::experiment::PairedRuns;
 use crate::answer::headline::clause;
 use crate::answer::headline::focus::Focus;
-use crate::diagnosis::{Diagnosis, Report};
+use crate::diagnosis::{Diagnosis, Report, Verdict};
 use crate::results::VerdictStatus;
-use crate::results::short_answer::{ShortAnswer, Topic, Weight, format_grouped_names};
+use crate::results::sentence_format::uncapitalized;
+use crate::results::short_answer::{Place, Remark, ShortAnswer, Topic, format_grouped_names};
+use crate::results::study_result::label::Label;
 use sim_eks::record::{LimitDoubt, LimitStatus, SERVICES_OVER_LIMIT};
 
-/// The most words of an explanation that the answer gives in full. Of a longer one, it gives the main cause.
-const CAUSE_WORDS_MAX: usize = 40;
-/// The most causes of services on the first screen, and the most names for each.
-const LISTED_MAX: usize = 3;
+/// The most steps that an answer describes. Of more, it gives the scenario's title.
+const DESCRIBED_STEPS_MAX: usize = 3;
+/// The most causes of other services' outages in an answer.
+const LISTED_MAX: usize = 2;
 
-/// Adds the cause of the verdict.
-pub(super) fn add_main(answer: &mut ShortAnswer, report: &Report, focus: &Focus<'_>, explanation: &str) {
-    // Next to the chance of an outage, the count of runs in an explanation would be a second estimate.
-    let has_chances = !harmed_services(report).is_empty();
-    let paired = PairedRuns::of(report);
-    let is_short = paired.is_none()
-        && explanation.split_whitespace().count() <= CAUSE_WORDS_MAX
-        && focus.unmet_objective().is_some();
-    let objective = focus.deciding_objective.map(|it| &it.objective).filter(|it| it.variant.is_none());
-    let objective = objective.filter(|it| it.measure != SERVICES_OVER_LIMIT && (has_chances || !is_short));
-    let main = objective.and_then(|objective| report.diagnosis(&objective.measure)).and_then(|diagnosis| {
-        if has_chances { diagnosis.main_cause().map(|cause| cause.text().to_owned()) } else { diagnosis.summary() }
-    });
-    let weight = match focus.met_objective_estimates.first() {
-        _ if !answer.problems.is_empty() => Weight::Background,
-        Some(estimate) if clause::has_best_possible_value(estimate) => Weight::Background,
-        Some(_) => Weight::Useful,
-        None => Weight::Essential,
+/// Says what happens in the scenario, unless the paired runs have said what each part of that does.
+pub(super) fn add_incident(answer: &mut ShortAnswer, report: &Report) {
+    if answer.remarks.iter().any(|it| it.topic == Topic::Trigger && it.place == Place::Answer) {
+        return;
+    }
+    let mut steps = Vec::from_iter(report.schedule().into_iter().map(|step| step.description));
+    steps.dedup();
+    // A cause may quote a step, and then says no less than it.
+    let is_quoted = |step: &String| {
+        let mut causes = answer.remarks.iter().filter(|it| (it.topic, it.place) == (Topic::Cause, Place::Answer));
+        causes.any(|it| it.text.to_lowercase().starts_with(&step.to_lowercase()))
     };
-    let text = main.as_deref().unwrap_or(explanation);
-    let is_about_limits = focus.deciding_objective.is_some_and(|it| it.objective.measure == SERVICES_OVER_LIMIT);
-    // A numbered problem has the cause, but not its measured effect.
-    if let Some(effect) = paired.as_ref().filter(|_| !answer.problems.is_empty()).and_then(PairedRuns::confirmed_effect)
-    {
-        answer.add(Topic::Cause, Weight::Important, effect);
+    if steps.len() <= DESCRIBED_STEPS_MAX {
+        steps.retain(|step| !is_quoted(step));
     }
-    match &paired {
-        Some(paired) if !is_about_limits && paired.repeats_main_cause() => {
-            answer.add(Topic::Cause, Weight::Background, text)
-        }
-        Some(paired) => {
-            answer.add(Topic::Cause, weight, text);
-            if let Some(effect) = measured_effect(paired, is_about_limits) {
-                answer.add(Topic::Cause, weight.max(Weight::Important), effect);
-            }
-        }
-        None => answer.add(Topic::Cause, weight, text),
-    }
-    if main.is_some() {
-        let diagnosis = objective.and_then(|objective| report.diagnosis(&objective.measure)).unwrap_or_default();
-        // A loop is not the whole story, and neither is a cause without the loop that it set off.
-        let causes = diagnosis.causes();
-        let starts_with_loop = causes.first().is_some_and(|it| it.is_notable_loop());
-        let is_notable = |it: &&_| starts_with_loop && diagnosis.is_notable_secondary_cause(it);
-        // The line on the triggers already has a fault that the record only quotes.
-        let mut others = causes.iter().skip(1).filter(|it| paired.is_none() || it.parts[0].steps.is_empty());
-        let other = others.find(|it| it.is_notable_loop() || is_notable(it)).map(|it| it.text());
-        let of_fault = paired.and_then(|it| it.chain_of_fault()).filter(|it| Some(it.as_str()) != other);
-        for text in of_fault.as_deref().into_iter().chain(other) {
-            answer.add(Topic::Cause, weight, format!("also, {text}"));
-        }
-        answer.add(Topic::Cause, Weight::Background, explanation);
+    match steps.len() {
+        0 => {}
+        1..=DESCRIBED_STEPS_MAX => steps.into_iter().for_each(|step| answer.add(Topic::Trigger, Place::Answer, step)),
+        _ => answer.add(Topic::Trigger, Place::Answer, &report.plan.title),
     }
 }
 
-/// Returns the measured effect of the first cause in paired runs.
-fn measured_effect(paired: &PairedRuns<'_>, is_about_limits: bool) -> Option<String> {
+/// Adds the cause of the verdict. `explanation` is that of the detailed summary.
+pub(super) fn add_main(answer: &mut ShortAnswer, report: &Report, focus: &Focus<'_>, explanation: &str) {
+    let paired = PairedRuns::of(report);
+    let objective = focus.deciding_objective.map(|it| &it.objective).filter(|it| it.variant.is_none());
+    let is_about_limits = objective.is_some_and(|it| it.measure == SERVICES_OVER_LIMIT);
+    let diagnosis = objective.filter(|_| !is_about_limits).and_then(|objective| report.diagnosis(&objective.measure));
+    // Next to the chance of an outage, the count of runs in a summary would be a second estimate.
+    let main = diagnosis.as_ref().and_then(|diagnosis| match harmed_services(report).is_empty() {
+        true => diagnosis.summary(),
+        false => diagnosis.main_cause().map(|cause| cause.text().to_owned()),
+    });
+    let is_harmless = focus.met_objective_estimates.first().is_some_and(|it| clause::has_best_possible_value(it));
+    let place = Place::answer_if(answer.problems.is_empty() && !is_harmless);
+    let cause = main.as_deref().unwrap_or(explanation);
+    let mut triggers = paired.iter().flat_map(PairedRuns::entries).filter(|it| it.place == Place::Answer);
+    let is_trigger = triggers.any(|it| it.label == Some(Label::Trigger) && it.text.starts_with(cause));
+    answer.add(Topic::Cause, if is_trigger { Place::Details } else { place }, cause);
+    if let Some(paired) = &paired {
+        add_measured_effect(answer, paired, is_about_limits);
+    }
+    let Some(diagnosis) = diagnosis.filter(|_| main.is_some()) else { return };
+    // A loop is not the whole story, and neither is a cause without the loop that it set off.
+    let causes = diagnosis.causes();
+    let starts_with_loop = causes.first().is_some_and(|it| it.is_notable_loop());
+    let is_notable = |it: &&_| starts_with_loop && diagnosis.is_notable_secondary_cause(it);
+    let mut others = causes.iter().skip(1).filter(|it| it.parts[0].steps.is_empty());
+    let other = others.find(|it| it.is_notable_loop() || is_notable(it)).map(|it| it.text());
+    let of_fault = paired.and_then(|it| it.chain_of_fault()).filter(|it| Some(it.as_str()) != other);
+    for text in of_fault.as_deref().into_iter().chain(other) {
+        answer.add(Topic::Cause, place, format!("also, {text}"));
+    }
+    answer.add(Topic::Cause, Place::Details, explanation);
+}
+
+/// Says why the time that the headline gives for `metric` is that long, unless another cause is stated.
+pub(super) fn add_cause_of_effect(answer: &mut ShortAnswer, report: &Report, metric: &str) {
+    if !answer.remarks.iter().any(|it| (it.topic, it.place) == (Topic::Cause, Place::Answer))
+        && let Some(diagnosis) = report.diagnosis(metric)
+        && let Some(cause) = diagnosis.main_cause()
+    {
+        answer.add(Topic::Cause, Place::Answer, cause.text());
+    }
+}
+
+/// Adds what paired runs have shown about a remedy for the first cause. A trial of the recommended changes says more.
+fn add_measured_effect(answer: &mut ShortAnswer, paired: &PairedRuns<'_>, is_about_limits: bool) {
     let diagnosis = paired.diagnosis();
-    let main = diagnosis.main_cause()?;
-    let effect = paired.effect_of(&main)?;
+    let Some(main) = diagnosis.main_cause() else { return };
     // The explanation of an outage is the chain of one run, which starts with the cause that has the most recorded harm.
     let recorded = Diagnosis { experiment: None, ..diagnosis.clone() };
-    match is_about_limits && recorded.main_cause().is_some_and(|it| it.cause != main.cause) {
-        true => Some(format!("What decides is that {}. {effect}", main.text())),
-        false => Some(effect),
+    let is_other = is_about_limits && recorded.main_cause().is_some_and(|it| it.cause != main.cause);
+    let Some(effect) = paired.effect_of(&main) else { return };
+    let confirmed = paired.confirmed_effect();
+    let is_unproven = answer.remarks.iter().any(|it| it.text == UNPROVEN_FIX);
+    if is_other {
+        let place = Place::answer_if(answer.problems.is_empty() || is_unproven && confirmed.is_some());
+        answer.add(Topic::Cause, place, format!("What decides is that {}", main.text()));
+    }
+    let Some(confirmed) = confirmed else {
+        // The change is the one that the owner must decide on, if that is the only remedy in the answer.
+        let questions = answer.remarks.iter().filter(|it| (it.topic, it.place) == (Topic::Question, Place::Answer));
+        return match Vec::from_iter(questions.map(|it| it.problem))[..] {
+            [problem] if answer.actions.is_empty() && !is_other && diagnosis.confirmed_cause().is_some() => {
+                answer.remarks.push(Remark { topic: Topic::Question, text: effect, place: Place::Answer, problem })
+            }
+            _ => answer.add(Topic::Cause, Place::Details, effect),
+        };
+    };
+    // A change that is shown to help takes the place of those that are not.
+    if is_unproven {
+        answer.actions.iter_mut().for_each(|action| action.place = Place::Details);
+        answer.remarks.iter_mut().filter(|it| it.topic == Topic::After).for_each(|it| it.place = Place::Details);
+    }
+    let has_trial =
+        answer.remarks.iter().any(|it| it.place == Place::Answer && matches!(it.topic, Topic::After | Topic::Left));
+    let is_only_remedy = is_unproven || answer.actions.is_empty();
+    let caution =
+        if is_only_remedy { ". First read what `ekssim advise` says on the price and the risks of that" } else { "" };
+    answer.add(Topic::After, Place::answer_if(is_only_remedy || !has_trial), confirmed + caution);
+}
+
+/// Adds a feedback loop behind a further missed target, because the harm then outlasts the fault.
+pub(super) fn add_loop_of_other_miss(answer: &mut ShortAnswer, report: &Report, verdict: &Verdict) {
+    let others = verdict.deciding().into_iter().skip(1).filter(|it| it.outcome == VerdictStatus::Missed);
+    for diagnosis in others.filter_map(|it| Diagnosis::find(&report.diagnoses, &it.objective.measure)) {
+        let Some(text) = diagnosis.causes().iter().find(|it| it.is_notable_loop()).map(|it| it.text().to_owned())
+        else {
+            continue;
+        };
+        let stated = answer.problems.iter().map(|it| &it.title).chain(answer.remarks.iter().map(|it| &it.text));
+        if !stated.into_iter().any(|it| it.to_lowercase().contains(&text.to_lowercase())) {
+            return answer.add(Topic::Cause, Place::Answer, text);
+        }
     }
 }
 
@@ -86,16 +140,17 @@ fn measured_effect(paired: &PairedRuns<'_>, is_about_limits: bool) -> Option<Str
 pub(super) fn add_accident(answer: &mut ShortAnswer, report: &Report) {
     let is_missed = answer.verdict == Some(VerdictStatus::Missed);
     if !is_missed && report.blast_radius.services > 0 && is_served_by_accident(&report.findings) {
-        answer.add(Topic::Cause, Weight::Essential, format!("services keep working by accident: {ACCIDENT}"));
+        answer.add(Topic::Cause, Place::Answer, format!("services keep working by accident: {ACCIDENT}"));
     }
 }
 
 /// Says in a few words why each other service is harmed. Those with the same cause share a line.
 pub(super) fn add_other_services(answer: &mut ShortAnswer, report: &Report, focus: &Focus<'_>) {
     let mut services = harmed_services(report);
+    let is_about_limits = focus.unmet_objective().is_some_and(|it| it.objective.measure == SERVICES_OVER_LIMIT);
     if !answer.problems.is_empty() {
         services.retain(|it| !it.is_over);
-    } else if focus.unmet_objective().is_some_and(|it| it.objective.measure == SERVICES_OVER_LIMIT) {
+    } else if is_about_limits {
         services.drain(..services.len().min(1));
     }
     services.retain(|it| !it.cause.is_empty());
@@ -103,22 +158,19 @@ pub(super) fn add_other_services(answer: &mut ShortAnswer, report: &Report, focu
     let doubt = report.blast_radius.users.iter().find_map(|it| it.doubt.as_ref());
     if let Some(LimitDoubt::GuessedCall(callee)) = doubt.filter(|_| answer.verdict == Some(VerdictStatus::Open)) {
         for it in services.extract_if(.., |it| it.name == callee) {
-            answer.add(Topic::Cause, Weight::Essential, format!("for {callee}: {}", it.cause));
+            answer.add(Topic::Cause, Place::Answer, it.describe(&[callee]));
         }
     }
-    for index in 0..LISTED_MAX {
-        let Some(Harmed { cause, is_over, .. }) = services.first().cloned() else { break };
-        let names = Vec::from_iter(services.extract_if(.., |it| it.cause == cause).map(|it| it.name));
-        let names = match names.len() {
-            ..=LISTED_MAX => format_grouped_names(&names),
-            count => format!("{} and {} others", names[0], count - 1),
-        };
-        let is_leading = is_over || index == 0 && !report.blast_radius.exceeds_a_limit();
-        answer.add(
-            Topic::Cause,
-            if is_leading { Weight::Important } else { Weight::Useful },
-            format!("for {names}: {cause}"),
-        );
+    let (mut listed, is_other_miss) = (0, super::is_missed(focus));
+    while let Some(first @ Harmed { is_over, .. }) = services.first().cloned() {
+        let names = Vec::from_iter(services.extract_if(.., |it| it.cause == first.cause).map(|it| it.name));
+        let is_leading = listed < LISTED_MAX && (is_over || !is_other_miss && !report.blast_radius.exceeds_a_limit());
+        // The service in the headline is explained before any other target.
+        let is_first = is_over && listed == 0 && is_other_miss && first.chance >= RARE_CHANCE;
+        let topic =
+            if is_first && answer.problems.is_empty() && !is_about_limits { Topic::Requests } else { Topic::Down };
+        answer.add(topic, Place::answer_if(is_leading), first.describe(&names));
+        listed += 1;
     }
 }
 
@@ -127,6 +179,26 @@ struct Harmed<'r> {
     name: &'r str,
     cause: String,
     is_over: bool,
+    chance: f64,
+    /// The chain of causes, as sentences. It is empty if only `cause` is known.
+    explanation: &'r str,
+}
+
+impl Harmed<'_> {
+    /// Says why `names`, which all have the cause of this service, are harmed.
+    fn describe(&self, names: &[&str]) -> String {
+        match names {
+            [name] if self.is_over && self.chance < RARE_CHANCE && !self.explanation.is_empty() => {
+                format!("in rare runs, {name} exceeds its limit: {}", self.explanation)
+            }
+            [name] if self.explanation.starts_with(name) => self.explanation.to_owned(),
+            [name] if !self.explanation.is_empty() => {
+                format!("{name} is harmed because {}", uncapitalized(self.explanation))
+            }
+            [name] => format!("{name} is harmed for this reason: {}", self.cause),
+            _ => format!("{} are harmed for this reason: {}", format_grouped_names(names), self.cause),
+        }
+    }
 }
 
 /// Returns the services whose harm is not brief, the worst first.
@@ -134,10 +206,24 @@ fn harmed_services(report: &Report) -> Vec<Harmed<'_>> {
     let radius = &report.blast_radius;
     let Some(limits) = &radius.limits else {
         let lasting = radius.down.iter().chain(&radius.dependencies).filter(|it| !it.is_brief());
-        return lasting.map(|it| Harmed { name: &it.name, cause: it.cause_text(false), is_over: false }).collect();
+        return lasting
+            .map(|it| Harmed {
+                name: &it.name,
+                cause: it.cause_text(false),
+                is_over: false,
+                chance: it.chance(),
+                explanation: "",
+            })
+            .collect();
     };
     let lasting = limits.services.iter().filter(|it| !it.is_brief());
     lasting
-        .map(|it| Harmed { name: &it.name, cause: it.cause.clone(), is_over: it.status == LimitStatus::Over })
+        .map(|it| Harmed {
+            name: &it.name,
+            cause: it.cause.clone(),
+            is_over: it.status == LimitStatus::Over,
+            chance: it.chance(),
+            explanation: &it.explanation,
+        })
         .collect()
 }

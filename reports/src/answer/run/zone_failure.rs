@@ -2,7 +2,7 @@
 
 use crate::diagnosis::Report;
 use crate::results::numbers::show;
-use crate::results::short_answer::{ShortAnswer, Topic, Weight};
+use crate::results::short_answer::{Place, ShortAnswer, Topic};
 use crate::results::summary::find_estimate;
 use sim_eks::Record;
 use sim_eks::fault::Target;
@@ -16,16 +16,17 @@ struct ZoneFailure<'r> {
     at: SimTime,
 }
 
-pub(super) fn add_components(answer: &mut ShortAnswer, report: &Report, weight: Weight) {
+pub(super) fn add_components(answer: &mut ShortAnswer, report: &Report) {
     let steps = report.spec().steps().filter(|step| step.fails_whole_zone());
     let Some(at) = steps.clone().map(|step| step.start_time()).min() else { return };
     let zones = steps.filter_map(|step| Some(&report.plan.cluster.zones.get(step.failed_zone()?.index())?.name));
     let failure = ZoneFailure { report, zones: zones.collect(), at };
     if report.records.len() == report.findings.cases.len() {
-        answer.add(Topic::Api, weight, failure.api_servers());
-        answer.add(Topic::Etcd, if failure.loses_quorum() { Weight::Essential } else { weight }, failure.etcd());
+        answer.add(Topic::Api, Place::Answer, format!("Meanwhile, {}", failure.api_servers()));
+        answer.add(Topic::Etcd, Place::Answer, failure.etcd());
     }
-    failure.pods().into_iter().for_each(|text| answer.add(Topic::Pods, weight, text));
+    let place = Place::answer_if(!report.blast_radius.exceeds_a_limit() && report.variants.is_empty());
+    failure.pods().into_iter().for_each(|text| answer.add(Topic::Pods, place, text));
 }
 
 impl ZoneFailure<'_> {
@@ -78,7 +79,8 @@ impl ZoneFailure<'_> {
         };
         let some = self.frequency(|record| count(record) > 0)?;
         Some(match self.frequency(|record| count(record) == record.placement.api_servers.len()) {
-            Some(all) => format!("all API servers are {state}{all}"),
+            Some(all) if all != some => format!("an API server is {state}{some} (every one of them{all})"),
+            Some(all) => format!("every API server is {state}{all}"),
             None => format!("an API server is {state}{some}"),
         })
     }
@@ -88,14 +90,16 @@ impl ZoneFailure<'_> {
         let Some(mut text) = lost.or_else(|| self.describe_servers(EventKind::ZoneCutOff, "cut off")) else {
             return match self.delay_of(&[EventKind::DnsPrivateWithdrawn], 10.0) {
                 Some(delay) => {
-                    format!("no API server is lost. DNS lists an unreachable network interface for about {delay}")
+                    format!("no API server is lost, but DNS returns an unreachable network interface for about {delay}")
                 }
                 None => "no API server is lost".to_owned(),
             };
         };
-        text.extend(self.delay_of(&[EventKind::ServerBack], 60.0).map(|delay| format!(", for about {delay}")));
+        text.extend(
+            self.delay_of(&[EventKind::ServerBack], 60.0).map(|delay| format!(", and is back after about {delay}")),
+        );
         let withdrawn = self.delay_of(&[EventKind::DnsWithdrawn, EventKind::DnsPrivateWithdrawn], 10.0);
-        text.extend(withdrawn.map(|delay| format!(". DNS lists the dead address for about {delay}")));
+        text.extend(withdrawn.map(|delay| format!(". DNS still returns its address for about {delay}")));
         text
     }
 
@@ -105,14 +109,14 @@ impl ZoneFailure<'_> {
     }
 
     fn etcd(&self) -> String {
-        let leaderless = self.mean_of("etcd.election").map(|seconds| format!(", for {}", show(Unit::Seconds, seconds)));
+        let leaderless = self.mean_of("etcd.election").map(|seconds| format!(" for {}", show(Unit::Seconds, seconds)));
         let leaderless = leaderless.unwrap_or_default();
         if self.loses_quorum() {
-            return format!("the quorum is lost{leaderless}");
+            return format!("etcd loses its quorum{leaderless}");
         }
         match self.frequency(|record| self.has_event(record, &[EventKind::EtcdLeaderLost, EventKind::EtcdStepsDown])) {
-            Some(runs) => format!("the quorum holds. The leader is lost{runs}{leaderless}"),
-            None => "the quorum holds, and keeps its leader".to_owned(),
+            Some(runs) => format!("etcd keeps its quorum, but has no leader{leaderless}{runs}"),
+            None => "etcd keeps its quorum and its leader".to_owned(),
         }
     }
 
@@ -123,10 +127,10 @@ impl ZoneFailure<'_> {
             (in_zones.map(|(_, pods)| pods).sum::<u32>(), it.pods_by_zone.values().sum::<u32>())
         });
         let (lost, all) = counts.max().filter(|(lost, _)| *lost > 0)?;
-        let mut text = format!("About {lost} of {all} are lost");
+        let mut text = format!("About {lost} of {all} pods are lost");
         text.extend(
             self.delay_of(&[EventKind::NodeNotReady], 10.0)
-                .map(|delay| format!(". Their nodes stay Ready for about {delay}")),
+                .map(|delay| format!(", and Kubernetes takes about {delay} to mark their nodes NotReady")),
         );
         Some(text)
     }

@@ -82,7 +82,7 @@ causes! {
     }
     ReplicasOnOneNode("replicas-on-one-node", Replicas, Root) {
         meaning: "All replicas can run on the nodes that fail or are drained.",
-        fix: "Spread them over zones or nodes. Replicas that share an EBS volume need a volume each first.",
+        fix: "Run a replica in every zone, each on its own node. Replicas that share an EBS volume need a volume each first.",
         remedies: &[PreferredZoneSpread, ZoneSpread, NodeSpread, ThreeVoters],
         label: "all replicas on the affected nodes",
         traits: &[DependsOnReplicas],
@@ -605,7 +605,7 @@ causes! {
     }
     ScaledToZero("scaled-to-zero", Replicas, Root) {
         meaning: "CoreDNS is scaled to zero replicas, so cluster DNS does not respond.",
-        fix: "Run at least 2 replicas.",
+        fix: "Run at least 2 replicas of CoreDNS.",
         remedies: &[],
         traits: &[IndependentOfNodes],
     }
@@ -847,7 +847,7 @@ causes! {
         meaning: "A controller in the dump cannot create pods. It decides if a service has no Ready pod.",
         fix: "Read the message of the condition `ReplicaFailure` with `kubectl get deployment -o yaml`.",
         remedies: &[],
-        by_hand: "remove the obstacle that its condition ReplicaFailure names",
+        by_hand: "correct what that error names, such as a missing ServiceAccount or a full quota",
     }
     FailedJob("failed-job", Defects, Defect) {
         meaning: "A Job, or the newest Job of a CronJob, has failed in the dump. It does not decide.",

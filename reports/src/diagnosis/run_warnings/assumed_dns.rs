@@ -30,7 +30,8 @@ impl RunWarning {
             flags += &format!(" --set deployments.{key}.needs_dns=false");
         }
         let dns = if spec.has_node_local_dns() { "cluster DNS" } else { "CoreDNS" };
-        let text = format!("{service} is assumed to need DNS, and fails with {dns}. If it does not, add{flags}");
+        let text =
+            format!("{service} is assumed to need DNS, so it fails while {dns} is down. If it needs none, add{flags}");
         Some(RunWarning { kind: KIND.to_owned(), text, configuration: None })
     }
 }

@@ -1,8 +1,7 @@
-//! What the page of a comparison opens with: the table of alternatives, their charts over time, and their bills.
+//! The folded sections on the page of a comparison: the alternatives' charts over time, and their bills.
 
-use super::{frame, picture, render_template};
+use super::{frame, render_template};
 use crate::formats::chart::{Chart, Line, inline_svg};
-use crate::results::VerdictStatus;
 use crate::results::comparison::{Comparison, Overlay, OverlayLine};
 use crate::results::numbers::show;
 use serde_json::json;
@@ -17,7 +16,7 @@ const LABEL_WIDTH_MAX: usize = 28;
 /// The start of an incident gets charts of its own, because in those of a long run it is a single stroke.
 const CLOSE_UP_S: f64 = 300.0;
 
-pub(super) fn render(comparison: &Comparison, verdict: Option<VerdictStatus>) -> String {
+pub(super) fn render(comparison: &Comparison) -> String {
     let mut charts = Vec::new();
     for part in 0..comparison.table.rows.len() {
         let mut whole = Vec::new();
@@ -35,8 +34,7 @@ pub(super) fn render(comparison: &Comparison, verdict: Option<VerdictStatus>) ->
     let charts = Vec::from_iter(charts.iter().map(|chart| CHART_SIZES.map(|size| inline_svg(chart, size, 0))));
     let start = comparison.overlays.first().filter(|it| it.start_s > 0.0).map(|it| show(Unit::Seconds, it.start_s));
     let data = json!({ "charts": charts, "start": start, "costs": frame::sanitized(json!(comparison.costs)) });
-    picture::render_comparison(comparison, verdict).unwrap_or_default()
-        + &render_template("comparison.html", include_str!("../../../templates/comparison.html"), &data)
+    render_template("comparison.html", include_str!("../../../templates/comparison.html"), &data)
 }
 
 fn close_up(mut chart: Chart) -> Chart {

@@ -17,6 +17,7 @@ mod replay;
 mod sensitivity;
 mod study;
 mod summary;
+mod sweep_selectors;
 mod timelines;
 mod tornado;
 mod variants;
@@ -24,12 +25,11 @@ mod vpc_diagram;
 
 pub use replay::replay_to_store;
 pub use study::USER_CHARTS;
+pub use sweep_selectors::ROW_COMMANDS_KEY;
 
 use crate::diagnosis::Report;
 use crate::diagnosis::fit::{Fit, FitTable};
 use crate::results::RunResults;
-use crate::results::comparison::VARIANT_NOUN;
-use crate::results::short_answer::Weight;
 use crate::results::text::harmless;
 use minijinja::Environment;
 use minijinja::syntax::SyntaxConfig;
@@ -74,15 +74,8 @@ impl Report {
         let evidence = render_template("report.html", include_str!("../../../templates/report.html"), &evidence);
         let digests =
             self.records.iter().map(|record| format!("replication {}: {}", record.replication, record.digest));
-        let mut answer = self.short_answer();
-        let mut opening = String::new();
-        if let Some(comparison) = self.comparison_of_variants() {
-            opening = comparison::render(&comparison, answer.verdict);
-            // The picture has the variants, and takes the place of a table that only repeats it.
-            answer
-                .tables
-                .retain(|it| it.noun != VARIANT_NOUN && it.rows.iter().any(|row| row.weight != Weight::Background));
-        }
+        let answer = self.short_answer();
+        let overlays = self.comparison_of_variants().map(|it| comparison::render(&it)).unwrap_or_default();
         let page = frame::Page {
             title: self.plan.title.clone(),
             subject: self.plan.scenario.clone(),
@@ -95,7 +88,7 @@ impl Report {
             command: self.command.clone(),
             ..frame::Page::default()
         };
-        let replay = opening + &replay::render_replay_section(self) + &requests;
+        let (replay, evidence) = (replay::render_replay_section(self), [overlays, requests, evidence].concat());
         frame::render(&page, &answer, &replay, &evidence, include_str!("../../../templates/report.js"))
     }
 }

@@ -4,11 +4,12 @@
 //! | Command | Picture |
 //! | --- | --- |
 //! | `audit` | the longest downtimes by service and incident; a finding opens its cause and fix |
-//! | `run` | the replay, after the scorecard of its variants |
+//! | `run` | the replay |
 //! | `headroom` | the growth that each limit allows |
 //! | `size` | each size's cost, and why it is rejected |
 //! | `benchmark` | cost against downtime, and then the scorecard; for the tiers, the load that each serves |
-//! | `compare`, `diff`, `advise` | a scorecard with cost |
+//! | `compare` | each alternative's cost |
+//! | `diff`, `advise` | a scorecard with cost |
 //! | `sweep`, `availability`, `calibrate` | results against the target or measurement |
 
 mod alternatives;
@@ -19,6 +20,8 @@ mod diff;
 mod headroom;
 mod size;
 mod sweep;
+
+pub(super) use benchmark::with_choice_marked;
 
 use super::{frame, render_template};
 use crate::results::benchmark::Figures;
@@ -95,7 +98,7 @@ pub(super) fn render_figures(result: &StudyResult, figures: &Figures) -> Option<
 }
 
 pub(super) fn render_comparison(comparison: &Comparison, verdict: Option<VerdictStatus>) -> Option<String> {
-    render_section(verdict, alternatives::side_by_side_tiles(comparison), "picture")
+    render_section(verdict, alternatives::cost_bars(comparison), "picture")
 }
 
 fn render_section(verdict: Option<VerdictStatus>, mut picture: Picture, id: &str) -> Option<String> {
@@ -108,7 +111,8 @@ fn render_section(verdict: Option<VerdictStatus>, mut picture: Picture, id: &str
     let verdicts = picture.lines.iter().flat_map(|line| &line.marks).filter_map(|mark| mark.verdict);
     let data = json!({
         "id": id,
-    "picture": picture,
+        "is_folded": id != "picture",
+        "picture": picture,
         "verdicts": Vec::from_iter(verdicts),
         "unexplained": verdict.filter(|verdict| picture.looks_better_than(*verdict)),
     });
@@ -126,7 +130,8 @@ impl Picture {
     /// Counts the rows that only the tables have.
     fn note_omitted(&mut self, all: usize, noun: &str) {
         let omitted = all.saturating_sub(self.lines.len()) as u64;
-        self.notes.extend((omitted > 0).then(|| format!("Not shown here: {}.", count_with_noun(omitted, noun))));
+        self.notes
+            .extend((omitted > 0).then(|| format!("The table of all results has {}.", count_with_noun(omitted, noun))));
     }
 }
 

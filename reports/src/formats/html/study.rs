@@ -1,7 +1,8 @@
 //! The HTML report of a study, such as a parameter sweep. Its evidence is the full tables, and any further charts.
 
 use super::charts::NARROW_CHART_SIZE;
-use super::{audit, comparison, frame, picture, render_template};
+use super::{audit, comparison, frame, picture, render_template, sweep_selectors};
+use crate::answer::alternatives::sweep_table::varied_settings;
 use crate::formats::chart::{Gantt, render_inline_gantt};
 use crate::formats::drill_timeline;
 use crate::results::audit::AuditData;
@@ -14,13 +15,15 @@ use crate::results::{Cell, Row, StudyResult};
 use serde::Serialize;
 use sim_study::VerdictStatus;
 
+/// The fewest points of a curve that is worth a chart.
+const TREND_POINTS_MIN: usize = 3;
+
 #[derive(Serialize)]
 struct StudyPage {
-    unfolded_charts: [&'static str; 2],
     /// The title of each chart, and its SVG for wide and for narrow screens.
     charts: Vec<(String, String, String)>,
     tables: Vec<Table>,
-    /// Whether the page is a report to be printed, whose charts come first and unfolded.
+    /// Whether the page is a report to be printed, with its charts.
     is_report: bool,
     /// The causes and fixes in each scenario of a benchmark.
     causes: Vec<(String, Vec<String>)>,
@@ -29,7 +32,7 @@ struct StudyPage {
 #[derive(Serialize)]
 struct Table {
     heading: String,
-    is_unfolded: bool,
+    is_printed: bool,
     has_verdicts: bool,
     /// The heading of each column, with a flag that is true if the column is numeric.
     columns: Vec<(String, bool)>,
@@ -56,23 +59,25 @@ struct TableCell {
 impl StudyResult {
     /// Renders the result as a single HTML page that works offline.
     pub fn to_html(&self) -> String {
-        let (mut answer, audit) = (self.view().0, AuditData::of(self));
+        let (answer, audit) = (self.view().0, AuditData::of(self));
         let (picture, evidence) = match &audit {
             Some(audit) => audit::render_audit(audit, answer.verdict),
             None if self.is_scorecard() => render_benchmark(self),
             None => {
-                let compared = Comparison::of(self).map(|it| comparison::render(&it, answer.verdict));
-                let picture = compared.or_else(|| picture::render(self));
-                (picture.or_else(|| render_drill(self)).unwrap_or_default(), StudyPage::of(self).render())
+                let compared = Comparison::of(self);
+                let picture = compared.as_ref().and_then(|it| picture::render_comparison(it, answer.verdict));
+                let picture = picture.or_else(|| picture::render(self)).or_else(|| render_drill(self));
+                let selectors = sweep_selectors::render(self).unwrap_or_default();
+                let overlays = compared.as_ref().map(comparison::render).unwrap_or_default();
+                (selectors + &picture.unwrap_or_default(), overlays + &StudyPage::of(self).render())
             }
         };
-        if audit.is_none() && !picture.is_empty() {
-            // The picture has their values, and the full tables follow.
-            answer.tables.clear();
-            answer.figures.clear();
-        }
         let page = frame::Page {
-            title: self.title.clone(),
+            title: if self.study == "size" {
+                "How many nodes does the cluster need?".to_owned()
+            } else {
+                self.title.clone()
+            },
             subject: self.study.clone(),
             program: self.program.clone(),
             cluster: self.scope().description,
@@ -81,6 +86,7 @@ impl StudyResult {
                 .notes
                 .iter()
                 .skip(usize::from(audit.is_some()))
+                .filter(|note| !note.starts_with(crate::answer::alternatives::OTHER_METRICS_NOTE))
                 .cloned()
                 .chain(self.omitted_warnings())
                 .collect(),
@@ -118,7 +124,7 @@ fn render_benchmark(result: &StudyResult) -> (String, String) {
     for (index, table) in page.tables.iter_mut().enumerate() {
         // The scorecard has the first table, and the figures of the other ones that have a column for each architecture.
         let is_text = table.columns.iter().all(|(_, is_numeric)| !is_numeric);
-        table.is_unfolded = index > 0 && (is_text || result.has_breaking_points());
+        table.is_printed = index > 0 && (is_text || result.has_breaking_points());
         table.rows.iter_mut().for_each(|row| row.is_minor = false);
     }
     let Some((figures, verdicts)) = Figures::of(result).zip(result.tables().next()) else {
@@ -132,20 +138,20 @@ fn render_benchmark(result: &StudyResult) -> (String, String) {
     let mut charts = std::mem::take(&mut page.charts).into_iter();
     let opening = charts.next().map(|(_, wide, narrow)| opening_chart(&wide, &narrow)).unwrap_or_default();
     page.charts = charts.collect();
-    (opening + &picture::render_figures(result, &figures).unwrap_or_default(), page.render())
+    (opening, picture::render_figures(result, &figures).unwrap_or_default() + &page.render())
 }
 
-/// The titles of the charts of latency and availability, which the pages of `size` and `headroom` show unfolded.
+/// The titles of the charts of latency and availability, which the pages of `size` and `headroom` show.
 pub const USER_CHARTS: [&str; 2] =
     ["Latency p99 of users' served requests", "Share of users' requests that are served"];
 
 impl StudyPage {
     fn of(result: &StudyResult) -> StudyPage {
         let charts = result.pictures.iter().filter(|chart| adds_to_picture(result, chart));
+        let charts = charts.map(|chart| with_choice_marked(result, chart.clone()));
         StudyPage {
             charts: charts.map(|chart| (harmless(chart.title()), chart.inline_svg(), chart.narrow_svg())).collect(),
             tables: result.for_display().tables().map(build_table).collect(),
-            unfolded_charts: USER_CHARTS,
             is_report: false,
             causes: Vec::new(),
         }
@@ -156,12 +162,32 @@ impl StudyPage {
     }
 }
 
+/// Marks the architecture that a benchmark chooses.
+fn with_choice_marked(result: &StudyResult, mut chart: Diagram) -> Diagram {
+    if let Diagram::Scatter(scatter) = &mut chart {
+        for dot in scatter.curves.iter_mut().flat_map(|curve| &mut curve.dots) {
+            dot.label = picture::with_choice_marked(result, &dot.label);
+        }
+    }
+    chart
+}
+
+/// Returns whether a chart has too few points to show a trend, or the same value in all.
+fn lacks_content(chart: &Diagram) -> bool {
+    let Diagram::Scatter(scatter) = chart else { return false };
+    let values = Vec::from_iter(scatter.curves.iter().map(|it| Vec::from_iter(it.dots.iter().filter_map(|dot| dot.y))));
+    values.iter().all(|it| it.len() < TREND_POINTS_MIN) || values.concat().windows(2).all(|pair| pair[0] == pair[1])
+}
+
 /// Returns whether a stored chart says more than the opening picture. `plots/` has all of them.
 fn adds_to_picture(result: &StudyResult, chart: &Diagram) -> bool {
     match result.study.as_str() {
+        "benchmark" => matches!(chart, Diagram::Scatter(_)),
+        _ if lacks_content(chart) => false,
+        // The grid at the top has every combination.
+        "sweep" if varied_settings(result).len() > 2 => false,
         _ if USER_CHARTS.contains(&chart.title()) => true,
         "advise" | "compare" | "size" => false,
-        "benchmark" => matches!(chart, Diagram::Scatter(_)),
         // Without a measured client, the charts show an assumed load that the study does not judge.
         "headroom" => result.named.get("headroom").is_some_and(|data| !data["busiest_client"].is_null()),
         _ => true,
@@ -179,7 +205,7 @@ fn build_table(table_ref: BorrowedTable<'_>) -> Table {
     };
     Table {
         heading: harmless(table_ref.heading),
-        is_unfolded: false,
+        is_printed: false,
         has_verdicts: table_ref.has_verdicts(),
         columns: table_ref
             .columns

@@ -4,7 +4,7 @@ use super::Style;
 use super::short_answer::wrap_command;
 use crate::answer::Entry;
 use crate::formats::table::{Table, Tone};
-use crate::results::short_answer::Weight;
+use crate::results::short_answer::Place;
 use crate::results::text::{harmless, truncate, wrap, wrap_breaking_words};
 use crate::results::{Sentence, VerdictStatus};
 
@@ -63,7 +63,7 @@ impl TerminalBuffer {
         for sentence in sentences {
             let tone = match Entry::of_sentence(sentence) {
                 entry if entry.is_caveat() => Tone::Warning,
-                entry if entry.weight <= Weight::Important => Tone::Strong,
+                entry if entry.place == Place::Answer => Tone::Strong,
                 _ => Tone::Plain,
             };
             self.write_paragraph(sentence.outcome.map_or(tone, verdict_tone), 0, &sentence.told());

@@ -15,15 +15,16 @@ const RECOVERY_LINES_MAX: usize = 6;
 impl TerminalBuffer {
     /// Writes the rows of the public services, if there are several. The sentences above it have only the first.
     pub(super) fn write_public_services(&mut self, report: &Report) {
-        let Some(table) = crate::answer::requests::public_services(report).filter(|it| it.rows.len() > 1) else {
+        let Some(mut table) = crate::answer::requests::public_services(report).filter(|it| it.rows.len() > 1) else {
             return;
         };
-        let rows = Vec::from_iter(table.rows.iter().take(sim_eks::record::WORKLOADS_TOLD));
-        super::short_answer::table::lines(&table, &rows, self.style)
-            .iter()
-            .for_each(|line| self.text.push_str(&format!("{line}\n")));
-        if rows.len() < table.rows.len() {
-            self.write_line(Tone::Dim, &format!("  {} more are in the report.", table.rows.len() - rows.len()));
+        let others = table.rows.len().saturating_sub(sim_eks::record::WORKLOADS_TOLD);
+        table.rows.truncate(sim_eks::record::WORKLOADS_TOLD);
+        for line in super::short_answer::table::lines(&table, self.style) {
+            self.text.push_str(&format!("{line}\n"));
+        }
+        if others > 0 {
+            self.write_line(Tone::Dim, &format!("  {others} more are in the report."));
         }
         self.write_newline();
     }

@@ -2,77 +2,77 @@
 //! from the string that [`Sentence::label`] and `result.json` store.
 
 use crate::results::Sentence;
-use crate::results::short_answer::{Topic, Weight};
+use crate::results::short_answer::{Place, Topic};
 
-/// Defines [`Label`] from rows of the form `Variant(name, topic, weight)`.
+/// Defines [`Label`] from rows of the form `Variant(name, topic, place)`.
 macro_rules! labels {
-    ($($(#[$doc:meta])* $variant:ident($name:literal $(, $topic:ident, $weight:ident)?))*) => {
+    ($($(#[$doc:meta])* $variant:ident($name:literal $(, $topic:ident, $place:ident)?))*) => {
         /// The role of a sentence in a result. The main conclusion has no label.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum Label {
             $($(#[$doc])* $variant,)*
         }
 
-        const LABELS: &[(Label, &str, &[(Topic, Weight)])] =
-            &[$((Label::$variant, $name, &[$((Topic::$topic, Weight::$weight))?])),*];
+        const LABELS: &[(Label, &str, &[(Topic, Place)])] =
+            &[$((Label::$variant, $name, &[$((Topic::$topic, Place::$place))?])),*];
     };
 }
 
 // The names appear in `result.json`, so they must not change.
 labels! {
     /// The explanation of the verdict.
-    Why("why", Cause, Essential)
+    Why("why", Cause, Answer)
     /// What paired runs show about a fault, a change or a rise in load.
-    Trigger("trigger", Trigger, Essential)
+    Trigger("trigger", Trigger, Answer)
     /// What paired runs show about a setting.
-    Effect("effect", Cause, Essential)
+    Effect("effect", Cause, Details)
     /// The breakdown of the lost time or failed requests by stage, such as detection or scheduling.
-    Stages("stages", Cause, Background)
+    Stages("stages", Cause, Details)
     /// A missed objective in addition to the main one.
     AlsoMissed("also missed")
     /// A caveat on the verdict, such as a worse result in another zone.
-    Caveat("but", But, Essential)
+    Caveat("but", But, Answer)
     /// Pods that could not run even before the first fault.
-    UnhealthyBaseline("unhealthy", Warning, Essential)
+    UnhealthyBaseline("unhealthy", Warning, Answer)
     /// A problem in the input or in the runs.
-    Warning("Warning", Warning, Important)
+    Warning("Warning", Warning, Answer)
     /// An assumption that may decide the verdict.
-    InputToVerify("check", Check, Essential)
+    InputToVerify("check", Check, Answer)
     /// The services that go down completely.
-    ServicesDown("down", Down, Essential)
+    ServicesDown("down", Down, Answer)
     /// The outages of external dependencies.
-    Dependency("dependency", Down, Important)
+    Dependency("dependency", Down, Answer)
     /// The effects of a run's faults and changes.
     Effects("effects")
     /// The outcome of a long-running operation, such as a node group update, in one run.
-    Outcome("outcome", Also, Useful)
+    Outcome("outcome", Also, Details)
     /// The result of a variant.
     Variant("variant")
     /// The results if the fault hits one of the other zones.
-    OtherZones("zones", Tested, Background)
+    OtherZones("zones", Tested, Details)
     /// A suggested remedy.
-    Fix("fix", Fix, Essential)
+    Fix("fix", Fix, Answer)
     /// The edit that applies a recommendation to the input files.
-    Change("change", Change, Essential)
+    Change("change", Change, Answer)
     /// The verdict that `ekssim advise` gives for the current cluster, before any recommended change is applied.
-    CurrentState("as it is", Today, Essential)
+    CurrentState("as it is", Today, Answer)
     /// A problem that remains after the changes that `ekssim advise` recommends.
-    RemainingProblem("remains", Left, Essential)
+    RemainingProblem("remains", Left, Answer)
     /// The suggested next step if `ekssim size` finds no cluster size that meets the objectives.
-    NextStep("next", Fix, Essential)
+    NextStep("next", Fix, Answer)
     /// The reason why the next smaller cluster size is not enough. `ekssim size` uses this label instead of `why` if
     /// the chosen size does not conclusively meet the objectives either.
-    LimitingFactor("limit", Cause, Important)
+    LimitingFactor("limit", Cause, Answer)
     /// The peak load that `ekssim size` plans for.
-    PeakLoad("load", Load, Important)
+    PeakLoad("load", Load, Answer)
     /// How fast the load may rise.
-    Step("step", Load, Essential)
+    Step("step", Load, Answer)
     /// The replicas that the known load needs.
-    Replicas("replicas", Load, Essential)
+    Replicas("replicas", Load, Answer)
     /// The nodes that run at the cluster size that `ekssim size` chose.
     Nodes("nodes")
     /// The spare capacity at the cluster size that `ekssim size` chose.
-    Headroom("headroom", Margin, Useful)
+    Headroom("headroom", Margin, Details)
     /// The result of Fargate as an alternative to nodes.
     Fargate("Fargate")
     /// The services that are down for longer than their limits.
@@ -84,23 +84,23 @@ labels! {
     /// Replicas that wait for a zonal volume while their service works.
     Redundancy("less redundancy")
     /// The availability and latency of the Kubernetes API.
-    Api("Kubernetes API", Api, Important)
+    Api("Kubernetes API", Api, Answer)
     /// The success rate and latency of application requests.
-    Requests("all requests", Requests, Important)
+    Requests("all requests", Requests, Answer)
     /// An object that is still needed after a change, but is gone or no longer works.
-    Broken("broken", Broken, Essential)
+    Broken("broken", Broken, Answer)
     /// An object that a change deletes or replaces, with an unknown effect.
-    Unchecked("not checked", Removed, Essential)
+    Unchecked("not checked", Removed, Answer)
     /// A tested change that only the owner can tell is safe.
-    Question("question", Question, Useful)
+    Question("question", Question, Details)
     /// The control plane tier that a cluster needs.
-    Tier("tier", Tier, Important)
+    Tier("tier", Tier, Answer)
     /// The result with all changes.
-    After("after", After, Essential)
+    After("after", After, Answer)
     /// A weakness that the team accepts.
-    Accepted("accepted", Accepted, Useful)
+    Accepted("accepted", Accepted, Details)
     /// The environment, the limits file and the rendered sources.
-    Input("input", Input, Essential)
+    Input("input", Input, Answer)
 }
 
 impl Label {
@@ -109,8 +109,8 @@ impl Label {
         LABELS[self as usize].1
     }
 
-    /// Returns the usual topic and weight on the first screen, unless no topic has this meaning.
-    pub(crate) fn topic_and_weight(self) -> Option<(Topic, Weight)> {
+    /// Returns the usual topic and place on the first screen, unless no topic has this meaning.
+    pub(crate) fn topic_and_place(self) -> Option<(Topic, Place)> {
         LABELS[self as usize].2.first().copied()
     }
 

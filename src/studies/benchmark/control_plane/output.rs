@@ -5,7 +5,7 @@ use super::{ControlPlaneBenchmark, ENDPOINT_MODES, Load, LoadKind, REPLICATIONS,
 use crate::studies::benchmark::text_table;
 use crate::studies::shared::limits::tiers::{TIERS, TierReach, tier_name};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
-use reports::internal::answer::{Answer, Entry, Label, Topic, Weight};
+use reports::internal::answer::{Answer, Entry, Label, Topic};
 use reports::{Cell, Column, Detail, Row, StudyResult, show_value};
 use serde_json::json;
 use sim_eks::internal::control_plane_parameters;
@@ -113,14 +113,14 @@ fn answer(points: &[Vec<BreakingPoint<'_>>]) -> Answer {
     }
     for point in points.iter().map(|of_load| &of_load[0]).filter(|point| point.overload.is_some()) {
         let text = format!("Beyond Standard's limit for {}, {}", point.load.model.title, point.failure().1);
-        answer.add(Entry::context(Topic::Load, Weight::Useful, text));
+        answer.add(Entry::context(Topic::Load, text).in_details());
     }
     let caveat = format!(
         "a figure with * rests on a size or rate that AWS does not publish, and is proportional to our estimate of it. One with † is \
          arithmetic, and was not simulated. Kubernetes supports only {} nodes",
         count(supported_nodes())
     );
-    answer.add(Label::Caveat.entry(caveat).under(Topic::Assumed).weighing(Weight::Essential));
+    answer.add(Label::Caveat.entry(caveat).under(Topic::Assumed));
     answer
 }
 

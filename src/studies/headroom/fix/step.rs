@@ -173,7 +173,7 @@ fn enlarge_pool(cluster: &GrowingCluster, first: usize, need: f64, amount: u64) 
     };
     let text = match are_autoscaled {
         true => format!("raise the maximum of {} to {size}", format_names(&names)),
-        false => format!("scale {} to {size} (no autoscaler does)", format_names(&names)),
+        false => format!("scale {} to {size} by hand", format_names(&names)),
     };
     steps.push(Step::new(Kind::NodeGroup(first), sizes.iter().sum(), text, sets));
     Some(steps)

@@ -5,6 +5,7 @@ use crate::studies::shared::naming::Layout;
 use crate::studies::shared::root_cause::WeaknessId;
 use reports::diagnosis::Cause;
 use reports::internal::answer::format_names;
+use reports::internal::causes::Role;
 use scenarios::internal::ReplicaSafety;
 use sim_eks::Model;
 use sim_eks::internal::workloads_with_full_name;
@@ -46,7 +47,10 @@ pub(crate) fn obstacle(impact: &Impact, layout: Layout<'_>) -> Obstacle {
             "the data is on EBS in one zone, so the application must replicate it",
             format!("{root} keeps its data on an EBS volume in one zone, so the application itself must replicate it"),
         ),
-        _ => ("ekssim has no patch for it", format!("ekssim has no patch for it. {}", usual_fix(cause.id.kind))),
+        _ if cause.id.kind.is(Role::Unexplained) || cause.id.kind == Cause::Fault => {
+            ("ekssim has no patch for it", "ekssim has no patch for that".to_owned())
+        }
+        _ => ("ekssim has no patch for it", format!("{} (ekssim has no patch for it)", usual_fix(cause.id.kind))),
     };
     Obstacle { summary, text }
 }

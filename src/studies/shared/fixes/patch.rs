@@ -4,7 +4,7 @@ use super::derivation::{DerivedFix, merged};
 use super::format_cost;
 use crate::studies::shared::remedies::{Proposal, format_names, raise_counts};
 use crate::studies::shared::root_cause::WeaknessId;
-use reports::internal::answer::{Entry, NextStep, Topic, Weight, capitalized};
+use reports::internal::answer::{Entry, NextStep, Topic, capitalized};
 use reports::{Question, StudyResult};
 use serde::{Deserialize, Serialize};
 
@@ -107,13 +107,13 @@ pub(crate) fn questions<'f>(
 /// Returns a question as it stands under its problem.
 pub(crate) fn question_as_remedy(question: &Question) -> Entry {
     if question.has_not_helped() {
-        return Entry::context(Topic::Left, Weight::Essential, format!("It does not help to {}", question.name));
+        return Entry::context(Topic::Also, format!("It does not help to {}", question.name));
     }
     let mut text = capitalized(&question.summary);
     if question.usd_a_month >= 0.5 {
         text += &format!(" ({})", format_cost(question.usd_a_month, false));
     }
-    Entry::context(Topic::Fix, Weight::Essential, text)
+    Entry::context(Topic::Question, text)
 }
 
 /// Combines changes that belong together into one question.

@@ -22,7 +22,7 @@ const MIN_GROWTH_FACTOR: f64 = 1.1;
 const INSTANCE_SIZES: [&str; 8] = ["small", "medium", "large", "xlarge", "2xlarge", "4xlarge", "8xlarge", "16xlarge"];
 
 pub(super) const MORE_NODES: RemedyKind = RemedyKind {
-    title: "run more nodes in",
+    title: "run more nodes in node group",
     traits: &[],
     effort: Effort::Capacity,
     drawback: "You pay for the spare nodes even when they are idle",
@@ -177,7 +177,7 @@ fn more_nodes(target: &Target<'_>, margin: f64) -> Vec<Edit> {
         let nodes = increased_desired_size(model, group, growth);
         let keys = [("desired", true), ("min", Spec::of(model).has_cluster_autoscaler()), ("max", group.max < nodes)];
         let keys = keys.into_iter().filter(|(_, is_needed)| *is_needed).map(|(key, _)| format!("{key}={nodes}"));
-        node_group_edit(group, keys).with_display_value(counted(nodes as usize, "node"))
+        node_group_edit(group, keys).with_display_value(format!("{} in all", counted(nodes as usize, "node")))
     };
     groups.iter().map(edit).collect()
 }

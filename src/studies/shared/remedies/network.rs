@@ -160,7 +160,7 @@ pub(super) const FASTER_RECONNECTION: RemedyKind = RemedyKind {
 };
 
 pub(super) const MULTI_AZ_DB_CLUSTER: RemedyKind = RemedyKind {
-    title: "use a Multi-AZ DB cluster, which fails over faster, for",
+    title: "make {} a Multi-AZ DB cluster, which fails over faster",
     traits: &[Trait::UnsimulatedCost],
     effort: Effort::Rework,
     drawback: "The database must be migrated and gets a third instance, which is not included in this cost",

@@ -69,7 +69,7 @@ fn more_coredns_on_fargate(model: &Model, demand: &PeakDemand) -> Option<Remedy>
     let zones = model.cluster.fargate_profiles[model.cluster.fargate_profile_of(&coredns)?].zones.len() as f64;
     let replicas = (2..=8_i32).find(|count| libm::pow(zones, f64::from(1 - count)) <= ONE_ZONE_CHANCE_MAX)?;
     (coredns.replicas < replicas.unsigned_abs()).then(|| Remedy {
-        name: format!("run {replicas} replicas of CoreDNS, whose zones Fargate draws"),
+        name: format!("run {replicas} replicas of CoreDNS, because Fargate picks their zones at random"),
         sets: coredns.edit([format!("replicas={replicas}")]).sets,
     })
 }

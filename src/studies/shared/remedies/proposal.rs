@@ -61,7 +61,9 @@ impl Caution {
 
     fn describe(self, names: &str) -> String {
         match self {
-            Caution::MayBeSingleton | Caution::UnprovenReplica => format!("check first that {names} can run twice"),
+            Caution::MayBeSingleton | Caution::UnprovenReplica => {
+                format!("check first that {names} can run twice")
+            }
             Caution::AssumedReplicas => {
                 format!("check first what scales {names}, because one replica is assumed without spec.replicas")
             }

@@ -184,7 +184,7 @@ fn raise_replicas(target: &Target<'_>, workload: Workload<'_>) -> Option<Edit> {
     let autoscaled = if target.cause == Cause::HpaMaximum { workload.uncapped_hpa_replicas() } else { 0 };
     let replicas = workload.needed_replicas().max(autoscaled).max(workload.replicas + workload.replicas.div_ceil(2));
     let edit = more_replicas_edit(workload, replica_count_settings(workload, replicas))?;
-    (workload.replicas > 0).then(|| edit.with_display_value(replicas))
+    (workload.replicas > 0).then(|| edit.with_display_value(format!("{replicas} in all")))
 }
 
 /// Returns whether additional pods of a workload would receive load. They would not if the workload is idle, or if its

@@ -28,7 +28,7 @@ fn warm_up_is_tested_as_an_assumption_and_named_as_a_cause() {
     let dir = TestDir::new();
     dir.write("rollout.toml", &format!("{CLUSTER}\n{ROLLOUT}"));
     let (code, assumed, _) = dir.run("run rollout.toml --brief --set deployments.web.pre_stop=28s");
-    assert!(code == 0 && assumed.contains("the warm-up of new pods"), "{assumed}");
+    assert!(code == 0 && assumed.contains("The warm-up of new pods is assumed to be"), "{assumed}");
     let (code, stated, _) = dir.run("run rollout.toml --brief --replications 3 --set deployments.web.warm_up=2m --set deployments.web.warm_up_slowdown=2.4x");
     assert!(code == 99 && stated.contains("warm up for 2m"), "{stated}");
 }

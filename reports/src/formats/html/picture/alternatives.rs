@@ -1,6 +1,7 @@
-//! The scorecards of `compare` and `advise`: each alternative against each objective, with its cost.
+//! The pictures of `compare` and `advise`: the cost of each alternative, or a scorecard of its objectives.
 
 use super::{Line, Mark, Picture, field, headings, keep_foremost, monthly_cost};
+use crate::answer::alternatives::{RESIZED, RESIZED_LABEL};
 use crate::results::comparison::Comparison;
 use crate::results::sentence_format::capitalized;
 use crate::results::{Cell, Row, StudyResult, VerdictStatus};
@@ -17,32 +18,22 @@ const REQUEST_COLUMNS: [(&str, &str); 5] = [
     ("p99_before", "p99 before"),
 ];
 
-/// Returns the scorecard of a comparison. It has every alternative, with the reason why one does not pass.
-pub(super) fn side_by_side_tiles(Comparison { table, note, .. }: &Comparison) -> Picture {
+/// Returns a bar for the monthly cost of each alternative. The answer above it has their other figures.
+pub(super) fn cost_bars(Comparison { table, .. }: &Comparison) -> Picture {
+    let price = table.columns.iter().position(|column| column.name == "usd_a_month");
     let mut lines = Vec::new();
     for row in &table.rows {
-        let mut detail = row.outcome.map(|it| it.word().to_uppercase()).unwrap_or_default();
-        if let Some(why) = row.why.as_ref().filter(|_| row.outcome == Some(VerdictStatus::Missed)) {
-            detail +=
-                &match table.rows[..lines.len()].iter().find(|it| (it.outcome, &it.why) == (row.outcome, &row.why)) {
-                    Some(earlier) => format!(", like {}", earlier.name),
-                    None => format!(": {why}"),
-                };
-        }
-        let tag = if row.is_chosen { "best choice" } else { "" };
-        lines.push(Line { tag, detail, ..Line::new(&row.name, row.cells.iter().map(Mark::of)) });
+        let Some(cell) = price.and_then(|at| row.cells.get(at)) else { continue };
+        let detail = row.why.clone().filter(|_| row.outcome != Some(VerdictStatus::Met)).unwrap_or_default();
+        let name = if row.name == RESIZED { RESIZED_LABEL } else { &row.name };
+        let tag = if row.is_chosen { "chosen" } else { "" };
+        lines.push(Line { tag, ..Line::new(name, [Mark { verdict: row.outcome, detail, ..Mark::of(cell) }]) });
     }
-    // On a phone, only two lines are on the first screen.
-    if let Some(chosen @ 2..) = table.rows.iter().position(|row| row.is_chosen) {
-        lines[1..=chosen].rotate_right(1);
-    }
-    let legend =
-        "Lost is the failed share of requests, summed over time. Small figures are differences from the first row.";
+    let subtitle = "A bar is the monthly cost, and its color says whether the alternative meets every target.";
     Picture {
-        title: "How do the alternatives compare?".to_owned(),
-        columns: table.columns.iter().map(|column| column.heading.clone()).collect(),
+        title: "What does each alternative cost?".to_owned(),
+        subtitle: subtitle.to_owned(),
         lines,
-        notes: vec![format!("{note} {legend}")],
         ..Picture::default()
     }
 }

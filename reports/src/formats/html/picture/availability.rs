@@ -2,7 +2,7 @@
 
 use super::{Line, Mark, Picture, cell, cell_text, field};
 use crate::results::diagram::Diagram;
-use crate::results::numbers::{format_probability, show};
+use crate::results::numbers::show;
 use crate::results::study_result::scorecard::incident_name;
 use crate::results::{Row, StudyResult, VerdictStatus};
 use serde::Deserialize;
@@ -25,20 +25,26 @@ pub(super) fn bars(result: &StudyResult) -> Option<Picture> {
     for (name, detail, minutes) in years {
         let seconds = 60.0 * minutes.as_f64()?;
         let verdict = Some(if seconds <= allowed_s { VerdictStatus::Met } else { VerdictStatus::Missed });
-        let mark = Mark { verdict, detail: detail.to_owned(), ..Mark::number(seconds, show(Unit::Seconds, seconds)) };
+        let text =
+            if seconds > 1e-6 && seconds < 0.5 { "< 1 s".to_owned() } else { show(Unit::Seconds, seconds.round()) };
+        let mark = Mark { verdict, detail: detail.to_owned(), ..Mark::number(seconds, text) };
         lines.push(Line::new(name, [mark]));
     }
     for row in causes.iter().take(CAUSES_MAX) {
         let Some(downtime) = cell(result, row, "a_year").filter(|cell| cell.value >= Some(1.0)) else { continue };
         let detail = format!("{} a year, {} each", cell_text(result, row, "rate"), cell_text(result, row, "each"));
-        lines
-            .push(Line::new(format!("of which {}", incident_name(&row.name)), [Mark { detail, ..Mark::of(downtime) }]));
+        lines.push(Line::new(
+            format!("of which {}", incident_name(&row.name).replace('-', " ")),
+            [Mark { detail, ..Mark::of(downtime) }],
+        ));
     }
-    let chance = format_probability(of_year("chance")["value"].as_f64()?);
     let subject = of_year("service").as_str().map(|name| format!(" of {name}, the worst service,"));
     Some(Picture {
-        title: format!("The chance that a year meets the availability target is {chance}"),
-        subtitle: format!("A bar is the downtime{} in one year.", subject.unwrap_or_default()),
+        title: "How does the downtime of a year compare with the target?".to_owned(),
+        subtitle: format!(
+            "A bar is the downtime{} in one year, without bad releases and other human errors.",
+            subject.unwrap_or_default()
+        ),
         lines,
         threshold: Some(Mark::number(allowed_s, target)),
         ..Picture::default()

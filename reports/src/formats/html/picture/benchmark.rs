@@ -23,9 +23,22 @@ pub(super) fn figures(result: &StudyResult, figures: &Figures) -> Picture {
     Picture {
         title: "Scorecard".to_owned(),
         subtitle: subtitle.to_owned(),
-        columns: headings(result),
+        columns: result.columns.iter().map(|it| with_choice_marked(result, &it.heading)).collect(),
         lines,
         ..Picture::default()
+    }
+}
+
+/// Returns the name of an architecture, with a mark if the benchmark chooses it.
+pub(in crate::formats::html) fn with_choice_marked(result: &StudyResult, name: &str) -> String {
+    let choice = super::field(result, "choice");
+    match (
+        choice["architecture"] == name && result.columns.len() > 1 && choice["misses"] != true,
+        choice["decided"] == true,
+    ) {
+        (true, true) => format!("{name} (chosen)"),
+        (true, false) => format!("{name} (looks best)"),
+        (false, _) => name.to_owned(),
     }
 }
 

@@ -1,8 +1,7 @@
 //! The picture of `size`: the sizes as steps of cost, each with the reason why it is rejected.
 
 use super::{Line, Mark, Picture, field, keep_foremost, monthly_cost, unmet_objectives};
-use crate::results::sentence_format::{capitalized, format_sentence};
-use crate::results::short_answer::Topic;
+use crate::results::sentence_format::capitalized;
 use crate::results::{Cell, Row, StudyResult, VerdictStatus};
 use sim_kernel::internal::CompactSort;
 
@@ -22,8 +21,6 @@ pub(super) fn cost_steps(result: &StudyResult) -> Picture {
         threshold: today.map(|usd| Mark::number(usd.round(), format!("today: {}", Cell::usd(usd).text))),
         ..Picture::default()
     };
-    let outages = result.short_answer().remarks.into_iter().filter(|remark| remark.topic == Topic::Down);
-    picture.notes.extend(outages.map(|remark| format_sentence(&remark.text)));
     picture.note_omitted(result.rows.len(), "other size");
     picture
 }
@@ -32,7 +29,7 @@ fn line(result: &StudyResult, row: &Row) -> Line {
     let cost = monthly_cost(result, row).map_or(Mark::words(None, "ruled out"), |usd| Mark::of(&Cell::usd(usd)));
     let is_met = row.outcome == Some(VerdictStatus::Met);
     let tag = match (row.is_chosen, is_met) {
-        (true, true) => "recommended",
+        (true, true) => "chosen",
         (true, false) => "best found",
         (false, _) => "",
     };

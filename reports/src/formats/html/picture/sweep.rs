@@ -50,7 +50,10 @@ fn bars(result: &StudyResult, column: usize) -> Picture {
 fn grid(result: &StudyResult, column: usize) -> Option<Picture> {
     let SweepGrid { paths: [down, across], columns, lines } = SweepGrid::of(&result.rows)?;
     let mut picture = Picture::default();
-    picture.columns.extend(columns.iter().map(|value| format!("{across}={value}")));
+    for values in &columns {
+        let pairs = Vec::from_iter(across.split(", ").zip(values.splitn(across.split(", ").count(), ", ")));
+        picture.columns.push(Vec::from_iter(pairs.iter().map(|(path, value)| format!("{path}={value}"))).join(" "));
+    }
     for (value, rows) in lines {
         let marks = rows.iter().map(|at| mark(result, &result.rows[*at], column));
         picture.lines.push(Line::new(format!("{down}={value}"), marks));

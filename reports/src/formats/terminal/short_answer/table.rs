@@ -10,28 +10,17 @@ const LIST_INDENT: usize = 4;
 /// The width to which a name of several words wraps.
 const WRAPPED_NAME_WIDTH: usize = 16;
 
-pub(in crate::formats::terminal) fn lines(table: &Table, rows: &[&TableRow], style: Style) -> Vec<String> {
-    if rows.is_empty() {
-        return Vec::new();
-    }
-    let shown = Table {
-        rows: rows.iter().map(|row| (*row).clone()).collect(),
-        columns: table.columns.clone(),
-        ..Table::default()
-    };
+pub(in crate::formats::terminal) fn lines(table: &Table, style: Style) -> Vec<String> {
+    let has_figures = table.columns.iter().skip(1).all(|(_, is_numeric)| *is_numeric);
     let aligned =
-        if has_figures(table) { figure_lines(shown, style) } else { grid(&shown, style).map(|it| it.lines(style)) };
-    let mut lines = aligned.unwrap_or_else(|| rows.iter().flat_map(|row| list_lines(table, row, style)).collect());
+        if has_figures { figure_lines(table.clone(), style) } else { grid(table, style).map(|it| it.lines(style)) };
+    let mut lines =
+        aligned.unwrap_or_else(|| table.rows.iter().flat_map(|row| list_lines(table, row, style)).collect());
     if !table.note.is_empty() {
         let note = wrap_breaking_words(&harmless(&table.note), style.width.saturating_sub(LIST_INDENT / 2));
         lines.extend(note.iter().map(|line| format!("  {}", Tone::Dim.paint(line, style.colour))));
     }
     lines
-}
-
-/// Returns whether a table has the figures of requests or of alternatives.
-pub(super) fn has_figures(table: &Table) -> bool {
-    [crate::answer::requests::ROW_NOUN, crate::results::comparison::VARIANT_NOUN].contains(&table.noun.as_str())
 }
 
 /// Lays out a table of figures. The names that leave too little room for the figures get a line of their own.
@@ -73,10 +62,6 @@ fn grid(table: &Table, style: Style) -> Option<table::Table> {
         let tone = if row.is_chosen { Tone::Strong } else { Tone::Plain };
         let cells = (0..table.columns.len()).map(|column| (tone, row.text(column)));
         grid.add_row(verdict_column.as_ref().map(|_| verdict).into_iter().chain(cells).collect());
-    }
-    // Alternatives are hard to compare in a list.
-    if !grid.fits(style.width) && rows.iter().any(|row| row.is_required) {
-        grid.fold_headings_freely();
     }
     grid.fits(style.width).then_some(grid)
 }

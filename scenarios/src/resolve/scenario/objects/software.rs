@@ -137,8 +137,16 @@ fn warn_about_stores(deployments: &[&WorkloadTable<'_>], model: &mut Model) {
         &ephemeral,
         |table| names(&[table]),
         |tables| {
-            let text =
-                format!("{} has no persistent volume, so its data is lost whenever its pod is replaced", names(tables));
+            let text = match tables.len() {
+                1 => format!(
+                    "{} has no persistent volume, so its data is lost whenever its pod is replaced",
+                    names(tables)
+                ),
+                _ => format!(
+                    "{} have no persistent volume, so each loses its data whenever its pod is replaced",
+                    names(tables)
+                ),
+            };
             Diagnostic::new(DiagnosticKind::EphemeralData, &tables[0].source_position, Spec::EPHEMERAL_DATA_FIELD, text)
         },
     ));

@@ -15,7 +15,7 @@ use crate::studies::shared::root_cause::RootCause;
 use crate::trial::ReportedOutages;
 use reports::diagnosis::{Diagnosis, Part, Subject};
 use reports::internal::answer::{
-    Action, Answer, Entry, Label, Problem, ShortAnswer, Topic, Weight, capitalized_unless_a_name, format_grouped_names,
+    Action, Answer, Entry, Label, Place, Problem, ShortAnswer, Topic, capitalized_unless_a_name, format_grouped_names,
 };
 use reports::internal::audit::Harm;
 use reports::{Question, Report};
@@ -26,9 +26,9 @@ use sim_kernel::internal::CompactSort;
 use std::cmp::Reverse;
 
 /// The most names that a problem lists.
-const LISTED_NAMES_MAX: usize = 3;
+const LISTED_NAMES_MAX: usize = 6;
 const OPTIONAL: &str = "optionally, for an outage that is not the miss";
-const NOT_FOUND: &str = "a quick search found no fix for it";
+const NOT_FOUND: &str = "a quick search found no fix for that";
 
 /// What the runs with all recommended changes have shown.
 #[derive(Default)]
@@ -128,7 +128,7 @@ impl Search<'_> {
             && !has_headline
             && let Some(why) = report.why(headline)
         {
-            let problem = titled(&why, "It decides the verdict".to_owned());
+            let problem = titled(&why, String::new());
             problems.push((problem, vec![Label::RemainingProblem.entry(NOT_FOUND)]));
         }
         let mut positions = Vec::new();
@@ -159,7 +159,7 @@ impl Search<'_> {
                 Some((_, position)) => problems[*position].1.append(&mut for_targets),
                 None => {
                     let title = cause.map_or("another cause", |it| it.text());
-                    problems.push((titled(title, "It misses another objective".to_owned()), for_targets));
+                    problems.push((titled(title, "That misses another target".to_owned()), for_targets));
                 }
             }
         }
@@ -170,21 +170,17 @@ impl Search<'_> {
         for (index, (problem, remedies)) in problems.into_iter().enumerate() {
             if is_numbered {
                 answer.add(Entry::problem(problem));
-                answer.extend(remedies.into_iter().map(|it| it.about(index).weighing(Problem::weight_at(index))));
+                answer.extend(remedies.into_iter().map(|it| it.about(index)));
             } else {
                 answer.extend(remedies);
             }
         }
         for action in self.actions(&optional) {
             let text = format!("{OPTIONAL}, {}", action.text);
-            answer.screen.actions.push(Action { text, weight: Weight::Background, ..action });
+            answer.screen.actions.push(Action { text, place: Place::Details, ..action });
         }
         for question in questions(optional, |it| self.prices.of_fix(it)) {
-            answer.add(Entry::context(
-                Topic::Question,
-                Weight::Background,
-                format!("{OPTIONAL}, {}", question.summary),
-            ));
+            answer.add(Entry::context(Topic::Question, format!("{OPTIONAL}, {}", question.summary)).in_details());
         }
         answer.screen
     }
@@ -238,9 +234,9 @@ impl Search<'_> {
             }
         }
         let of_weaknesses = questions(&self.derived, |it| self.prices.of_fix(it));
-        let weight = if entries.is_empty() { Weight::Essential } else { Weight::Important };
+        let place = Place::answer_if(entries.is_empty());
         let others = asked.iter().filter(|it| !of_weaknesses.contains(it));
-        entries.extend(others.map(|it| question_as_remedy(it).weighing(weight)));
+        entries.extend(others.map(|it| question_as_remedy(it).placed(place)));
         entries
     }
 
@@ -253,12 +249,17 @@ impl Search<'_> {
 fn problem(group: &[Weakness<'_>]) -> Problem {
     let main = group[0].main;
     let mut harm = match main.harm == Harm::Outage && !group[0].services.is_empty() {
-        true => format!("Over the limit: {}", list(group[0].services.iter().copied())),
+        true => format!("That takes down {}", list(group[0].services.iter().copied())),
+        false if main.harm == Harm::LostTime => format!("That makes too many requests to {} fail", main.service),
+        false if matches!(main.harm, Harm::BlockedOperation | Harm::RefusedOperation) => {
+            "That blocks the operation".to_owned()
+        }
         false => main.describe(),
     };
     if group.len() > 1 {
         let objects = group[1..].iter().map(|it| it.main.cause.id.object_name().unwrap_or(&it.main.root));
-        harm += &format!(". Likewise: {}", list(objects));
+        let verb = if objects.clone().all(|it| Some(it) == objects.clone().next()) { "has" } else { "have" };
+        harm += &format!(". {} {verb} the same weakness", list(objects));
     }
     Problem { source: main.cause.source.clone().unwrap_or_default(), ..titled(&main.cause.text, harm) }
 }
@@ -276,6 +277,6 @@ fn list<'n>(names: impl Iterator<Item = &'n str>) -> String {
     }
     match distinct.len() {
         ..=LISTED_NAMES_MAX => format_grouped_names(&distinct),
-        count => format!("{} and {} others", distinct[0], count - 1),
+        count => format!("{} and {} others", distinct[..3].join(", "), count - 3),
     }
 }
