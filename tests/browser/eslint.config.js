@@ -19,6 +19,6 @@ export default [
     languageOptions: { sourceType: "script" },
     rules: { "no-undef": "off", "no-unused-vars": ["error", { vars: "local" }] },
   },
-  { files: ["reports/templates/audit/*.js", "reports/templates/layout.js"], languageOptions: { sourceType: "script", globals: globals.browser } },
+  { files: ["reports/templates/audit/*.js", "reports/templates/{layout,sweep}.js"], languageOptions: { sourceType: "script", globals: globals.browser } },
   { files: ["tests/browser/*.js"], languageOptions: { globals: { ...globals.node, ...globals.browser } } },
 ];

@@ -1,10 +1,11 @@
-// Opens each kind of page on a desktop, on a phone and on paper, and checks its frame and its opening picture.
+// Opens each kind of page on a desktop, on a phone and on paper, and checks its frame, its answer and its picture.
 
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import * as answers from "./answer-checks.js";
 import { SHOP, ekssim, launchChromium, openReport, shopFile, watchForProblems } from "./harness.js";
 import { faintTexts, layoutFaults } from "./legibility.js";
 import * as pictures from "./picture-checks.js";
@@ -27,29 +28,42 @@ writeFileSync(join(changed, "cart.yaml"), readFileSync(join(changed, "cart.yaml"
 
 const OUTAGE = [shopFile("zone-outage.toml"), ...SHOP];
 const NO_CAPACITY = ["suite-1/zone-lost-no-capacity", ...SHOP, "--set", "network.nat=HighlyAvailable", "--replications", "4"];
-/** Each command, with the check of its picture and the parts that its page must have between the verdict and the scope. */
+const COMPARE = ["compare", ...OUTAGE, "--try", "network.nat=HighlyAvailable", "--replications", "4"];
+/**
+ * Each command, with the check of its picture and the parts that its page must have between the answer and the scope.
+ * `choice` finds the row that the answer has to mark.
+ */
 const PAGES = [
-  { command: ["run", ...OUTAGE, "--sensitivity", "off"], check: pictures.replay, parts: ["opening", "replay", "over-time", "findings", "actions", "incidents"] },
+  { command: ["run", ...OUTAGE, "--sensitivity", "off"], check: pictures.replay, parts: ["replay", "actions", "findings", "incidents", "over-time"] },
   {
     command: ["audit", ...SHOP, "--set", "service_limits.other=10s", "--replications", "6"],
     check: pictures.matrix,
-    parts: ["picture", "findings", "actions", "incidents", "weaknesses", "matrix"],
+    parts: ["picture", "actions", "incidents", "weaknesses", "matrix"],
   },
   { command: ["advise", ...OUTAGE, "--replications", "6"], check: pictures.alternatives, parts: ["picture", "actions", "incidents", "table-1"] },
-  { command: ["compare", ...OUTAGE, "--try", "network.nat=HighlyAvailable", "--replications", "4"], check: pictures.comparison, parts: ["picture", "overlays", "cost-items", "table-1"] },
-  { command: ["size", ...NO_CAPACITY, "--nodes", "6..9"], check: pictures.costSteps },
-  { command: ["sweep", ...NO_CAPACITY, "nodes=5,9"], check: pictures.sweep },
-  { command: ["headroom", ...SHOP, "--traffic-grows", "3x"], check: pictures.limits, parts: ["picture", "actions", "table-1"] },
-  { command: ["benchmark", "three-zones", "single-nat", "--replications", "2"], check: pictures.benchmark },
+  { command: COMPARE, check: pictures.comparison, parts: ["picture", "overlays", "cost-items", "table-1"] },
+  {
+    name: "compare with a passing alternative",
+    command: [...COMPARE, "--objective", "service.downtime<=10m"],
+    check: pictures.comparison,
+    choice: answers.recommendedAlternative,
+    parts: ["picture", "overlays", "cost-items", "table-1"],
+  },
+  { command: ["size", ...NO_CAPACITY, "--nodes", "6..9"], check: pictures.costSteps, choice: answers.chosenSize },
+  { command: ["sweep", ...NO_CAPACITY, "nodes=5,9"], check: pictures.sweep, choice: () => "9", parts: ["explorer", "picture", "table-1"] },
+  // The table of headroom says what happens at each limit, so its answer has no Why.
+  { command: ["headroom", ...SHOP, "--traffic-grows", "3x"], check: pictures.limits, headings: ["Do", "Judged"], parts: ["picture", "actions", "table-1"] },
+  { command: ["benchmark", "three-zones", "single-nat", "--replications", "2"], check: pictures.benchmark, choice: answers.decidedArchitecture },
   { command: ["diff", shopFile("manifests"), changed, "-f", shopFile("cluster.yaml"), "--scenario", "zone-outage"], check: pictures.diff },
   { command: ["availability", ...SHOP, "--target", "99.99%", "--replications", "2"], check: pictures.availability },
   { command: ["calibrate", ...OUTAGE, "workload.recovery=8m", "--set", "network.nat=HighlyAvailable", "--replications", "2"], check: pictures.calibration, parts: ["picture"] },
 ];
 
-for (const { command, check, parts = ["picture", "table-1"] } of PAGES) {
-  test(`the page of ${command[0]} opens with its picture, fits a phone, and prints its answer on one sheet`, async (context) => {
-    const folder = join(root, command[0]);
+for (const { command, name = command[0], check, choice, headings = ["Why", "Do", "Judged"], parts = ["picture", "table-1"] } of PAGES) {
+  test(`the page of ${name} opens with its answer and one picture, fits a phone, and prints them on one sheet`, async (context) => {
+    const folder = join(root, name.replaceAll(" ", "-"));
     await ekssim(...command, "--quiet", "--out", folder);
+    const result = JSON.parse(readFileSync(join(folder, "result.json"), "utf8"));
     const page = await browser.newPage({ viewport: DESKTOP });
     context.after(() => page.close());
     const problems = watchForProblems(page);
@@ -61,16 +75,18 @@ for (const { command, check, parts = ["picture", "table-1"] } of PAGES) {
     if (parts.includes("actions")) {
       assert.match(await page.locator("#identity").innerText(), /Cluster shop, eu-west-1, Kubernetes 1\.\d+, 9 nodes.*manifests \(hash \w{12}\)/s);
     }
-    assert.match(await page.locator("#reproduce").innerText(), /No real zone outage has been compared with the model/);
-    await check(page, JSON.parse(readFileSync(join(folder, "result.json"), "utf8")));
+    assert.match(await page.locator("#accuracy:visible").innerText(), /No real zone outage has been compared with the model/);
+    await answers.assertAnswer(page, result, headings);
+    await answers.assertChoice(page, choice?.(result));
+    await answers.assertRestIsFolded(page);
+    await check(page, result);
 
-    /** @param {string} selector @param {"top" | "bottom"} side */
-    const edge = (selector, side) => page.locator(selector).last().evaluate((part, side) => part.getBoundingClientRect()[side] + scrollY, side);
-    const end = await edge("#picture, main > #replay .rp-diagram", "bottom");
-    // Only the table that a run opens with may push the end of the picture off the first screen.
-    const table = (await edge("#verdict, #opening", "bottom")) - (await edge("#verdict", "bottom"));
+    const answer = await bounds(page, "#verdict");
+    assert.ok(answer.bottom <= DESKTOP.height, `the answer ends at ${answer.bottom} px`);
+    const { height: table } = await bounds(page, "#opening");
     assert.ok(table <= 200, `the opening table takes ${table} px`);
-    assert.ok(end - table <= DESKTOP.height, `the picture ends at ${end} px`);
+    const picture = (await bounds(page, "#picture, main > #replay .rp-diagram")).bottom - (await bounds(page, "#picture, main > #replay")).top;
+    assert.ok(picture <= DESKTOP.height, `the picture takes ${picture} px`);
     for (const colorScheme of /** @type {const} */ (["dark", "light"])) {
       await page.emulateMedia({ colorScheme });
       assert.deepEqual(await page.evaluate(faintTexts), [], colorScheme);
@@ -78,18 +94,34 @@ for (const { command, check, parts = ["picture", "table-1"] } of PAGES) {
 
     await page.emulateMedia({ media: "print" });
     await resize(page, SHEET);
-    const bottom = await edge(command[0] === "benchmark" ? "#scorecard" : "#findings, #actions", "bottom");
-    assert.ok(bottom <= SHEET.height, `the answer and the actions end at ${bottom} px`);
+    // A replay prints as key frames, which take further sheets.
+    const { bottom } = await bounds(page, "#verdict, #picture");
+    assert.ok(bottom <= SHEET.height, `on paper, the answer and its picture end at ${bottom} px`);
+    if (name === "benchmark") {
+      await page.evaluate(() => dispatchEvent(new Event("beforeprint")));
+      const { height } = await bounds(page, "#scorecard");
+      assert.ok(height <= SHEET.height, `on paper, the scorecard takes ${height} px`);
+    }
 
     await page.emulateMedia({ media: "screen" });
-    await page.locator(".folded > details, .rest").evaluateAll((all) => all.forEach((it) => it.setAttribute("open", "")));
+    await page.locator(".folded > details, .rest, #combinations").evaluateAll((all) => all.forEach((it) => it.setAttribute("open", "")));
     for (const size of [DESKTOP, PHONE]) {
       await resize(page, size);
       assert.deepEqual(await page.evaluate(layoutFaults), [], `at ${size.width} px`);
     }
-    assert.ok((await edge(`#${parts[0]}`, "top")) < PHONE.height * 0.6);
+    assert.ok((await bounds(page, "#opening")).top < PHONE.height * 0.6);
     assert.deepEqual(problems, []);
   });
+}
+
+/**
+ * Measures the last match from the top of the page. A hidden part would fit anywhere, so it is an error.
+ * @param {import("playwright-core").Page} page @param {string} selector
+ */
+async function bounds(page, selector) {
+  const box = (await page.locator(selector).last().boundingBox()) ?? assert.fail(`${selector} is hidden`);
+  const top = box.y + (await page.evaluate(() => scrollY));
+  return { top, bottom: top + box.height, height: box.height };
 }
 
 /** @param {import("playwright-core").Page} page @param {{width: number, height: number}} size */

@@ -21,7 +21,7 @@ export function layoutFaults() {
   return faults;
 }
 
-/** Lists the texts of the verdict and its picture whose contrast is below the 4.5 of WCAG 2, level AA. */
+/** Lists the texts of the answer, a sweep's selectors and the picture whose contrast is below the 4.5 of WCAG 2, level AA. */
 export function faintTexts() {
   /** @param {string} color */
   function luminance(color) {
@@ -34,7 +34,7 @@ export function faintTexts() {
     const own = getComputedStyle(element).backgroundColor;
     return own === "rgba(0, 0, 0, 0)" && element.parentElement ? background(element.parentElement) : own;
   }
-  return Array.from(document.querySelectorAll(":is(#identity, #verdict, #picture) *")).flatMap((element) => {
+  return Array.from(document.querySelectorAll(":is(#identity, #verdict, #explorer, #picture) *")).flatMap((element) => {
     const pair = [getComputedStyle(element).color, background(element)].map((color) => luminance(color) + 0.05);
     return element.textContent && Math.max(...pair) / Math.min(...pair) < 4.5 ? element.textContent : [];
   });

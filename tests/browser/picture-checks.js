@@ -1,6 +1,7 @@
-// Compares the opening picture of each kind of page with its result.json.
+// Compares the picture of each kind of page with its result.json.
 
 import assert from "node:assert/strict";
+import { briefText } from "./answer-checks.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 /** @typedef {{text: string, value?: number, unit?: string, verdict?: string}} Cell */
@@ -21,13 +22,13 @@ function readLines(page) {
   })));
 }
 
-/** Checks that the bars and the line across them are drawn to one scale. @param {Page} page @param {number} threshold */
-async function readBars(page, threshold) {
+/** Checks that the bars, and any line across them, are drawn to one scale. @param {Page} page @param {number} [threshold] */
+async function readBars(page, threshold = NaN) {
   const lines = await readLines(page);
   const left = await page.locator(".track").first().evaluate((track) => parseFloat(getComputedStyle(track, "::after").left) + 1);
   const drawn = [[threshold, left], ...lines.map((line) => [line.marks[0].value ?? NaN, line.width])].filter(([value]) => value >= 0);
   const [[largest, longest]] = drawn.toSorted((a, b) => b[0] - a[0]);
-  assert.ok(drawn.length > 2 && longest > 200);
+  assert.ok(drawn.length > (Number.isNaN(threshold) ? 1 : 2) && longest > 200);
   for (const [value, width] of drawn) assert.ok(Math.abs(width - (longest * value) / largest) <= 2, `${value} is ${width} px long`);
   return lines;
 }
@@ -43,7 +44,7 @@ export async function replay(page, result) {
   const [, zone] = /only NAT gateway, in (\S+), is unreachable/.exec(answer) ?? assert.fail(answer);
   const [, service, minutes] = /down for 30 s or more","(\S+), (\d+)m/.exec(answer) ?? assert.fail(answer);
   assert.match(await page.locator(".rp-caption").innerText(), new RegExp(`^Zone ${zone} is down. ${service} is down`));
-  const [, replayed] = new RegExp(`${service} is down for (\\d+)m`).exec(await page.locator("#rp-heading").innerText()) ?? [];
+  const [, replayed] = new RegExp(`${service} is down for (\\d+)m`).exec((await page.locator("#rp-heading").getAttribute("title")) ?? "") ?? [];
   assert.ok(Math.abs(Number(replayed) - Number(minutes)) <= 1, `${replayed} minutes`);
   assert.equal(await page.locator('[data-count="down"]').innerText(), "1");
 }
@@ -76,11 +77,29 @@ export async function alternatives(page, { rows, columns }) {
 
 /** @type {Check} */
 export async function comparison(page, { rows, recommended, comparison: { table } }) {
-  const lines = await readLines(page);
-  assert.deepEqual(lines.map((line) => line.marks), table.rows.map((/** @type {Row} */ row) => row.cells.map(markOf)));
+  /** @type {Row[]} */
+  const stored = table.rows;
+  /** @type {string[]} */
+  const columns = table.columns.map((/** @type {{heading: string}} */ column) => column.heading);
+  const lines = await readBars(page);
+  const costs = stored.map((row) => [row.name, markOf({ ...row.cells[columns.indexOf("monthly cost")], verdict: row.verdict })]);
+  assert.deepEqual(lines.map((line) => [line.name, ...line.marks]), costs);
   assert.deepEqual(lines.map((line) => Boolean(line.tag)), rows.map((row) => row.name === recommended));
-  assert.match((await headings(page)).join(), /^lost,p99.*recovery.*monthly cost/);
+
+  // The other figures are in the answer. A missed target that has no column there is in the note below the table.
+  const shown = await page.locator("#opening thead th").allTextContents();
+  assert.match(shown.join(), /^time lost,p99.*replicas back after.*monthly cost/);
+  const note = await page.locator("#opening p").innerText();
+  for (const [index, row] of stored.entries()) {
+    const figures = await page.locator("#opening tbody tr").nth(index).locator("td.n").allTextContents();
+    for (const [at, cell] of row.cells.entries()) {
+      const column = shown.findIndex((heading) => columns[at].startsWith(heading));
+      if (column >= 0) assert.equal(figures[column], briefText(cell));
+      else if (cell.verdict === "missed") assert.ok(note.includes(briefText({ text: cell.text })), `${columns[at]} of ${row.name}`);
+    }
+  }
   assert.equal(await page.locator("#overlays .wide svg").count(), 4);
+  await page.locator("#cost-items summary").click();
   assert.match(await page.locator("#cost-items").innerText(), /NAT gateways.*\+ \d+ USD/s);
 }
 
@@ -112,8 +131,10 @@ export async function limits(page, { rows, headroom }) {
 }
 
 /** @type {Check} */
-export async function benchmark(page, { columns }) {
-  const names = columns.map((column) => column.heading);
+export async function benchmark(page, { columns, choice }) {
+  const mark = choice.decided ? "chosen" : "looks best";
+  const names = columns.map(({ heading }) => (heading === choice.architecture ? `${heading} (${mark})` : heading));
+  assert.equal(names.filter((name) => name.endsWith(`(${mark})`)).length, 1);
   const labels = (await page.locator("#picture .wide text").allTextContents()).map((text) => text.trim());
   assert.deepEqual(["Time lost in a year against cost", ...names].filter((text) => !labels.includes(text)), []);
   assert.deepEqual(await page.locator("#scorecard thead th").allTextContents(), names);
@@ -135,7 +156,7 @@ export async function availability(page, { minutes_allowed, whole_year: year }) 
   const lines = await readBars(page, 60 * minutes_allowed);
   const minutes = [year.ordinary_year_minutes, year.bad_year_minutes, year.minutes_a_year.value];
   assert.deepEqual(lines.slice(0, 3).map((line) => line.marks[0].value), minutes.map((value) => 60 * value));
-  const [percent] = /[\d.]+(?= %)/.exec(await page.locator("#picture h2").innerText()) ?? [];
+  const [, percent] = /The chance of .*? is ([\d.]+) %/.exec(await page.locator("#verdict h2").innerText()) ?? [];
   assert.ok(Math.abs(Number(percent) - 100 * year.chance.value) <= 0.1, percent);
 }
 

@@ -143,6 +143,7 @@ pageTest("the replay plays, pauses and steps from change to change", outage, asy
 });
 
 pageTest("the charts and the event lists follow the slider, and move it", outage, async (page) => {
+  await page.locator("#over-time > details > summary").click();
   const chart = page.locator("svg.chart[data-x0]:not(#overlays *):visible").first();
   await scrub(page, 300);
   const [x0, x1] = await Promise.all(["data-x0", "data-x1"].map(async (name) => Number(await chart.getAttribute(name))));
