@@ -16,6 +16,7 @@ from pathlib import Path
 import cases
 import objects as k8s
 import patches
+from answer_formats import one_line, read_screen
 
 KINDS = ["no fix", "well built", *(kind for kind in patches.KINDS if kind != "well built")]
 STEPS_MAX = 10
@@ -35,12 +36,18 @@ STUDIES = [
 OTHER_STARTS = ["benchmark in", "diff in worse --scenario zone-outage"]
 # The steps are tested, and not the statistics, so few runs are enough.
 FEW_RUNS = {"headroom": [], "benchmark": ["--replications", "1"], "availability": ["--replications", "1"]}
+# The sentences that leave an edit to the user, and those that promise a further step without giving it.
+EDIT = "Make (the edit|that change|the change above)"
+UNFINISHED = "next step below|Try other|To decide"
 
 
 @dataclass
 class Screen:
     text: str
     code: int
+    # `Why`, `Do`, and the sentence and the command under `Next`.
+    why: str
+    do: str
     note: str
     command: str
 
@@ -63,10 +70,11 @@ class Chains:
                 [self.program, *words], cwd=self.directory, capture_output=True, text=True, check=False
             )
             (self.directory / "limits.toml").unlink(missing_ok=True)
-            block = done.stdout.partition("\nNext ")[2].partition("\nReport ")[0]
-            lines = [line.strip() for line in re.sub(r"\\\n +", "", block).split("\n")]
+            shown = read_screen(done.stdout)
+            lines = "\n".join(shown.sections.get("Next", [])).replace("\\\n", "").split("\n")
             following = lines.pop() if lines[-1].startswith(("ekssim ", "git ", "cat ")) else ""
-            self.screens[command] = Screen(done.stdout + done.stderr, done.returncode, " ".join(lines), following)
+            texts = shown.part("Why"), shown.part("Do"), one_line(" ".join(lines)), following
+            self.screens[command] = Screen(done.stdout + done.stderr, done.returncode, *texts)
         return self.screens[command]
 
     def check_end(self, screen: Screen, steps: int) -> str | None:
@@ -84,12 +92,16 @@ class Chains:
             return None if "## Apply" in readme or "## Manual steps" in readme else "the patch is empty"
         if screen.command:
             return f"the acceptance fails: {screen.command}" if self.screen(screen.command).code else None
-        if screen.note.startswith("Make the change above"):
-            return None if re.search(r"^ *(Fix|Change) ", screen.text, re.MULTILINE) else "no change is shown"
-        if screen.note.startswith("Fix it by hand"):
-            return None if re.search(r"^ *(Left|Cause|Fix) ", screen.text, re.MULTILINE) else "no reason is shown"
-        is_done = screen.note.startswith(("Nothing more to run", "To get a verdict", "Repeat this with --observed"))
-        return None if is_done and not screen.text.startswith("MISSED") else "it ends without a way out"
+        # Without a command, the last sentences of `Do` say how the work ends.
+        if edit := re.search(EDIT, screen.do):
+            return None if screen.do[: edit.start()].strip() else "no change is shown"
+        if by_hand := re.search("Fix it by hand", screen.do):
+            return None if screen.why or by_hand.start() else "no reason is shown"
+        if screen.text.startswith("MISSED"):
+            return "it ends without a way out"
+        if screen.text.startswith("OPEN"):
+            return None if "To get a verdict" in screen.do else "it ends without a way out"
+        return None if screen.do and not re.search(UNFINISHED, screen.do) else "it ends without a way out"
 
     def follow(self, chain: list[str], steps: int = 0) -> str | None:
         """Extends `chain` to its end, and returns what is wrong with it. `steps` have come before it."""
