@@ -187,8 +187,27 @@ def server_span(service: str, trace: int, depth: int, times_ns: tuple[int, int])
     return {"resource": resource, "scopeSpans": [{"spans": [span]}]}
 
 
-def design(path: Path, tiers: int, rate: int) -> None:
-    """Writes a design whose services call each other in a row. Each uses half of the CPU that it requests, or less."""
+def large_service(path: Path, replicas: int) -> None:
+    """Writes a well-built design of one service with many replicas and a light load, as `ekssim init` does."""
+    group = f'name = "general", instance_type = "m6i.large", desired = {replicas // 2 + 3}, private = true'
+    spread = '{ topology_key = "topology.kubernetes.io/zone", when_unsatisfiable = "ScheduleAnyway" }'
+    lines = [f'cluster = {{ region = "eu-west-1", zones = 3, node_groups = [{{ {group} }}] }}']
+    lines += ['network = { access = "public-and-private", nat = "HighlyAvailable" }']
+    lines += ['load_balancers = [{ name = "web", type = "alb", readiness_gate = true }]']
+    lines += ['traffic = [{ name = "web", rate = "50/s" }]']
+    lines += ["service_limits = true", 'normal_operation = { p99 = "250ms", availability = "99.9%" }']
+    lines += ["[[deployments]]", 'name = "web"', f"replicas = {replicas}", 'cpu = "500m"', 'memory = "1Gi"']
+    lines += [f"topology_spread = [{spread}]", 'pre_stop = "40s"', 'termination_grace = "60s"']
+    lines += ['service_time = "lognormal(median 10ms, p99 50ms)"', 'cpu_per_request = "2ms"']
+    lines += ['pdb_max_unavailable = "25%"']
+    path.write_text("\n".join(lines) + "\n")
+
+
+def design(path: Path, tiers: int, rate: int, has_hpa: bool = False) -> None:
+    """Writes a design whose services call each other in a row. Each uses half of the CPU that it requests, or less.
+
+    An HPA keeps the replicas, and adds some while a zone is lost.
+    """
     replicas = max(6, rate * 12 // 1000)
     group = f'name = "general", instance_type = "m6i.xlarge", desired = {replicas * tiers // 2}'
     lines = [f'cluster = {{ region = "us-east-1", zones = ["a", "b", "c"], node_groups = [{{ {group} }}] }}']
@@ -197,6 +216,8 @@ def design(path: Path, tiers: int, rate: int) -> None:
     for tier in range(1, tiers + 1):
         lines += ["[[deployments]]", f'name = "tier-{tier}"', f"replicas = {replicas}", 'cpu = "1"', 'memory = "2Gi"']
         lines += ['service_time = "lognormal(median 40ms, p95 100ms)"', 'cpu_per_request = "6ms"']
+        if has_hpa:
+            lines += [f"hpa_min = {replicas}", f"hpa_max = {2 * replicas}", 'hpa_target = "60%"']
     for tier in range(1, tiers):
         lines += ["[[calls]]", f'from = "tier-{tier}"', f'to = "tier-{tier + 1}"']
     path.write_text("\n".join(lines) + "\n")

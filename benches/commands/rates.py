@@ -1,5 +1,6 @@
 """Measures the studies at real request rates, with one tier of services and with three, on a cluster to match.
 
+Each design is measured with fixed replicas and with an HPA. One more has a service of 1,200 replicas at a low rate.
 Prints a Markdown table of CPU seconds and peak memory on one thread. Earlier builds take turns with the program, so a
 change in the machine's speed affects all.
 """
@@ -10,6 +11,8 @@ import shlex
 import subprocess
 import tempfile
 import time
+from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 
 import inputs
@@ -17,6 +20,8 @@ from compare import SUCCESS, measure
 
 RATES = (200, 2000, 20000)
 TIERS = (1, 3)
+DESIGNS = ("fixed", "hpa", "large")
+LARGE_REPLICAS = 1200
 STUDIES = {
     "run": "run zone-outage",
     "compare": "compare zone-outage --try two-zones --try karpenter",
@@ -56,12 +61,23 @@ def phase_cells(arguments: argparse.Namespace, command: str, directory: Path) ->
     return ["<br>".join(line.removeprefix("phase").strip() for line in log.splitlines() if line.startswith("phase "))]
 
 
+def designs(arguments: argparse.Namespace) -> Iterator[tuple[str, Callable[[Path], None]]]:
+    """Yields the cells that describe each design, and a function that writes it."""
+    for kind in arguments.design or DESIGNS:
+        if kind == "large":
+            yield f"{LARGE_REPLICAS} | 1 | 50", partial(inputs.large_service, replicas=LARGE_REPLICAS)
+            continue
+        for tiers, rate in itertools.product(arguments.tiers or TIERS, arguments.rate or RATES):
+            yield f"{kind} | {tiers} | {rate}", partial(inputs.design, tiers=tiers, rate=rate, has_hpa=kind == "hpa")
+
+
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", type=lambda it: Path(it).resolve(), help="the program to measure")
     parser.add_argument("--study", action="append", choices=STUDIES, help="a study to run (default: all)")
     parser.add_argument("--rate", action="append", type=int, help=f"requests a second (default: {RATES})")
     parser.add_argument("--tiers", action="append", type=int, help=f"services in a row (default: {TIERS})")
+    parser.add_argument("--design", action="append", choices=DESIGNS, help="a kind of design (default: all)")
     mode = parser.add_mutually_exclusive_group()
     mode.add_argument(
         "--against", action="append", default=[], type=lambda it: Path(it).resolve(), help="an earlier build"
@@ -84,13 +100,13 @@ def main() -> None:
         cells, headings = phase_cells, ["Phases"]
     if arguments.threads:
         cells, headings = thread_cells, ["One thread, s", "Two threads, s", "Speedup"]
-    print(f"| Study | Tiers | Requests a second | {' | '.join(headings)} |\n|{' --- |' * (3 + len(headings))}")
-    cases = itertools.product(arguments.study or STUDIES, arguments.tiers or TIERS, arguments.rate or RATES)
-    for study, tiers, rate in cases:
+    headings = ["Study", "Replicas", "Tiers", "Requests a second", *headings]
+    print(f"| {' | '.join(headings)} |\n|{' --- |' * len(headings)}")
+    for study, (description, write) in itertools.product(arguments.study or STUDIES, list(designs(arguments))):
         with tempfile.TemporaryDirectory() as scratch:
-            inputs.design(Path(scratch, "design.toml"), tiers, rate)
+            write(Path(scratch, "design.toml"))
             row = cells(arguments, f"{STUDIES[study]} -f design.toml", Path(scratch))
-        print(f"| `{study}` | {tiers} | {rate} | {' | '.join(row)} |", flush=True)
+        print(f"| `{study}` | {description} | {' | '.join(row)} |", flush=True)
 
 
 if __name__ == "__main__":

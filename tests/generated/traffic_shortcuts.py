@@ -1,8 +1,9 @@
-"""Checks that extrapolated traffic changes no answer: the default and `--exact` give the same verdict and figures.
+"""Checks that extrapolated and thinned traffic change no answer: the default and `--exact` give the same verdict and figures.
 
-Each case has one or two tiers at 600 to 1,500 requests a second, behind a random kind of entry. Time lost, time slow
-and the p99 during the incident must agree within 5 %, or within their confidence intervals. A case without busy pods, rare
-failures or multiplexed connections must also simulate fewer requests than `--exact`.
+Each case has one or two tiers behind a random kind of entry. Most have 1,500 to 3,000 requests a second, which keep their
+connection pools busy, and the others 600 to 1,500. Time lost, time slow, the p99, the cost, the use of CPU and the replicas must agree within
+5 %, or within their confidence intervals. A case without busy pods, rare failures or multiplexed connections must also simulate
+fewer requests than `--exact`.
 """
 
 import json
@@ -24,6 +25,7 @@ client_dial = "{dial}"
 cluster = {{ zones = ["a", "b", "c"], node_groups = [{groups}] }}
 deployments = [{deployments}]
 calls = [{calls}]
+dependencies = [{dependency}]
 load_balancers = [{{ name = "web", {entry} }}]
 traffic = [{{ name = "web", rate = "{rate}/s", {traffic} }}]
 faults = [{fault}]
@@ -46,6 +48,9 @@ FIGURES = {
     "traffic.latency.p99.pooled_before": 0.0,
     "traffic.latency.p99.pooled_during": 0.0,
     "traffic.latency.p99.pooled_after": 0.0,
+    "cost.total": 0.0,
+    "cpu.node.mean": 0.0,
+    "workload.web.replicas.peak": 1.0,
 }
 
 
@@ -58,6 +63,10 @@ class Kind:
     load: tuple[float, float] = (0.1, 0.4)
     # The shares of the nodes in the zones.
     zones: tuple[int, int, int] = (1, 1, 1)
+    # The range of the CPU usage, as a multiple of an HPA's target. It adds pods above 1.1.
+    hpa_ratio: tuple[float, float] | None = None
+    # The range of the share of a database's workers that are busy.
+    database_load: tuple[float, float] | None = None
     is_extrapolated: bool = True
 
 
@@ -78,6 +87,10 @@ KINDS = {
     "a lost node": Kind('kind = "node.stop", zone = "a", count = 1'),
     "a slow zone": Kind('kind = "zone.slowdown", zone = "a", latency = "100ms", duration = "3m"'),
     "a cut-off zone": Kind('kind = "zone.cut_off", zone = "a", duration = "3m"'),
+    "an HPA near its threshold": Kind('kind = "node.stop", zone = "a", count = 1', hpa_ratio=(0.95, 1.1)),
+    "a database at its capacity": Kind(OUTAGE, database_load=(0.7, 1.0), is_extrapolated=False),
+    "a database with room": Kind(OUTAGE, database_load=(0.1, 0.6)),
+    "retries in a zone outage": Kind(OUTAGE, traffic='timeout = "5s", retries = 2', load=(0.2, 0.55), is_extrapolated=False),
 }
 
 
@@ -95,24 +108,36 @@ def tables(*keys: str) -> str:
 
 def scenario(seed: int) -> str:
     draw, kind = random.Random(seed), list(KINDS.values())[seed % len(KINDS)]
-    rate, names, at = draw.randrange(600, 1500), ["web", "api"][: draw.choice([1, 1, 2])], draw.randrange(90, 120)
-    # Eight workers serve 400 requests a second.
-    replicas = max(3, round(rate / 400 / draw.uniform(*kind.load)))
-    pod = f'replicas = {replicas}, cpu = "500m", workers = 8, service_time = "lognormal(median 18ms, p95 38ms)"'
+    is_busy = seed // len(KINDS) % 5 > 0
+    rate = draw.randrange(1500, 3000) if is_busy else draw.randrange(600, 1500)
+    names, at = ["web", "api"][: draw.choice([1, 1, 2])], draw.randrange(90, 120)
+    # The workers of a pod serve 400 requests a second.
+    replicas, slowness = max(3, round(rate / 400 / draw.uniform(*kind.load))), 2 if is_busy else 1
+    pod = f'replicas = {replicas}, cpu = "500m", workers = {8 * slowness}'
+    pod += f', service_time = "lognormal(median {18 * slowness}ms, p95 {38 * slowness}ms)"'
     pod += draw.choice(["", ', pre_stop = "20s"'])
+    if kind.hpa_ratio:
+        cpu_ms = draw.uniform(*kind.hpa_ratio) * 0.5 * 500 * replicas / rate
+        pod += f', cpu_per_request = "{cpu_ms:.3f}ms", hpa_min = {replicas}, hpa_max = {2 * replicas}, hpa_target = "50%"'
+    calls, database = [f'from = "web", to = "{name}"' for name in names[1:]], ""
+    if kind.database_load:
+        workers = round(rate * 0.01 / draw.uniform(*kind.database_load))
+        database = f'name = "db", type = "rds-multi-az", latency = "exponential(10ms)", workers = {workers}'
+        calls.append(f'from = "{names[-1]}", to = "db"')
     nodes = -(-replicas * len(names) // (2 * sum(kind.zones)))
     group = 'name = "{0}", zones = ["{0}"], instance_type = "m6i.xlarge", desired = {1}'
     text = SCENARIO.format(
         dial=draw.choice(["sequential", "sequential", "happy-eyeballs", "one-address"]),
         groups=tables(*(group.format(zone, share * nodes) for zone, share in zip("abc", kind.zones, strict=True))),
         deployments=tables(*(f'name = "{name}", {pod}' for name in names)),
-        calls=tables(*(f'from = "web", to = "{name}"' for name in names[1:])),
+        calls=tables(*calls),
+        dependency=tables(database),
         entry=draw.choice(ENTRIES),
         rate=rate,
         traffic=kind.traffic or f'connections = "{draw.choice(["pooled", "pooled", "per-request", "multiplexed"])}"',
         fault=tables(kind.fault and f'{kind.fault}, at = "{at}s"'),
         change=tables(kind.change and f'{kind.change}, at = "{at}s"'),
-        p99=draw.choice([80, 100, 150, 300]) * len(names),
+        p99=draw.choice([80, 100, 150, 300]) * len(names) * slowness,
     )
     return text.replace("LAST", names[-1]).replace("HALF", str(-(-replicas // 2)))
 

@@ -79,6 +79,65 @@ fn short_run_is_not_aggregated() {
     assert!(have_identical_p99_latency(&run_aggregated_and_exact(&scenario("", "").replace("30m", "5m"))));
 }
 
+/// A zone is lost at 2,000 requests a second, and the HPA adds pods for the survivors.
+const BUSY_ZONE_OUTAGE: &str = r#"
+    duration = "9m"
+    warm_up = "30s"
+    cluster = { node_groups = [{ name = "main", instance_type = "m6i.2xlarge", desired = 12 }] }
+    traffic = [{ name = "web", rate = "2000/s" }]
+    faults = [{ kind = "zone.power_loss", zone = "a", at = "1m", duration = "8m" }]
+    [[deployments]]
+    name = "web"
+    replicas = 24
+    cpu = "500m"
+    service_time = "lognormal(median 40ms, p95 100ms)"
+    cpu_per_request = "3ms"
+    hpa_min = 24
+    hpa_max = 48
+    hpa_target = "50%"
+"#;
+
+#[test]
+fn hpa_and_bill_see_the_whole_load_of_thinned_traffic() {
+    let records = run_aggregated_and_exact(BUSY_ZONE_OUTAGE);
+    assert!(metric(&records[1], "workload.web.replicas.peak") > 24.0);
+    assert_close(&records, "workload.web.replicas.peak", 0.04);
+    assert_close(&records, "cost.load_balancers", 0.02);
+    assert_close(&records, "cpu.node.mean", 0.03);
+    assert_close(&records, "traffic.failed", 0.05);
+}
+
+#[test]
+fn traffic_is_thinned_only_if_the_objectives_allow_many_failures() {
+    let failed = |rest: &str| metric(&run(&load(&[], &format!("{BUSY_ZONE_OUTAGE}\n{rest}")), 0), "traffic.failed");
+    let of_every_request = failed("[objectives]\n\"traffic.failed\" = \"<= 5\"");
+    assert_ne!(failed(""), of_every_request);
+    for strict in [
+        "[objectives]\n\"traffic.availability\" = \">= 99.999%\"",
+        "[objectives]\n\"traffic.time_slow\" = \"<= 0s\"",
+        "[service_limits]\npublic = \"0s\"",
+    ] {
+        assert_eq!(failed(strict), of_every_request, "{strict}");
+    }
+}
+
+#[test]
+fn short_stress_on_a_calm_node_of_a_large_cluster_counts_for_its_own_time() {
+    let records = run_aggregated_and_exact(
+        r#"
+        duration = "3m"
+        warm_up = "30s"
+        cluster = { node_groups = [{ name = "main", instance_type = "m6i.large", desired = 60 }] }
+        deployments = [{ name = "web", replicas = 60, cpu = "1200m", cpu_per_request = "1ms", service_time = "10ms" }]
+        traffic = [{ name = "web", rate = "300/s" }]
+        faults = [{ kind = "node.stress", zone = "a", count = 1, cpu = "100%", at = "125.5s", duration = "3s" }]
+        "#,
+    );
+    assert_close(&records, "cpu.node.mean", 0.02);
+    assert_close(&records, "cpu.node.peak", 0.15);
+    assert_close(&records, "cpu.saturated", 0.35);
+}
+
 fn pick<'a>(draw: &mut Draw, choices: &[&'a str]) -> &'a str {
     choices[draw.below(choices.len() as u64) as usize]
 }

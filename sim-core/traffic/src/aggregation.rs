@@ -15,6 +15,8 @@
 //! paused requests resume at the next cluster change, so changes need not be known in advance. Health checks and
 //! controllers are always simulated.
 //!
+//! Between two steady periods, a fraction of the requests can stand for all (see `thinning`).
+//!
 //! A sample without failures cannot rule out a rare failure. Extrapolation therefore has more conditions. No route or
 //! connection may be able to fail (see `routes`), the load must be far from timeouts and overload (see `margins`), and
 //! the distributions must rule out long waits (see `stalls`). If failures are frequent enough for the sample to measure
@@ -39,6 +41,8 @@
 //!   decides differently in some replications.
 //! - One assignment of connections to pods stands for a whole steady period. `busiest_pod` is therefore higher, and
 //!   cross-zone bytes vary more between replications.
+//! - While traffic is thinned, failures are counted in multiples of the weight, so a few can be missed. Latencies and
+//!   waits are those of the last sample of all requests, which understates `queued` and `throttled` at a higher load.
 //! - Beyond a source's first 250,000 requests, a variant gets the same requests as its base only if both were counting
 //!   in aggregate until the same change. Their paired difference can be slightly noisier.
 
@@ -46,11 +50,13 @@ mod extrapolation;
 mod margins;
 mod overload;
 mod relevance;
+mod replay;
 mod resumption;
 mod routes;
 mod sample;
 mod stalls;
 mod tail;
+mod thinning;
 mod timing;
 
 pub(crate) use resumption::TimeShift;
@@ -63,6 +69,7 @@ use crate::reader::Reader;
 use crate::traffic::Traffic;
 use extrapolation::ExtrapolatedPeriod;
 use sample::TrafficSample;
+use thinning::Thinning;
 use timing::AggregationTiming;
 
 const SECOND: SimDuration = SimDuration::from_secs(1);
@@ -90,6 +97,12 @@ pub struct Aggregation {
     pub watches_latency: bool,
     /// The percentiles that have a target, each with that latency. A sample near one takes longer.
     pub latency_targets: Vec<(u8, SimDuration)>,
+    /// The fewest failed requests that an objective allows. While the cluster changes, a fraction of the requests stands
+    /// for all only if this number is large, because a few failures could be missed. With the default of zero, all are
+    /// simulated.
+    pub tolerated_failures: u64,
+    /// The least that an objective on a share of the requests allows, as a time in which all of them fail.
+    pub tolerated_time_lost: SimDuration,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -114,7 +127,12 @@ pub(crate) struct Aggregator {
     /// The number of failed attempts so far.
     pub failed_attempts: u64,
     /// The number of requests and calls that were not simulated.
-    extrapolated_requests: u64,
+    pub extrapolated_requests: u64,
+    /// The number of DNS lookups that were not simulated.
+    replayed_dns_lookups: u64,
+    /// The number of times that a simulated attempt has gone to a pod in another zone.
+    pub cross_zone_hops: u64,
+    pub thinning: Thinning,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -164,7 +182,13 @@ impl Traffic {
     /// sampled again.
     pub fn stop_aggregating(&mut self, now: SimTime) {
         self.catch_up(now);
+        self.simulate_every_request(now);
+    }
+
+    /// Ends extrapolation and thinning, until a sample of all requests has been accepted.
+    fn simulate_every_request(&mut self, now: SimTime) {
         self.restart_wait_for_steady_state(now);
+        self.stop_thinning(now);
     }
 
     /// Resumes any paused requests, and restarts the wait for steady traffic that precedes sampling. Call this method
@@ -175,7 +199,9 @@ impl Traffic {
         }
         if let State::Extrapolating(period) = std::mem::take(&mut self.aggregator.state) {
             self.resume_paused_requests(now, *period);
+            self.aggregator.thinning.offer();
         }
+        self.aggregator.thinning.note_change();
         let aggregator = &mut self.aggregator;
         (aggregator.last_change_at, aggregator.earliest_sample_start, aggregator.rejected_sample_count) =
             (now, now + aggregator.timing.settling_time, 0);
@@ -191,7 +217,7 @@ impl Traffic {
         let Some(&steady) = self.aggregator.rates_at_last_change.get(source.index()) else { return };
         let changes_overload = self.is_aggregating_overload() && rate != self.arrivals[source.index()].rate();
         if changes_overload || (rate - steady).abs() > STEADY_RATE_TOLERANCE * steady {
-            self.restart_wait_for_steady_state(now);
+            self.simulate_every_request(now);
             self.aggregator.rates_at_last_change[source.index()] = rate;
         }
     }
@@ -223,6 +249,7 @@ impl Traffic {
     /// Advances the aggregation state machine at a whole second.
     pub(crate) fn advance_aggregation(&mut self, now: SimTime) {
         self.aggregator.next_tick_at = Some(now + SECOND);
+        self.advance_thinning(now);
         match std::mem::take(&mut self.aggregator.state) {
             State::Waiting => self.try_start_sampling(now),
             State::Sampling(sample) if now + SECOND > sample.valid_until => self.restart_wait_for_steady_state(now),
@@ -276,7 +303,13 @@ impl Traffic {
             SampleVerdict::Restart => self.aggregator.earliest_sample_start = now + SAMPLING_RESTART_DELAY,
             SampleVerdict::Reject => self.aggregator.rejected_sample_count += 1,
             SampleVerdict::Accept => {
-                self.aggregator.state = State::Extrapolating(Box::new(ExtrapolatedPeriod::start(self, now, *sample)))
+                let mut counts = sample.counts_since_start(self);
+                if self.end_thinning_with_sample(now, &sample, &mut counts) {
+                    let period = ExtrapolatedPeriod::start(self, now, *sample, counts);
+                    self.aggregator.state = State::Extrapolating(Box::new(period));
+                } else {
+                    self.simulate_every_request(now);
+                }
             }
         }
     }
@@ -285,7 +318,7 @@ impl Traffic {
         period.add_extrapolated_requests(self, now);
         if now + SECOND > period.valid_until {
             self.resume_paused_requests(now, *period);
-            self.restart_wait_for_steady_state(now);
+            self.simulate_every_request(now);
         } else if now >= period.next_sample_at {
             self.resume_paused_requests(now, *period);
         } else {

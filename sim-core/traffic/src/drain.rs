@@ -49,8 +49,8 @@ impl Traffic {
                 _ => Failure { symptom: Symptom::Timeout, at, ..attempt.failure },
             };
             let (request, sent) = (attempt.request, attempt.request.sent_at);
-            let counts = &mut self.flows[request.flow.index()].windows[request.reporting_window as usize];
-            counts.add_failures(FailureSummary { failure, count: 1, first: sent, last: sent });
+            let counts = &mut self.flows[request.flow.index()].windows[request.tally.window()];
+            counts.add_failures(FailureSummary { failure, count: request.tally.weight(), first: sent, last: sent });
         }
     }
 }

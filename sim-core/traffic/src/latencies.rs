@@ -25,12 +25,18 @@ impl Latencies {
     /// Records one latency.
     #[inline(always)]
     pub fn record(&mut self, value: SimDuration) {
+        self.record_times(value, 1);
+    }
+
+    /// Records the same latency for `count` requests.
+    #[inline(always)]
+    pub(crate) fn record_times(&mut self, value: SimDuration, count: u64) {
         if self.count == 0 || value < self.min || value > self.max {
             self.extend_range(value, value);
         }
-        self.bucket_counts[bucket_of(value) - self.first_bucket] += 1;
-        self.count += 1;
-        self.sum_ns += u128::from(value.as_nanos());
+        self.bucket_counts[bucket_of(value) - self.first_bucket] += count;
+        self.count += count;
+        self.sum_ns += u128::from(value.as_nanos()) * u128::from(count);
     }
 
     /// Adds the latencies recorded in `other`.

@@ -16,7 +16,7 @@
 //! with a host list from DNS. A dependency such as a database is a server on a node outside the cluster.
 //!
 //! With [`Traffic::aggregating`], steady traffic is simulated request by request for only a short period. The counts
-//! for the remaining time are extrapolated from that period.
+//! for the remaining time are extrapolated from that period. While the cluster changes, one request can stand for several.
 //!
 //! For a complete example, see `tests/traffic/fixtures.rs`, which builds a [`Layout`] and adds nodes and pods.
 //!

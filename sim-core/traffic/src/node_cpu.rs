@@ -88,6 +88,12 @@ impl Traffic {
 }
 
 impl Reader<'_> {
+    /// Returns the last time at which a request had to wait long for CPU, as it does on a saturated node.
+    #[doc(hidden)]
+    pub fn long_cpu_wait_at(self) -> Option<SimTime> {
+        self.0.long_cpu_wait_at
+    }
+
     /// Returns a pod's CPU usage, or `None` if the pod was never added.
     pub fn pod_cpu(self, pod: PodId) -> Option<PodCpu> {
         let (server, now) = (&self.0.servers[self.0.server_ids_by_pod.get(&pod)?.index()], self.0.now);

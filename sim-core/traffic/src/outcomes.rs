@@ -5,6 +5,7 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 use sim_kernel::{SimDuration, SimTime};
 
+use crate::components::attempts::Tally;
 use crate::ids::{BalancerId, GroupId, NodeId, PodId, ServiceId, SourceId, ZoneId};
 use crate::latencies::Latencies;
 
@@ -28,16 +29,17 @@ impl Flow {
         self.windows.iter().sum()
     }
 
-    /// Counts a new request, and returns the index and the counts of its time window.
+    /// Counts a new request, notes its time window in `tally`, and returns the counts of that window.
     #[inline(always)]
-    pub(crate) fn count_sent(&mut self, now: SimTime, length: SimDuration) -> (u32, &mut Counts) {
+    pub(crate) fn count_sent(&mut self, now: SimTime, length: SimDuration, tally: &mut Tally) -> &mut Counts {
         if self.windows.len() as u64 * length.as_nanos() <= now.as_nanos() {
             self.add_windows_until(now, length);
         }
         let window = self.windows.len() - 1;
+        *tally = tally.in_window(window);
         let counts = &mut self.windows[window];
-        counts.sent += 1;
-        (window as u32, counts)
+        counts.sent += tally.weight();
+        counts
     }
 
     /// Returns the counts of the window that contains `time`, which must not be in the future.
@@ -212,8 +214,8 @@ impl Counts {
     /// Adds the bytes of an attempt. `from` is the zone of the client or load balancer node, `via` the zone of the
     /// target, and `to` the zone of the pod.
     #[inline(always)]
-    pub(crate) fn add_bytes(&mut self, bytes: u32, [from, via, to]: [ZoneId; 3]) {
-        let bytes = u64::from(bytes);
+    pub(crate) fn add_bytes(&mut self, bytes: u32, weight: u64, [from, via, to]: [ZoneId; 3]) {
+        let bytes = u64::from(bytes) * weight;
         self.bytes += bytes;
         self.bytes_across_zones_balancer += bytes * u64::from(from != via);
         self.bytes_across_zones_cluster += bytes * u64::from(via != to);
@@ -221,9 +223,15 @@ impl Counts {
 
     /// Adds an attempt's wait for a worker.
     #[inline(always)]
-    pub(crate) fn add_queue_wait(&mut self, time: SimDuration) {
-        self.queued += 1;
-        self.queued_us = self.queued_us.saturating_add(time.as_nanos() / 1000);
+    pub(crate) fn add_queue_wait(&mut self, time: SimDuration, weight: u64) {
+        self.queued += weight;
+        self.queued_us = self.queued_us.saturating_add(time.as_nanos() / 1000 * weight);
+    }
+
+    /// Replaces the waits for workers and CPU with those that as many requests had in `other`.
+    pub(crate) fn take_over_waits(&mut self, other: &Counts) {
+        let scaled = |part: u64| (part as f64 * self.sent as f64 / other.sent.max(1) as f64).round() as u64;
+        [self.queued, self.queued_us, self.throttled] = [other.queued, other.queued_us, other.throttled].map(scaled);
     }
 
     pub(crate) fn add_failures(&mut self, summary: FailureSummary) {

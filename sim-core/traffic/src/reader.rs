@@ -133,8 +133,7 @@ impl<'a> Reader<'a> {
     /// # Panics
     /// If the layout has no such group.
     pub fn healthy_targets(self, group: GroupId) -> u32 {
-        let registered = self.0.target_groups[group.index()].registered_targets.values();
-        registered.filter(|id| self.0.targets[id.index()].health == TargetHealth::Healthy).count() as u32
+        self.0.target_groups[group.index()].healthy_count
     }
 
     /// Returns whether a group has an unhealthy target whose health checks wait too long behind its requests.
@@ -161,12 +160,14 @@ impl<'a> Reader<'a> {
             let busy = attempts.filter(|(_, attempt)| {
                 matches!(attempt.phase, AttemptPhase::AwaitingResponse | AttemptPhase::FailureScheduled)
             });
+            let busy: usize = busy.map(|(_, attempt)| attempt.request.tally.weight() as usize).sum();
+            let weight = usize::from(traffic.arrivals[flow].weight);
             Some(match sender.client.connections {
-                Connections::PerRequest => busy.count(),
+                Connections::PerRequest => busy,
                 Connections::Pooled { idle_max, idle_timeout } => {
-                    busy.count() + idle(idle_max, idle_timeout.min(frontend.idle_timeout))
+                    busy + weight * idle(idle_max, idle_timeout.min(frontend.idle_timeout))
                 }
-                Connections::Multiplexed { .. } => idle(1, SimDuration::MAX),
+                Connections::Multiplexed { .. } => weight * idle(1, SimDuration::MAX),
             })
         });
         per_flow.sum::<usize>() as u64
@@ -174,6 +175,7 @@ impl<'a> Reader<'a> {
 
     /// Returns the number of requests and calls that have been sent and have neither succeeded nor finally failed.
     pub fn in_flight(self) -> u64 {
-        self.0.attempts.iter().filter(|(_, attempt)| attempt.is_in_flight()).count() as u64
+        let attempts = self.0.attempts.iter().filter(|(_, attempt)| attempt.is_in_flight());
+        attempts.map(|(_, attempt)| attempt.request.tally.weight()).sum()
     }
 }

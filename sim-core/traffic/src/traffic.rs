@@ -104,6 +104,8 @@ pub struct Traffic {
     pub(crate) servers: Vec<Server>,
     /// The cores of each node, by node ID; `None` if CPU contention is not simulated on the node.
     pub(crate) cores_by_node: Vec<Option<Cores>>,
+    /// The last time at which a request had to wait long for CPU.
+    pub(crate) long_cpu_wait_at: Option<SimTime>,
     /// Whether a node or Service change may have made [`Server::is_healthy`] stale.
     pub(crate) are_health_flags_stale: bool,
     pub(crate) server_ids_by_pod: BTreeMap<PodId, ServerId>,
@@ -175,6 +177,7 @@ impl Traffic {
             services_to_publish: BTreeSet::new(),
             servers: Vec::new(),
             cores_by_node: Vec::new(),
+            long_cpu_wait_at: None,
             are_health_flags_stale: false,
             server_ids_by_pod: BTreeMap::new(),
             sidecars: BTreeMap::new(),
@@ -303,6 +306,7 @@ impl Traffic {
         if now > self.now {
             self.advance(now);
             self.add_extrapolated_pod_usage();
+            self.add_usage_of_omitted_requests(now);
         }
     }
 
@@ -327,7 +331,12 @@ impl Traffic {
 
     /// Handles the request events and the new requests before `end`.
     fn run_requests(&mut self, end: SimTime, horizon: SimTime) {
-        if std::mem::replace(&mut self.now, end) == end || self.skip_arrivals_if_extrapolating(end) {
+        if self.now == end {
+            return;
+        }
+        self.review_thinning_after_change(self.now);
+        self.now = end;
+        if self.skip_arrivals_if_extrapolating(end) {
             return;
         }
         self.undisturbed_until = horizon;

@@ -30,8 +30,6 @@ const INDIVIDUAL_ARRIVAL_LIMIT: u64 = 250_000;
 const MIN_RATE_FOR_NORMAL_APPROXIMATION: f64 = 50.0;
 /// An upper bound on the requests of one source per second.
 const MAX_ARRIVALS_PER_SECOND: u64 = 1 << 24;
-/// `ExtrapolatedPeriod::replayed_fraction` is a fixed-point number with this many fractional bits.
-const FRACTION_BITS: u32 = 32;
 
 #[derive(Clone, Debug)]
 pub struct ExtrapolatedPeriod {
@@ -49,21 +47,21 @@ pub struct ExtrapolatedPeriod {
     counted_until: SimTime,
     /// The index into `sampled_seconds` of the second whose pod usage is replayed in the current second.
     replayed_second: usize,
-    /// The fraction of the replayed second's usage that has already been added to the pods' counters, in units of
-    /// 2^-32.
-    replayed_fraction: u64,
+    /// The time up to which the replayed second's usage has been added to the pods' counters.
+    replayed_until: SimTime,
     /// The number of requests that each source had sent at `counted_until`. It is `None` if only the source's count per
     /// second is drawn, instead of each arrival time.
     arrivals_already_counted: Vec<Option<u64>>,
 }
 
 impl ExtrapolatedPeriod {
-    pub fn start(traffic: &Traffic, now: SimTime, mut sample: TrafficSample) -> Self {
+    pub fn start(traffic: &Traffic, now: SimTime, mut sample: TrafficSample, sampled_counts: Vec<Counts>) -> Self {
         // By chance, more or fewer requests were sampled than the rate predicts. That would bias the CPU usage that
         // autoscalers see, so the usage is scaled to the expected number of requests. The usage of overloaded pods does
-        // not depend on that number.
+        // not depend on that number, and that of thinned requests is already corrected.
         let expected = traffic.arrivals.iter().map(ArrivalProcess::rate).sum::<f64>() * sample.seconds.len() as f64;
-        let correction = if sample.is_overloaded { 1.0 } else { expected / sample.sent_request_count(traffic) as f64 };
+        let sent = sample.simulated_request_count(traffic) * sample.weight;
+        let correction = if sample.is_overloaded || sample.weight > 1 { 1.0 } else { expected / sent as f64 };
         for (_, usage) in sample.seconds.iter_mut().flat_map(|second| &mut second.usage_by_pod) {
             usage.cpu_ns = (usage.cpu_ns as f64 * correction) as u64;
         }
@@ -71,14 +69,13 @@ impl ExtrapolatedPeriod {
         let mut period = Self {
             started_at: now,
             is_overloaded: sample.is_overloaded,
-            next_sample_at: now
-                + SECOND * (sample.sent_request_count(traffic) / SAMPLED_REQUESTS_PER_EXTRAPOLATED_SECOND).min(1 << 30),
+            next_sample_at: now + SECOND * (sent / SAMPLED_REQUESTS_PER_EXTRAPOLATED_SECOND).min(1 << 30),
             valid_until: sample.valid_until,
-            sampled_counts: sample.counts_since_start(traffic),
+            sampled_counts,
             sampled_seconds: sample.seconds,
             counted_until: now,
             replayed_second: 0,
-            replayed_fraction: 0,
+            replayed_until: now,
             arrivals_already_counted: arrivals.collect(),
         };
         period.choose_second_to_replay(traffic.run_key, now);
@@ -95,7 +92,6 @@ impl ExtrapolatedPeriod {
     pub fn add_extrapolated_requests(&mut self, traffic: &mut Traffic, now: SimTime) {
         self.add_pod_usage(traffic, now);
         let from = std::mem::replace(&mut self.counted_until, now);
-        self.replayed_fraction = 0;
         if from == now {
             return;
         }
@@ -138,26 +134,9 @@ impl ExtrapolatedPeriod {
     }
 
     /// Adds usage to the pods' counters for the time up to `now`, taken from the sampled second that is being replayed.
-    /// The total does not depend on how often this method is called.
     fn add_pod_usage(&mut self, traffic: &mut Traffic, now: SimTime) {
-        let fraction = ((now - self.counted_until).as_nanos() << FRACTION_BITS) / SECOND.as_nanos();
-        let before = std::mem::replace(&mut self.replayed_fraction, fraction);
-        if before == fraction {
-            return;
-        }
-        let portion = |whole: u64, fraction: u64| ((u128::from(whole) * u128::from(fraction)) >> FRACTION_BITS) as u64;
-        let add = |counter: &mut u64, whole| {
-            *counter = counter.saturating_add(portion(whole, fraction) - portion(whole, before));
-        };
-        let second = &self.sampled_seconds[self.replayed_second];
-        add(&mut traffic.dns_lookup_count, second.dns_lookups);
-        for (server, usage) in &second.usage_by_pod {
-            let server = &mut traffic.servers[*server];
-            add(&mut server.accepted_requests, usage.accepted_requests);
-            add(&mut server.cpu_reserved_ns, usage.cpu_ns);
-            add(&mut server.throttled_ns, usage.throttled_ns);
-            add(&mut server.core_wait_ns, usage.core_wait_ns);
-        }
+        let from = std::mem::replace(&mut self.replayed_until, now);
+        self.sampled_seconds[self.replayed_second].replay(traffic, from - self.counted_until..now - self.counted_until);
     }
 }
 

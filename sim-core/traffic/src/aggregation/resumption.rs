@@ -99,23 +99,23 @@ impl Traffic {
     fn move_to_shifted_reporting_window(&mut self, id: AttemptId, paused_at: SimTime, shift: TimeShift) {
         let request = &mut self.attempts[id].request;
         let (sent, shifted_sent_at) = (request.sent_at, shift.shifted(request.sent_at));
-        let window = (shifted_sent_at.as_nanos() / self.layout.window.as_nanos()) as u32;
-        let old_window = std::mem::replace(&mut request.reporting_window, window);
+        let (old_window, weight) = (request.tally.window(), request.tally.weight());
+        let window = (shifted_sent_at.as_nanos() / self.layout.window.as_nanos()) as usize;
+        request.tally = request.tally.in_window(window);
         if old_window == window {
             return;
         }
         let flow = &mut self.flows[request.flow.index()];
-        let counts = flow.window_at_mut(shifted_sent_at, self.layout.window);
-        match (paused_at - sent > SECOND).then(|| counts.take_failure()).flatten() {
-            Some(failure) => flow.windows[old_window as usize].add_failures(FailureSummary {
-                failure,
-                count: 1,
-                first: sent,
-                last: sent,
-            }),
-            None => {
-                counts.sent += 1;
-                flow.windows[old_window as usize].sent -= 1;
+        for _ in 0..weight {
+            let counts = flow.window_at_mut(shifted_sent_at, self.layout.window);
+            match (paused_at - sent > SECOND).then(|| counts.take_failure()).flatten() {
+                Some(failure) => {
+                    flow.windows[old_window].add_failures(FailureSummary { failure, count: 1, first: sent, last: sent })
+                }
+                None => {
+                    counts.sent += 1;
+                    flow.windows[old_window].sent -= 1;
+                }
             }
         }
     }

@@ -50,6 +50,8 @@ pub struct TrafficSample {
     pub start: SimTime,
     /// Whether steady overload was predicted at `start`, so that full queues are expected.
     pub is_overloaded: bool,
+    /// The number of requests that each simulated one stands for. It is 1 unless the traffic is thinned.
+    pub weight: u64,
     /// The next time at which a client replaces a dead connection. Requests then take different routes, so the
     /// measurements of this sample stop being valid.
     pub valid_until: SimTime,
@@ -62,6 +64,7 @@ pub struct TrafficSample {
     /// The number of requests that each source had sent at `start`.
     arrival_counts_at_start: Vec<u64>,
     failed_attempts_at_start: u64,
+    pub cross_zone_hops_at_start: u64,
     /// The DNS lookup counter at the end of the last sampled second.
     last_dns_lookup_count: u64,
     pub pods: Vec<SampledPod>,
@@ -91,13 +94,19 @@ pub struct PodUsage {
     pub core_wait_ns: u64,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct SampledSecond {
     /// The usage in this second of each pod that was active, with the pod's index in `Traffic::servers`.
     pub usage_by_pod: Vec<(usize, PodUsage)>,
     pub dns_lookups: u64,
     /// The number of attempts that failed between the start of sampling and the end of this second.
     cumulative_failed_attempts: u64,
+}
+
+impl SampledSecond {
+    pub fn new(usage_by_pod: Vec<(usize, PodUsage)>, dns_lookups: u64) -> Self {
+        Self { usage_by_pod, dns_lookups, cumulative_failed_attempts: 0 }
+    }
 }
 
 impl PodUsage {
@@ -122,7 +131,7 @@ impl TrafficSample {
             .attempts
             .iter()
             .filter(|(_, attempt)| attempt.is_in_flight())
-            .map(|(_, attempt)| attempt.request.reporting_window as usize);
+            .map(|(_, attempt)| attempt.request.tally.window());
         let first_window =
             in_flight_windows.fold((now.as_nanos() / traffic.layout.window.as_nanos()) as usize, usize::min);
         let pods = traffic.running_servers().map(|(server, state)| {
@@ -138,11 +147,13 @@ impl TrafficSample {
         Self {
             start: now,
             is_overloaded,
+            weight: traffic.aggregator.thinning.weight().into(),
             valid_until: traffic.next_dead_connection_expiry(now),
             first_reporting_window: first_window,
             counts_at_start: traffic.flows.iter().map(|flow| flow.windows.iter().skip(first_window).sum()).collect(),
             arrival_counts_at_start: traffic.arrivals.iter().map(|arrivals| arrivals.count).collect(),
             failed_attempts_at_start: traffic.aggregator.failed_attempts,
+            cross_zone_hops_at_start: traffic.aggregator.cross_zone_hops,
             last_dns_lookup_count: traffic.dns_lookup_count,
             pods: pods.collect(),
             seconds: Vec::new(),
@@ -171,8 +182,9 @@ impl TrafficSample {
         });
     }
 
-    /// Returns the number of requests that all sources have sent since sampling started.
-    pub fn sent_request_count(&self, traffic: &Traffic) -> u64 {
+    /// Returns the number of requests that all sources have sent since sampling started, without those that thinning
+    /// has omitted.
+    pub fn simulated_request_count(&self, traffic: &Traffic) -> u64 {
         traffic
             .arrivals
             .iter()
@@ -191,7 +203,7 @@ impl TrafficSample {
 
     /// Returns whether the routes should be checked again, and if so notes that they are.
     pub fn is_route_check_due(&mut self, traffic: &Traffic) -> bool {
-        let requests = self.sent_request_count(traffic);
+        let requests = self.simulated_request_count(traffic);
         let is_due = requests >= self.requests_at_last_route_check + REQUESTS_PER_ROUTE_CHECK;
         if is_due {
             self.requests_at_last_route_check = requests;
@@ -199,7 +211,7 @@ impl TrafficSample {
         is_due
     }
 
-    fn failed_attempt_count(&self) -> u64 {
+    pub fn failed_attempt_count(&self) -> u64 {
         self.seconds.last().map_or(0, |second| second.cumulative_failed_attempts)
     }
 
@@ -224,7 +236,7 @@ impl Traffic {
 
     pub(super) fn evaluate_sample(&self, now: SimTime, sample: &TrafficSample) -> SampleVerdict {
         let (aggregator, requests, failures) =
-            (&self.aggregator, sample.sent_request_count(self), sample.failed_attempt_count());
+            (&self.aggregator, sample.simulated_request_count(self), sample.failed_attempt_count());
         if failures > 0
             && (!self.can_extrapolate_failures(sample.start) || (failures as f64) < MIN_FAILURE_RATIO * requests as f64)
         {
@@ -251,7 +263,7 @@ impl Traffic {
             && !sample.is_overloaded
             && !aggregator.has_unhealthy_route
             && sample.seconds.len() as u64 >= MIN_SHORT_SAMPLE_SECONDS * size_factor
-            && requests >= MIN_SAMPLE_REQUESTS * size_factor;
+            && requests * sample.weight >= MIN_SAMPLE_REQUESTS * size_factor;
         // With healthy routes, the address that a client uses matters only if it decides which pods get its requests.
         let depends_on_address = |sender: &_| failures > 0 || self.is_load_pinned_by_connections(sender);
         let is_due = (may_be_short || sample.seconds.len().is_multiple_of(EVALUATION_INTERVAL_SECONDS))
@@ -261,7 +273,7 @@ impl Traffic {
         }
         let counts = sample.counts_since_start(self);
         let is_outage = || may_be_outage && counts[..self.arrivals.len()].iter().all(|counts| counts.answered() == 0);
-        match is_complete || is_outage() || may_be_short && self.is_short_sample_typical(now - sample.start, &counts) {
+        match is_complete || is_outage() || may_be_short && self.is_short_sample_typical(now, sample, &counts) {
             true => self.evaluate_complete_sample(now, sample, &counts),
             false => SampleVerdict::KeepSampling,
         }
@@ -269,14 +281,16 @@ impl Traffic {
 
     /// Returns whether a sample that is shorter than the life of a connection stands for a longer one. `counts` are those
     /// of the sample.
-    fn is_short_sample_typical(&self, length: SimDuration, counts: &[Counts]) -> bool {
+    fn is_short_sample_typical(&self, now: SimTime, sample: &TrafficSample, counts: &[Counts]) -> bool {
         let rates = self.arrivals.iter().map(|arrivals| arrivals.rate());
         if rates.zip(counts).any(|(rate, counts)| rate > 0.0 && counts.sent < MIN_REQUESTS_PER_WATCHED_FLOW) {
             return false;
         }
         // Near a target, the sample must be as precise as a reporting window, because every window repeats its error.
         // Until the first change, it alone gives the latency of normal operation, so it takes its full length.
-        let may_be_near_target = length >= self.layout.window && self.aggregator.last_change_at > SimTime::ZERO;
+        // Thinned requests have the latencies of an earlier sample.
+        let may_be_near_target = sample.weight > 1
+            || now - sample.start >= self.layout.window && self.aggregator.last_change_at > SimTime::ZERO;
         let targets = if may_be_near_target { &[][..] } else { &self.aggregator.settings.latency_targets };
         if self.arrivals.len() > 1 {
             let mut combined = counts[0].clone();
@@ -363,8 +377,9 @@ impl Traffic {
     fn is_sample_large_enough(&self, now: SimTime, sample: &TrafficSample, counts: &[Counts]) -> bool {
         let (sources, ended) = (&counts[..self.arrivals.len()], |counts: &Counts| counts.answered() + counts.failed());
         let watched = || self.aggregator.settings.watched_flows.iter().filter_map(|&flow| counts.get(flow));
-        let has_failures = sources.iter().map(Counts::failed).sum::<u64>() >= MIN_SAMPLE_FAILURES
-            && watched().all(|counts| counts.failed() >= MIN_SAMPLE_FAILURES);
+        let min_failures = MIN_SAMPLE_FAILURES * sample.weight;
+        let has_failures = sources.iter().map(Counts::failed).sum::<u64>() >= min_failures
+            && watched().all(|counts| counts.failed() >= min_failures);
         // Requests that overlap in time are not independent, so the sampling period must be much longer than the mean
         // latency.
         let slowest = counts.iter().filter_map(|counts| counts.latencies.mean()).max().unwrap_or_default();

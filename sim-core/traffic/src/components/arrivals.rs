@@ -25,6 +25,12 @@ pub struct ArrivalProcess {
     /// applied.
     pub configured_rate: f64,
     pub rate_factor: f64,
+    /// The time at which `configured_rate` changes next; [`SimTime::MAX`] if it never does.
+    pub next_rate_step_at: SimTime,
+    /// The number of requests that each arrival stands for. It is 1 unless the traffic is thinned.
+    pub weight: u8,
+    /// The number of clients that send the thinned requests; `None` if all do.
+    pub sending_clients: Option<u32>,
     /// The time from `gap_updated_at` to the next arrival, as a multiple of the mean time between arrivals.
     remaining_normalized_gap: f64,
     gap_updated_at: SimTime,
@@ -39,6 +45,9 @@ impl ArrivalProcess {
             count: 0,
             configured_rate: 0.0,
             rate_factor: 1.0,
+            next_rate_step_at: SimTime::MAX,
+            weight: 1,
+            sending_clients: None,
             remaining_normalized_gap: gap,
             gap_updated_at,
             mean_interarrival_ns: f64::INFINITY,
@@ -58,7 +67,8 @@ impl ArrivalProcess {
         let mut draw = run.draw(ARRIVAL_STREAM, id.0.into(), self.count);
         // Picks a random client like `Draw::below`, but without that function's rejection loop. The loop would be slow
         // here, and it only corrects a bias of less than 1 in 10^13.
-        let client = ((u128::from(draw.next_u64()) * u128::from(source.clients)) >> 64) as u32;
+        let clients = self.sending_clients.unwrap_or(source.clients);
+        let client = ((u128::from(draw.next_u64()) * u128::from(clients)) >> 64) as u32;
         let is_poisson = matches!(source.load, Load::Open { poisson: true, .. });
         self.schedule_next(now, if is_poisson { exponential_from_bits(draw.next_u64()) } else { 1.0 });
         client
@@ -78,8 +88,15 @@ impl ArrivalProcess {
             self.remaining_normalized_gap - (now - self.gap_updated_at).as_nanos() as f64 / self.mean_interarrival_ns;
         let rate = curve * factor;
         (self.configured_rate, self.rate_factor) = (curve, factor);
-        self.mean_interarrival_ns = if rate > 0.0 { 1e9 / rate.min(1e7) } else { f64::INFINITY };
+        self.mean_interarrival_ns =
+            if rate > 0.0 { 1e9 * f64::from(self.weight) / rate.min(1e7) } else { f64::INFINITY };
         self.schedule_next(now, rest.max(f64::MIN_POSITIVE));
+    }
+
+    /// Lets only one request in `weight` arrive from now on.
+    pub fn set_weight(&mut self, now: SimTime, weight: u8) {
+        self.weight = weight;
+        self.set_rate(now, self.configured_rate, self.rate_factor);
     }
 }
 

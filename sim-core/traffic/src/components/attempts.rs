@@ -11,13 +11,42 @@ use crate::aggregation::TimeShift;
 use crate::ids::{AttemptId, FlowId, ServiceId, SourceId, ZoneId, ZoneSet};
 use crate::outcomes::{Cause, Failure, Symptom};
 
+/// Where a request is counted, and for how many. It is packed into four bytes, so that an attempt fits two cache lines.
+#[derive(Clone, Copy, Debug)]
+pub struct Tally(u32);
+
+impl Tally {
+    /// Returns the tally of a request that has not been sent, and stands for `weight` requests.
+    #[inline(always)]
+    pub fn of_weight(weight: u8) -> Self {
+        Self(weight.into())
+    }
+
+    /// Returns the same weight in another reporting window. The counts of 2^24 windows would not fit in memory.
+    #[inline(always)]
+    pub fn in_window(self, window: usize) -> Self {
+        Self((window as u32) << u8::BITS | u32::from(self.0 as u8))
+    }
+
+    /// Returns the index of the reporting window in which the request was first sent.
+    #[inline(always)]
+    pub fn window(self) -> usize {
+        (self.0 >> u8::BITS) as usize
+    }
+
+    /// Returns the number of requests that this one stands for. It is 1 unless the traffic is thinned.
+    #[inline(always)]
+    pub fn weight(self) -> u64 {
+        u64::from(self.0 as u8)
+    }
+}
+
 /// The data that all attempts of a request share.
 #[derive(Clone, Copy, Debug)]
 pub struct Request {
     /// The send time of the first attempt.
     pub sent_at: SimTime,
-    /// The index of the reporting window that contains `sent_at`.
-    pub reporting_window: u32,
+    pub tally: Tally,
     /// The sender of the request. For a request from a traffic source, this is the index of one of the source's
     /// clients. For a call between Services, it is the calling pod's [`ServerId`](crate::ids::ServerId).
     pub client: u32,
@@ -47,14 +76,7 @@ impl Request {
     /// `pool_index` and `flow` must still be set on the result.
     #[inline(always)]
     pub fn child_call(self, now: SimTime, parent: AttemptId) -> Request {
-        Request {
-            sent_at: now,
-            reporting_window: 0,
-            parent_attempt: parent,
-            retry_count: 0,
-            operation: RequestedOperation::NONE,
-            ..self
-        }
+        Request { sent_at: now, parent_attempt: parent, retry_count: 0, operation: RequestedOperation::NONE, ..self }
     }
 }
 
@@ -117,6 +139,13 @@ pub struct Attempt {
 const _: () = assert!(size_of::<Attempt>() == 128);
 
 impl Attempt {
+    /// Returns whether a fault has delayed the request or one of its calls. Work and waits in a pod do not count.
+    #[inline(always)]
+    pub fn was_held_up(&self) -> bool {
+        let is_ordinary = matches!(self.failure.cause, Cause::Slow | Cause::Queueing | Cause::Throttled);
+        self.request.retry_count > 0 || self.longest_delay_us > 0 && !is_ordinary
+    }
+
     /// Returns whether the request has been sent and has neither succeeded nor failed.
     pub fn is_in_flight(&self) -> bool {
         match self.phase {

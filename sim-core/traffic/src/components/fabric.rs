@@ -92,6 +92,14 @@ impl NetworkFabric {
         if node.reachable { Ok(path) } else { Err(Cause::NodeUnreachable) }
     }
 
+    /// Returns whether a link is slow, or loses some but not all of its packets.
+    pub fn has_degraded_link(&self, network: &Network) -> bool {
+        self.links.iter().enumerate().any(|(index, path)| {
+            let (from, to) = (ZoneId((index / LOCATION_COUNT) as u8), ZoneId((index % LOCATION_COUNT) as u8));
+            path.loss < 1.0 && (path.loss > 0.0 || path.round_trip != healthy_round_trip(network, from, to))
+        })
+    }
+
     pub fn set_link(&mut self, network: &Network, (from, to): (ZoneId, ZoneId), delay: SimDuration, loss: f64) {
         let path = NetworkPath { round_trip: healthy_round_trip(network, from, to) + delay, loss };
         self.links[from.index() * LOCATION_COUNT + to.index()] = path;

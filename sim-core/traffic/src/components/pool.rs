@@ -121,6 +121,11 @@ impl ConnectionPool {
         length - rest.len() < MAX_CHEAP_INSERT_DISTANCE
     }
 
+    /// Closes all but the most recently used one in `weight` of the connections.
+    pub fn thin(&mut self, weight: u8) {
+        self.0.drain(..self.0.len() - self.0.len().div_ceil(weight.into()));
+    }
+
     pub fn shift_times(&mut self, shift: TimeShift) {
         self.iter_mut().for_each(|connection| connection.shift_times(shift));
     }

@@ -25,7 +25,7 @@ pub struct Server {
     pub generation: u16,
     pub requests_in_flight: u32,
     /// The index of the pod's connection pool for its first downstream call. The pools for the other calls follow
-    /// consecutively.
+    /// consecutively. While the traffic is thinned, they can be those of another pod.
     pub first_pool: u32,
     pub service: ServiceId,
     pub process: Process,
@@ -49,6 +49,8 @@ pub struct Server {
     /// The time of the next scheduled check of `queue`; [`SimTime::MAX`] if none is scheduled.
     pub next_queue_check_at: SimTime,
     pub pod: PodId,
+    /// The value of `first_pool` unless the traffic is thinned.
+    pub own_first_pool: u32,
     /// Whether the pod has ever been in an EndpointSlice.
     pub has_been_endpoint: bool,
     pub node: NodeId,
@@ -64,6 +66,8 @@ pub struct Server {
     pub throttled_ns: u64,
     /// The total time that requests waited for the node's cores, in ns.
     pub core_wait_ns: u64,
+    /// The part of `accepted_requests` that was not simulated.
+    pub replayed_requests: u64,
 }
 
 /// The reservation of a worker for an attempt.

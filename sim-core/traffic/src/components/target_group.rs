@@ -119,6 +119,8 @@ pub struct TargetGroupState {
     /// The targets that have propagated to the load balancer nodes, whether healthy or not.
     pub propagated_targets: Vec<TargetId>,
     pub health: GroupHealth,
+    /// The number of registered targets that are healthy.
+    pub healthy_count: u32,
     /// The zones whose balancer nodes have a healthy target.
     pub zones_with_healthy_target: ZoneSet,
     /// For the load balancer node in each zone, the targets that it can choose from and its round-robin position.
@@ -132,9 +134,16 @@ impl TargetGroupState {
             registered_targets,
             propagated_targets,
             health: GroupHealth::Empty,
+            healthy_count: 0,
             zones_with_healthy_target,
             candidates_and_cursor_by_zone: vec![(Vec::new(), 0); zones.into()],
         }
+    }
+
+    /// Updates `healthy_count`. Call this after the health of a target has changed.
+    pub fn count_healthy_targets(&mut self, targets: &[TargetState]) {
+        let healthy = self.propagated_targets.iter().filter(|id| targets[id.index()].health == TargetHealth::Healthy);
+        self.healthy_count = healthy.count() as u32;
     }
 
     /// Recomputes the targets that each load balancer node can choose from. With `fails_open`, a node that has no

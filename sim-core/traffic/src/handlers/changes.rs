@@ -145,6 +145,7 @@ impl Traffic {
             fails_checks_from: SimTime::MAX,
             cpu_quota: cpu_limit_milli.map(Quota::new),
             first_pool: self.connection_pools.len() as u32,
+            own_first_pool: self.connection_pools.len() as u32,
             is_healthy: false,
             accepted_requests: 0,
             requests_in_flight: 0,
@@ -154,6 +155,7 @@ impl Traffic {
             unthrottled_window: None,
             throttled_ns: 0,
             core_wait_ns: 0,
+            replayed_requests: 0,
         });
         self.connection_pools.resize_with(self.connection_pools.len() + settings.calls.len(), ConnectionPool::default);
         self.add_host_lists(ServerId(self.servers.len() as u32 - 1));
@@ -161,7 +163,7 @@ impl Traffic {
 
     fn set_process(&mut self, now: SimTime, pod: PodId, process: Process) {
         let Some(&id) = self.server_ids_by_pod.get(&pod) else { return };
-        let Server { process: before, zone, node, service, first_pool, .. } = self.servers[id.index()];
+        let Server { process: before, zone, node, service, own_first_pool, .. } = self.servers[id.index()];
         if before == process || before == Process::Gone {
             return;
         }
@@ -177,7 +179,7 @@ impl Traffic {
                     attempt.route.server == id && traffic.path_from_sender(&attempt.request, attempt.route).is_ok()
                 });
             }
-            self.connection_pools[first_pool as usize..][..self.layout.services[service.index()].calls.len()]
+            self.connection_pools[own_first_pool as usize..][..self.layout.services[service.index()].calls.len()]
                 .fill(ConnectionPool::default());
             for (_, queued) in self.servers[id.index()].exit_process(now) {
                 self.start_retransmitting(

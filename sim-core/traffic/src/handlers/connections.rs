@@ -193,7 +193,7 @@ impl Traffic {
     /// immediately, because other requests can share it.
     pub(super) fn on_client_connected(&mut self, now: SimTime, id: AttemptId) {
         self.attempts[id].connection_opened_at = now;
-        self.window_counts_mut(id).connections += 1;
+        self.window_counts_mut(id).connections += self.weight_of(id);
         if matches!(self.sender_of(id).client.connections, Connections::Multiplexed { .. }) {
             let route = self.attempts[id].route;
             self.client_pool_mut(id).put(Connection::new(now, now, route));

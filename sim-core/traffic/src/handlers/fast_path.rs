@@ -67,11 +67,12 @@ impl Traffic {
             return self.fall_back_before_routing(now, key, request);
         };
         let (sender, server) = (&mut self.senders[flow], &mut self.servers[fast_route.route.server.index()]);
-        let (window, counts) = self.flows[flow].count_sent(now, self.layout.window);
-        request.reporting_window = window;
+        let counts = self.flows[flow].count_sent(now, self.layout.window, &mut request.tally);
+        let weight = request.tally.weight();
+        self.aggregator.extrapolated_requests += weight - 1;
         sender.credit_retry_budget();
         if fast_route.is_new_connection {
-            counts.connections += 1;
+            counts.connections += weight;
             self.dns_lookup_count += u64::from(!IS_UPSTREAM && sender.frontend.is_none());
         }
 
@@ -86,12 +87,14 @@ impl Traffic {
             let id = self.insert_routed_attempt::<IS_UPSTREAM>(key, request, fast_route, deadline);
             return self.fall_back_after_routing(now, id);
         };
+        self.aggregator.cross_zone_hops += u64::from(fast_route.route.entry_zone != server.zone);
         counts.add_bytes(
             sender.handler.bytes_per_request,
+            weight,
             [fast_route.route.entry_zone, fast_route.target_zone, server.zone],
         );
         if reservation.start > now {
-            counts.add_queue_wait(reservation.start - now);
+            counts.add_queue_wait(reservation.start - now, weight);
         }
 
         let (due, makes_calls) = (reservation.end + fast_route.network_time, sender.handler.call_count > 0);
@@ -115,7 +118,7 @@ impl Traffic {
             }
             return None;
         }
-        counts.latencies.record(due - now);
+        self.aggregator.thinning.record_latency(counts, &request, due - now, false);
         let conn = |opened| Connection::new(due, opened, fast_route.route);
         if !IS_CALL && sender.is_behind_layer_7_balancer() {
             sender.uses_fast_path &=
@@ -233,9 +236,9 @@ impl Traffic {
             return None;
         }
         self.servers[attempt.route.server.index()].requests_in_flight -= 1;
-        self.flows[flow].windows[attempt.request.reporting_window as usize]
-            .latencies
-            .record(due - attempt.request.sent_at);
+        let (counts, latency) =
+            (&mut self.flows[flow].windows[attempt.request.tally.window()], due - attempt.request.sent_at);
+        self.aggregator.thinning.record_latency(counts, &attempt.request, latency, attempt.was_held_up());
         let conn = |opened| Connection::new(due, opened, attempt.route);
         if sender.is_behind_layer_7_balancer() {
             sender.uses_fast_path &=

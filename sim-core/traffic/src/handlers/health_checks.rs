@@ -203,6 +203,7 @@ impl Traffic {
         self.resume_sources_of(now, self.layout.groups[id.index()].service);
         let (group, state) = (&self.layout.groups[id.index()], &mut self.target_groups[id.index()]);
         let (before, kind) = (state.health, self.layout.balancers[group.balancer.index()].kind);
+        state.count_healthy_targets(&self.targets);
         let has_other_routes = state.rebuild_candidates(
             &self.targets,
             group.cross_zone,

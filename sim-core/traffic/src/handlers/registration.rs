@@ -23,7 +23,18 @@ const RECONCILE_TIME_STREAM: StreamId = StreamId::new("traffic/reconcile");
 const REGISTRATION_DELAY_STREAM: StreamId = StreamId::new("traffic/registration");
 const DEREGISTRATION_DELAY_STREAM: StreamId = StreamId::new("traffic/deregistration");
 
-type DesiredTargets = BTreeMap<TargetBackend, ZoneId>;
+/// The targets that a group should have, sorted like its registered ones.
+type DesiredTargets = Vec<(TargetBackend, ZoneId)>;
+
+/// Returns a function that tells whether a backend is among the `sorted` ones. It must be asked in ascending order, so that
+/// comparing two groups of targets takes one pass.
+fn membership_in(sorted: impl Iterator<Item = TargetBackend>) -> impl FnMut(TargetBackend) -> bool {
+    let mut rest = sorted.peekable();
+    move |backend| {
+        while rest.next_if(|next| *next < backend).is_some() {}
+        rest.peek() == Some(&backend)
+    }
+}
 
 /// The work queue and API rate limiter of the AWS Load Balancer Controller.
 #[derive(Clone, Debug)]
@@ -94,13 +105,15 @@ impl Traffic {
         };
         let (enabled, selected) =
             (self.balancers[group.balancer.index()].zones, &self.group_options[id.index()].target_zones);
-        desired.retain(|_, zone| enabled.contains(*zone) && (selected.is_empty() || selected.contains(zone)));
+        desired.retain(|(_, zone)| enabled.contains(*zone) && (selected.is_empty() || selected.contains(zone)));
+        desired.sort_unstable_by_key(|(backend, _)| *backend);
         desired
     }
 
     fn api_calls_needed(&self, group: GroupId, desired: &DesiredTargets) -> usize {
         let registered = &self.target_groups[group.index()].registered_targets;
-        let unchanged_count = registered.keys().filter(|backend| desired.contains_key(backend)).count();
+        let mut is_desired = membership_in(desired.iter().map(|(backend, _)| *backend));
+        let unchanged_count = registered.keys().filter(|backend| is_desired(**backend)).count();
         let per_call = self.layout.controller.targets_per_call as usize;
         (registered.len() - unchanged_count).div_ceil(per_call) + (desired.len() - unchanged_count).div_ceil(per_call)
     }
@@ -143,21 +156,25 @@ impl Traffic {
     }
 
     fn remove_undesired_targets(&mut self, group: GroupId, desired: &DesiredTargets) -> Vec<TargetId> {
-        let registered = &mut self.target_groups[group.index()].registered_targets;
-        let (retained, removed) =
-            std::mem::take(registered).into_iter().partition(|(backend, _)| desired.contains_key(backend));
-        *registered = retained;
-        removed.values().for_each(|id| self.targets[id.index()].health = TargetHealth::Draining);
-        removed.into_values().collect()
+        let (mut is_desired, mut removed) = (membership_in(desired.iter().map(|(backend, _)| *backend)), Vec::new());
+        self.target_groups[group.index()].registered_targets.retain(|backend, id| {
+            let stays = is_desired(*backend);
+            removed.extend((!stays).then_some(*id));
+            stays
+        });
+        removed.iter().for_each(|id| self.targets[id.index()].health = TargetHealth::Draining);
+        self.target_groups[group.index()].count_healthy_targets(&self.targets);
+        removed
     }
 
-    fn add_desired_targets(&mut self, group: GroupId, desired: DesiredTargets) -> Vec<TargetId> {
-        let first = self.targets.len() as u32;
+    fn add_desired_targets(&mut self, group: GroupId, mut desired: DesiredTargets) -> Vec<TargetId> {
+        let (first, registered) =
+            (self.targets.len() as u32, &mut self.target_groups[group.index()].registered_targets);
+        let mut is_registered = membership_in(registered.keys().copied());
+        desired.retain(move |(backend, _)| !is_registered(*backend));
         for (backend, zone) in desired {
-            self.target_groups[group.index()].registered_targets.entry(backend).or_insert_with(|| {
-                self.targets.push(TargetState::new(group, backend, zone));
-                TargetId(self.targets.len() as u32 - 1)
-            });
+            registered.insert(backend, TargetId(self.targets.len() as u32));
+            self.targets.push(TargetState::new(group, backend, zone));
         }
         (first..self.targets.len() as u32).map(TargetId).collect()
     }

@@ -27,10 +27,11 @@ impl Traffic {
         (attempt.phase, attempt.deadline, attempt.failure.at) =
             (AttemptPhase::AwaitingResponse, deadline, sender.service);
         if attempt.request.retry_count == 0 {
-            attempt.request.reporting_window = self.flows[flow.index()].count_sent(now, self.layout.window).0;
+            self.flows[flow.index()].count_sent(now, self.layout.window, &mut attempt.request.tally);
+            self.aggregator.extrapolated_requests += attempt.request.tally.weight() - 1;
             sender.credit_retry_budget();
         } else {
-            self.window_counts_mut(id).retries += 1;
+            self.window_counts_mut(id).retries += self.weight_of(id);
         }
         let outcome = self.route_attempt(now, id);
         self.on_routed(now, id, outcome);
@@ -106,8 +107,9 @@ impl Traffic {
             return self.schedule_failure(at + MIN_STEP_DELAY, id, failure);
         }
         self.release_client_connection(at, id);
-        let latency = at - self.attempts[id].request.sent_at;
-        self.window_counts_mut(id).latencies.record(latency);
+        let (attempt, request) = (&self.attempts[id], &self.attempts[id].request);
+        let counts = &mut self.flows[request.flow.index()].windows[request.tally.window()];
+        self.aggregator.thinning.record_latency(counts, request, at - request.sent_at, attempt.was_held_up());
         self.on_upstream_response(at, id);
         self.finish_request(at, id, None);
     }
@@ -241,8 +243,8 @@ impl Traffic {
 
     /// Counts a request as failed after its last attempt.
     pub(super) fn count_failed_request(&mut self, id: AttemptId, failure: Failure) {
-        let Request { sent_at: sent, flow, .. } = self.attempts[id].request;
-        let summary = FailureSummary { failure, count: 1, first: sent, last: sent };
+        let Request { sent_at: sent, flow, tally, .. } = self.attempts[id].request;
+        let summary = FailureSummary { failure, count: tally.weight(), first: sent, last: sent };
         self.window_counts_mut(id).add_failures(summary);
         self.failure_totals[flow.index()].add_failures(summary);
     }
@@ -296,6 +298,12 @@ impl Traffic {
     #[inline(always)]
     pub(super) fn window_counts_mut(&mut self, id: AttemptId) -> &mut Counts {
         let request = &self.attempts[id].request;
-        &mut self.flows[request.flow.index()].windows[request.reporting_window as usize]
+        &mut self.flows[request.flow.index()].windows[request.tally.window()]
+    }
+
+    /// Returns the number of requests that an attempt stands for.
+    #[inline(always)]
+    pub(super) fn weight_of(&self, id: AttemptId) -> u64 {
+        self.attempts[id].request.tally.weight()
     }
 }

@@ -16,6 +16,8 @@ use crate::outcomes::{Cause, Failure, Symptom};
 use crate::traffic::Traffic;
 
 pub const SERVICE_TIME_STREAM: StreamId = StreamId::new("traffic/work");
+/// A request waits this long for CPU soon after its pod or node has run out of it, and rarely before.
+const LONG_CPU_WAIT: SimDuration = SimDuration::from_millis(50);
 
 impl Traffic {
     #[inline(always)]
@@ -54,8 +56,10 @@ impl Traffic {
         let server = &mut self.servers[route.server.index()];
         server.accepted_requests += 1;
         let (bytes, zone) = (self.layout.services[server.service.index()].bytes, server.zone);
+        self.aggregator.cross_zone_hops += u64::from(route.entry_zone != zone);
         let via = self.targets.get(route.target.index()).map_or(route.entry_zone, |target| target.zone);
-        self.window_counts_mut(id).add_bytes(bytes, [route.entry_zone, via, zone]);
+        let weight = self.weight_of(id);
+        self.window_counts_mut(id).add_bytes(bytes, weight, [route.entry_zone, via, zone]);
     }
 
     /// Starts the work of an attempt that has acquired a worker.
@@ -102,8 +106,11 @@ impl Traffic {
             self.record_possible_timeout_cause(id, Cause::Slow, service_time);
         }
         if cpu_wait > SimDuration::ZERO {
-            self.window_counts_mut(id).throttled += 1;
+            self.window_counts_mut(id).throttled += self.weight_of(id);
             self.record_possible_timeout_cause(id, Cause::Throttled, cpu_wait);
+            if cpu_wait >= LONG_CPU_WAIT {
+                self.long_cpu_wait_at = Some(now);
+            }
         }
         time + cpu_wait
     }
@@ -176,7 +183,8 @@ impl Traffic {
                 self.remove_from_pod(id);
                 continue;
             }
-            self.window_counts_mut(id).add_queue_wait(now - queued_at);
+            let weight = self.weight_of(id);
+            self.window_counts_mut(id).add_queue_wait(now - queued_at, weight);
             if now - queued_at >= self.min_significant_delay {
                 self.record_possible_timeout_cause(id, Cause::Queueing, now - queued_at);
             }

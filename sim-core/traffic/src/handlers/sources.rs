@@ -4,7 +4,7 @@ use sim_kernel::{SimDuration, SimTime, StreamId};
 
 use super::{ControlEvent, MIN_STEP_DELAY, RequestStep};
 use crate::components::arrivals::{ArrivalProcess, next_rate_step};
-use crate::components::attempts::{Request, derive_key};
+use crate::components::attempts::{Request, Tally, derive_key};
 use crate::components::operations::RequestedOperation;
 use crate::ids::{AttemptId, FlowId, SourceId};
 use crate::layout::Load;
@@ -12,6 +12,9 @@ use crate::traffic::Traffic;
 
 const SOURCE_START_STREAM: StreamId = StreamId::new("traffic/start");
 const THINK_TIME_STREAM: StreamId = StreamId::new("traffic/think");
+/// The multiples of this number, 2^16 divided by the golden ratio, cover all 16-bit numbers evenly at any length. The
+/// content of a thinned request selects its latency, so a few requests give the whole distribution.
+const EVEN_STRIDE: u16 = 40_503;
 
 impl Traffic {
     pub(crate) fn start_source(&mut self, id: SourceId) {
@@ -35,6 +38,7 @@ impl Traffic {
         self.on_rate_change(now, id, rate * self.arrivals[id.index()].rate_factor);
         let arrivals = &mut self.arrivals[id.index()];
         arrivals.set_rate(now, rate, arrivals.rate_factor);
+        arrivals.next_rate_step_at = duration.map_or(SimTime::MAX, |duration| now + duration);
         if let Some(duration) = duration {
             self.control_events.schedule(now + duration, ControlEvent::RateChange(id));
         }
@@ -45,7 +49,13 @@ impl Traffic {
         let (source, arrivals) = (&self.layout.sources[id.index()], &mut self.arrivals[id.index()]);
         let client = arrivals.take_arrival(now, &self.run_key, id, source);
         let key = source_request_key(id, arrivals.count);
-        self.send_first_attempt::<false>(now, key, self.new_source_request(key, FlowId(id.0), client, now));
+        let (weight, number) = (arrivals.weight, arrivals.count);
+        let mut request = self.new_source_request(key, FlowId(id.0), client, now);
+        if weight > 1 {
+            request.tally = Tally::of_weight(weight);
+            request.content = (number as u16).wrapping_mul(EVEN_STRIDE);
+        }
+        self.send_first_attempt::<false>(now, key, request);
     }
 
     /// Schedules a closed-loop user's next request after the previous one has ended. Does nothing for an open-loop
@@ -66,7 +76,7 @@ impl Traffic {
         let (parent, source) = (AttemptId::default(), SourceId(flow.0));
         Request {
             sent_at,
-            reporting_window: 0,
+            tally: Tally::of_weight(1),
             client,
             pool_index: pool,
             parent_attempt: parent,

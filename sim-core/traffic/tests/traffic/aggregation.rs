@@ -3,6 +3,7 @@
 
 mod overload;
 mod shortcuts;
+mod thinning;
 
 use sim_kernel::{Distribution, SimDuration};
 use sim_traffic::*;

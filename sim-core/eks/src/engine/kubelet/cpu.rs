@@ -35,6 +35,7 @@
 //! throttled. `details` in `record.json` lists the 20 busiest nodes and each workload's 10 busiest pods.
 
 mod allocation;
+mod calm_nodes;
 mod consumer;
 mod fair_share;
 mod instance_limits;
@@ -73,12 +74,14 @@ pub(crate) struct CpuModel {
     /// Whether the samples of the last metrics-server scrape are still valid. Any change of a CPU allocation
     /// invalidates them.
     pub(super) are_samples_current: bool,
+    /// Whether any HPA reads those samples.
+    has_hpa: bool,
 }
 
 impl CpuModel {
-    pub(super) fn new(workload_profiles: Vec<CpuProfile>, sync_schedule: SyncSchedule) -> CpuModel {
+    pub(super) fn new(workload_profiles: Vec<CpuProfile>, sync_schedule: SyncSchedule, has_hpa: bool) -> CpuModel {
         let load_receivers = LoadReceivers::new(workload_profiles.len());
-        CpuModel { workload_profiles, sync_schedule, load_receivers, ..CpuModel::default() }
+        CpuModel { workload_profiles, sync_schedule, load_receivers, has_hpa, ..CpuModel::default() }
     }
 
     fn consumer(&self, pod: PodId, node: NodeId) -> Option<&CpuConsumer> {

@@ -1,12 +1,14 @@
 //! Decides whether a run may aggregate steady traffic. Aggregation simulates only a sample of the requests and
 //! extrapolates the rest. The decision depends on which metrics the objectives and stop conditions read.
 
+use crate::measures;
 use crate::model::Model;
-use crate::objects::LoadSignal;
+use crate::objects::{DowntimeLimit, LoadSignal};
 use crate::plan::StopMetric;
 use crate::plan::traffic::{Demand, Traffic};
-use crate::record::senders;
+use crate::record::{SERVICES_OVER_LIMIT, senders};
 use sim_kernel::SimDuration;
+use sim_study::{Better, Unit};
 use sim_traffic::Aggregation;
 
 /// The name suffixes of the metrics that are distorted if only a sample of the requests is simulated. A sample covers
@@ -16,12 +18,16 @@ const SAMPLING_SENSITIVE_METRICS: [&str; 6] =
     [".busiest_pod", ".queued", ".throttled", ".starved", ".node.peak", "dns.utilization.peak"];
 /// The name suffixes of the metrics that depend on how failures vary over time.
 const FAILURE_TIMING_METRICS: [&str; 2] = [".worst_minute", ".error_burst"];
+/// The name suffixes of the metrics of a time in which requests fail.
+const HARMED_TIME_METRICS: [&str; 4] = ["time_lost", "time_down", "time_slow", "downtime"];
 /// The name prefixes of the metrics of application requests.
 const REQUEST_METRIC_PREFIXES: [&str; 3] = ["traffic.", "service.", "call."];
 
 /// The minimum number of requests and calls that a run needs before its traffic is extrapolated from a sample. A run
 /// with fewer takes under 0.1 s to simulate in full.
 const MIN_REQUESTS_TO_AGGREGATE: f64 = 300_000.0;
+/// The share of a run that the shortest of its phases is assumed to take, since an objective can judge one alone.
+const SHORTEST_PHASE: f64 = 0.1;
 
 /// Returns the settings for extrapolating traffic from a sample of requests, or `None` if every request must be
 /// simulated.
@@ -60,7 +66,40 @@ pub(super) fn aggregation_settings(model: &Model) -> Option<Aggregation> {
             settings.latency_targets.extend(percentile.zip(Some(SimDuration::from_secs_f64(objective.threshold))));
         }
     }
+    (settings.tolerated_failures, settings.tolerated_time_lost) = failure_tolerance(model);
     Some(settings)
+}
+
+/// Returns the fewest failed requests, and the least time lost, that the objectives and limits allow.
+fn failure_tolerance(model: &Model) -> (u64, SimDuration) {
+    let (mut failures, mut time_lost) = (u64::MAX, model.duration);
+    for objective in &model.objectives {
+        let (metric, threshold) = (objective.measure.as_str(), objective.threshold);
+        let is_of_requests = REQUEST_METRIC_PREFIXES.iter().any(|prefix| metric.starts_with(prefix));
+        let Some(definition) = measures::find(metric).filter(|_| is_of_requests && metric != SERVICES_OVER_LIMIT)
+        else {
+            continue;
+        };
+        match (definition.unit, definition.better) {
+            (Unit::Share, Better::Up) => {
+                time_lost = time_lost.min(model.duration.scaled(SHORTEST_PHASE * (1.0 - threshold).clamp(0.0, 1.0)))
+            }
+            (Unit::Seconds, _) if HARMED_TIME_METRICS.iter().any(|suffix| metric.ends_with(suffix)) => {
+                time_lost = time_lost.min(SimDuration::from_secs_f64(threshold))
+            }
+            (Unit::Count, Better::Down) => failures = failures.min(threshold as u64),
+            _ => {}
+        }
+    }
+    if let Some(limits) = &model.objects.service_limits {
+        // A limit on downtime also judges the time lost, unless that has its own.
+        let of_some =
+            limits.namespaces.values().chain(limits.services.values()).flat_map(|it| [it.limit, it.time_lost]);
+        let all =
+            of_some.chain([limits.public, limits.other, limits.public_time_lost, limits.other_time_lost]).flatten();
+        time_lost = all.filter_map(DowntimeLimit::duration).fold(time_lost, SimDuration::min);
+    }
+    (failures, time_lost)
 }
 
 /// Estimates the number of requests and calls per second. Assumes that every traffic source sends at its peak rate, and

@@ -19,17 +19,23 @@ impl TrafficState {
     /// Keeps the pods on nodes with Ready=Unknown registered as IP targets, as long as the pods' Service has no ready
     /// endpoint.
     pub(super) fn update_fail_open_targets(&mut self, now: SimTime, cluster: &ClusterState) {
-        if !cluster.nodes.iter().any(|node| node.ready() == Some(Ready::Unknown))
-            && !self.pods.values().any(|entry| entry.is_kept_by_fail_open)
-        {
+        if !self.has_fail_open_targets && !cluster.nodes.iter().any(|node| node.ready() == Some(Ready::Unknown)) {
             return;
         }
-        let mut has_ready = vec![false; self.frontends.len()];
-        self.pods.values().for_each(|entry| has_ready[entry.server_index] |= entry.endpoint == Endpoint::Ready);
+        let (mut has_ready, mut without_ready) = (vec![false; self.frontends.len()], self.frontends.len());
+        for entry in self.pods.values().filter(|entry| entry.endpoint == Endpoint::Ready) {
+            without_ready -= usize::from(!std::mem::replace(&mut has_ready[entry.server_index], true));
+            if without_ready == 0 {
+                break;
+            }
+        }
         let has_no_ready_endpoint =
             |service: &usize| !self.backends[*service].iter().any(|backend| has_ready[*backend]);
         let should_fail_open: Vec<bool> =
             self.frontends.iter().map(|services| services.iter().any(has_no_ready_endpoint)).collect();
+        if !std::mem::take(&mut self.has_fail_open_targets) && !should_fail_open.contains(&true) {
+            return;
+        }
         let mut changed: Vec<(PodId, Endpoint)> = Vec::new();
         for (pod, entry) in &mut self.pods {
             let is_unknown = || cluster.nodes[entry.node.index()].ready() == Some(Ready::Unknown);
@@ -38,6 +44,7 @@ impl TrafficState {
                 && cluster.pods[pod.index()].object() == PodObjectState::Bound
                 && (entry.is_kept_by_fail_open || is_unknown());
             let was_kept = std::mem::replace(&mut entry.is_kept_by_fail_open, is_kept);
+            self.has_fail_open_targets |= is_kept;
             match entry.endpoint {
                 Endpoint::Absent if is_kept => changed.push((*pod, Endpoint::Gated)),
                 Endpoint::Gated if was_kept && !is_kept => changed.push((*pod, Endpoint::Absent)),

@@ -64,6 +64,8 @@ pub(crate) struct TrafficState {
     pub(super) proxies: Vec<Option<PodProxy>>,
     /// Whether nodes with Ready=Unknown stay registered as instance targets of load balancers.
     pub(super) keeps_unknown_nodes_as_targets: bool,
+    /// Whether any pod may have `is_kept_by_fail_open`.
+    pub(super) has_fail_open_targets: bool,
     /// Whether the subnets have too few free IP addresses for load balancers to scale.
     pub(super) lacks_subnet_addresses: bool,
     pub dns_load: DnsLoad,
@@ -171,6 +173,7 @@ impl TrafficState {
             balancer_kinds: model.traffic.distinct_load_balancers().map(|balancer| balancer.kind).collect(),
             proxies: PodProxy::of_all_servers(&model),
             keeps_unknown_nodes_as_targets: false,
+            has_fail_open_targets: false,
             lacks_subnet_addresses: false,
             dns_load: DnsLoad::default(),
             last_change_at: SimTime::ZERO,
@@ -462,6 +465,11 @@ impl Prober {
         self.consecutive_failures =
             if response_time().is_some_and(|time| time <= config.timeout) { 0 } else { self.consecutive_failures + 1 };
         before != self.is_failing(probe)
+    }
+
+    /// Returns whether the last probe passed, and the next is not due.
+    pub fn is_resting(&self, now: SimTime, probe: Option<Probe>) -> bool {
+        probe.is_none() || self.last_probe_passed() && self.next_probe_at > now
     }
 
     /// Returns whether the last probe passed.

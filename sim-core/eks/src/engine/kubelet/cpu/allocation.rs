@@ -18,10 +18,10 @@ impl CpuModel {
         &mut self,
         now: SimTime,
         loads: &[Load],
-        traffic_state: Option<&mut TrafficState>,
+        mut traffic_state: Option<&mut TrafficState>,
     ) {
         if !std::mem::replace(&mut self.is_load_distribution_current, true) {
-            divide_loads_among_ready_pods(self, loads);
+            divide_loads_among_ready_pods(self, now, loads, traffic_state.as_deref_mut());
         }
         let mut traffic = traffic_state.map(|traffic_state| &mut traffic_state.simulation);
         for (id, node) in self.nodes.active_mut().filter(|(_, node)| node.needs_reallocation) {
@@ -45,9 +45,15 @@ impl CpuModel {
 
     /// Queues `work`, the CPU time that the container runtime needs to start a pod. Returns the maximum millicores that
     /// the runtime can get on the node.
-    pub(in crate::engine::kubelet) fn add_container_runtime_work(&mut self, node: NodeId, work: SimDuration) -> f64 {
+    pub(in crate::engine::kubelet) fn add_container_runtime_work(
+        &mut self,
+        now: SimTime,
+        node: NodeId,
+        work: SimDuration,
+        traffic: Option<&mut TrafficState>,
+    ) -> f64 {
         let Some(state) = self.nodes.activate(node) else { return f64::INFINITY };
-        state.catch_up_skipped_syncs(self.sync_schedule, &self.workload_profiles);
+        state.catch_up(now, traffic, self.sync_schedule, &self.workload_profiles);
         state.pending_container_runtime_work += 1000.0 * work.as_secs_f64();
         state.needs_reallocation = true;
         state.max_container_runtime_milli_cpu(&self.workload_profiles)
@@ -55,7 +61,12 @@ impl CpuModel {
 }
 
 /// Divides each workload's configured CPU `load` among its ready pods.
-fn divide_loads_among_ready_pods(cpu: &mut CpuModel, loads: &[Load]) {
+fn divide_loads_among_ready_pods(
+    cpu: &mut CpuModel,
+    now: SimTime,
+    loads: &[Load],
+    mut traffic: Option<&mut TrafficState>,
+) {
     let changed_nodes = cpu.load_receivers.take_changed_nodes();
     let load_of = |consumer: &CpuConsumer| {
         let workload = consumer.workload;
@@ -69,7 +80,7 @@ fn divide_loads_among_ready_pods(cpu: &mut CpuModel, loads: &[Load]) {
     for id in changed_nodes {
         let Some(node) = cpu.nodes.activate(id) else { continue };
         if node.consumers.iter().any(|consumer| consumer.load_milli_cpu != load_of(consumer)) {
-            node.catch_up_skipped_syncs(cpu.sync_schedule, &cpu.workload_profiles);
+            node.catch_up(now, traffic.as_deref_mut(), cpu.sync_schedule, &cpu.workload_profiles);
             node.consumers.iter_mut().for_each(|consumer| consumer.load_milli_cpu = load_of(consumer));
             node.needs_reallocation = true;
         }

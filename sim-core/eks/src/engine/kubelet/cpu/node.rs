@@ -34,12 +34,15 @@
 //! excess. On a node that is at most 30 % busy, requests that use under 1 ms of CPU do not queue for a core until their
 //! pod has used half its share of a 100 ms period.
 
+use super::calm_nodes::MAX_CALM_UTILIZATION;
 use super::consumer::{CpuBreakdown, CpuConsumer, RequestHandlingAllocation};
 use super::fair_share::{CgroupTree, cgroup_weight};
 use super::instance_limits::CpuCredits;
 use super::profile::{CpuProfile, QosClass};
 use super::usage::{NodeUsage, PEAK_WINDOW_SECONDS, SATURATION_THRESHOLD, UsageInterval};
+use crate::engine::traffic::state::TrafficState;
 use sim_kernel::{SimDuration, SimTime};
+use sim_traffic::Reader;
 
 /// The container runtime's CPU weight, expressed as a CPU request in millicores. A pod with this request gets a
 /// `cpu.weight` of 100, the same as system.slice.
@@ -87,6 +90,10 @@ pub struct NodeCpu {
     /// Whether the node's usage is constant. The periodic CPU accounting skips such a node, and
     /// [`NodeCpu::catch_up_skipped_syncs`] later records the skipped time.
     pub(in crate::engine::kubelet) is_dormant: bool,
+    /// Whether most syncs may skip the node, although it serves requests.
+    pub(in crate::engine::kubelet) is_calm: bool,
+    /// The share of the usable CPU that was used in the last interval.
+    utilization: f64,
     is_contended: bool,
     is_lightly_loaded: bool,
     /// The value of `request_handling_capacity` that was last sent to the traffic simulation.
@@ -144,6 +151,8 @@ impl NodeCpu {
             accounted_until: now,
             needs_reallocation: true,
             is_dormant: false,
+            is_calm: false,
+            utilization: 0.0,
             is_contended: false,
             is_lightly_loaded: true,
             applied_request_handling_capacity: None,
@@ -312,14 +321,42 @@ impl NodeCpu {
         }
     }
 
-    /// Records the CPU usage since the last call. Call `RequestHandlingCpu::record_counters` for each serving pod
-    /// first. `is_measured` is false during the warm-up.
-    pub(in crate::engine::kubelet) fn record_usage(
+    /// Reads the usage of each pod's requests, and records the node's usage since the last call.
+    pub(in crate::engine::kubelet) fn read_usage(
         &mut self,
         now: SimTime,
+        reader: Option<Reader<'_>>,
+        syncs: SyncSchedule,
         profiles: &[CpuProfile],
-        is_measured: bool,
     ) {
+        for consumer in &mut self.consumers {
+            if let Some(requests) = &mut consumer.request_handling
+                && let Some(reading) = reader.and_then(|reader| reader.pod_cpu(sim_traffic::PodId(consumer.pod.0)))
+            {
+                requests.record_counters(reading, (now - self.accounted_until).as_secs_f64());
+            }
+        }
+        self.record_usage(now, profiles, self.accounted_until >= syncs.warm_up_end);
+    }
+
+    /// Records the usage in the time for which the syncs have skipped the node, because it was dormant or calm. Must be
+    /// called before any change to the node.
+    pub(in crate::engine::kubelet) fn catch_up(
+        &mut self,
+        now: SimTime,
+        traffic: Option<&mut TrafficState>,
+        syncs: SyncSchedule,
+        profiles: &[CpuProfile],
+    ) {
+        self.catch_up_skipped_syncs(syncs, profiles);
+        if std::mem::take(&mut self.is_calm) && self.accounted_until < syncs.last_sync_at {
+            self.read_usage(now, traffic.map(|traffic| traffic.simulation.at(now)), syncs, profiles);
+        }
+    }
+
+    /// Records the CPU usage since the last call, with the latest usage of requests. `is_measured` is false during the
+    /// warm-up.
+    fn record_usage(&mut self, now: SimTime, profiles: &[CpuProfile], is_measured: bool) {
         let seconds = now.saturating_since(std::mem::replace(&mut self.accounted_until, now)).as_secs_f64();
         if seconds == 0.0 {
             return;
@@ -344,6 +381,7 @@ impl NodeCpu {
                 .for_each(scale);
         }
         let used = request_demand.min(self.usable_milli_cpu) + background.min(remaining);
+        self.utilization = used / self.usable_milli_cpu;
         let mut interval = UsageInterval::new(now, seconds, used, self.usable_milli_cpu, non_pod_allocations[0]);
         for (consumer, allocation) in self.consumers.iter_mut().zip(allocation) {
             let profile = &profiles[consumer.workload.index()];
@@ -394,8 +432,20 @@ impl NodeCpu {
             && self.consumers.iter().all(CpuConsumer::is_steady)
     }
 
-    /// Records the usage of a dormant node for the time in which the periodic CPU accounting skipped the node. Must be
-    /// called before any change to the node.
+    /// Returns whether only requests make the node's usage vary, and it has CPU to spare for them.
+    pub(in crate::engine::kubelet) fn has_calm_usage(&self) -> bool {
+        let is_calm = |consumer: &CpuConsumer| match &consumer.request_handling {
+            Some(requests) => !requests.has_backlog && requests.limit_and_node_wait_seconds().0 == 0.0,
+            None => consumer.is_steady(),
+        };
+        !self.is_dormant
+            && !self.needs_reallocation
+            && self.utilization <= MAX_CALM_UTILIZATION
+            && self.instance_capacity.credits.is_none()
+            && self.consumers.iter().all(is_calm)
+    }
+
+    /// Records the usage of a dormant node for the time in which the periodic CPU accounting skipped the node.
     pub(in crate::engine::kubelet) fn catch_up_skipped_syncs(&mut self, syncs: SyncSchedule, profiles: &[CpuProfile]) {
         if !std::mem::take(&mut self.is_dormant) {
             return;

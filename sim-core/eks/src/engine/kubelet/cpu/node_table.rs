@@ -22,6 +22,10 @@ impl NodeTable {
         (0..).map(NodeId).zip(&self.slots).filter_map(|(id, slot)| Some((id, slot.as_deref()?)))
     }
 
+    pub(super) fn active_count(&self) -> usize {
+        self.active.len()
+    }
+
     /// Returns a node for a change, and makes it active.
     pub(super) fn activate(&mut self, id: NodeId) -> Option<&mut NodeCpu> {
         let node = self.slots.get_mut(id.index())?.as_deref_mut()?;

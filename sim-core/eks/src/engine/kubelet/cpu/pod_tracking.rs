@@ -57,7 +57,7 @@ impl CpuModel {
         if existing.is_some() || !pods.is_empty() || stress > 0.0 {
             let new = || Box::new(NodeCpu::new(now, view.node_capacity(now, id, pods.first().copied())));
             let mut node = existing.unwrap_or_else(new);
-            node.catch_up_skipped_syncs(self.sync_schedule, &self.workload_profiles);
+            node.catch_up(now, traffic_state.as_deref_mut(), self.sync_schedule, &self.workload_profiles);
             (self.is_load_distribution_current, self.are_samples_current) = (false, false);
             let is_current = |consumer: &CpuConsumer| {
                 pods.contains(&consumer.pod) && view.cluster.pods[consumer.pod.index()].entity() == consumer.pod_entity

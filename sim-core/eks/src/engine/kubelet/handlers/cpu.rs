@@ -9,6 +9,8 @@
 //!
 //! A node whose CPU usage is constant is marked as dormant, and the periodic sync skips it. Just before the node's
 //! usage next changes, the usage of all skipped periods is recorded at once. `--exact` disables this optimization.
+//!
+//! In a large cluster, most syncs also skip the nodes that serve requests with CPU to spare (see `cpu/calm_nodes.rs`).
 
 mod probes;
 
@@ -52,7 +54,7 @@ impl World {
         let (now, parameters) = (SimTime::ZERO, &plan.parameters);
         let syncs =
             SyncSchedule { last_sync_at: now, period: parameters.server.sync_period, warm_up_end: now + plan.warm_up };
-        let mut cpu = Box::new(CpuModel::new(profiles, syncs));
+        let mut cpu = Box::new(CpuModel::new(profiles, syncs, plan.pod_autoscalers().iter().any(Option::is_some)));
         // In a run with traffic, the periodic traffic sync calls `sync_cpu`, so no separate event is needed.
         if !plan.has_traffic() {
             let first = self.key.draw(FIRST_SYNC_OFFSET_STREAM, 0, 0).part_of(parameters.server.sync_period);
@@ -86,7 +88,13 @@ impl World {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
         let reader = self.traffic.stated.as_deref_mut().map(|serving| serving.simulation.at(now));
         let (mut newly_saturated, mut all_dormant) = (Vec::new(), cpu.is_load_distribution_current);
+        let long_wait_at = reader.and_then(|reader| reader.long_cpu_wait_at());
+        let skips_calm_nodes = cpu.can_skip_calm_nodes(now, &self.model, long_wait_at);
+        all_dormant &= !skips_calm_nodes;
         for (id, node) in cpu.nodes.active_mut() {
+            if skips_calm_nodes && node.is_calm {
+                continue;
+            }
             let is_running = self.cluster.nodes[id.index()].lives();
             if node.is_dormant && is_running {
                 continue;
@@ -99,20 +107,14 @@ impl World {
                 all_dormant &= !node.needs_reallocation && node.consumers.is_empty();
                 continue;
             }
-            for consumer in &mut node.consumers {
-                if let Some(requests) = &mut consumer.request_handling
-                    && let Some(reading) = reader.and_then(|reader| reader.pod_cpu(sim_traffic::PodId(consumer.pod.0)))
-                {
-                    requests.record_counters(reading, (now - accounted_until).as_secs_f64());
-                }
-            }
-            node.record_usage(now, &cpu.workload_profiles, accounted_until >= SimTime::ZERO + self.model.warm_up);
+            node.read_usage(now, reader, cpu.sync_schedule, &cpu.workload_profiles);
             if previous_saturation_seconds < PEAK_WINDOW_SECONDS
                 && node.usage.current_saturation_seconds >= PEAK_WINDOW_SECONDS
             {
                 newly_saturated.push((id, node.usable_milli_cpu < node.instance_capacity.total_milli_cpu));
             }
             node.is_dormant = !self.model.objects.exact && node.is_steady();
+            node.is_calm = node.has_calm_usage();
             all_dormant = false;
         }
         cpu.sync_schedule.last_sync_at = now;

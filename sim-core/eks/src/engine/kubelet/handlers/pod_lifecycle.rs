@@ -165,8 +165,9 @@ impl World {
             return now;
         }
         let work = self.model.parameters.pod.start_cpu;
-        let runtime_milli_cpu =
-            self.cpu.as_deref_mut().map_or(f64::INFINITY, |cpu| cpu.add_container_runtime_work(node, work));
+        let runtime_milli_cpu = self.cpu.as_deref_mut().map_or(f64::INFINITY, |cpu| {
+            cpu.add_container_runtime_work(now, node, work, self.traffic.stated.as_deref_mut())
+        });
         let state = &mut self.cluster.nodes[node.index()];
         let milli_cpu =
             runtime_milli_cpu.min(self.model.cluster.offering(state.offering).allocatable.milli_cpu as f64).max(1.0);

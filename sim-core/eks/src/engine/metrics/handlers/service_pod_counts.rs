@@ -4,6 +4,7 @@ use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::objects::LoadBalancerSettings;
+use crate::plan::ZoneId;
 use crate::plan::traffic::{LoadBalancer, TargetType};
 use crate::record::{FailedCheck, ServerState};
 use sim_kernel::SimTime;
@@ -24,12 +25,19 @@ impl World {
         let (traffic_state, model) = (&self.traffic[kind], self.traffic[kind].model.clone());
         let traffic = &model.traffic;
         let mut counts = vec![ServerState::default(); traffic.servers.len()];
+        // Mostly nothing cuts a running node off, which saves asking for each pod.
+        let mut zones = (0..self.model.cluster.zones.len() as u8).map(ZoneId);
+        let may_be_cut_off =
+            self.faults.can_affect_pods() || self.vpc.has_acls() || zones.any(|it| self.zones.is_isolated(it));
+        let is_reachable = |pod, node: NodeId| match may_be_cut_off {
+            true => self.is_pod_reachable(pod, node),
+            false => self.cluster.nodes[node.index()].has_network(),
+        };
         for (pod, entry) in &traffic_state.pods {
             let count = &mut counts[entry.server_index];
             if entry.endpoint == Endpoint::Ready {
                 count.ready += 1;
-                count.answering +=
-                    u32::from(entry.process == Process::Serving && self.is_pod_reachable(*pod, entry.node));
+                count.answering += u32::from(entry.process == Process::Serving && is_reachable(*pod, entry.node));
             }
             if entry.ejected_by.is_some() && self.cluster.pods[pod.index()].is_active() {
                 count.ejected_by = count.ejected_by.max(entry.ejected_by);

@@ -80,7 +80,14 @@ impl World {
         let traffic = &mut self.traffic[kind];
         let (mut to_restart, mut unready, mut to_report) = (Vec::new(), Vec::new(), Vec::new());
         for (&pod, entry) in &mut traffic.pods {
-            let (config, state) = (&traffic.model.traffic.servers[entry.server_index], &self.cluster.pods[pod.index()]);
+            let config = &traffic.model.traffic.servers[entry.server_index];
+            if entry.ejected_by.is_none()
+                && entry.readiness_prober.is_resting(now, config.readiness_probe)
+                && entry.liveness_prober.is_resting(now, config.liveness_probe)
+            {
+                continue;
+            }
+            let state = &self.cluster.pods[pod.index()];
             if (state.object(), state.containers()) != (PodObjectState::Bound, Containers::Running) {
                 continue;
             }
