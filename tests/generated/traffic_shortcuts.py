@@ -50,8 +50,8 @@ FIGURES = {
     "traffic.latency.p99.pooled_after": 0.0,
     "cost.total": 0.0,
     "cpu.node.mean": 0.0,
-    "workload.web.replicas.peak": 1.0,
 }
+FIGURES_OF_HPA = {"workload.web.replicas.peak": 1.0}
 
 
 @dataclass(frozen=True)
@@ -158,14 +158,13 @@ def run(program: Path, seed: int, option: str) -> Result:
 
 def check(program: Path, seed: int) -> list[str]:
     default, exact = run(program, seed, ""), run(program, seed, "--exact")
-    problems = []
+    kind, problems = list(KINDS.values())[seed % len(KINDS)], []
     if default.verdict != exact.verdict:
         problems.append(f"the verdict is {default.verdict}, but {exact.verdict} with --exact")
-    for name, resolution in FIGURES.items():
+    for name, resolution in (FIGURES | FIGURES_OF_HPA if kind.hpa_ratio else FIGURES).items():
         (mean, error), (exact_mean, exact_error) = default.metrics[name], exact.metrics[name]
         if abs(mean - exact_mean) > max(TOLERANCE * exact_mean, error + exact_error, resolution):
             problems.append(f"{name} is {mean:.4g} ±{error:.2g}, but {exact_mean:.4g} ±{exact_error:.2g} with --exact")
-    kind = list(KINDS.values())[seed % len(KINDS)]
     # One connection for each client can pin too much of the load to one pod.
     must_extrapolate = kind.is_extrapolated and "multiplexed" not in scenario(seed)
     if must_extrapolate and default.simulated_requests >= exact.simulated_requests:

@@ -79,7 +79,7 @@ fn short_run_is_not_aggregated() {
     assert!(have_identical_p99_latency(&run_aggregated_and_exact(&scenario("", "").replace("30m", "5m"))));
 }
 
-/// A zone is lost at 2,000 requests a second, and the HPA adds pods for the survivors.
+/// A zone is lost at 2,000 requests a second, and the HPA would remove pods at once if it saw less load.
 const BUSY_ZONE_OUTAGE: &str = r#"
     duration = "9m"
     warm_up = "30s"
@@ -92,7 +92,7 @@ const BUSY_ZONE_OUTAGE: &str = r#"
     cpu = "500m"
     service_time = "lognormal(median 40ms, p95 100ms)"
     cpu_per_request = "3ms"
-    hpa_min = 24
+    hpa_scale_down = { stabilization_window = "0s" }
     hpa_max = 48
     hpa_target = "50%"
 "#;
@@ -100,8 +100,7 @@ const BUSY_ZONE_OUTAGE: &str = r#"
 #[test]
 fn hpa_and_bill_see_the_whole_load_of_thinned_traffic() {
     let records = run_aggregated_and_exact(BUSY_ZONE_OUTAGE);
-    assert!(metric(&records[1], "workload.web.replicas.peak") > 24.0);
-    assert_close(&records, "workload.web.replicas.peak", 0.04);
+    assert_close(&records, "workload.web.replicas.end", 0.05);
     assert_close(&records, "cost.load_balancers", 0.02);
     assert_close(&records, "cpu.node.mean", 0.03);
     assert_close(&records, "traffic.failed", 0.05);
@@ -134,8 +133,8 @@ fn short_stress_on_a_calm_node_of_a_large_cluster_counts_for_its_own_time() {
         "#,
     );
     assert_close(&records, "cpu.node.mean", 0.02);
-    assert_close(&records, "cpu.node.peak", 0.15);
-    assert_close(&records, "cpu.saturated", 0.35);
+    assert_close(&records, "cpu.node.peak", 0.02);
+    assert_close(&records, "cpu.saturated", 0.02);
 }
 
 fn pick<'a>(draw: &mut Draw, choices: &[&'a str]) -> &'a str {

@@ -27,9 +27,10 @@
 //!
 //! # Conditions and errors
 //!
-//! Every request is simulated during a ramp, near a timeout, above 75 % utilization unless the overload is deep and
-//! even, with closed-loop users or a load balancer's `capacity`, and for objectives on peaks and bursts. The same holds
-//! below 10 requests per second, or about 300,000 requests and calls in a run.
+//! Every request is simulated during a ramp, near a timeout, with closed-loop users or a load balancer's `capacity`, and for
+//! objectives on peaks and bursts. The same holds above 75 % utilization, unless the overload is deep and even, or it is that
+//! of a node with many short requests. Below 10 requests per second, or about 300,000 requests and calls in a run, there is
+//! too little to gain.
 //!
 //! The result differs from that of `--exact` in these ways:
 //!
@@ -301,6 +302,7 @@ impl Traffic {
         match self.evaluate_sample(now, &sample) {
             SampleVerdict::KeepSampling => self.aggregator.state = State::Sampling(sample),
             SampleVerdict::Restart => self.aggregator.earliest_sample_start = now + SAMPLING_RESTART_DELAY,
+            SampleVerdict::Reject if sample.weight > 1 => self.simulate_every_request(now),
             SampleVerdict::Reject => self.aggregator.rejected_sample_count += 1,
             SampleVerdict::Accept => {
                 let mut counts = sample.counts_since_start(self);

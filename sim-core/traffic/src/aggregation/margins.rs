@@ -23,6 +23,10 @@ pub(super) const IGNORED_TAIL_PROBABILITY: f64 = 1e-8;
 /// The maximum utilization of workers, CPU limits and nodes at which traffic is extrapolated. At higher utilization,
 /// latency fluctuates too slowly for a sampling period to capture.
 pub(super) const MAX_UTILIZATION: f64 = 0.75;
+/// The utilization in a second from which a node counts as saturated, and shares its CPU differently.
+const SATURATED_NODE_UTILIZATION: f64 = 0.95;
+/// The standard deviations of a second's usage by which a node above `MAX_UTILIZATION` must stay below saturation.
+const MIN_DISTANCE_FROM_SATURATION: f64 = 4.0;
 /// For traffic to be extrapolated, each timeout must be at least the worst-case service time plus this factor times the
 /// longest sampled latency.
 const LATENCY_SAFETY_FACTOR: f64 = 3.0;
@@ -43,6 +47,15 @@ pub struct WorstCaseDurations {
     service_time: Vec<f64>,
     /// For each Service, the worst-case CPU time of a request, excluding calls to other Services.
     cpu_time: Vec<f64>,
+}
+
+/// Returns whether a node has enough spare CPU for its latency to be steady. One with many short requests may be busier than
+/// `MAX_UTILIZATION`, because its usage varies little. `request_cpu` is the CPU time of its longest kind of request, in seconds.
+pub(super) fn has_spare_cores(utilization: f64, cores: f64, request_cpu: f64) -> bool {
+    // This is the deviation for Poisson arrivals with exponential CPU times.
+    let deviation = (2.0 * request_cpu * utilization / cores).sqrt();
+    utilization <= MAX_UTILIZATION
+        || utilization + MIN_DISTANCE_FROM_SATURATION * deviation <= SATURATED_NODE_UTILIZATION
 }
 
 impl Traffic {
@@ -122,7 +135,7 @@ impl Traffic {
         worst_case: &WorstCaseDurations,
     ) -> bool {
         let seconds = sample.seconds.len() as f64;
-        let mut by_node: BTreeMap<NodeId, f64> = BTreeMap::new();
+        let mut by_node: BTreeMap<NodeId, (f64, f64)> = BTreeMap::new();
         for pod in &sample.pods {
             let (server, usage) = (&self.servers[pod.server_index], pod.latest_usage.since(pod.initial_usage));
             if server.process == Process::Frozen && usage.accepted_requests == 0 {
@@ -130,7 +143,9 @@ impl Traffic {
             }
             let imbalance = imbalances[server.service.index()];
             let cores = imbalance * usage.cpu_ns as f64 / 1e9 / seconds;
-            *by_node.entry(server.node).or_default() += cores;
+            let (used, request_cpu) = by_node.entry(server.node).or_default();
+            *used += cores;
+            *request_cpu = request_cpu.max(usage.cpu_ns as f64 / 1e9 / usage.accepted_requests.max(1) as f64);
             if server.process == Process::Frozen
                 || cores > MAX_UTILIZATION * self.usable_cores(server)
                 || !self.has_spare_capacity(pod, seconds, imbalance, worst_case)
@@ -138,9 +153,9 @@ impl Traffic {
                 return false;
             }
         }
-        by_node
-            .into_iter()
-            .all(|(node, used)| self.node_core_count(node).is_none_or(|size| used <= MAX_UTILIZATION * size))
+        by_node.into_iter().all(|(node, (used, request_cpu))| {
+            self.node_core_count(node).is_none_or(|size| has_spare_cores(used / size, size, request_cpu))
+        })
     }
 
     /// Returns whether a pod's workers and queue have enough spare capacity for extrapolation. They must hold several

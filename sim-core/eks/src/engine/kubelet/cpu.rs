@@ -45,6 +45,7 @@ pub(crate) mod node;
 mod node_table;
 mod pod_tracking;
 pub(super) mod profile;
+mod solo_allocation;
 pub(crate) mod usage;
 
 use crate::ids::{NodeId, PodId};

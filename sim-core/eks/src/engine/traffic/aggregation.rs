@@ -26,7 +26,7 @@ const REQUEST_METRIC_PREFIXES: [&str; 3] = ["traffic.", "service.", "call."];
 /// The minimum number of requests and calls that a run needs before its traffic is extrapolated from a sample. A run
 /// with fewer takes under 0.1 s to simulate in full.
 const MIN_REQUESTS_TO_AGGREGATE: f64 = 300_000.0;
-/// The share of a run that the shortest of its phases is assumed to take, since an objective can judge one alone.
+/// The share of a run that the shortest of its phases is assumed to take.
 const SHORTEST_PHASE: f64 = 0.1;
 
 /// Returns the settings for extrapolating traffic from a sample of requests, or `None` if every request must be
@@ -82,7 +82,9 @@ fn failure_tolerance(model: &Model) -> (u64, SimDuration) {
         };
         match (definition.unit, definition.better) {
             (Unit::Share, Better::Up) => {
-                time_lost = time_lost.min(model.duration.scaled(SHORTEST_PHASE * (1.0 - threshold).clamp(0.0, 1.0)))
+                let is_of_phase = ["before", "during", "after"].iter().any(|phase| metric.ends_with(phase));
+                let judged_share = if is_of_phase { SHORTEST_PHASE } else { 1.0 };
+                time_lost = time_lost.min(model.duration.scaled(judged_share * (1.0 - threshold).clamp(0.0, 1.0)))
             }
             (Unit::Seconds, _) if HARMED_TIME_METRICS.iter().any(|suffix| metric.ends_with(suffix)) => {
                 time_lost = time_lost.min(SimDuration::from_secs_f64(threshold))

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use sim_kernel::{SimDuration, SimTime};
 
-use crate::aggregation::margins::MAX_UTILIZATION;
+use crate::aggregation::margins::{MAX_UTILIZATION, has_spare_cores};
 use crate::aggregation::sample::TrafficSample;
 use crate::change::Process;
 use crate::traffic::Traffic;
@@ -77,7 +77,12 @@ impl PodRates {
                 }
             }
         }
-        busiest.into_iter().map(|queues| queues.map(Queue::mean_wait).iter().sum()).collect()
+        let wait = |[workers, limit, node]: [Queue; 3]| {
+            let has_room = workers.utilization.max(limit.utilization) <= MAX_UTILIZATION
+                && has_spare_cores(node.utilization, node.servers, node.service_time);
+            if has_room { workers.mean_wait() + limit.mean_wait() + node.mean_wait() } else { f64::INFINITY }
+        };
+        busiest.into_iter().map(wait).collect()
     }
 }
 
@@ -118,13 +123,10 @@ impl Queue {
     fn mean_wait(self) -> f64 {
         let Self { utilization, servers, service_time } = self;
         if utilization <= 0.0 {
-            0.0
-        } else if utilization > MAX_UTILIZATION {
-            f64::INFINITY
-        } else {
-            let exponent = (2.0 * (servers + 1.0)).sqrt() - 1.0;
-            service_time * libm::pow(utilization, exponent) / (servers * (1.0 - utilization))
+            return 0.0;
         }
+        let exponent = (2.0 * (servers + 1.0)).sqrt() - 1.0;
+        service_time * libm::pow(utilization, exponent) / (servers * (1.0 - utilization))
     }
 }
 

@@ -3,13 +3,12 @@
 //! Most syncs skip it, until it changes or a request waits for CPU anywhere. `--exact` skips none.
 
 use super::CpuModel;
+use super::usage::PEAK_WINDOW_SECONDS;
 use crate::model::Model;
 use sim_kernel::{SimDuration, SimTime};
 
 /// A smaller cluster would gain too little.
 const MIN_NODES: usize = 50;
-/// The time between two readings of a calm node. Peak usage is an average over as long.
-const READING_INTERVAL: SimDuration = SimDuration::from_secs(10);
 /// The utilization up to which a node can be calm. The value is an assumption.
 pub(super) const MAX_CALM_UTILIZATION: f64 = 0.6;
 
@@ -25,7 +24,9 @@ impl CpuModel {
             return false;
         }
         let (previous, next) = (self.sync_schedule.last_sync_at, now + self.sync_schedule.period);
-        let interval_of = |time: SimTime| time.as_nanos() / READING_INTERVAL.as_nanos();
+        // Every node is read once for each window in which a peak is measured.
+        let interval = SimDuration::from_secs_f64(PEAK_WINDOW_SECONDS);
+        let interval_of = |time: SimTime| time.as_nanos() / interval.as_nanos();
         let ends_warm_up = (previous..now).contains(&self.sync_schedule.warm_up_end);
         // An autoscaler must see the usage as late as it would without this shortcut.
         let next_scrape = self.metrics_server_samples.scraped_at() + model.parameters.hpa.metrics_period;
@@ -33,6 +34,6 @@ impl CpuModel {
             && !ends_warm_up
             && (!self.has_hpa || next < next_scrape)
             && next < model.end()
-            && long_wait_at.is_none_or(|at| now - at > READING_INTERVAL)
+            && long_wait_at.is_none_or(|at| now - at > interval)
     }
 }

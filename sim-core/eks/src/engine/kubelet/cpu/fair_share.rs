@@ -76,6 +76,10 @@ impl CgroupTree {
         index
     }
 
+    pub(super) fn demand(&self, leaf: usize) -> f64 {
+        self.groups[leaf].demand
+    }
+
     /// Sets the demand of a leaf and returns the previous value.
     pub(super) fn set_demand(&mut self, leaf: usize, demand: f64) -> f64 {
         std::mem::replace(&mut self.groups[leaf].demand, demand)
@@ -90,9 +94,12 @@ impl CgroupTree {
         if amounts[Self::ROOT] <= capacity {
             return amounts;
         }
+        let (demands, mut siblings) = (amounts.clone(), Vec::new());
         amounts[Self::ROOT] = capacity;
-        let mut siblings = Vec::new();
         for (index, group) in self.groups.iter().enumerate().filter(|(_, group)| group.children.is_some()) {
+            if amounts[index] >= demands[index] {
+                continue;
+            }
             siblings.clear();
             siblings.extend(self.children(group).map(|child| (self.groups[child].weight, amounts[child])));
             for (child, share) in self.children(group).zip(fair_shares(amounts[index], &siblings)) {

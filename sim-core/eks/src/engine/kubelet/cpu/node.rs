@@ -39,6 +39,7 @@ use super::consumer::{CpuBreakdown, CpuConsumer, RequestHandlingAllocation};
 use super::fair_share::{CgroupTree, cgroup_weight};
 use super::instance_limits::CpuCredits;
 use super::profile::{CpuProfile, QosClass};
+use super::solo_allocation::SoloAllocations;
 use super::usage::{NodeUsage, PEAK_WINDOW_SECONDS, SATURATION_THRESHOLD, UsageInterval};
 use crate::engine::traffic::state::TrafficState;
 use sim_kernel::{SimDuration, SimTime};
@@ -270,18 +271,17 @@ impl NodeCpu {
         let leaves: Vec<usize> = servers.iter().map(|server| cgroups.pod_leaves[*server][0]).collect();
         let has_background = self.non_pod_allocations != [0.0; 2]
             || self.consumers.iter().any(|consumer| consumer.allocated.background_total() > 0.0);
-        // Give unlimited demand to one serving pod at a time. `solo_allocation` is the CPU that this pod then gets.
-        // `pool` is the CPU that all serving pods then get together, minimized over these cases. Taking the minimum
-        // ensures that a pod that uses the pool's idle cores never gets more than its cgroup weight allows.
+        // The serving pods share the least that they get together if one of them is greedy. A pod that uses this pool's idle
+        // cores then never gets more than its cgroup weight allows.
         let (mut solo_allocation, mut pool) = (vec![capacity; servers.len()], capacity);
         if self.is_contended || has_background {
-            for (leaf, solo_allocation) in leaves.iter().zip(&mut solo_allocation) {
-                let expected = cgroups.tree.set_demand(*leaf, f64::INFINITY);
-                let shares = cgroups.tree.allocations(capacity);
-                cgroups.tree.set_demand(*leaf, expected);
-                *solo_allocation = shares[*leaf];
-                pool = pool.min(leaves.iter().map(|leaf| shares[*leaf]).sum());
-            }
+            let kinds = servers.iter().map(|&server| {
+                let [_, background @ ..] = cgroups.pod_leaves[server];
+                (self.consumers[server].workload, background.map(|leaf| cgroups.tree.demand(leaf).to_bits()))
+            });
+            let kinds = Vec::from_iter(kinds);
+            let solo = SoloAllocations::of(&mut cgroups.tree, capacity, &leaves, kinds.into_iter());
+            (solo_allocation, pool) = (solo.by_pod, solo.least_total);
         }
         leaves.iter().for_each(|leaf| _ = cgroups.tree.set_demand(*leaf, f64::INFINITY));
         let shares_if_all_busy = cgroups.tree.allocations(capacity);
@@ -321,22 +321,29 @@ impl NodeCpu {
         }
     }
 
-    /// Reads the usage of each pod's requests, and records the node's usage since the last call.
+    /// Records the node's usage since the last call and `until` then. `reader` has the usage of requests at `now`, which may be
+    /// later.
     pub(in crate::engine::kubelet) fn read_usage(
         &mut self,
-        now: SimTime,
-        reader: Option<Reader<'_>>,
+        until: SimTime,
+        (now, reader): (SimTime, Option<Reader<'_>>),
         syncs: SyncSchedule,
         profiles: &[CpuProfile],
     ) {
+        let seconds = (until - self.accounted_until).as_secs_f64();
         for consumer in &mut self.consumers {
             if let Some(requests) = &mut consumer.request_handling
-                && let Some(reading) = reader.and_then(|reader| reader.pod_cpu(sim_traffic::PodId(consumer.pod.0)))
+                && let Some(mut reading) = reader.and_then(|reader| reader.pod_cpu(sim_traffic::PodId(consumer.pod.0)))
             {
-                requests.record_counters(reading, (now - self.accounted_until).as_secs_f64());
+                if until < now {
+                    let (before, share) =
+                        (requests.counters.used, seconds / (now - self.accounted_until).as_secs_f64());
+                    reading.used = before + (reading.used.max(before) - before).scaled(share);
+                }
+                requests.record_counters(reading, seconds);
             }
         }
-        self.record_usage(now, profiles, self.accounted_until >= syncs.warm_up_end);
+        self.record_usage(until, profiles, self.accounted_until >= syncs.warm_up_end);
     }
 
     /// Records the usage in the time for which the syncs have skipped the node, because it was dormant or calm. Must be
@@ -350,7 +357,8 @@ impl NodeCpu {
     ) {
         self.catch_up_skipped_syncs(syncs, profiles);
         if std::mem::take(&mut self.is_calm) && self.accounted_until < syncs.last_sync_at {
-            self.read_usage(now, traffic.map(|traffic| traffic.simulation.at(now)), syncs, profiles);
+            let reader = traffic.map(|traffic| traffic.simulation.at(now));
+            self.read_usage(syncs.last_sync_at, (now, reader), syncs, profiles);
         }
     }
 

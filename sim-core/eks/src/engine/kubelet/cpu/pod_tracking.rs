@@ -68,8 +68,10 @@ impl CpuModel {
                 }
                 self.save_terminated_usage(consumer);
             }
-            for pod in pods {
-                let at = node.consumers.iter().position(|consumer| consumer.pod == pod).unwrap_or_else(|| {
+            for (index, pod) in pods.into_iter().enumerate() {
+                // The consumers are mostly in the order of the pods.
+                let mut positions = (index..node.consumers.len()).chain(0..index);
+                let at = positions.find(|at| node.consumers[*at].pod == pod).unwrap_or_else(|| {
                     let state = &view.cluster.pods[pod.index()];
                     let usage = PodUsage::new(state.deployment, state.number(), id);
                     node.consumers.push(CpuConsumer::new(pod, state.entity(), usage));

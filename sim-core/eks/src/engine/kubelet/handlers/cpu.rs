@@ -107,7 +107,7 @@ impl World {
                 all_dormant &= !node.needs_reallocation && node.consumers.is_empty();
                 continue;
             }
-            node.read_usage(now, reader, cpu.sync_schedule, &cpu.workload_profiles);
+            node.read_usage(now, (now, reader), cpu.sync_schedule, &cpu.workload_profiles);
             if previous_saturation_seconds < PEAK_WINDOW_SECONDS
                 && node.usage.current_saturation_seconds >= PEAK_WINDOW_SECONDS
             {
