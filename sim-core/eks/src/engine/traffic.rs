@@ -20,7 +20,7 @@
 //! | `warm_up` | the slow first requests of a new container |
 //! | `load_history` | the values of an HPA's custom and external metrics |
 //! | `dns_load` | the query backlog and record expiry of CoreDNS replicas |
-//! | `aggregation` | whether steady traffic may be extrapolated from a sample of requests |
+//! | `aggregation` | whether traffic may be extrapolated from a sample of requests, or thinned |
 //! | `handlers` | the event handlers, which exchange state between the cluster and the traffic simulation |
 //!
 //! Entry points: `start_traffic`, `handle_traffic_event`, `sync_pod_to_traffic`, `sync_endpoint_to_traffic`,
