@@ -90,7 +90,9 @@ KINDS = {
     "an HPA near its threshold": Kind('kind = "node.stop", zone = "a", count = 1', hpa_ratio=(0.95, 1.1)),
     "a database at its capacity": Kind(OUTAGE, database_load=(0.7, 1.0), is_extrapolated=False),
     "a database with room": Kind(OUTAGE, database_load=(0.1, 0.6)),
-    "retries in a zone outage": Kind(OUTAGE, traffic='timeout = "5s", retries = 2', load=(0.2, 0.55), is_extrapolated=False),
+    "retries in a zone outage": Kind(
+        OUTAGE, traffic='timeout = "5s", retries = 2', load=(0.2, 0.55), is_extrapolated=False
+    ),
 }
 
 
@@ -118,7 +120,9 @@ def scenario(seed: int) -> str:
     pod += draw.choice(["", ', pre_stop = "20s"'])
     if kind.hpa_ratio:
         cpu_ms = draw.uniform(*kind.hpa_ratio) * 0.5 * 500 * replicas / rate
-        pod += f', cpu_per_request = "{cpu_ms:.3f}ms", hpa_min = {replicas}, hpa_max = {2 * replicas}, hpa_target = "50%"'
+        pod += (
+            f', cpu_per_request = "{cpu_ms:.3f}ms", hpa_min = {replicas}, hpa_max = {2 * replicas}, hpa_target = "50%"'
+        )
     calls, database = [f'from = "web", to = "{name}"' for name in names[1:]], ""
     if kind.database_load:
         workers = round(rate * 0.01 / draw.uniform(*kind.database_load))
