@@ -25,7 +25,7 @@ fn report_of_a_released_result_gives_its_conclusion() {
         let stored: Value = serde_json::from_str(&dir.read(&format!("{name}/result.json"))).expect("JSON");
         let conclusion = stored["short_answer"]["conclusion"][0].as_str().expect("a short answer");
         for line in [format!("report {name} --brief"), format!("report {name}/result.json --brief --out again")] {
-            // The answer of a run is composed anew from its record, and its target is no longer in the headline.
+            // The answer of a run is composed again from its record, and its target is no longer in the headline.
             let conclusion =
                 if name == "run" { conclusion.split(" (target").next().expect("a clause") } else { conclusion };
             let (code, out, err) = dir.run(&line);

@@ -1,6 +1,6 @@
 //! Composes the answer that every format opens with: the headline, one table, `Why`, `Do` and `Judged`.
 //!
-//! Nothing is chosen by length here. Whoever makes a statement says whether it belongs to the answer, and its topic
+//! Nothing is chosen by length here. Each statement's `Place` says whether it belongs to the answer, and its `Topic`
 //! gives its part. The terminal, Markdown and the page only lay out the result.
 
 use crate::results::VerdictStatus;

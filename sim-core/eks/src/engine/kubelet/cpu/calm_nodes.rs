@@ -7,7 +7,7 @@ use super::usage::PEAK_WINDOW_SECONDS;
 use crate::model::Model;
 use sim_kernel::{SimDuration, SimTime};
 
-/// A smaller cluster would gain too little.
+/// A smaller cluster would gain too little. The value is an assumption.
 const MIN_NODES: usize = 50;
 /// The utilization up to which a node can be calm. The value is an assumption.
 pub(super) const MAX_CALM_UTILIZATION: f64 = 0.6;

@@ -321,8 +321,8 @@ impl NodeCpu {
         }
     }
 
-    /// Records the node's usage since the last call and `until` then. `reader` has the usage of requests at `now`, which may be
-    /// later.
+    /// Records the node's usage from the last call up to `until`. `reader` has the usage of requests at `now`, which may
+    /// be later.
     pub(in crate::engine::kubelet) fn read_usage(
         &mut self,
         until: SimTime,

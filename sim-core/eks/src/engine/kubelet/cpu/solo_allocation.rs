@@ -6,7 +6,7 @@
 use super::fair_share::CgroupTree;
 use sim_kernel::internal::SortedMap;
 
-/// The most pods of one kind whose allocations are all computed.
+/// The most pods of one kind whose allocations are all computed. The value is an assumption.
 const MAX_PODS_WITHOUT_INTERPOLATION: usize = 8;
 
 /// What the requests of a node's pods get while those of one pod have unlimited demand.
