@@ -79,7 +79,11 @@ impl Reference {
         let (waits, network) = (rates.waits(traffic, &self.costs), &traffic.layout.network);
         let in_pods: f64 = waits.iter().zip(&self.waits).map(|(new, old)| (new - old).abs()).sum();
         let per_hop = network.round_trip_across_zones.as_secs_f64() - network.round_trip_in_zone.as_secs_f64();
-        (in_pods + (per_hop * (rates.cross_zone_hops - self.cross_zone_hops)).abs()) / self.wait_tolerance
+        // The hops are a mean over all sources, and the smallest source may have had the whole change.
+        let source_rates = || traffic.arrivals.iter().map(|arrivals| arrivals.rate()).filter(|rate| *rate > 0.0);
+        let dilution = source_rates().sum::<f64>() / source_rates().fold(f64::INFINITY, f64::min);
+        let in_network = dilution * per_hop * (rates.cross_zone_hops - self.cross_zone_hops);
+        (in_pods + in_network.abs()) / self.wait_tolerance
     }
 
     /// Returns the latency whose rank the content of a thinned request selects, or `None` if its flow had no request.

@@ -155,6 +155,32 @@ fn calls_that_now_cross_zones_take_longer() {
 }
 
 #[test]
+fn large_source_does_not_hide_that_a_small_one_now_crosses_zones() {
+    let mut layout = layout();
+    layout.services[0].calls.clear();
+    layout.services[0].distribution = TrafficDistribution::SameZone;
+    layout.services[1].distribution = TrafficDistribution::SameZone;
+    layout.services[1].service_time = Distribution::lognormal(0.02, 0.04);
+    layout.network.round_trip_across_zones = ms(5);
+    let source = |service, rate| Source {
+        entry: Entry::ClusterIp(ServiceId(service)),
+        load: constant_load(rate, true),
+        clients: 99,
+        client: BASE_CLIENT,
+        dns_cache: secs(0),
+    };
+    layout.sources = vec![source(1, 40.0), source(0, 4000.0)];
+    let mut pair = pair(layout);
+    let outside_first_zone = (PODS..2 * PODS).filter(|pod| pod % 3 > 0);
+    pair.apply_changes(80, outside_first_zone.map(|pod| Change::Endpoint(PodId(pod), Endpoint::Absent)));
+    let median_after = |reader: Reader<'_>| {
+        let counts: Counts = reader.flows()[0].windows[10..].iter().sum();
+        counts.latencies.quantile(0.5).unwrap().as_secs_f64()
+    };
+    pair.assert_close(200, 0.05, median_after);
+}
+
+#[test]
 fn ordinary_slow_request_is_not_counted_twice() {
     let mut layout = layout();
     // A tenth of the requests takes long enough to be noted as the possible cause of a timeout.
