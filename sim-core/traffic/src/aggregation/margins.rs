@@ -30,6 +30,8 @@ const MIN_DISTANCE_FROM_SATURATION: f64 = 4.0;
 /// For traffic to be extrapolated, each timeout must be at least the worst-case service time plus this factor times the
 /// longest sampled latency.
 const LATENCY_SAFETY_FACTOR: f64 = 3.0;
+/// The factor for a client that retries. A rare timeout then costs it one more attempt, and fails no request.
+const LATENCY_SAFETY_FACTOR_WITH_RETRIES: f64 = 1.0;
 /// For traffic to be extrapolated, a pod must be able to hold several times as many requests as at its sampled peak.
 /// Its workers plus its queue capacity must be at least this factor times the peak, plus `SPARE_REQUEST_CAPACITY`.
 const PEAK_CONCURRENCY_SAFETY_FACTOR: f64 = 4.0;
@@ -124,7 +126,9 @@ impl Traffic {
             let tail = worst_case.service_time[sender.service.index()] + self.dns_latency.as_secs_f64();
             let members = self.services_with_endpoints_in(sender.service);
             let wait = members.map(|member| waits[member].0 + waits[member].1).fold(0.0, f64::max);
-            tail + wait.max(LATENCY_SAFETY_FACTOR * longest) <= sender.timeout_and_symptom.0.as_secs_f64()
+            let always_retries = sender.client.retries > 0 && sender.client.budget.is_none();
+            let safety_factor = if always_retries { LATENCY_SAFETY_FACTOR_WITH_RETRIES } else { LATENCY_SAFETY_FACTOR };
+            tail + wait.max(safety_factor * longest) <= sender.timeout_and_symptom.0.as_secs_f64()
         })
     }
 

@@ -78,23 +78,46 @@ fn latency_of_each_window_has_no_more_error_than_a_sample_of_all_requests() {
     assert_within((windows.iter().map(|it| error(it).powi(2)).sum::<f64>() / 10.0).sqrt(), 0.0..=0.02);
 }
 
+/// Returns runs that lose some pods of the first tier at 80 s, while they are thinned. The cluster then changes too often
+/// for a sample, so only the load of each second can end the thinning.
+fn pair_that_loses_pods(workers: u32, lost_pods: u32) -> AggregatedAndFullRun {
+    let mut layout = layout();
+    layout.services[0].workers = workers;
+    assert!(simulated_share(layout.clone(), tolerant(), Vec::new()) < 0.2, "the intact service is thinned");
+    let mut pair = pair(layout);
+    pair.apply_changes(80, (0..lost_pods).map(|pod| Change::Endpoint(PodId(pod), Endpoint::Absent)));
+    for second in (82..160).step_by(2) {
+        pair.apply_changes(second, [Change::ChecksFail(BalancerId(0), 0.0)]);
+    }
+    pair
+}
+
 #[test]
 fn survivors_that_cannot_take_the_load_get_every_request() {
-    let mut layout = layout();
-    layout.services[0].workers = 7;
-    let mut pair = pair(layout);
-    pair.apply_changes(80, (0..12).map(|pod| Change::Endpoint(PodId(pod), Endpoint::Absent)));
-    pair.assert_close(200, 0.05, failed_count);
-    pair.assert_close(200, 0.05, |reader| latency_quantile_s(reader, 0.99));
+    let mut pair = pair_that_loses_pods(12, 18);
+    pair.assert_close(160, 0.05, failed_count);
+    pair.assert_close(160, 0.05, |reader| latency_quantile_s(reader, 0.99));
 }
 
 #[test]
 fn waits_at_a_higher_load_are_measured_with_every_request() {
-    let mut layout = layout();
-    layout.services[0].workers = 9;
-    let mut pair = pair(layout);
-    pair.apply_changes(80, (0..8).map(|pod| Change::Endpoint(PodId(pod), Endpoint::Absent)));
-    pair.assert_close(300, 0.15, |reader| reader.flows()[0].total().queued as f64);
+    let mut pair = pair_that_loses_pods(12, 15);
+    pair.assert_close(160, 0.05, |reader| latency_quantile_s(reader, 0.95));
+    pair.assert_close(160, 0.15, |reader| reader.flows()[0].total().queued as f64);
+}
+
+#[test]
+fn a_timeout_needs_less_margin_if_it_is_retried() {
+    let with_retries = |retries| {
+        let mut layout = layout();
+        (layout.sources[0].client.timeout, layout.sources[0].client.retries) = (secs(2), retries);
+        pair(layout)
+    };
+    assert_eq!(with_retries(0).extrapolated_fraction(60), 0.0);
+    let mut retried = with_retries(2);
+    assert!(retried.extrapolated_fraction(120) > 0.75);
+    assert_eq!(failed_count(retried.fully_simulated.at(at(120))), 0.0);
+    retried.assert_close(120, 0.04, |reader| latency_quantile_s(reader, 0.99));
 }
 
 #[test]
