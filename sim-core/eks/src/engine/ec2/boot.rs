@@ -14,15 +14,21 @@ pub fn boot_time(parameters: &NodeGroupParameters, ami: AmiFamily, family: &str,
         AmiFamily::Bottlerocket => parameters.boot_factor_bottlerocket,
         AmiFamily::AmazonLinux2023 | AmiFamily::Ubuntu => 1.0,
     };
-    let family_factor = if family.starts_with('i') { parameters.boot_factor_storage } else { 1.0 };
+    let family_factor =
+        if matches!(category_of(family), "i" | "im" | "is") { parameters.boot_factor_storage } else { 1.0 };
     let time = parameters.boot_time.duration(draw).scaled(ami_factor * family_factor);
     let has_raid = parameters.instance_store_raid && has_instance_store(family);
     time + if has_raid { parameters.raid_time.duration(draw) } else { SimDuration::ZERO }
 }
 
+/// Returns the letters before the generation of a family, such as `inf` for `inf2`.
+fn category_of(family: &str) -> &str {
+    family.split(|c: char| c.is_ascii_digit()).next().unwrap_or(family)
+}
+
 /// Returns whether a family has instance store volumes: the storage-optimized families, and those with a `d` attribute.
 fn has_instance_store(family: &str) -> bool {
-    let category = family.split(|c: char| c.is_ascii_digit()).next().unwrap_or(family);
+    let category = category_of(family);
     let attributes = family[category.len()..].trim_start_matches(|c: char| c.is_ascii_digit());
     matches!(category, "d" | "h" | "i" | "im" | "is") || attributes.contains('d')
 }
@@ -44,6 +50,7 @@ mod tests {
         assert_eq!(boot_seconds(&parameters, AmiFamily::AmazonLinux2023, "m5"), 33.0);
         assert!((boot_seconds(&parameters, AmiFamily::AmazonLinux2, "c6i") - 24.09).abs() < 0.01);
         assert_eq!(boot_seconds(&parameters, AmiFamily::AmazonLinux2023, "i3"), 66.0);
+        assert_eq!(boot_seconds(&parameters, AmiFamily::AmazonLinux2023, "inf2"), 33.0);
         assert_eq!(boot_seconds(&parameters, AmiFamily::Windows, "m5"), 290.0);
         parameters.instance_store_raid = true;
         assert_eq!(boot_seconds(&parameters, AmiFamily::AmazonLinux2023, "c6id"), 41.0);
