@@ -3,19 +3,11 @@
 
 #![forbid(unsafe_code)]
 
-mod arguments;
-mod commands;
-mod exit;
-mod output;
-mod panics;
-mod progress_bar;
-mod run_log;
-mod shell;
-mod signals;
-mod terminal;
+mod cli;
 
-use arguments::{Arguments, Command};
-use exit::{Completion, Failure};
+use cli::arguments::Arguments;
+use cli::exit::Failure;
+use cli::{dispatch, panics, signals, terminal};
 use std::process::ExitCode;
 
 #[global_allocator]
@@ -43,37 +35,5 @@ fn main() -> ExitCode {
             }
             failure.exit_code()
         }
-    }
-}
-
-fn dispatch(command: &Command) -> Result<Completion, Failure> {
-    #[cfg(unix)]
-    signals::guard_rendering().map_err(signals::handler_failure)?;
-    match command {
-        Command::Run(run) => commands::run(run),
-        Command::Advise(advise) => commands::advise(advise),
-        Command::Audit(audit) => commands::audit(audit),
-        Command::Check(check) => commands::check(check),
-        Command::Init(init) => commands::init(init),
-        Command::Import(import) => commands::import(import),
-        Command::Snapshot(snapshot) => commands::snapshot(snapshot),
-        Command::Paths(paths) => commands::paths(paths),
-        Command::Create(create) => commands::create(create),
-        Command::Show(show) => commands::show(show),
-        Command::Scenarios(scenarios) => commands::scenarios(scenarios),
-        Command::Explain(explain) => commands::explain(explain),
-        Command::Report(report) => commands::report(report),
-        Command::Headroom(headroom) => commands::headroom(headroom),
-        Command::Size(size) => commands::size(size),
-        Command::Sweep(sweep) => commands::sweep(sweep),
-        Command::Benchmark(benchmark) => commands::benchmark(benchmark),
-        Command::Diff(diff) => commands::diff(diff),
-        Command::Availability(availability) => commands::availability(availability),
-        Command::Calibrate(calibrate) => commands::calibrate(calibrate),
-        Command::Merge(merge) => commands::merge(merge),
-        Command::Compare(compare) => commands::compare(compare),
-        Command::Schema { of } => commands::schema(*of),
-        Command::Reference { page } => commands::reference(*page),
-        Command::Completions { shell } => commands::completions(*shell),
     }
 }

@@ -22,8 +22,6 @@ mod size;
 mod sweep;
 
 pub use crate::compat::{advice, follow_up, incidents, remedies};
-#[doc(hidden)]
-pub use crate::observer::{Observer, Observer as AuditObserver, Phase, Phase as AuditPhase};
 pub use advice::{Advice, Advisor, advice_of, follow_up_report, runs_of_advice};
 pub use audit::{Audit, AuditReport, AuditWeakness};
 pub use availability::{Availability, INCIDENTS, Incident, ROUTINE_CHANGES, incidents_with_objects, year_with_objects};
@@ -36,11 +34,12 @@ pub use diff::EnvironmentDiffs;
 pub use diff::{CostLimit, Diff, DiffScenarios, Limits};
 pub use headroom::{GrowthFix, GrowthLimit, Headroom, HeadroomReport};
 pub use reports::StudyResult;
-pub(crate) use shared::Runner;
 pub(crate) use shared::completeness::Completeness;
 pub(crate) use shared::fixes::remedies_for_application;
 pub use shared::fixes::{Assessment, Recommendation, WeaknessPatch};
 pub(crate) use shared::missing_requests::why_requests_cannot_size;
+#[doc(hidden)]
+pub use shared::observer::{Observer, Observer as AuditObserver, Phase, Phase as AuditPhase};
 pub use shared::remedies::{Remedy, remedies_for};
 pub(crate) use shared::remedies::{assumed_requests, careful_settings};
 pub(crate) use shared::without_launches::LossWithoutLaunches;

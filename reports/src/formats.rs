@@ -6,7 +6,7 @@
 //!
 //! - How a file is written or deleted: `reports/src/formats/write/`.
 //! - What an answer says. A run: `reports/src/answer/run.rs`, `headline/`. A study: its `answer.rs` or `output.rs`. The
-//!   command for a next step: `src/commands/next_step.rs`.
+//!   command for a next step: `src/cli/commands/next_step.rs`.
 //! - The layout of an answer: `reports/src/formats/terminal/short_answer.rs`. The page:
 //!   `reports/src/formats/html/frame.rs` and `reports/templates/`.
 //! - A page's opening picture: `reports/src/formats/html/picture/`, `audit/overview.rs`.

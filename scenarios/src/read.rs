@@ -24,7 +24,7 @@
 //!   `scenarios/src/resolve/scenario/stand_in.rs`.
 //! - The network plugin: `scenarios/src/read/cluster/platform.rs`. A gap of the model:
 //!   `scenarios/src/load/import/model_gaps.rs`.
-//! - What `snapshot` collects: `src/commands/snapshot/`.
+//! - What `snapshot` collects: `src/cli/commands/snapshot/`.
 //! - What snapshots and patch directories may keep: `scenarios/src/write/redact/`.
 
 pub(crate) mod cluster;

@@ -45,14 +45,15 @@ mod weaknesses;
 mod well_built_service;
 mod wording;
 
-use crate::observer::{Observer, Phase};
+use super::shared::observer::{Observer, Phase};
 pub use report::AuditWeakness;
 
+use super::shared::Source;
 use super::shared::cluster_incidents::{InstancesInUse, SCENARIO, draw_placements};
 use super::shared::fixes::Recommendation;
-use super::shared::{Runner, Source};
 use super::{StudyDefinition, StudyResult};
-use crate::trial::Task;
+use crate::runs::Runner;
+use crate::runs::trial::Task;
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use progress::Progress;
 use reports::Question;

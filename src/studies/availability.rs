@@ -14,12 +14,12 @@ pub use super::shared::year::{INCIDENTS, ROUTINE_CHANGES};
 pub use incidents::{Incident, incidents_with_objects, year_with_objects};
 
 use super::StudyDefinition;
+use super::shared::observer::Observer;
 use super::shared::plan_study::PlanStudy;
 use super::shared::plan_study::impl_study_definition;
-use super::shared::runner::Runner;
 use super::shared::year::{is_added_routine, minutes_after_warm_up};
-use crate::observer::Observer;
-use crate::trial::{Task, Trial};
+use crate::runs::Runner;
+use crate::runs::trial::{Task, Trial};
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use downtime::Unavailability;
 use output::{Downtime, Users};

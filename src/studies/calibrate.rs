@@ -13,8 +13,8 @@ mod parameter_scaling;
 
 use super::StudyDefinition;
 use super::shared::Source;
-use super::shared::runner::Runner;
-use crate::trial::Task;
+use crate::runs::Runner;
+use crate::runs::trial::Task;
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use reports::internal::{Evidence, Gap, judge};
 use reports::{Cell, StudyResult};

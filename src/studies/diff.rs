@@ -65,8 +65,9 @@ mod transitions;
 pub use environments::EnvironmentDiffs;
 pub use limits::{CostLimit, Limits};
 
-use super::shared::{Runner, Source};
+use super::shared::Source;
 use super::{StudyDefinition, StudyResult};
+use crate::runs::Runner;
 use crate::{PlannedRuns, RunOptions, StoppingRule, Store};
 use derived_incidents::ClusterAtRest;
 use first_look::FirstLook;

@@ -27,15 +27,16 @@ mod zone_lost;
 
 pub use report::{GrowthFix, GrowthLimit, HeadroomReport};
 
+use super::shared::Source;
 use super::shared::completeness::Completeness;
 use super::shared::limits::ThinMargin;
 use super::shared::limits::limit::{JUST_ABOVE, Kind, Limit};
 use super::shared::limits::replay::{self, GrowingLoad};
 use super::shared::limits::tiers::{self, TIERS, TierReach};
+use super::shared::observer::{Observer, Phase};
 use super::shared::source::without_notes;
-use super::shared::{Runner, Source};
 use super::{StudyDefinition, StudyResult};
-use crate::observer::{Observer, Phase};
+use crate::runs::Runner;
 use crate::{PlannedRuns, RunOptions};
 use cluster::GrowingCluster;
 use reports::diagnosis::Cause;

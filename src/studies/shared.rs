@@ -12,7 +12,7 @@
 //! - The margin of a service: `src/studies/shared/margins/`. Its fix: `src/studies/shared/remedies/margins.rs`. Read
 //!   from pods: `scenarios/src/read/workloads/container_history.rs`.
 //! - Whether all workloads were read: `src/studies/shared/completeness.rs`.
-//! - Which facts are assumed: `src/prepared_cluster.rs`.
+//! - Which facts are assumed: `src/runs/prepared_cluster.rs`.
 //! - Which remedy a weakness gets: `src/studies/shared/remedies/choice.rs`. How an audit retests it:
 //!   `src/studies/audit/confirmation.rs`.
 //! - An audit's incidents: `src/studies/shared/cluster_incidents.rs`. Those that `diff` runs:
@@ -47,13 +47,13 @@ pub(crate) mod margins;
 pub(crate) mod missing_requests;
 mod named_incident;
 pub(crate) mod naming;
+pub(crate) mod observer;
 pub(crate) mod plan_study;
 pub(crate) mod pod_limit;
 pub(crate) mod reach;
 pub(crate) mod remedies;
 pub(crate) mod request_targets;
 pub(crate) mod root_cause;
-pub(crate) mod runner;
 mod scarcity;
 mod sensitivity;
 pub(crate) mod settings;
@@ -67,7 +67,6 @@ pub(crate) mod year;
 pub use combination::Combination;
 pub use fit::FitCheck;
 pub use growth::{Growth, GrowthError};
-pub(crate) use runner::Runner;
 pub use sensitivity::{AssumptionCheck, Baseline, Depth};
 pub use source::Source;
 

@@ -6,11 +6,11 @@ mod verdict_changes;
 
 use super::StudyDefinition;
 use super::shared::Combination;
+use super::shared::observer::Observer;
 use super::shared::plan_study::PlanStudy;
 use super::shared::plan_study::impl_study_definition;
-use super::shared::runner::Runner;
-use crate::observer::Observer;
-use crate::trial::{MultipleTestCorrection, Task};
+use crate::runs::Runner;
+use crate::runs::trial::{MultipleTestCorrection, Task};
 use crate::{PlannedRuns, RunOptions};
 use reports::internal::{Judged, RequestRows, with_sweep_tables};
 use reports::{Cell, Column, Row, RunWarning, StudyResult};

@@ -2,8 +2,9 @@
 
 use super::after_fix::AfterFix;
 use super::{Alternatives, with_equal_durations};
+use crate::runs::study_alternatives;
 use crate::studies::{Completeness, Observer, Source};
-use crate::{Report, RunOptions, SimulationError, study_alternatives};
+use crate::{Report, RunOptions, SimulationError};
 use reports::StudyResult;
 use reports::internal::answer::{Entry, Label, NextStep};
 use scenarios::internal::{NamedArchitecture, adds_examples};

@@ -121,7 +121,7 @@ fn only_scenario_names_start_a_line_of_the_list() {
     let mut expected: Vec<_> = scenarios::library().iter().map(|it| it.name).chain(["zone-outage"]).map(Some).collect();
     listed.sort();
     expected.sort();
-    assert_eq!(listed, expected, "each scenario needs a group in src/commands/scenarios.rs");
+    assert_eq!(listed, expected, "each scenario needs a group in src/cli/commands/scenarios.rs");
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! The library entry point of `ekssim advise`. It evaluates the unchanged cluster, searches for changes, and confirms
 //! the chosen changes on runs with a different seed.
 
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
+use crate::runs::trial::Task;
 use crate::studies::shared::fixes::acceptance::TestedFix;
 use crate::studies::shared::fixes::goals::Goal;
 use crate::studies::shared::fixes::modified_cluster::ModifiedCluster;
@@ -11,7 +12,6 @@ use crate::studies::shared::fixes::search::loader_at_load_of;
 use crate::studies::shared::fixes::search::{Alternative, ModelLoader, Search};
 use crate::studies::shared::fixes::{Assessment, Recommendation, WeaknessPatch};
 use crate::studies::{StudyDefinition, StudyResult};
-use crate::trial::Task;
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use reports::diagnosis::Diagnosis;
 use reports::{Question, VerdictStatus, judge_all};

@@ -8,10 +8,10 @@ mod harm;
 mod suspects;
 
 use crate::Report;
-use crate::run_source::models_per_fault_zone;
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
+use crate::runs::run_source::models_per_fault_zone;
+use crate::runs::trial::{Task, replications_that_miss};
 use crate::studies::shared::fixes::search::ModelLoader;
-use crate::trial::{Task, replications_that_miss};
 use harm::{Gauge, Reading};
 use reports::diagnosis::RankedCause;
 use reports::internal::experiment::{CauseTrial, Effect, Suspect};

@@ -6,7 +6,8 @@
 
 use super::advisor::confirmation_seed;
 use super::experiment;
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
+use crate::runs::trial::{MultipleTestCorrection, ReportedOutages, Task, Trial, run_to_verdict};
 use crate::studies::shared::fixes::acceptance::TestedFix;
 use crate::studies::shared::fixes::goals::Goal;
 use crate::studies::shared::fixes::paired::{Comparison, Effect};
@@ -15,7 +16,6 @@ use crate::studies::shared::fixes::search::loader_at_load_of;
 use crate::studies::shared::fixes::search::{FullRunResults, Retest, Search};
 use crate::studies::shared::fixes::{Assessment, Recommendation, format_cost};
 use crate::studies::shared::remedies::Remedy;
-use crate::trial::{MultipleTestCorrection, ReportedOutages, Task, Trial, run_to_verdict};
 use crate::{Report, RunOptions, RunResults, StoppingRule};
 use reports::internal::answer::{ShortAnswer, format_names};
 use reports::internal::judge_deciding;

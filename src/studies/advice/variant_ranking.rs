@@ -17,7 +17,7 @@ use sim_study::Findings;
 /// each way of placing the control plane's instances in the zones. For a very large cluster, the plan's own number of
 /// replications is used if it is lower.
 pub fn runs_of_advice(plan: &Plan) -> StoppingRule {
-    StoppingRule::Exactly(if crate::stopping_rule::is_expensive_to_simulate(plan) {
+    StoppingRule::Exactly(if crate::runs::stopping_rule::is_expensive_to_simulate(plan) {
         plan.replications.min(StoppingRule::FIRST)
     } else {
         StoppingRule::FIRST

@@ -20,7 +20,6 @@ use super::survey::{Cluster, Focus, Simulator, Survey};
 use super::weaknesses::{self, Weakness, expected_harm_s};
 use super::well_built_service;
 use super::{defects, margins};
-use crate::observer::Phase;
 use crate::studies::shared::cluster_incidents::{Event, Kind, Scope, ZONE_OUTAGE};
 use crate::studies::shared::fixes::derivation::{DerivedFix, merged};
 use crate::studies::shared::fixes::modified_cluster::set_arguments_of;
@@ -28,6 +27,7 @@ use crate::studies::shared::fixes::objections::{
     CONFLICT, NOT_ENOUGH, SMALLER_HARM_FRACTION, WORSE_HARM_FACTOR, blame, is_new,
 };
 use crate::studies::shared::limits::adds_obstacle;
+use crate::studies::shared::observer::Phase;
 use crate::studies::shared::reach::Reach;
 use crate::studies::shared::remedies::{Proposal, quorums_in_too_few_zones};
 use crate::studies::shared::root_cause::WeaknessId;

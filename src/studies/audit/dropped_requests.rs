@@ -6,10 +6,10 @@
 use super::findings::Finding;
 use super::schedule::PlannedRun;
 use super::survey::{Cluster, Survey};
+use crate::runs::trial::RunOutcomes;
 use crate::studies::shared::cluster_incidents::{Scope, rollout_of, running_workloads};
 use crate::studies::shared::impact::{Impact, source_of};
 use crate::studies::shared::root_cause::{RootCause, WeaknessId};
-use crate::trial::RunOutcomes;
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
 use reports::internal::audit::Harm;
 use reports::internal::causes::Role;

@@ -1,10 +1,10 @@
 //! What an audit keeps of one run: the impacts on services, and what decides which runs follow.
 
 use super::dropped_requests;
+use crate::runs::trial::{RunOutcomes, ServiceOutcome};
 use crate::studies::shared::cluster_incidents::FAILED_REQUESTS;
 use crate::studies::shared::impact::{Impact, has_objective, is_positive, operation_impacts};
 use crate::studies::shared::root_cause::WeaknessId;
-use crate::trial::{RunOutcomes, ServiceOutcome};
 use reports::internal::audit::Harm;
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, EventKind, FAILED_NODE_GROUP_UPDATES, LimitDoubt};

@@ -1,6 +1,6 @@
 //! Counts the runs of an audit.
 
-use crate::observer::Phase;
+use crate::studies::shared::observer::Phase;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 /// Counts all runs of an audit for [`crate::RunOptions::progress`]. Their total grows as the audit learns what to

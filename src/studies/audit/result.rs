@@ -9,7 +9,7 @@ use super::weaknesses::Weakness;
 use super::wording::{self, count_weaknesses, list};
 use super::{Audit, answer, fix_table, incident_table, lesser_harm, table};
 use crate::RunOptions;
-use crate::replays::record_for_audit;
+use crate::runs::replays::record_for_audit;
 use crate::studies::shared::REGRESSION_PREFIX;
 use crate::studies::shared::fixes::patch::{WeaknessPatch, step_to_choose};
 use crate::studies::shared::margins::{not_judged, thinnest_passing};

@@ -8,9 +8,11 @@ use super::schedule::{Case, FIRST_PLACEMENTS, PlannedRun, SCREENED_PLACEMENTS, S
 use super::{
     dropped_requests, follow_up, lesser_harm, lost_data, margins, node_batches, spread_decay, well_built_service,
 };
-use crate::observer::Phase;
-use crate::prepared_cluster::PreparedCluster;
-use crate::run_source::with_metric_collection;
+use crate::runs::Runner;
+use crate::runs::prepared_cluster::PreparedCluster;
+use crate::runs::run_source::with_metric_collection;
+use crate::runs::trial::{Task, default_test_count};
+use crate::studies::shared::Source;
 use crate::studies::shared::cluster_incidents::{
     Event, InstancesInUse, Kind, Placement, SCENARIO, Scope, ZONE_OUTAGE, draw_placements, groups_with_nodes,
     incidents_of, rollout_of, running_workloads,
@@ -20,10 +22,9 @@ use crate::studies::shared::fixes::derivation::with_workloads;
 use crate::studies::shared::impact::Impact;
 use crate::studies::shared::margins::Margin;
 use crate::studies::shared::naming::{Disruption, Layout, blame_webhook_backend, name_by_configuration};
+use crate::studies::shared::observer::Phase;
 use crate::studies::shared::reach::{Reach, keep_requests_to};
 use crate::studies::shared::root_cause::WeaknessId;
-use crate::studies::shared::{Runner, Source};
-use crate::trial::{Task, default_test_count};
 use reports::diagnosis::Subject;
 use reports::internal::audit::Harm;
 use scenarios::InputErrors;

@@ -1,8 +1,8 @@
 //! Reads the unavailability in the runs of each incident, and converts it to causes of yearly downtime.
 
 use super::{Incident, minutes_after_warm_up};
+use crate::runs::trial::{ServiceOutcome, Trial};
 use crate::studies::shared::year::has_only_stray_failures;
-use crate::trial::{ServiceOutcome, Trial};
 use sim_eks::record::is_about_requests;
 use sim_kernel::SimDuration;
 use sim_kernel::internal::SortedMap;

@@ -3,11 +3,12 @@
 mod breaking_point;
 mod output;
 
+use crate::runs::Runner;
+use crate::runs::trial::Task;
+use crate::studies::shared::Source;
 use crate::studies::shared::limits::replay::{self, EqualRuns, GrowingLoad};
 use crate::studies::shared::limits::tiers::{self, TIERS, TierReach};
-use crate::studies::shared::{Runner, Source};
 use crate::studies::{StudyDefinition, StudyResult};
-use crate::trial::Task;
 use crate::{PlannedRuns, RunOptions};
 use scenarios::InputErrors;
 use scenarios::internal::PlatformLimit;

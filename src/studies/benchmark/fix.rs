@@ -1,10 +1,10 @@
 //! Finds the cheapest fix for a scenario whose objective an architecture misses.
 
 use super::{Case, task_in_each_zone};
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
+use crate::runs::trial::Task;
 use crate::studies::shared::fixes::TestedFix;
 use crate::studies::shared::remedies::Remedy;
-use crate::trial::Task;
 use reports::judge_all;
 use sim_kernel::internal::CompactSort;
 use sim_study::{StudyError, VerdictStatus};

@@ -2,9 +2,10 @@
 
 use super::Case;
 use crate::StoppingRule;
+use crate::runs::Runner;
+use crate::runs::trial::{RunOutcomes, Task, Trial};
+use crate::studies::shared::Source;
 use crate::studies::shared::year::application_services;
-use crate::studies::shared::{Runner, Source};
-use crate::trial::{RunOutcomes, Task, Trial};
 use reports::Cell;
 use reports::internal::benchmark::Sample;
 use scenarios::internal::is_add_on;

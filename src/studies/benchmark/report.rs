@@ -3,8 +3,8 @@
 use super::ranking::Ranking;
 use super::year::IncidentLoss;
 use super::{row, text_table};
+use crate::runs::trial::Trial;
 use crate::studies::shared::year::NO_INCIDENT;
-use crate::trial::Trial;
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
 use reports::internal::answer::format_names;
 use reports::internal::benchmark::{FigureRow, Sample};

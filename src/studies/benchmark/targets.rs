@@ -1,7 +1,7 @@
 //! Judges an architecture by the user's targets: those for normal operation, and the service limits in each incident of the
 //! year. The default limits stand for those that the user did not state.
 
-use crate::trial::{Trial, replications_that_miss};
+use crate::runs::trial::{Trial, replications_that_miss};
 use reports::internal::{Blame, Evidence, Gap, Judged, judge};
 use reports::{Column, Judgement, VerdictStatus};
 use sim_eks::spec::Spec;

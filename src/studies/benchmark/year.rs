@@ -5,14 +5,14 @@
 //! The others are watched for 50 minutes, and a loss that still goes on is extrapolated to the end of the outage.
 
 use super::targets::{IncidentVerdict, NORMAL_OPERATION, judge_by_placement};
+use crate::runs::Runner;
+use crate::runs::trial::{RunOutcomes, Task, Trial};
 use crate::studies::shared::Source;
-use crate::studies::shared::runner::Runner;
 use crate::studies::shared::steady_run::steady_at_peak;
 use crate::studies::shared::year::{
     BASELINE_SCENARIO, NO_INCIDENT, NODE_EXPIRY, NODE_UPGRADE, Nodes, Year, YearlyIncident, has_only_stray_failures,
     is_routine, minutes_after_warm_up, user_services,
 };
-use crate::trial::{RunOutcomes, Task, Trial};
 use crate::{RunOptions, StoppingRule};
 use reports::internal::benchmark::Sample;
 use reports::internal::{incident_name, is_unfinished_change};

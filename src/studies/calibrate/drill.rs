@@ -10,9 +10,9 @@ mod proposals;
 mod timeline;
 mod workloads;
 
+use crate::runs::Runner;
 use crate::studies::StudyDefinition;
 use crate::studies::shared::Source;
-use crate::studies::shared::runner::Runner;
 use crate::{PlannedRuns, RunOptions, StoppingRule};
 use comparison::{Comparison, FaultTime};
 use reports::StudyResult;

@@ -8,7 +8,7 @@ use super::incidents::Incident;
 use super::pinned_scenario::{PinnedScenario, fingerprint};
 use super::runs::{RunsByZone, zone_tasks};
 use super::table_lines::ComparedMetric;
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
 use sim_kernel::Digest;
 use sim_study::StudyError;
 use std::sync::Arc;

@@ -15,7 +15,7 @@ use super::incidents::Incident;
 use super::statistics::MIN_RUNS_FOR_INTERVAL;
 use super::table_lines::ComparedMetric;
 use crate::StoppingRule;
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
 use crate::studies::shared::cluster_incidents::{Event, Exposure, FailureDomain, draw_placements};
 use sim_study::StudyError;
 

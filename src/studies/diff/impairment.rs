@@ -2,7 +2,7 @@
 //! because the simulator emits no per-workload metrics for large clusters.
 
 use super::runs::{Loss, ZoneRuns};
-use crate::trial::{ImpairedTime, ServiceOutcome};
+use crate::runs::trial::{ImpairedTime, ServiceOutcome};
 use sim_eks::Model;
 use sim_eks::spec::{Spec, StepSpec};
 use sim_kernel::internal::SortedSet;

@@ -17,7 +17,7 @@ use super::metric_selection::outage_metrics;
 use super::runs::RunsByZone;
 use super::statistics::{FALSE_POSITIVE_RATE, PairedLosses};
 use super::table_lines::ComparedMetric;
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
 use crate::studies::shared::cluster_incidents::FAILED_REQUESTS;
 use reports::show_value;
 use sim_eks::Model;

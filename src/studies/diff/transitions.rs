@@ -8,7 +8,7 @@ use super::incidents::{Incident, transition_model};
 use super::metric::ValueSource;
 use super::runs::RunsByZone;
 use super::table_lines::ComparedMetric;
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
 use reports::internal::answer::format_names;
 use scenarios::{Transition, TransitionVariant};
 use sim_eks::Model;

@@ -6,10 +6,10 @@
 use super::cluster::GrowingCluster;
 use super::harm::{self, Harm};
 use crate::RunOptions;
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
+use crate::runs::trial::Task;
 use crate::studies::shared::experience::Experience;
 use crate::studies::shared::limits::limit::{Basis, JUST_ABOVE, Kind, Limit, Usage};
-use crate::trial::Task;
 use scenarios::internal::WorkloadGrowth;
 use sim_eks::spec::Spec;
 use sim_eks::{Collection, Model};

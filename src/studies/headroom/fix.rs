@@ -5,7 +5,7 @@ mod step;
 
 use super::cluster::GrowingCluster;
 use super::{Headroom, confirmation, full_zone, round_factor_down};
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
 use crate::studies::shared::limits::ThinMargin;
 use crate::studies::shared::limits::limit::{Kind, Limit};
 use crate::studies::shared::limits::tiers::{self, TierReach, tier_name};

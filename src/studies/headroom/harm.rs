@@ -1,9 +1,9 @@
 //! What goes wrong in runs of a grown cluster, and the limit that the scheduler, the CNI or the autoscaler met.
 
 use super::cluster::GrowingCluster;
+use crate::runs::trial::{Trial, replications_that_miss};
 use crate::studies::shared::limits::limit::{Kind, Usage};
 use crate::studies::shared::request_targets::{is_latency, is_request_target, of_whole_run};
-use crate::trial::{Trial, replications_that_miss};
 use reports::diagnosis::{Cause, Diagnosis, Part, Subject};
 use scenarios::internal::RequestLoad;
 use sim_eks::internal::workloads_with_full_name;

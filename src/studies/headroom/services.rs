@@ -1,11 +1,11 @@
 //! The margins of the services, as rows of the result. The thinnest are rehearsed, to show what users see.
 
 use super::Headroom;
-use crate::prepared_cluster::PreparedCluster;
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
+use crate::runs::prepared_cluster::PreparedCluster;
+use crate::runs::trial::Task;
 use crate::studies::shared::cluster_incidents::SCENARIO;
 use crate::studies::shared::margins::{Crash, Evidence, Margin, Resource, load_margins, service_of, weakness_name};
-use crate::trial::Task;
 use reports::diagnosis::Cause;
 use reports::{Cell, Row, show_value};
 use scenarios::internal::WorkloadGrowth;

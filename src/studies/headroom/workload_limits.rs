@@ -1,6 +1,6 @@
 //! The limits of single workloads: an HPA's maximum, the load that pods can serve, and the memory of add-ons.
 
-use crate::prepared_cluster::PreparedCluster;
+use crate::runs::prepared_cluster::PreparedCluster;
 use crate::studies::shared::limits::limit::{Kind, Usage};
 use crate::studies::shared::margins::{Bound, Evidence, Margin, Resource, load_margins};
 use scenarios::internal::{GrowingWorkloads, Watched, WorkloadGrowth, watched_by};

@@ -4,7 +4,7 @@ use super::Headroom;
 use super::cluster::GrowingCluster;
 use super::confirmation::{self, Sample};
 use super::output::format_reach;
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
 use crate::studies::shared::limits::limit::{Kind, Limit, Usage};
 use crate::studies::shared::remedies::format_names;
 use crate::studies::shared::steady_run::miss_of_survivors;

@@ -2,7 +2,7 @@
 
 use super::cluster_incidents::FAILED_REQUESTS;
 use super::root_cause::{RootCause, WeaknessId, service_object};
-use crate::trial::{RunOutcomes, outages_by_root};
+use crate::runs::trial::{RunOutcomes, outages_by_root};
 use reports::blast_radius::BlastRadius;
 use reports::diagnosis::{Cause, Diagnosis, OutageDiagnosis, Part, Stage, Subject, diagnose_outages};
 use reports::internal::audit::Harm;

@@ -1,7 +1,7 @@
 //! Runs the studies whose public fields hold [`Plan`]s. A run needs a [`Model`], which is a plan together with its
 //! Kubernetes objects, so this module pairs each plan with its objects.
 
-use crate::observer::Observer;
+use crate::studies::shared::observer::Observer;
 use crate::studies::{StudyDefinition, StudyResult};
 use crate::{PlannedRuns, RunOptions};
 use sim_eks::objects::Objects;

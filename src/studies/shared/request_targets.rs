@@ -1,6 +1,6 @@
 //! The user's targets for the latency and availability of stated traffic, which capacity studies treat as limits.
 
-use crate::trial::{Trial, replications_that_miss};
+use crate::runs::trial::{Trial, replications_that_miss};
 use sim_eks::Model;
 use sim_eks::record::is_about_requests;
 use sim_study::Objective;

@@ -24,7 +24,7 @@ mod relevance;
 mod reruns;
 
 use super::Source;
-use crate::trial::is_external_client_metric;
+use crate::runs::trial::is_external_client_metric;
 use crate::{Report, RunOptions, StoppingRule};
 use reports::diagnosis::Diagnosis;
 use reports::internal::judge_deciding;

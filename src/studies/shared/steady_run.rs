@@ -1,9 +1,9 @@
 //! Short runs at the peak without a fault, which judge pods by the targets for normal operation.
 
-use super::Runner;
 use super::request_targets::{is_request_target, missed_target, of_whole_run, remove_incidents};
 use super::survivors::{remove_pods_of_a_zone, zone_count};
-use crate::trial::Task;
+use crate::runs::Runner;
+use crate::runs::trial::Task;
 use reports::{Cell, Column};
 use scenarios::internal::{RequestLoad, hpa_bounds, start_at_peak};
 use sim_eks::Model;

@@ -1,7 +1,8 @@
 //! What a cluster loses if a zone fails at the peak and nothing can be launched. A size that counts on launches hides that.
 
-use super::{Runner, Source};
-use crate::trial::Task;
+use super::Source;
+use crate::runs::Runner;
+use crate::runs::trial::Task;
 use crate::{RunOptions, StoppingRule};
 use reports::Cell;
 use sim_eks::quantity::counted;

@@ -5,7 +5,7 @@ mod routine;
 pub use routine::ROUTINE_CHANGES;
 pub(crate) use routine::{NODE_EXPIRY, NODE_UPGRADE, is_added_routine, is_routine, is_self_managed};
 
-use crate::trial::Trial;
+use crate::runs::trial::Trial;
 use scenarios::applications;
 use scenarios::internal::is_add_on;
 use sim_eks::internal::instances;

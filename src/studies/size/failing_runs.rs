@@ -5,7 +5,7 @@
 
 use super::rejection_reason::{Rejection, RejectionReason};
 use super::run_analysis::{MissedObjective, results_by_zone};
-use crate::trial::{FailureLimit, Task, Trial, is_external_client_metric, replications_that_miss};
+use crate::runs::trial::{FailureLimit, Task, Trial, is_external_client_metric, replications_that_miss};
 use reports::Column;
 use reports::diagnosis::Diagnosis;
 use sim_eks::Model;

@@ -8,7 +8,7 @@ use super::rejection_reason::{Rejection, RejectionReason};
 use super::run_analysis;
 use super::search::SizeCandidate;
 use super::size_sequence::has_zone_failure;
-use crate::trial::Trial;
+use crate::runs::trial::Trial;
 use reports::internal::answer::{Entry, Label};
 use serde_json::{Value, json};
 use sim_eks::quantity::counted;

@@ -10,7 +10,7 @@ use super::failing_runs::FailingRuns;
 use super::run_analysis::{self, MissedObjective};
 use super::search::SearchState;
 use crate::StoppingRule;
-use crate::trial::{Task, Trial};
+use crate::runs::trial::{Task, Trial};
 use sim_study::{StudyError, VerdictStatus};
 
 /// If a smaller size has a rare outage, the largest size gets this many times its usual number of runs. The smaller

@@ -2,9 +2,9 @@
 //! the fault.
 
 use super::run_analysis;
+use crate::runs::Runner;
+use crate::runs::trial::{Task, Trial};
 use crate::studies::is_burstable;
-use crate::studies::shared::Runner;
-use crate::trial::{Task, Trial};
 use sim_eks::Model;
 use sim_eks::record::UnschedulablePods;
 use sim_kernel::SimDuration;

@@ -4,7 +4,7 @@
 //! that fail until a load balancer notices play no part. Those replicas must keep the targets for normal operation too.
 
 use super::size_sequence::has_zone_failure;
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
 use crate::studies::shared::remedies::format_names;
 use crate::studies::shared::request_targets::is_latency;
 use crate::studies::shared::settings::workload_setting;

@@ -6,7 +6,7 @@ use super::rejection_reason::{Rejection, RejectionReason, format_name_list};
 use super::running_nodes::RunningNodes;
 use super::search::SizeCandidate;
 use super::size_sequence::{has_zone_failure, peak_replicas};
-use crate::trial::{Outage, Outcomes, ServiceOutcome, Trial};
+use crate::runs::trial::{Outage, Outcomes, ServiceOutcome, Trial};
 use reports::blast_radius::{BlastRadius, ServiceResult};
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
 use reports::internal::{chance_of_outage, judged_metric};

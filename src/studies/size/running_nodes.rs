@@ -6,7 +6,7 @@ use super::groups::{format_instance_types, is_autoscaled};
 use super::ip_addresses::{POD_IP_ADDRESSES_LABEL, format_address_count, slots_without_address};
 use super::peak_load::{net_usage_above_requests, usage_above_requests};
 use super::rejection_reason::{Rejection, RejectionReason, Resource, format_name_list, format_percent};
-use crate::trial::Trial;
+use crate::runs::trial::Trial;
 use reports::{Cell, Column, Detail, Row};
 use serde_json::{Value, json};
 use sim_eks::Model;

@@ -2,8 +2,8 @@
 
 use super::search::SearchState;
 use super::size_sequence::has_zone_failure;
+use crate::runs::trial::Trial;
 use crate::studies::shared::experience::{self, Experience, NORMAL_OPERATION};
-use crate::trial::Trial;
 use reports::chart::{Axis, Diagram};
 use sim_study::Unit;
 

@@ -3,8 +3,8 @@
 use super::comparison::{ComparedStage, Comparison, judge, spread};
 use super::milestones::rule_of;
 use super::{DrillComparison, simulate};
+use crate::runs::Runner;
 use crate::studies::calibrate::parameter_scaling::scale_value;
-use crate::studies::shared::runner::Runner;
 use reports::internal::{Agreement, MedianAndRange};
 use sim_eks::Declaration;
 use sim_eks::internal::Transition;

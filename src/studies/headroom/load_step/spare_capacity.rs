@@ -2,13 +2,13 @@
 //! the requests.
 
 use super::SteppedCluster;
+use crate::runs::trial::Trial;
 use crate::studies::headroom::Headroom;
 use crate::studies::headroom::confirmation::TARGET_MARGIN;
 use crate::studies::headroom::fix::Fix;
 use crate::studies::shared::limits::limit::Kind;
 use crate::studies::shared::request_targets::missed_target;
 use crate::studies::shared::settings::{node_group_setting, workload_setting};
-use crate::trial::Trial;
 use scenarios::internal::{RequestLoad, WorkloadGrowth};
 use sim_eks::objects::{Metric, MetricResource, MetricTarget};
 use sim_eks::spec::Spec;

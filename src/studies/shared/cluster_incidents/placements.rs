@@ -4,7 +4,7 @@
 //! simulates incidents in those where a service could go down. A diff checks whether its first few are typical.
 
 use super::INCIDENT_DELAY;
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
 use sim_eks::internal::{ServingPod, instances, node_with_most_pods, serving_pods_with_ordinals};
 use sim_eks::plan::ZoneId;
 use sim_eks::spec::{GraphService, Spec, StoreMember, StoreSpec};

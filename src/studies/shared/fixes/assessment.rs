@@ -1,8 +1,8 @@
 //! The verdict on one version of a cluster.
 
 use super::search::FullRunResults;
-use crate::studies::shared::Runner;
-use crate::trial::{Outcomes, Task};
+use crate::runs::Runner;
+use crate::runs::trial::{Outcomes, Task};
 use reports::VerdictStatus;
 use reports::blast_radius::BlastRadius;
 use reports::diagnosis::Diagnosis;

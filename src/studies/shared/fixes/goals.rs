@@ -4,7 +4,7 @@
 //! The *loss* is the value of an objective's metric, converted so that lower is better. For example, a success rate of
 //! 99 % is a loss of 1 %. The *gap* measures how far the actual loss exceeds the loss that the objective allows.
 
-use crate::trial::is_external_client_metric;
+use crate::runs::trial::is_external_client_metric;
 use reports::{VerdictStatus, judge_all};
 use sim_eks::Plan;
 use sim_kernel::internal::CompactSort;

@@ -1,7 +1,7 @@
 //! Turns diagnoses into an ordered list of changes to test.
 
+use crate::runs::trial::Trial;
 use crate::studies::shared::remedies::{Effort, PeakDemand, Proposal, Remedy, Target, possible_causes, proposals};
-use crate::trial::Trial;
 use reports::VerdictStatus;
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
 use reports::internal::MissingTag;

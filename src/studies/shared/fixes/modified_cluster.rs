@@ -5,10 +5,10 @@
 use super::goals::Goal;
 use super::paired::worst_per_placement;
 use super::search::ModelLoader;
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
+use crate::runs::trial::{Task, Trial};
 use crate::studies::shared::limits::adds_obstacle;
 use crate::studies::shared::remedies::{PeakDemand, Proposal};
-use crate::trial::{Task, Trial};
 use reports::diagnosis::Diagnosis;
 use scenarios::internal::ReplicaSafety;
 use sim_eks::Model;

@@ -3,10 +3,10 @@
 use super::derivation::{DerivedFix, merged};
 use super::modified_cluster::set_arguments_of;
 use super::search::ModelLoader;
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
+use crate::runs::trial::Task;
 use crate::studies::shared::remedies::{Effort, Proposal};
 use crate::studies::shared::root_cause::WeaknessId;
-use crate::trial::Task;
 use reports::internal::causes::RemedyId;
 use sim_kernel::internal::SortedMap;
 use sim_study::StudyError;

@@ -21,10 +21,10 @@ use super::modified_cluster::{ClusterRunResults, ModifiedCluster, set_arguments_
 use super::modified_cluster::{applicable_part, load_for_objectives_of, with_proposal_merged};
 use super::patch::WeaknessPatch;
 use super::prices::Prices;
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
+use crate::runs::trial::Task;
 use crate::studies::shared::limits::adds_obstacle;
 use crate::studies::shared::remedies::{Effort, PeakDemand, Proposal, Trait};
-use crate::trial::Task;
 pub(crate) use change_impact::Alternative;
 use change_impact::ChangeImpact;
 use reports::diagnosis::{Diagnosis, Subject};

@@ -1,7 +1,7 @@
 //! Replays the API load of a grown cluster on a small one, so that the cost of a run depends only on the requests.
 
 use crate::RunOptions;
-use crate::trial::{Task, Trial};
+use crate::runs::trial::{Task, Trial};
 use reports::Cell;
 use sim_eks::internal::{ClusterSize, ControlPlaneDemand, RequestStream, control_plane_parameters};
 use sim_eks::plan::WorkloadCall;

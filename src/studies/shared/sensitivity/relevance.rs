@@ -6,7 +6,7 @@
 //! occurred in the runs.
 
 use super::Baseline;
-use crate::trial::RunOutcomes;
+use crate::runs::trial::RunOutcomes;
 use reports::diagnosis::{Cause, Diagnosis, Stage};
 use reports::{Judgement, VerdictStatus};
 use scenarios::assumptions::{AppliedAssumption, Mechanism};

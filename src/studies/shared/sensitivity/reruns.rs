@@ -4,8 +4,8 @@
 
 use super::{Baseline, SHORT_CHECK_ASSUMPTIONS_MAX};
 use crate::RunOptions;
-use crate::run_source::with_metric_collection;
-use crate::studies::shared::Runner;
+use crate::runs::Runner;
+use crate::runs::run_source::with_metric_collection;
 use reports::VerdictStatus;
 use reports::internal::judged_metric;
 use reports::sensitivity::{Conclusion, Pair, Reading, Reference, Sensitivity};

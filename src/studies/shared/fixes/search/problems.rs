@@ -4,6 +4,7 @@
 //! which follows the cause that the report states. A fix that no miss needs is marked, and is not on the first screen.
 
 use super::Search;
+use crate::runs::trial::ReportedOutages;
 use crate::studies::shared::fixes::derivation::{DerivedFix, merged, with_workloads};
 use crate::studies::shared::fixes::obstacle::obstacle;
 use crate::studies::shared::fixes::patch::{question_as_remedy, questions};
@@ -12,7 +13,6 @@ use crate::studies::shared::impact::Impact;
 use crate::studies::shared::naming::Layout;
 use crate::studies::shared::remedies::Proposal;
 use crate::studies::shared::root_cause::RootCause;
-use crate::trial::ReportedOutages;
 use reports::diagnosis::{Diagnosis, Part, Subject};
 use reports::internal::answer::{
     Action, Answer, Entry, Label, Place, Problem, ShortAnswer, Topic, capitalized_unless_a_name, format_grouped_names,

@@ -1,7 +1,8 @@
 //! Finds the weaknesses that one scenario shows, and tests their fixes in the placements that showed them.
 
 use super::{FullRunResults, MarginalEffect, Search};
-use crate::run_source::with_metric_collection;
+use crate::runs::run_source::with_metric_collection;
+use crate::runs::trial::{RunOutcomes, Task, replications_that_miss};
 use crate::studies::shared::fixes::derivation::{DerivedFix, Symptom, derive, merged, with_workloads};
 use crate::studies::shared::fixes::goals::Goal;
 use crate::studies::shared::fixes::objections::{
@@ -13,7 +14,6 @@ use crate::studies::shared::impact::Impact;
 use crate::studies::shared::naming::{Disruption, Layout, name_by_configuration};
 use crate::studies::shared::remedies::has_node_drains;
 use crate::studies::shared::root_cause::WeaknessId;
-use crate::trial::{RunOutcomes, Task, replications_that_miss};
 use reports::diagnosis::Subject;
 use sim_eks::internal::HarmKind;
 use sim_eks::record::DetailedRecord;
