@@ -1,5 +1,5 @@
-//! Checks the floors of `reports/src` and `src/studies`, that both read faults only from the schedule, and that facts
-//! stay data in the studies. See ARCHITECTURE.md.
+//! Checks the floors of `src`, `src/studies` and `reports/src`, that they read faults only from the schedule, and that
+//! facts stay data in the studies. See ARCHITECTURE.md.
 
 #[path = "../support/module_graph.rs"]
 mod module_graph;
@@ -10,6 +10,22 @@ use std::path::Path;
 
 /// The floors of `reports`, the lowest first.
 const FLOORS: [&str; 4] = ["results", "diagnosis", "answer", "formats"];
+
+/// The floors of `src`, the lowest first. `compat` wraps any part of the library, and `cli` is in the binary.
+const PROGRAM_FLOORS: [&str; 6] = ["runs", "studies", "what_if", "simulation", "compat", "cli"];
+
+/// The names in the library's root that every floor may use. They come from `runs` or from another crate.
+const LOWEST_EXPORTS: [&str; 9] = [
+    "PROGRAM",
+    "PlannedRuns",
+    "Report",
+    "RunOptions",
+    "RunResults",
+    "StoppingRule",
+    "Store",
+    "study_model",
+    "study_model_without_replays",
+];
 
 fn files_in(folder: &str) -> Vec<SourceFile> {
     source_files(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder))
@@ -25,6 +41,25 @@ fn files_by_floor() -> Vec<(usize, SourceFile)> {
 /// Returns the files below `src/studies`.
 fn files_of_studies() -> Vec<SourceFile> {
     files_in("src").into_iter().filter(|file| file.module.len() > 1 && file.module[0] == "studies").collect()
+}
+
+#[test]
+fn floor_of_program_imports_only_from_those_below_it() {
+    let mut upward = Vec::new();
+    for file in files_in("src") {
+        let floor = PROGRAM_FLOORS.iter().position(|floor| *floor == file.module[0]);
+        let floor = floor.unwrap_or_else(|| panic!("{:?} is on no floor", file.module));
+        for path in file.imports() {
+            let is_below = PROGRAM_FLOORS[..=floor].contains(&path[0]) || LOWEST_EXPORTS.contains(&path[0]);
+            // `studies` re-exports the functions of release 0.1.0, and `what_if` fails with the error of `Simulation`.
+            let is_exception = file.module == ["studies"] && path[0] == "compat"
+                || file.module[0] == "what_if" && path[0] == "SimulationError";
+            if !is_below && !is_exception {
+                upward.push(format!("{} uses {}", file.module.join("::"), path.join("::")));
+            }
+        }
+    }
+    assert!(upward.is_empty(), "{upward:#?}");
 }
 
 #[test]
