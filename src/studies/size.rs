@@ -9,7 +9,7 @@
 //!
 //! | Files | Contents |
 //! | --- | --- |
-//! | `sizing`, `groups`, `size_sequence`, `packing`, `node_pools` | the candidates: node groups, node counts and NodePool limits |
+//! | `sizing`, `groups`, `size_sequence`, `packing`, `node_pools` | the study and its candidates: node groups, node counts and NodePool limits |
 //! | `capacity_check`, `ip_addresses` | the check that the nodes can hold all pods and give them IP addresses, without a run |
 //! | `usage_objectives`, `failing_runs`, `peak_load` | added objectives, the rule of 9 runs in 10, and the measured peak |
 //! | `replicas` | the replicas that a known load needs |

@@ -10,56 +10,53 @@
 //! seems unrelated to size, the search runs the largest size of the same family. If the largest size also misses the
 //! objective for such a cause, more nodes cannot help, and the objective is *exempt* from the requirements. The result
 //! for that family is the smallest size that misses only exempt objectives. `larger_sizes` makes these comparisons.
+//!
+//! | file | contents |
+//! | --- | --- |
+//! | `screening` | the capacity check and the cost of every candidate |
+//! | `choice` | the order of the tests, and the size that is chosen |
+//! | `evaluation` | the runs of one candidate |
+//! | `requirements` | the reasons for rejecting a candidate after its runs |
+//! | `comparisons` | the results that are shown next to the chosen size |
 
-use super::capacity_check::CapacityCheck;
+mod choice;
+mod comparisons;
+mod evaluation;
+mod requirements;
+mod screening;
+
 use super::config_edits::{ConfigEdits, NodeGroupDefinitions, ResizePlan};
 use super::confirmation::{Auditor, Confirmation};
-use super::failing_runs::FailingRuns;
 use super::fargate_result::FargateResult;
 use super::kept_nodes::KeptNodes;
 use super::larger_sizes::FamilyResults;
+use super::output;
 use super::peak_load::PeakLoad;
-use super::pricing::{self, monthly_cost, run_in_one_zone, run_to_measure_cost, run_until_first_fault_or_change};
-use super::rejection_reason::{Rejection, RejectionReason};
+use super::rejection_reason::RejectionReason;
 use super::request_range::SizeRange;
-use super::running_nodes::RunningNodes;
 use super::size_sequence::has_zone_failure;
-use super::{output, run_analysis};
 use crate::runs::Runner;
 use crate::runs::stopping_rule::is_expensive_to_simulate;
-use crate::runs::trial::{MultipleTestCorrection, Task, Trial, is_external_client_metric};
+use crate::runs::trial::{MultipleTestCorrection, Task, Trial};
 use crate::studies::shared::completeness::Completeness;
 use crate::studies::shared::experience::Experience;
 use crate::studies::shared::growth::defects_for_capacity;
-use crate::studies::shared::limits::exceeded_own_quota;
 use crate::studies::shared::missing_requests::MissingRequests;
 use crate::studies::shared::observer::{Observer, Phase};
 use crate::studies::shared::steady_run::miss_of_survivors;
 use crate::{PlannedRuns, RunOptions, StoppingRule};
-use reports::internal::{Evidence, Judged, SAME_PRICE_FACTOR, gain_for_users, judge};
+use reports::internal::{Evidence, Judged, judge};
 use reports::{Row, StudyResult};
 use sim_eks::Model;
 use sim_eks::objects::Defect;
 use sim_eks::record::UnschedulablePods;
 use sim_eks::spec::Spec;
-use sim_kernel::internal::{CompactSort, SortedMap, SortedSet};
+use sim_kernel::internal::{SortedMap, SortedSet};
 use sim_study::{Decision, StudyError, VerdictStatus};
 use std::sync::Arc;
 
 /// The default maximum number of runs for an inconclusive candidate.
 const DEFAULT_RUNS_PER_CANDIDATE_MAX: u32 = 16 * StoppingRule::FIRST;
-/// After this many inconclusive candidates, the search assumes that more runs would not settle the objective at any
-/// size. The remaining candidates then get only the minimum number of runs.
-const MAX_INCONCLUSIVE_CANDIDATES: usize = 4;
-/// The maximum number of alternatives that are shown next to the chosen size. An alternative is the cheapest size with
-/// another instance type or other settings.
-const MAX_ALTERNATIVES: usize = 6;
-/// If a size misses a target in a few of its first runs, it gets this many times as many runs to show that it works in
-/// 9 runs of 10.
-const RARE_FAILURE_RUNS_FACTOR: u32 = 4;
-/// If the cluster has more pods than this, the objectives are tested on Fargate only if Fargate is cheaper than the
-/// chosen size. Fargate runs one node for each pod, which is slow to simulate.
-const FARGATE_FULL_TEST_PODS_MAX: u64 = 200;
 
 /// A candidate size with its model.
 pub(super) struct SizeCandidate {
@@ -394,114 +391,6 @@ impl SizeSearch {
         Task { stopping_rule: runs, correction: multiplicity, ..Task::new(&candidate.model, study) }
             .with_early_miss_checks()
     }
-
-    /// Checks without a simulation whether each candidate's nodes can hold the pods. Returns a rejection reason for
-    /// each candidate that fails, and `None` for each that passes.
-    fn check_capacity(&self) -> Vec<Option<RejectionReason>> {
-        let checks: Vec<CapacityCheck<'_>> =
-            self.candidates.iter().map(|candidate| CapacityCheck::of(&candidate.model)).collect();
-        // Ignore a workload whose pods fit on the nodes of no candidate, because it would cause every candidate to be
-        // rejected. The input warnings and the simulation still report that workload.
-        let never_fitting = checks
-            .iter()
-            .map(CapacityCheck::workloads_that_fit_no_node)
-            .reduce(|all, unfittable| &all & &unfittable)
-            .unwrap_or_default();
-        // Node groups must hold their pods without new nodes.
-        // A run replaces neither the pods of a StatefulSet nor any pod while all nodes are NotReady, so count them here.
-        let after_zone_loss = |(candidate, check): (&SizeCandidate, &CapacityCheck<'_>)| {
-            check.shortage_after_zone_loss(&check.configured_node_counts(&candidate.sized_groups))
-        };
-        // The rule is waived only if no size can meet it, and not because `--nodes` leaves out those that do.
-        let is_met_by_some_size = |(candidate, check): (&SizeCandidate, &CapacityCheck<'_>)| {
-            after_zone_loss((candidate, check)).is_none()
-                || self.has_explicit_node_counts
-                    && check.shortage_after_zone_loss(&check.ample_node_counts(&candidate.sized_groups)).is_none()
-        };
-        let must_hold_pods =
-            self.needs_spare_nodes && self.candidates.iter().zip(&checks).rev().any(is_met_by_some_size);
-        let rejection_reason = |(candidate, check): (&SizeCandidate, &CapacityCheck<'_>)| {
-            let node_counts = check.configured_node_counts(&candidate.sized_groups);
-            let unfit = check
-                .workloads_that_fit_no_node()
-                .difference(&never_fitting)
-                .next()
-                .map(|unfit| check.rejection_reason_for_oversized_pod(*unfit));
-            let is_in_one_zone = self.rejects_avoidable_outages
-                && has_zone_failure(&candidate.model)
-                && check.zones_with_nodes(&node_counts).len() < 2
-                && check.can_any_pod_use_several_zones();
-            let one_zone = || {
-                RejectionReason::new(
-                    Rejection::Zones,
-                    "all its nodes are in one zone, so an outage of that zone takes every service down",
-                )
-            };
-            unfit
-                .or_else(|| check.find_shortage(&node_counts))
-                .or_else(|| is_in_one_zone.then(one_zone))
-                .or_else(|| must_hold_pods.then(|| after_zone_loss((candidate, check)))?)
-                .or_else(|| Some(RejectionReason::new(Rejection::Quota, exceeded_own_quota(&candidate.model)?.text)))
-        };
-        self.candidates.iter().zip(&checks).map(rejection_reason).collect()
-    }
-
-    /// Runs each candidate briefly to find its cost, and returns the candidates cheapest first. Those that are rejected
-    /// without a run come before all others.
-    fn price_and_sort_candidates(&self, runner: &Runner<'_>) -> Result<Vec<CandidateState<'_>>, StudyError> {
-        let (mut rejected, mut possible) = (Vec::new(), Vec::new());
-        for (candidate, rejection_reason) in self.candidates.iter().zip(self.check_capacity()) {
-            let row = rejection_reason
-                .as_ref()
-                .map(|rejection_reason| output::row_for_failed_capacity_check(self, candidate, rejection_reason));
-            let entries = if rejection_reason.is_some() { &mut rejected } else { &mut possible };
-            entries.push(CandidateState {
-                candidate,
-                monthly_cost_usd: None,
-                outcome: row.as_ref().map(|_| VerdictStatus::Missed),
-                judged: None,
-                row,
-                rejection_reason,
-                runs: 0,
-                experience: [None, None],
-                is_stepped_past: false,
-                unschedulable_pods: Vec::new(),
-            });
-        }
-        let candidates: Vec<&SizeCandidate> = possible.iter().map(|entry| entry.candidate).collect();
-        possible = runner.parallel_map(&candidates, |&candidate| {
-            let trial = run_to_measure_cost(&candidate.model, runner)?;
-            let rejection_reason = run_analysis::rejection_reason_for_early_scale_up(candidate, &trial)
-                .or_else(|| RunningNodes::of(&trial)?.rejection_reason_for_peak_usage());
-            let whole = rejection_reason
-                .as_ref()
-                .map(|_| run_in_one_zone(Model::clone(&candidate.model), 1, runner))
-                .transpose()?;
-            let row = whole.map(|whole| output::candidate_row(self, candidate, &whole, rejection_reason.as_ref()));
-            let (monthly_cost_usd, unschedulable) =
-                (monthly_cost(&trial.findings).or(Some(0.0)), pricing::unschedulable_pods(&trial));
-            Ok(CandidateState {
-                candidate,
-                monthly_cost_usd,
-                runs: u32::from(row.is_some()),
-                outcome: row.as_ref().map(|_| VerdictStatus::Missed),
-                judged: None,
-                experience: [Some(super::user_charts::in_normal_operation(&trial)), None],
-                is_stepped_past: false,
-                row,
-                rejection_reason,
-                unschedulable_pods: unschedulable,
-            })
-        })?;
-        // Round to whole cents, so that floating-point noise does not reorder candidates of equal cost. For example, a
-        // candidate with a raised NodePool limit must stay after the same candidate with the original limit.
-        possible.compact_sort_by_key(|CandidateState { candidate, monthly_cost_usd, .. }| {
-            let cents = (monthly_cost_usd.unwrap_or(0.0) * 100.0).round() as u64;
-            (cents, !candidate.changes.display_lines.is_empty(), candidate.settings.get(1..))
-        });
-        rejected.append(&mut possible);
-        Ok(rejected)
-    }
 }
 
 impl CandidateState<'_> {
@@ -510,437 +399,9 @@ impl CandidateState<'_> {
     }
 }
 
-impl<'s> SearchState<'s> {
+impl SearchState<'_> {
     /// Returns whether the chosen size meets every objective.
     pub fn are_objectives_met(&self) -> bool {
         self.chosen.as_ref().is_some_and(|(at, _)| self.candidate_states[*at].outcome() == Some(VerdictStatus::Met))
-    }
-
-    /// Once a size meets the objectives, a further one is worth its runs only if it may avoid a defect or a doubt, or if
-    /// it is of another family at about the same price.
-    fn may_be_better(&self, at: usize) -> bool {
-        let (states, candidate) = (&self.candidate_states, self.candidate_states[at].candidate);
-        let best = self.chosen.as_ref().filter(|_| self.are_objectives_met());
-        let Some(best) = best.and_then(|it| states[it.0].judged.as_ref()) else { return true };
-        let (own, met) = (
-            self.search.judge(&candidate.model, None),
-            states.iter().filter(|it| it.outcome == Some(VerdictStatus::Met)),
-        );
-        let mut smaller = met.filter(|it| it.candidate.family_id == candidate.family_id);
-        (best.is_outranked_by(&own) || self.has_about_lowest_price(at))
-            && smaller.all(|it| self.search.judge(&it.candidate.model, None).is_outranked_by(&own))
-    }
-
-    fn has_about_lowest_price(&self, at: usize) -> bool {
-        let cheapest = self.advantage.as_ref().map(|it| it.0).or(self.chosen.as_ref().map(|it| it.0));
-        let lowest = cheapest.and_then(|it| self.candidate_states[it].monthly_cost_usd);
-        self.candidate_states[at].monthly_cost_usd <= lowest.map(|usd| SAME_PRICE_FACTOR * usd)
-    }
-
-    /// Chooses a size unless the one so far, which is no more expensive, is as good.
-    fn choose_if_better(&mut self, at: usize, trial: Trial) {
-        if let Some((best, of_best)) = &self.chosen {
-            let [old, new] = [*best, at].map(|it| &self.candidate_states[it]);
-            let [was_met, is_met] = [old, new].map(|it| it.outcome == Some(VerdictStatus::Met));
-            let (Some(old), Some(new)) = (&old.judged, &new.judged) else { return };
-            let is_rival = is_met && !new.is_outranked_by(old) && self.has_about_lowest_price(at);
-            self.advantage = match gain_for_users(&trial.model, &trial.findings, &of_best.findings).filter(|_| is_rival)
-            {
-                _ if was_met && !is_met => return,
-                _ if is_met && !was_met || old.is_outranked_by(new) => None,
-                Some(gain) => self.advantage.take().or(Some((*best, gain))),
-                None => return,
-            };
-        }
-        self.chosen = Some((at, trial));
-    }
-
-    fn find_cheapest(&mut self, mut confirmation: Confirmation<'_>) -> Result<(), StudyError> {
-        let (mut inconclusive, mut settled) = (0, SortedSet::new());
-        for at in 0..self.candidate_states.len() {
-            let family = self.candidate_states[at].candidate.family_id;
-            if self.candidate_states[at].rejection_reason.is_some()
-                || settled.contains(&family)
-                || !self.may_be_better(at)
-            {
-                continue;
-            }
-            let is_single_batch =
-                inconclusive >= MAX_INCONCLUSIVE_CANDIDATES && self.runner.options.runs == StoppingRule::default();
-            let trial = self.evaluate(at, is_single_batch)?;
-            let candidate = self.candidate_states[at].candidate;
-            if self.candidate_states[at].outcome() == Some(VerdictStatus::Met)
-                && self.search.rejects_avoidable_outages
-                && self.search.removes_capacity(candidate)
-                && let Some(reason) = confirmation.objection(&candidate.changes.sets, self.runner.options)?
-            {
-                self.record_result(at, &trial, Some(reason));
-            }
-            match self.candidate_states[at].outcome() {
-                _ if self.candidate_states[at].rejection_reason.is_some() => {}
-                Some(VerdictStatus::Met) => self.choose_if_better(at, trial),
-                // This candidate misses only objectives that more nodes would not fix. Keep it as a fallback and
-                // continue, because another instance type or other settings may meet those objectives.
-                Some(VerdictStatus::Missed) => {
-                    settled.insert(family);
-                    self.choose_if_better(at, trial);
-                }
-                _ if self.candidate_states[at].is_stepped_past => {}
-                _ => inconclusive += 1,
-            }
-        }
-        Ok(())
-    }
-
-    /// If no size meets the objectives, goes back to the current size: always from a smaller one, and from a larger one
-    /// unless the added nodes clearly help.
-    fn keep_current_size_if_missed(&mut self) -> Result<(), StudyError> {
-        let Some((at, other)) = self.chosen.as_ref().filter(|_| !self.are_objectives_met()) else { return Ok(()) };
-        let chosen = self.candidate_states[*at].candidate;
-        let Some(nodes) = self.search.current_nodes(chosen).filter(|nodes| *nodes != chosen.nodes) else {
-            return Ok(());
-        };
-        let shrinks = chosen.nodes < nodes;
-        let is_current = |state: &CandidateState<'_>| {
-            let is_possible = state.monthly_cost_usd.is_some() && (shrinks || state.runs > 0);
-            is_possible && state.candidate.family_id == chosen.family_id && state.candidate.nodes == nodes
-        };
-        let Some(current) = self.candidate_states.iter().position(is_current) else { return Ok(()) };
-        let candidate = self.candidate_states[current].candidate;
-        let task = Task::new(&candidate.model, self.runner.options).with_exact_runs(other.findings.replications);
-        let trial = self.runner.run_task(&task)?;
-        if run_analysis::rejection_reason_for_early_scale_up(candidate, &trial).is_none()
-            && (shrinks || !run_analysis::is_clearly_worse(&trial, other))
-        {
-            self.record_result(current, &trial, None);
-            self.chosen = Some((current, trial));
-        }
-        Ok(())
-    }
-
-    /// Simulates the candidate at index `at` and records its result. The candidate first gets the minimum number of
-    /// runs, which reveals outages and clearly missed objectives. Further runs are added only if the candidate can
-    /// still pass and `is_single_batch` is false.
-    fn evaluate(&mut self, at: usize, is_single_batch: bool) -> Result<Trial, StudyError> {
-        let candidate = self.candidate_states[at].candidate;
-        let task = self.search.task(candidate, self.runner.options);
-        // Without an autoscaler, a short run up to the fault is enough to find unschedulable pods.
-        if candidate.model.autoscaler.is_none()
-            && let Some(rejection_reason) = self.rejection_reason_for_unschedulable_pods(
-                at,
-                &run_until_first_fault_or_change(&candidate.model, task.first_batch_size(), self.runner)?,
-            )
-        {
-            let trial = run_in_one_zone(Model::clone(&candidate.model), 1, self.runner)?;
-            self.record_result(at, &trial, Some(rejection_reason));
-            return Ok(trial);
-        }
-        let unscreened = Task { checks_for_early_miss: false, ..task.clone().first_batch_only() };
-        let has_exemptions = |searcher: &Self| !searcher.size_independent_metrics(at).is_empty();
-        let had_exemptions = has_exemptions(self);
-        let first_batch = if had_exemptions { unscreened.clone() } else { task.clone().first_batch_only() };
-        let (mut trial, rejection_reason) = self.run_first_batch(at, first_batch, task.checks_for_early_miss)?;
-        if rejection_reason.is_some() {
-            self.record_result(at, &trial, rejection_reason);
-            return Ok(trial);
-        }
-        self.compare_with_larger_sizes(at, &trial)?;
-        let may_continue = !is_single_batch
-            && task.max_runs() > task.first_batch_size()
-            && !run_analysis::are_more_runs_futile(&trial, task.first_batch_size());
-        if has_exemptions(self) {
-            if !had_exemptions && task.checks_for_early_miss {
-                trial = self.run_again(at, trial, &unscreened)?;
-            }
-            // A larger size misses an objective, so this one is unlikely to pass. It is decided only on request.
-            let is_requested = self.runner.options.runs != StoppingRule::default();
-            if is_requested && may_continue && trial.verdict == Some(VerdictStatus::Open) {
-                trial = self.run_again(at, trial, &task)?;
-            }
-        } else if may_continue && self.rejection_reason_beyond_objectives(at, &trial).is_none() {
-            if self.step_past_if_borderline(at, &trial)? {
-                return Ok(trial);
-            }
-            let known_decisions =
-                self.node_independent_decisions.get(&candidate.family_id).cloned().unwrap_or_default();
-            trial = self.run_again(at, trial, &Task { known_decisions, ..task.clone() })?;
-            let decisions =
-                trial.findings.decisions.iter().filter(|it| is_external_client_metric(&it.objective.measure));
-            self.node_independent_decisions.insert(candidate.family_id, decisions.cloned().collect());
-        }
-        let rejection_reason = self
-            .rejection_reason_for_missed_objective(at, &trial)
-            .or_else(|| self.rejection_reason_beyond_objectives(at, &trial));
-        let rejection_reason = match rejection_reason {
-            None if may_continue && self.step_past_if_borderline(at, &trial)? => return Ok(trial),
-            None if may_continue => self.confirm_failures_are_rare(at, &trial, task)?,
-            decided => decided,
-        };
-        self.record_result(at, &trial, rejection_reason);
-        Ok(trial)
-    }
-
-    /// Runs the first batch of a candidate. With `may_end_early`, the runs end as soon as they show that the candidate
-    /// fails too often and a larger size does not. The second result is then the reason for rejecting it.
-    fn run_first_batch(
-        &mut self,
-        at: usize,
-        task: Task,
-        may_end_early: bool,
-    ) -> Result<(Trial, Option<RejectionReason>), StudyError> {
-        if !may_end_early {
-            return Ok((self.runner.run_task(&task)?, None));
-        }
-        let trial = self.runner.run_task(&FailingRuns::limit(task.clone(), &self.metrics_exempt_from_failures(at)))?;
-        let is_complete = trial.findings.replications >= task.first_batch_size();
-        if is_complete || task.checks_for_early_miss && trial.verdict == Some(VerdictStatus::Missed) {
-            return Ok((trial, None));
-        }
-        let miss = self.counted_failures(at, &trial).and_then(|failing| failing.main_miss(&trial));
-        if miss.is_some_and(|miss| !miss.is_size_independent()) {
-            self.try_next_sizes(at, &trial)?;
-            let failing = self.avoidable_failures(at, &trial);
-            if let Some(failing) = failing.filter(|failing| failing.are_frequent_among(task.first_batch_size())) {
-                let usual_miss = failing.main_miss(&trial).filter(|_| failing.fraction() > 0.5);
-                let rejection_reason = self
-                    .rejection_reason_for_missed_objective(at, &trial)
-                    .or_else(|| Some(usual_miss?.rejection_reason(self.candidate_states[at].candidate)))
-                    .or_else(|| self.rejection_reason_beyond_objectives(at, &trial));
-                return Ok((trial, rejection_reason));
-            }
-        }
-        Ok((self.runner.run_task(&task)?, None))
-    }
-
-    /// Replaces the results of a candidate with those of a task that has more runs.
-    fn run_again(&mut self, at: usize, earlier: Trial, task: &Task) -> Result<Trial, StudyError> {
-        drop(earlier); // avoids holding the records in memory twice
-        let trial = self.runner.run_task(task)?;
-        self.compare_with_larger_sizes(at, &trial)?;
-        Ok(trial)
-    }
-
-    /// Leaves a candidate inconclusive if it has a few failing runs and the next size has none. Deciding it would take
-    /// several times as many runs, and could save only one step. Returns whether it did. A user who sets the number of
-    /// runs gets the decision.
-    fn step_past_if_borderline(&mut self, at: usize, trial: &Trial) -> Result<bool, StudyError> {
-        let is_undecided = trial.verdict != Some(VerdictStatus::Missed);
-        let failing = self.avoidable_failures(at, trial).filter(|it| is_undecided && !it.are_shown_to_be_rare());
-        let Some(failing) = failing.filter(|_| self.runner.options.runs == StoppingRule::default()) else {
-            return Ok(false);
-        };
-        if !self.does_next_size_work(at)? {
-            return Ok(false);
-        }
-        self.record_result(at, trial, None);
-        self.candidate_states[at].is_stepped_past = true;
-        self.candidate_states[at].outcome = Some(VerdictStatus::Open);
-        if let Some(row) = self.candidate_states[at].row.as_mut().filter(|it| it.outcome != Some(VerdictStatus::Missed))
-        {
-            (row.outcome, row.why) = (Some(VerdictStatus::Open), Some(failing.describe()));
-        }
-        Ok(true)
-    }
-
-    /// Adds runs if the candidate misses a target in a few runs, and returns a reason to reject the candidate unless
-    /// they show that it works in 9 runs of 10.
-    fn confirm_failures_are_rare(
-        &self,
-        at: usize,
-        trial: &Trial,
-        task: Task,
-    ) -> Result<Option<RejectionReason>, StudyError> {
-        let is_unproven = |failing: &FailingRuns<'_>| !failing.are_shown_to_be_rare();
-        if self.avoidable_failures(at, trial).filter(is_unproven).is_none() {
-            return Ok(None);
-        }
-        let runs = task.first_batch_size().saturating_mul(RARE_FAILURE_RUNS_FACTOR).min(task.max_runs());
-        let task = Task { checks_for_early_miss: false, ..task.with_exact_runs(runs.max(trial.findings.replications)) };
-        let longer = self.runner.run_task(&task)?;
-        Ok(self.avoidable_failures(at, &longer).filter(is_unproven).map(|failing| failing.rejection_reason()))
-    }
-
-    fn record_result(&mut self, at: usize, trial: &Trial, rejection_reason: Option<RejectionReason>) {
-        let entry = &mut self.candidate_states[at];
-        entry.experience[1] = Some(Experience::during_incident(&trial.findings));
-        entry.runs = trial.findings.replications;
-        entry.row = Some(output::candidate_row(self.search, entry.candidate, trial, rejection_reason.as_ref()));
-        let judged = entry.judged.insert(self.search.judge(&entry.candidate.model, Some(trial)));
-        entry.outcome = match judged.evidence().of_runs {
-            _ if rejection_reason.is_some() || run_analysis::missed_objectives(trial).next().is_some() => {
-                Some(VerdictStatus::Missed)
-            }
-            Some(VerdictStatus::Met) if judged.evidence().lacks_load() => Some(VerdictStatus::Open),
-            of_runs => of_runs,
-        };
-        entry.rejection_reason = rejection_reason;
-    }
-
-    /// Returns the reason for rejecting the candidate because of its first missed objective. Objectives on the metrics
-    /// in `FamilyResults::size_independent_metrics` are skipped, because more nodes would not fix them.
-    fn rejection_reason_for_missed_objective(&self, at: usize, trial: &Trial) -> Option<RejectionReason> {
-        let candidate = self.candidate_states[at].candidate;
-        let exempt = self.size_independent_metrics(at);
-        run_analysis::missed_objectives(trial)
-            .find(|miss| !exempt.contains(&miss.objective.measure))
-            .map(|miss| miss.rejection_reason(candidate))
-    }
-
-    /// Returns a reason to reject the candidate even though no objective requires it. Examples are pods that are
-    /// unschedulable before the fault, and waits for capacity or outages that the largest size avoids.
-    pub fn rejection_reason_beyond_objectives(&self, at: usize, trial: &Trial) -> Option<RejectionReason> {
-        let candidate = self.candidate_states[at].candidate;
-        let one_zone =
-            || run_analysis::rejection_reason_for_single_zone(trial).filter(|_| self.search.rejects_avoidable_outages);
-        if let Some(rejection_reason) = run_analysis::rejection_reason_for_early_scale_up(candidate, trial)
-            .or_else(one_zone)
-            .or_else(|| self.rejection_reason_for_unschedulable_pods(at, trial))
-        {
-            return Some(rejection_reason);
-        }
-        let frequent_failures = || self.avoidable_failures(at, trial).filter(FailingRuns::are_frequent);
-        self.rejection_reason_from_largest(at, trial).or_else(|| Some(frequent_failures()?.rejection_reason()))
-    }
-
-    /// Returns a reason to reject the candidate if it has waits for capacity or outages that the largest size avoids.
-    fn rejection_reason_from_largest(&self, at: usize, trial: &Trial) -> Option<RejectionReason> {
-        let (candidate, family) = (self.candidate_states[at].candidate, self.family_of(at)?);
-        let (_, largest) = family.largest.as_ref()?;
-        let always_waiting = run_analysis::objects_waiting_for_node_capacity(largest, &family.size_independent_metrics);
-        let mut waiting =
-            run_analysis::objects_waiting_for_node_capacity(trial, &family.size_independent_metrics).into_iter();
-        if let Some((_, part)) = waiting.find(|(subject, _)| !always_waiting.contains_key(subject)) {
-            return Some(run_analysis::rejection_reason_for_capacity_wait(candidate, trial, part));
-        }
-        // If no size meets the objectives, it can be chance which services go down. More nodes must then reduce them.
-        if !family.size_independent_metrics.is_empty() && !run_analysis::has_more_outages(trial, largest) {
-            return None;
-        }
-        let outages = run_analysis::rejection_reason_for_outages(trial, largest);
-        outages
-            .filter(|_| self.search.judges_outages(candidate))
-            .or_else(|| run_analysis::rejection_reason_for_limits(trial, largest))
-    }
-
-    /// Returns the index of the most expensive candidate that differs from the one at `at` only in size. Candidates
-    /// that failed the capacity check are ignored.
-    pub fn largest_of_family(&self, at: usize) -> usize {
-        let family = self.candidate_states[at].candidate.family_id;
-        let is_possible =
-            |entry: &CandidateState<'_>| entry.candidate.family_id == family && entry.monthly_cost_usd.is_some();
-        self.candidate_states.iter().rposition(is_possible).unwrap_or(at)
-    }
-
-    /// Returns a reason to reject the candidate if pods are unschedulable before the fault, unless they are
-    /// unschedulable at the largest size too.
-    pub fn rejection_reason_for_unschedulable_pods(&self, at: usize, trial: &Trial) -> Option<RejectionReason> {
-        let largest = Some(self.largest_of_family(at)).filter(|largest| *largest != at)?;
-        let always = &self.candidate_states[largest].unschedulable_pods;
-        let mut pending = run_analysis::unschedulable_before_fault(trial).into_values();
-        pending
-            .find(|pods| always.iter().all(|other| other.workload != pods.workload))
-            .map(run_analysis::rejection_reason_for_unschedulable)
-    }
-
-    /// Finds alternatives to show next to the chosen size. For each of the next few instance types and settings, the
-    /// sizes are tested in order of cost until one is not rejected. Each size gets only the minimum number of runs.
-    fn evaluate_alternatives(&mut self) -> Result<(), StudyError> {
-        let Some(best) = self.chosen.as_ref().map(|(at, _)| *at).filter(|_| self.are_objectives_met()) else {
-            return Ok(());
-        };
-        let met = self.candidate_states.iter().filter(|it| it.outcome == Some(VerdictStatus::Met));
-        let mut is_found = SortedMap::from_iter(met.map(|it| (it.candidate.family_id, true)));
-        for at in best + 1..self.candidate_states.len() {
-            let family = self.candidate_states[at].candidate.family_id;
-            if is_found.len() <= MAX_ALTERNATIVES {
-                is_found.entry(family).or_insert(false);
-            }
-            if is_found.get(&family) == Some(&false) && self.candidate_states[at].rejection_reason.is_none() {
-                self.evaluate(at, true)?;
-                is_found.insert(family, self.candidate_states[at].rejection_reason.is_none());
-            }
-        }
-        Ok(())
-    }
-
-    /// Simulates the workloads on Fargate with the minimum number of runs. Further runs are added only if the verdict
-    /// is inconclusive and Fargate may be the cheapest sufficient option.
-    fn evaluate_fargate(&self) -> Result<Option<FargateResult<'s>>, StudyError> {
-        let Some(FargateOption::Candidate(choice)) = &self.search.fargate else { return Ok(None) };
-        let added_defect =
-            self.search.current_model.as_ref().and_then(|today| reports::internal::added_defect(today, &choice.model));
-        let requires_services_up = self.search.rejects_avoidable_outages;
-        let best = self.chosen.as_ref().filter(|_| self.are_objectives_met());
-        let best_ec2_cost_usd = best.and_then(|(at, _)| self.candidate_states[*at].monthly_cost_usd);
-        if choice.model.deployments.iter().map(|workload| u64::from(workload.replicas)).sum::<u64>()
-            > FARGATE_FULL_TEST_PODS_MAX
-        {
-            let trial = run_to_measure_cost(&choice.model, self.runner)?;
-            if best_ec2_cost_usd.is_some_and(|nodes| monthly_cost(&trial.findings) >= Some(nodes)) {
-                return Ok(Some(FargateResult {
-                    candidate: choice,
-                    trial,
-                    best_ec2_cost_usd,
-                    requires_services_up,
-                    has_untested_objectives: true,
-                    added_defect,
-                }));
-            }
-        }
-        let task =
-            Task { correction: MultipleTestCorrection::SINGLE_PLAN, ..self.search.task(choice, self.runner.options) };
-        let first_batch = task.clone().first_batch_only();
-        let first_batch = if task.checks_for_early_miss { FailingRuns::limit(first_batch, &[]) } else { first_batch };
-        let mut result = FargateResult {
-            candidate: choice,
-            trial: self.runner.run_task(&first_batch)?,
-            best_ec2_cost_usd,
-            requires_services_up,
-            has_untested_objectives: false,
-            added_defect,
-        };
-        if result.may_be_best() && !result.is_best() && task.max_runs() > task.first_batch_size() {
-            result.trial = self.runner.run_task(&task)?;
-        }
-        Ok(Some(result))
-    }
-
-    fn find_request_range(&self) -> Result<Option<SizeRange>, StudyError> {
-        let Some([low, high]) = self.search.request_range.as_deref() else { return Ok(None) };
-        let (low, high) = (low.search(self.runner, None)?, high.search(self.runner, None)?);
-        Ok(Some(SizeRange([output::summarize_chosen_size(&low), output::summarize_chosen_size(&high)])))
-    }
-
-    fn run_comparisons(&self) -> Result<ComparisonResults<'s>, StudyError> {
-        let runner = self.runner;
-        let first_batch = |model: &Arc<Model>| {
-            runner.run_task(&Task::new(model, runner.options).with_early_miss_checks().first_batch_only())
-        };
-        let fargate = self.evaluate_fargate()?;
-        let current = self.search.current_model.as_ref().map(|model| run_to_measure_cost(model, runner)).transpose()?;
-        let request_range = self.find_request_range()?;
-        let Some((at, trial)) = &self.chosen else {
-            return Ok(ComparisonResults {
-                current_cluster: current,
-                fargate,
-                request_range,
-                rows_by_zone: Vec::new(),
-                replicas: None,
-            });
-        };
-        let model = &self.candidate_states[*at].candidate.model;
-        let evidence = self.search.judge(model, Some(trial)).evidence().clone();
-        let mut zones = Vec::new();
-        let mut add = |name: &String, findings: &_, diagnoses: &[_]| {
-            let row = Row { name: name.clone(), ..reports::diagnosed_row(model, findings, diagnoses, &[]) };
-            zones.push(judge(Evidence { of_runs: row.outcome, ..evidence.clone() }).row(row));
-        };
-        trial.worst_zone.iter().for_each(|zone| add(zone, &trial.findings, &trial.diagnoses));
-        trial.other_zones.iter().for_each(|it| add(&it.zone, &it.findings, &it.diagnoses));
-        for (zone, moved) in model.elsewhere() {
-            zones.push(Row { name: zone, ..first_batch(&Arc::new(moved))?.table_row(model, &[]) });
-        }
-        zones.compact_sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(ComparisonResults { current_cluster: current, fargate, request_range, rows_by_zone: zones, replicas: None })
     }
 }
