@@ -2,7 +2,9 @@
 
 use super::IfAbsent::{Default, Derived};
 use super::ValueType::*;
-use super::{API_CLIENT, CHANGE_KINDS, DAEMON_SET, DEPLOYMENT, FAULT_KINDS, IfAbsent, Key, TableSchema, VARIANT, key};
+use super::top_level::VARIANT;
+use super::workload::{API_CLIENT, DAEMON_SET, DEPLOYMENT};
+use super::{CHANGE_KINDS, FAULT_KINDS, IfAbsent, Key, TableSchema, key};
 
 /// The values that `own_cluster.requires` accepts.
 pub(crate) const REQUIREMENTS: [&str; 17] = [
