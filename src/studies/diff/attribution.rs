@@ -87,7 +87,7 @@ impl Diff<'_> {
         };
         let mut shown: Vec<String> = Vec::new();
         for metric in lines {
-            let found = find_sufficient_causes(count, &mut |applied| subsets.reproduces_effect(applied, metric))?;
+            let found = find_sufficient_causes(count, &mut |applied| subsets.try_reproduce_effect(applied, metric))?;
             metric.line.responsible_changes = found.iter().map(|cause| self.describe_cause(cause)).collect();
             metric.line.causes = found;
             metric.line.is_hidden_in_terminal &=
@@ -114,7 +114,11 @@ impl Diff<'_> {
 impl SubsetSearch<'_> {
     /// Returns whether the changes with the indices in `applied` reproduce a substantial part of the whole change's
     /// effect on a metric. Returns `None` if the run budget is exhausted.
-    fn reproduces_effect(&mut self, applied: &[usize], compared: &ComparedMetric) -> Result<Option<bool>, StudyError> {
+    fn try_reproduce_effect(
+        &mut self,
+        applied: &[usize],
+        compared: &ComparedMetric,
+    ) -> Result<Option<bool>, StudyError> {
         if self.loaded_subsets.iter().all(|(known, _)| known != applied) && !self.load_and_run(applied)? {
             return Ok(None);
         }

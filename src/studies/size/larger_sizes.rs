@@ -96,7 +96,7 @@ impl SearchState<'_> {
             let has_waits = !run_analysis::objects_waiting_for_node_capacity(trial, &metrics).is_empty();
             if has_outages
                 || !self.try_smaller_stand_in_for_largest(at, trial)?
-                    && (has_waits || !self.largest_misses_at_once(at, &suspects)?)
+                    && (has_waits || !self.test_largest_for_misses(at, &suspects)?)
             {
                 self.run_largest(self.largest_of_family(at), has_outages && run_analysis::are_outages_rare(trial))?;
             }
@@ -122,7 +122,7 @@ impl SearchState<'_> {
 
     /// Returns whether the largest size misses all `suspects` in the runs that `ekssim run` would make, for causes that
     /// do not depend on size. If runs are costly, the other zones then need no full batch.
-    fn largest_misses_at_once(&mut self, at: usize, suspects: &[&String]) -> Result<bool, StudyError> {
+    fn test_largest_for_misses(&mut self, at: usize, suspects: &[&String]) -> Result<bool, StudyError> {
         let (largest, options) = (self.largest_of_family(at), self.runner.options);
         let candidate = self.candidate_states[largest].candidate;
         if !options.runs.ends_at_first_miss(&candidate.model) {

@@ -240,7 +240,7 @@ impl Stage<'_> {
     }
 
     /// Whether the user has excluded a manifest or a template. An excluded directory may still hold a base that others use.
-    fn is_excluded(&mut self, path: &Path) -> bool {
+    fn record_if_excluded(&mut self, path: &Path) -> bool {
         let mut all = [Some(&self.folder.exclusions), self.settings.exclusions].into_iter().flatten();
         let is_excluded = all.any(|it| it.excludes(&normalized(path), false)) && path.is_file();
         self.excluded.extend(is_excluded.then(|| normalized(path)));

@@ -75,20 +75,20 @@ impl Evaluator<'_> {
         if !id.is_null() {
             return self.resource_with_id(&id);
         }
-        let matches = self.matches(lookup)?;
+        let matches = self.find_matches(lookup)?;
         Ok(matches.first().copied().filter(|_| matches.len() == 1))
     }
 
     pub(super) fn ids_of_matches(&mut self, lookup: usize) -> Outcome<Option<Value>> {
         let mut ids = Vec::new();
-        for resource in self.matches(lookup)? {
+        for resource in self.find_matches(lookup)? {
             ids.push(self.resource_attribute(resource, "id")?);
         }
         Ok((!ids.is_empty()).then(|| Value::list(ids)))
     }
 
     /// Returns nothing if the matches are not known. It fails if the user can make them known.
-    fn matches(&mut self, lookup: usize) -> Outcome<Vec<usize>> {
+    fn find_matches(&mut self, lookup: usize) -> Outcome<Vec<usize>> {
         let search = |it: &mut Self| {
             Ok(Value::list(it.search(lookup)?.into_iter().map(|it| Data::Resource(it).into()).collect()))
         };
@@ -134,7 +134,7 @@ impl Evaluator<'_> {
         let Some(conditions) = self.conditions(lookup)? else { return Ok(Vec::new()) };
         let mut matches = Vec::new();
         for candidate in candidates {
-            match self.is_match(lookup, candidate, &conditions) {
+            match self.evaluate_candidate(lookup, candidate, &conditions) {
                 Ok(is_match) => matches.extend(is_match.then_some(candidate)),
                 Err(doubt) => doubts.push((self.modules[self.resources[candidate].module].root, doubt)),
             }
@@ -217,7 +217,7 @@ impl Evaluator<'_> {
     }
 
     /// One condition that fails decides, whatever is unknown about the others.
-    fn is_match(&mut self, lookup: usize, candidate: usize, conditions: &[Condition]) -> Outcome<bool> {
+    fn evaluate_candidate(&mut self, lookup: usize, candidate: usize, conditions: &[Condition]) -> Outcome<bool> {
         let [asked, own] = [lookup, candidate].map(|resource| {
             self.once(Owner::Resource(resource), "region of the provider", &|it| it.region(resource))?.exact_text()
         });
@@ -234,7 +234,7 @@ impl Evaluator<'_> {
             false => Ok(true),
         };
         for condition in conditions {
-            match self.meets(candidate, condition) {
+            match self.evaluate_lookup_condition(candidate, condition) {
                 Ok(true) => {}
                 Ok(false) => return Ok(false),
                 Err(doubt) => outcome = outcome.and(Err(doubt)),
@@ -253,7 +253,7 @@ impl Evaluator<'_> {
         arn.split(':').nth(4).map(str::to_owned)
     }
 
-    fn meets(&mut self, candidate: usize, (attribute, accepted): &Condition) -> Outcome<bool> {
+    fn evaluate_lookup_condition(&mut self, candidate: usize, (attribute, accepted): &Condition) -> Outcome<bool> {
         self.spend(accepted.size)?;
         if !attribute.starts_with("tag:") && attribute != TAG_KEYS {
             return is_accepted(&self.resource_attribute(candidate, attribute)?, accepted);

@@ -75,13 +75,14 @@ pub(crate) fn derive(
     is_exempt: &dyn Fn(Cause, &EditedObject) -> bool,
 ) -> Vec<DerivedFix> {
     let mut deriver = Deriver { symptoms, original, load, is_exempt, applicable: SortedMap::new() };
-    let mut changes = deriver.changes(&[], |_| true);
+    let mut changes = deriver.derive_changes(&[], |_| true);
     let of_nodes =
         changes.iter().flatten().filter(|it| it.edits_cluster() && !it.is_question()).flat_map(Proposal::sets);
     // The network does not decide where pods run.
     let of_nodes = Vec::from_iter(of_nodes.filter(|set| !set.starts_with("network.")));
     if !of_nodes.is_empty() {
-        let revised = deriver.changes(&of_nodes, |at| changes[at].as_ref().is_some_and(|it| !it.edits_cluster()));
+        let revised =
+            deriver.derive_changes(&of_nodes, |at| changes[at].as_ref().is_some_and(|it| !it.edits_cluster()));
         for (change, revised) in changes.iter_mut().zip(revised) {
             if revised.as_ref().zip(change.as_ref()).is_some_and(|(new, old)| new.remedy == old.remedy) {
                 *change = revised;
@@ -116,7 +117,7 @@ struct Deriver<'d> {
 
 impl Deriver<'_> {
     /// Returns the change for each symptom whose index `is_due`, on the cluster with the settings `base`.
-    fn changes(&mut self, base: &[String], is_due: impl Fn(usize) -> bool) -> Vec<Option<Proposal>> {
+    fn derive_changes(&mut self, base: &[String], is_due: impl Fn(usize) -> bool) -> Vec<Option<Proposal>> {
         let Deriver { symptoms, original, load, is_exempt, .. } = *self;
         let mut by_incident: SortedMap<&[String], Vec<usize>> = SortedMap::new();
         for at in (0..symptoms.len()).filter(|at| is_due(*at)) {

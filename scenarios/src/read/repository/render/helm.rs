@@ -165,7 +165,7 @@ fn stage_chart(stage: &mut Stage<'_>, directory: &Path, target: &Path, layers: &
             Found::Directory if relative.parent() == Some(Path::new("charts")) => subcharts.push(file_name(path)),
             Found::Directory => return stage.resolve(path, directory).is_some(),
             Found::File if path.ends_with(SCHEMA_FILE) => {}
-            Found::File if relative.starts_with("templates") && stage.is_excluded(path) => {}
+            Found::File if relative.starts_with("templates") && stage.record_if_excluded(path) => {}
             Found::File if !is_part && path.metadata().is_ok_and(|it| it.len() > FILE_BYTES_MAX) => {}
             Found::Unreadable(_) if !is_part => {}
             Found::File | Found::Unreadable(_) => {

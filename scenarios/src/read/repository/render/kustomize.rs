@@ -160,7 +160,7 @@ impl Copier<'_, '_> {
             let bytes = self.read_file(item, place)?;
             let bytes = self.plugin_settings(&bytes, place)?;
             Some(self.add_file(bytes, place))
-        } else if field == "resources" && self.stage.is_excluded(&path) {
+        } else if field == "resources" && self.stage.record_if_excluded(&path) {
             None
         } else if ["resources", "bases"].contains(&field) && is_remote(item, &path) {
             self.stage.omit(format!("a remote resource of {}", self.stage.folder.name(&place.file)), None);

@@ -205,7 +205,7 @@ impl AuditLog {
         self.events += 1;
         let Some(received_at) = parse_timestamp(&event.received_at) else { return self.damaged += 1 };
         self.has_valid_events = true;
-        let Some(kind) = event.kind().filter(|_| self.is_counted_stage(event)) else { return };
+        let Some(kind) = event.kind().filter(|_| self.admit_stage(event)) else { return };
         let duration_s = parse_timestamp(&event.finished_at).map_or(0.0, |end| (end - received_at).max(0.0));
         // The end of a stream says nothing about its list.
         let latency_s = if event.is_streamed_list() { 0.0 } else { duration_s };
@@ -227,7 +227,7 @@ impl AuditLog {
     }
 
     /// A request can be logged at several stages. It counts at its end, and a streamed list at its start if the log has it.
-    fn is_counted_stage(&mut self, event: &Event) -> bool {
+    fn admit_stage(&mut self, event: &Event) -> bool {
         match event.stage.as_str() {
             "RequestReceived" => false,
             "ResponseStarted" => {

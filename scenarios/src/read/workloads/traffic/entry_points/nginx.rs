@@ -84,8 +84,8 @@ impl<'a> NginxController<'a> {
         }
         reader.report_unmodelled("ingress-nginx", &UNMODELLED_SETTING_PREFIXES);
         NginxController {
-            watches_ingress_without_class: reader.is_true("watch-ingress-without-class"),
-            watches_class_by_name: reader.is_true("ingress-class-by-name"),
+            watches_ingress_without_class: reader.read_flag("watch-ingress-without-class"),
+            watches_class_by_name: reader.read_flag("ingress-class-by-name"),
             proxy: Proxy { workload: host, product_name: "ingress-nginx", scenario_keys: keys },
             flags,
             config_map_values: config,
@@ -130,7 +130,7 @@ impl<'a> NginxController<'a> {
             let (settings, title) = (settings_with_prefix(&ingress.annotations, &prefix), ingress.display_name());
             let mut reader =
                 SettingsReader { is_strict: false, settings: &settings, object_name: &title, notes: &mut paths.notes };
-            if reader.is_true("canary") {
+            if reader.read_flag("canary") {
                 let weights = read_canary_weights(&mut reader);
                 canaries.extend(ingress.paths.iter().map(|path| (host_and_path(path), (*ingress, path, weights))));
             } else {

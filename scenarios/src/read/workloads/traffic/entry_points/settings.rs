@@ -181,7 +181,7 @@ impl<'r> SettingsReader<'r> {
         })
     }
 
-    pub fn is_true(&mut self, name: &str) -> bool {
+    pub fn read_flag(&mut self, name: &str) -> bool {
         self.boolean(name).is_some_and(|(flag, _)| flag)
     }
 
