@@ -5,6 +5,7 @@ pub(crate) mod breach;
 pub(crate) mod demand;
 pub(crate) mod estimator;
 pub(crate) mod event;
+mod method_names;
 mod methods;
 #[doc(hidden)]
 pub(crate) mod module_paths;

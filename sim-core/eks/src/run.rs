@@ -236,7 +236,7 @@ impl Run {
         world.record_hung_requests_as_timed_out(now);
         world.record_ongoing_outages(now);
         let mut metrics = world.metrics.requests.measures();
-        metrics.extend(world.metrics.slo.measures());
+        metrics.extend(world.metrics.slo.finish_metrics());
         metrics.extend(world.metrics.struck_zone.measures());
         metrics.extend(world.metrics.flow.measures());
         metrics.extend(world.metrics.limits.measures());
@@ -249,14 +249,14 @@ impl Run {
         let roll = world.api.fleet.roll().filter(|roll| roll.reason != RollingUpdateReason::Access);
         let update_start_time = world.vpc.update().map(|(began, _)| began).or(roll.map(|roll| roll.began));
         let (more_metrics, more_series, more_balances) =
-            world.cluster.final_metrics(&world.model, now, update_start_time);
+            world.cluster.collect_final_metrics(&world.model, now, update_start_time);
         metrics.extend(more_metrics);
         let model = Arc::clone(&world.model);
         let mut measured = RequestMeasurements::new(&model, &metrics, now);
         let mut series = world.metrics.requests.finish(&model, now, &mut measured);
         world.metrics.clients.finish(&model, now, &mut measured);
         world.metrics.struck_zone.finish(&mut measured);
-        series.push(world.etcd_database_size_series(now));
+        series.push(world.finish_etcd_database_size_series(now));
         series.extend(more_series);
         balances.extend(more_balances);
         let mut cost = RunCost::of(&world.bill, world.baseline_usage.as_deref(), &world.model, now);
@@ -287,15 +287,15 @@ impl Run {
         metrics.extend(world.cluster.pod_counts.cluster_wide_metrics());
         metrics.extend(world.metrics.clients.measures(&world.model));
         if !world.model.cluster.fargate_profiles.is_empty() {
-            metrics.extend(world.cluster.fargate.measures());
+            metrics.extend(world.cluster.fargate.metrics());
         }
         metrics.extend(cost.further_measures(&world.model));
         metrics.extend(world.cluster.pod_memory.metrics());
         if world.model.weighs_consolidation() {
             let counted_from = SimTime::ZERO + world.model.warm_up;
-            metrics.extend(world.karpenter.refused.measures(now, counted_from));
+            metrics.extend(world.karpenter.refused.collect_final_metrics(now, counted_from));
         }
-        metrics.extend(world.cluster.metrics.per_workload_metrics(now, &world.cluster.pods));
+        metrics.extend(world.cluster.metrics.finish_per_workload_metrics(now, &world.cluster.pods));
         metrics.extend(outages.per_service);
         metrics.extend(graph.per_service);
         metrics.extend(world.cluster.pod_counts.replica_metrics(&world.model, &world.cluster.deployments));
@@ -453,7 +453,7 @@ impl Run {
     /// monitoring system would report. Workloads that neither use CPU nor receive requests are omitted.
     pub fn workload_usage(&mut self) -> BTreeMap<String, WorkloadUsage> {
         let now = self.simulation.now();
-        self.simulation.model.0.workload_usage(now)
+        self.simulation.model.0.collect_workload_usage(now)
     }
 
     /// Returns a label that lists the control plane components in the zones affected by faults. The result also holds
@@ -523,10 +523,10 @@ impl World {
             add(Resource::ApiServerCpu, server.cores.busy_time().as_secs_f64(), server.cores.count() as f64);
             for level in Level::ALL.into_iter().filter(|level| *level != Level::Exempt) {
                 let seats = server.flow_control.seats(level) as f64;
-                add(Resource::ApiServerSeats, server.flow_control.seats_wanted(level), seats);
+                add(Resource::ApiServerSeats, server.flow_control.demand_seat_seconds(level), seats);
             }
         }
-        for (total, cores) in self.etcd.cpus.wanted() {
+        for (total, cores) in self.etcd.cpus.cpu_demand_and_capacity() {
             add(Resource::EtcdCpu, total, cores);
         }
         add(Resource::Scheduler, self.cluster.scheduling_queue.busy_time().as_secs_f64(), 1.0);
@@ -540,12 +540,13 @@ impl World {
             };
             let parameters = leader_parameters[usize::from(controller != Controller::Scheduler)].as_deref();
             let (rate, _) = client_qps_and_burst(parameters.unwrap_or(&self.model.parameters), controller);
-            add(resource, self.cluster.controller_clients[controller.index()].wanted() as f64, rate);
+            add(resource, self.cluster.controller_clients[controller.index()].queued_total() as f64, rate);
         }
         let cache = watch_cache_memory(&self.model, &self.cluster);
         let running = self.api.servers.iter_mut().filter(|server| server.is_up());
-        let used: Vec<_> = running.map(|server| (Resource::ApiServerMemory, server.memory.look(cache))).collect();
-        self.metrics.limits.look(now, &demands, &used, &mut self.metrics.timeline);
+        let used: Vec<_> =
+            running.map(|server| (Resource::ApiServerMemory, server.memory.take_peak_utilization(cache))).collect();
+        self.metrics.limits.sample(now, &demands, &used, &mut self.metrics.timeline);
     }
 
     /// Returns the parameters that set the client rate limits of the leader of `component`.
@@ -573,7 +574,7 @@ impl World {
             return TrafficResults::default();
         };
         let traffic_simulation = traffic_state.simulation.at(end);
-        digest.handled(end, &traffic_simulation.flows());
+        digest.record_event(end, &traffic_simulation.flows());
         cost.add_traffic_cost(
             &self.model,
             traffic_simulation.flows(),
@@ -605,7 +606,7 @@ impl World {
             count_metric("etcd.writes_lost", self.etcd.writes_lost),
             duration_metric("controllers.failover", failover),
             build_metric("etcd.database_gb", Some(self.etcd.database.largest_seen() as f64 / BYTES_PER_GB)),
-            duration_metric("etcd.alarm", self.etcd.database.alarmed(end).or(Some(SimDuration::ZERO))),
+            duration_metric("etcd.alarm", self.etcd.database.total_alarm_duration(end).or(Some(SimDuration::ZERO))),
             count_metric("nodes.versions_behind", u64::from(self.api.fleet.kubelet_version_skew(&self.cluster))),
             count_metric("ci.jobs.failed", jobs_failed),
         ]
@@ -614,12 +615,12 @@ impl World {
         .collect()
     }
 
-    fn etcd_database_size_series(&mut self, end: SimTime) -> Series {
+    fn finish_etcd_database_size_series(&mut self, end: SimTime) -> Series {
         Series {
             name: "etcd.database_gb".to_owned(),
             unit: Unit::Count,
             window_s: self.model.window().as_secs_f64(),
-            values: self.etcd.database_size_gauge.windows(end),
+            values: self.etcd.database_size_gauge.compute_window_averages(end),
             definition: "Size of the largest etcd database file on any member, in GB.".to_owned(),
         }
     }

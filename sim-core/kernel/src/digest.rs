@@ -37,11 +37,18 @@ impl Digest {
 
     /// Updates the digest with `event`, which was handled at time `now`.
     #[inline]
-    pub fn handled<E: Hash>(&mut self, now: SimTime, event: &E) {
+    pub fn record_event<E: Hash>(&mut self, now: SimTime, event: &E) {
         let mut hasher = EventHasher::new();
         hasher.write_u64(now.as_nanos());
         event.hash(&mut hasher);
         *self = self.combine(hasher);
+    }
+
+    /// The released name of [`Digest::record_event`].
+    #[doc(hidden)]
+    #[inline]
+    pub fn handled<E: Hash>(&mut self, now: SimTime, event: &E) {
+        self.record_event(now, event);
     }
 
     #[inline]
@@ -194,7 +201,7 @@ mod tests {
     fn digest_of(events: &[(u64, Event)]) -> Digest {
         let mut digest = Digest::EMPTY;
         for (nanos, event) in events {
-            digest.handled(SimTime::from_nanos(*nanos), event);
+            digest.record_event(SimTime::from_nanos(*nanos), event);
         }
         digest
     }

@@ -110,7 +110,7 @@ impl<M: Model> Simulation<M> {
             }
             self.handled += 1;
             self.calendar.come_near().iter().for_each(|next| self.model.foresee(next));
-            self.digest.handled(now, &event);
+            self.digest.record_event(now, &event);
             self.model.handle(now, event, &mut self.calendar);
             if self.handled - self.events_before_current_instant > MAX_EVENTS_PER_INSTANT {
                 return Err(LivelockError { at: now });

@@ -296,7 +296,7 @@ impl Traffic {
 
     fn continue_sampling(&mut self, now: SimTime, mut sample: Box<TrafficSample>) {
         sample.add_second(self, now);
-        if self.aggregator.has_unhealthy_route && sample.is_route_check_due(self) && self.check_routes(now) {
+        if self.aggregator.has_unhealthy_route && sample.take_due_route_check(self) && self.check_routes(now) {
             return;
         }
         match self.evaluate_sample(now, &sample) {

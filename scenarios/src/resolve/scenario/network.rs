@@ -110,7 +110,7 @@ pub(crate) fn declare_security_groups(network: Option<&Fields>, vpc: &mut Networ
             }
         }
         if find_security_group(vpc, name).is_none() {
-            vpc.group_named(name);
+            vpc.ensure_security_group(name);
         }
     }
 }
@@ -624,7 +624,7 @@ fn read_subnet_location(
     let groups = match fields.texts("security_groups") {
         _ if fields.is_invalid("security_groups") => return None,
         Some(names) => resolve_security_groups(fields, names, vpc, errors)?,
-        None => vec![vpc.group_named(&format!("{client}-sg"))],
+        None => vec![vpc.ensure_security_group(&format!("{client}-sg"))],
     };
     Some(ClientLocation::Subnet { subnet, address, groups })
 }

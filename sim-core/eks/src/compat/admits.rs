@@ -55,7 +55,7 @@ impl Placement {
 
     /// Returns how many more pods of a workload could be scheduled on a node, assuming that the node is Ready.
     pub fn node_admits(&self, workload: WorkloadId, node: NodeId) -> Admits {
-        if !self.is_possible(workload, node) {
+        if !self.matches_labels_and_taints(workload, node) {
             return Admits::NONE;
         }
         self.admits(

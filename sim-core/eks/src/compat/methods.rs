@@ -35,7 +35,7 @@ impl Pod {
     #[deprecated(since = "0.2.0", note = "use `new_readiness` and `becomes`")]
     pub fn becomes_ready(&mut self, ready: bool) -> bool {
         let Some(ready) = self.new_readiness(ready) else { return false };
-        self.becomes(PodChange::Readiness(ready));
+        self.apply_change(PodChange::Readiness(ready));
         true
     }
 }

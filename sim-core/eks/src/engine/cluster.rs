@@ -349,7 +349,7 @@ impl ClusterState {
     pub(crate) fn stop_counting_instance(&mut self, node: NodeId) {
         let node = &self.nodes[node.index()];
         if node.counts_toward_group() {
-            self.node_groups[node.group.index()].leaves(node.zone);
+            self.node_groups[node.group.index()].record_termination(node.zone);
         }
     }
 
@@ -374,7 +374,7 @@ impl ClusterState {
     }
 
     /// Returns the number of pods that have been removed.
-    pub fn gone(&self) -> usize {
+    pub fn removed_pod_count(&self) -> usize {
         self.removed_pod_count
     }
 
@@ -391,7 +391,7 @@ impl ClusterState {
         if plan.is_of_auto_mode(node.group) {
             let parameters = &plan.parameters.karpenter;
             let (qps, burst) = (parameters.auto_mode_registry_qps, parameters.auto_mode_registry_burst);
-            self.image_stores.limit(NodeId(self.node_count()), qps, burst);
+            self.image_stores.set_pull_rate_limit(NodeId(self.node_count()), qps, burst);
         }
         self.nodes.push(node);
         self.ip_address_pools.push(AddressPool::new(SimTime::ZERO));
@@ -430,12 +430,12 @@ impl ClusterState {
         let deployment = &self.deployments[pod.deployment.index()];
         // A StatefulSet is modeled with a single ReplicaSet, which holds the pods of all its revisions.
         let newest = deployment.revision();
-        deployment.set(pod.revision.min(newest))
+        deployment.replica_set_of(pod.revision.min(newest))
     }
 
     /// Counts the removal of a pod object.
     fn record_pod_removal(&mut self, workload: WorkloadId, was_pending: bool) {
-        self.pods.loses_object(workload);
+        self.pods.decrement_object_count(workload);
         self.removed_pod_count += 1;
         self.metrics.on_pod_removed(was_pending);
     }
@@ -504,7 +504,7 @@ impl ClusterState {
 
     /// Returns the metrics, time series and conservation checks of nodes, pods and controllers at the end of a run.
     /// `control_plane_update_start` is the start time of a control plane update that is still in progress, if any.
-    pub(crate) fn final_metrics(
+    pub(crate) fn collect_final_metrics(
         &mut self,
         model: &Model,
         end: SimTime,
@@ -518,7 +518,7 @@ impl ClusterState {
         let mut metrics = self.metrics.finish_metrics(end, &self.pods);
         metrics.extend(self.pod_latency.finish_metrics());
         metrics.extend(self.node_scaling_metrics.finish_metrics(end, model.objects.reports_zero_autoscaler_waits));
-        let series = self.metrics.series(model, end);
+        let series = self.metrics.finish_series(model, end);
         let balances = self.conservation_checks(model);
         (metrics, series, balances)
     }
@@ -527,14 +527,14 @@ impl ClusterState {
 fn initial_cpu_load(planned: &crate::plan::PlannedWorkload) -> Load {
     let mut load = Load::default();
     if let Some(milli_cpu) = planned.control.load_milli_cpu {
-        load.changes(SimTime::ZERO, milli_cpu);
+        load.set_demand(SimTime::ZERO, milli_cpu);
     }
     load
 }
 
 fn initial_fargate(model: &Model, starts_empty: bool) -> Fargate {
     let fargate = Fargate::from_spec(Spec::of(model));
-    if starts_empty { fargate.begins_without_profiles() } else { fargate }
+    if starts_empty { fargate.with_profiles_uncreated() } else { fargate }
 }
 
 fn initial_node_group(planned: &crate::plan::NodeGroup, model: &Model, starts_empty: bool) -> NodeGroup {

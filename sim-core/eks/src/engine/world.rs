@@ -93,8 +93,10 @@ impl World {
         let (parameters, mut vpc) = (&model.parameters, Vpc::of(&model));
         vpc.prefer_disrupted_subnets_for_interfaces(Spec::of(&model));
         let (externals, runaways) = clients::state::create_external_clients(&model, &vpc);
-        let client_latencies: Vec<&Distribution> =
-            externals.iter().map(|external| vpc.way_in(external.origin.site, &parameters.network)).collect();
+        let client_latencies: Vec<&Distribution> = externals
+            .iter()
+            .map(|external| vpc.external_round_trip(external.origin.site, &parameters.network))
+            .collect();
         let distances = network::state::measured_zone_latencies(&model, key);
         let api = ApiLayer::new(&model, placement);
         let addresses = Addresses::of(api.nlb.zones());
@@ -114,7 +116,7 @@ impl World {
                 &mut karpenter,
                 &vpc,
                 &mut network.interfaces,
-                |group, zone| vpc.lets_join(&model, group, zone),
+                |group, zone| vpc.can_nodes_join(&model, group, zone),
             ),
             network,
             controllers: Controllers::new(&model),
@@ -146,7 +148,7 @@ impl World {
         }
         for server in self.api_server_ids() {
             let phase = self.key.draw(SEAT_BORROWING_PHASE_STREAM, u64::from(server.0), 0).uniform();
-            self.api.servers[server.index()].flow_control.is_in_its_rounds(phase);
+            self.api.servers[server.index()].flow_control.stagger_borrowing_period(phase);
         }
         self.start_address_pools(calendar);
         self.start_pod_wait_tracking();
@@ -186,7 +188,7 @@ impl World {
         self.start_plan_steps(calendar);
         self.start_stop_conditions(calendar);
         self.etcd_storage().initialize(calendar);
-        self.step_raft(SimTime::ZERO, None, calendar, |etcd, context| etcd.begin(context));
+        self.step_raft(SimTime::ZERO, None, calendar, |etcd, context| etcd.schedule_first_heartbeats(context));
     }
 
     /// Returns the IDs of all API servers.

@@ -64,7 +64,7 @@ impl Model {
                 } = offering;
                 let size = (allocatable.milli_cpu, allocatable.memory_mib, max_pods, gpus, max_enis, ipv4_per_eni);
                 let price = (usd_per_hour.hashable(), spot_share.map(f64::to_bits));
-                digest.handled(SimTime::ZERO, &(index, instance_type, spot, arm, size, price));
+                digest.record_event(SimTime::ZERO, &(index, instance_type, spot, arm, size, price));
             }
         }
         digest

@@ -55,9 +55,11 @@ fn workload_kind(model: &Model, index: usize) -> WorkloadKind {
 pub(super) fn sample_replicas(world: &World, ms: u64, replay: &mut Replay) {
     for (state, workload) in world.cluster.deployments.iter().zip(&mut replay.workloads) {
         if matches!(workload.kind, WorkloadKind::Deployment | WorkloadKind::StatefulSet) {
-            workload.replicas.set(ms, Replicas { desired: state.wanted(), serving: state.serving });
+            workload.replicas.set(ms, Replicas { desired: state.desired_replicas(), serving: state.serving });
         } else if workload.kind == WorkloadKind::DaemonSet {
-            workload.replicas.set(ms, Replicas { desired: state.wanted().max(state.listed), serving: state.serving });
+            workload
+                .replicas
+                .set(ms, Replicas { desired: state.desired_replicas().max(state.listed), serving: state.serving });
         }
     }
 }
@@ -133,10 +135,10 @@ fn node_state(world: &World, id: NodeId) -> NodeState {
     let (is_ready, is_terminated) = (node.ready() == Some(Ready::True), node.instance() == Instance::Terminated);
     let status = if is_terminated && node.ready().is_none() {
         return NodeState { status: NodeStatus::Gone, ..NodeState::default() };
-    } else if node.is_retired() && node.is_emptied_by_will() {
+    } else if node.is_retired() && node.is_voluntarily_disrupted() {
         NodeStatus::Terminating
     } else if is_ready {
-        let is_reachable = node.lives()
+        let is_reachable = node.is_running()
             && !world.cluster.partitioned_zones.contains(node.zone)
             && !world.is_node_isolated(id)
             && world.acl_of_node(id).is_none();
@@ -146,5 +148,5 @@ fn node_state(world: &World, id: NodeId) -> NodeState {
     } else {
         NodeStatus::NotReady
     };
-    NodeState { status, is_ready, is_cordoned: node.takes_no_pods() }
+    NodeState { status, is_ready, is_cordoned: node.is_cordoned_or_out_of_service() }
 }

@@ -22,7 +22,7 @@ use crate::replay::{
 pub(super) fn should_show_in_replay(world: &World) -> bool {
     let (Some(planned), Some(creation)) = (&world.model.creation, &world.creation) else { return true };
     let stack = planned.tasks.iter().position(|task| matches!(task.work, CreationAction::ClusterStack { .. }));
-    stack.is_none_or(|task| creation.remote(task) == ResourceStatus::Complete)
+    stack.is_none_or(|task| creation.resource_status(task) == ResourceStatus::Complete)
         || world.metrics.timeline.events().iter().any(|event| event.is(EventKind::CreationApi))
 }
 
@@ -42,7 +42,8 @@ pub(super) fn sample(world: &World, ms: u64, recorded: &mut ControlPlane) {
         }
         recorded.servers[id.index()].states.set(ms, api_server_state(world, id));
     }
-    let leader = |component: Component| world.api.leases[component.index()].acting().map(|(server, _)| server.index());
+    let leader =
+        |component: Component| world.api.leases[component.index()].active_leader().map(|(server, _)| server.index());
     recorded.controllers_leader.set(ms, leader(Component::ControllerManager));
     recorded.scheduler_leader.set(ms, leader(Component::Scheduler));
     sample_etcd(world, ms, recorded);
@@ -51,8 +52,8 @@ pub(super) fn sample(world: &World, ms: u64, recorded: &mut ControlPlane) {
 fn nlb_node_health(world: &World, zone: ZoneId) -> Health {
     let nlb = &world.api.nlb;
     if nlb.targets_of(zone).next().is_none() {
-        if world.zones.answers_outside(zone) { Health::Gone } else { Health::Down }
-    } else if !world.zones.answers_outside(zone) {
+        if world.zones.is_reachable_from_internet(zone) { Health::Gone } else { Health::Down }
+    } else if !world.zones.is_reachable_from_internet(zone) {
         Health::Down
     } else if !nlb.targets_of(zone).any(|server| nlb.is_healthy(zone, server)) {
         Health::Unhealthy

@@ -161,7 +161,7 @@ impl HistoryRecorder {
             for &id in node.pods().iter().filter(|_| is_not_ready) {
                 let pod = &world.cluster.pods[id.index()];
                 let is_evicted = is_tainted && pod.object() == PodObjectState::Terminating;
-                if pod.is_served() && id.index() < self.pods.len() {
+                if pod.is_service_endpoint() && id.index() < self.pods.len() {
                     self.record_pod(
                         world,
                         now,
@@ -180,7 +180,7 @@ impl HistoryRecorder {
         self.pods.resize(world.cluster.pods.len(), TransitionSet::default());
         starting.retain(|&id| {
             let pod = &world.cluster.pods[id.index()];
-            if !pod.is_served() || !pod.is_active() {
+            if !pod.is_service_endpoint() || !pod.is_active() {
                 return false;
             }
             let conditions = [

@@ -75,7 +75,7 @@ impl NetworkRecorder {
 /// Samples the zones, load balancers and databases.
 pub(super) fn sample(world: &World, ms: u64, replay: &mut Replay) {
     for (id, zone) in (0..).map(ZoneId).zip(&mut replay.zones) {
-        let is_shifted_away = world.cluster.zonal_shift.away() == Some(id) || world.api.nlb.shifted() == Some(id);
+        let is_shifted_away = world.cluster.zonal_shift.away_from() == Some(id) || world.api.nlb.shifted() == Some(id);
         zone.states.set(ms, ZoneState { status: zone_status(world, id), is_shifted_away });
     }
     sample_load_balancer_targets(world, ms, &mut replay.load_balancers);
@@ -135,7 +135,7 @@ fn api_path_state(world: &World, source: SiteId) -> PathState {
     };
     let is_private = world.network_view().uses_private_endpoint(source);
     let is_public = !is_private && world.vpc.view(source) != DnsView::Nothing;
-    let nat_gateway = world.vpc.ways(source).public_nat.filter(|_| is_public).map(usize::from);
+    let nat_gateway = world.vpc.access_of(source).public_nat.filter(|_| is_public).map(usize::from);
     PathState { is_open: reason.is_none(), is_private, nat_gateway, reason }
 }
 
@@ -147,7 +147,7 @@ fn zone_status(world: &World, zone: ZoneId) -> ZoneStatus {
     } else if zones.is_isolated(zone) {
         ZoneStatus::Partitioned
     } else if zones.is_zone_impaired(zone)
-        || !zones.answers_outside(zone)
+        || !zones.is_reachable_from_internet(zone)
         || world.vpc.has_acls_in(zone)
         || others.any(|other| !zones.reaches(zone, other) && !zones.is_isolated(other))
     {
@@ -159,7 +159,7 @@ fn zone_status(world: &World, zone: ZoneId) -> ZoneStatus {
 
 fn nat_state(world: &World, nat: u8) -> NatState {
     let users = world.network_view().node_host_sets().filter(|source| {
-        let paths = world.vpc.ways(*source);
+        let paths = world.vpc.access_of(*source);
         paths.nat == Some(nat) || paths.public_nat == Some(nat)
     });
     let mut used_by: Vec<usize> = users.filter_map(|source| world.vpc.zone_of(source)).map(ZoneId::index).collect();

@@ -97,7 +97,8 @@ impl PodRecorder {
             let pod = &world.cluster.pods[id.index()];
             let mut state = pod_state(world, id, pod);
             if state.wait_phase == Some(WaitPhase::Unschedulable) {
-                state.message_index = Some(self.scheduler_messages.message_index(world, now, id, state.volume_zone));
+                state.message_index =
+                    Some(self.scheduler_messages.intern_message_for_pod(world, now, id, state.volume_zone));
             }
             if state.wait_phase.is_some() {
                 let failed = pod.node.filter(|_| state.status == PodStatus::Lost);
@@ -198,7 +199,7 @@ impl PodRecorder {
 
 impl SchedulerMessages {
     /// Returns the index of the scheduler's message for an unschedulable pod.
-    fn message_index(&mut self, world: &World, now: SimTime, id: PodId, volume_zone: Option<ZoneId>) -> u32 {
+    fn intern_message_for_pod(&mut self, world: &World, now: SimTime, id: PodId, volume_zone: Option<ZoneId>) -> u32 {
         let pod = &world.cluster.pods[id.index()];
         let key = (pod.deployment, volume_zone);
         let index = match self.latest_by_workload_and_zone.get(&key).copied() {
@@ -227,12 +228,12 @@ impl SchedulerMessages {
 }
 
 fn node_health_flags(node: &Node) -> NodeHealthFlags {
-    [node.lives(), node.is_deleted(), node.is_tainted_no_execute(), node.ready() == Some(Ready::Unknown)]
+    [node.is_running(), node.is_deleted(), node.is_tainted_no_execute(), node.ready() == Some(Ready::Unknown)]
 }
 
 #[inline]
 fn pod_state(world: &World, id: PodId, pod: &Pod) -> CompactPodState {
-    let is_serving = pod.standing().serving;
+    let is_serving = pod.endpoint_status().serving;
     if !pod.is_active() {
         let is_terminating = is_serving || pod.object() == PodObjectState::Terminating;
         return if is_terminating {

@@ -58,7 +58,7 @@ impl PodSnapshot {
             unschedulable_by_workload: BTreeMap::new(),
             node_groups: node_group_usage(world),
         };
-        for pod in world.cluster.pods.iter().filter(|pod| pod.is_served() && pod.is_active()) {
+        for pod in world.cluster.pods.iter().filter(|pod| pod.is_service_endpoint() && pod.is_active()) {
             match pod.node {
                 Some(node) => snapshot.pods_by_zone[world.cluster.zone_of(node).index()] += 1,
                 None if pod.is_unschedulable => {

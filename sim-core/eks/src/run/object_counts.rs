@@ -31,7 +31,9 @@ impl Run {
             |object: &[PodObjectState]| cluster.pods.iter().filter(|pod| object.contains(&pod.object())).count();
         let groups = cluster.node_groups.iter();
         ObjectCounts {
-            groups: groups.map(|group| [group.min(), group.wanted(), group.max(), group.has()]).collect(),
+            groups: groups
+                .map(|group| [group.min(), group.desired_size(), group.max(), group.instance_count()])
+                .collect(),
             overfull: (0..)
                 .map(NodeId)
                 .take(cluster.nodes.len())
@@ -43,7 +45,7 @@ impl Run {
                 count_pods(&[PodObjectState::Bound, PodObjectState::Terminating]),
                 count_pods(&[PodObjectState::Finished]),
             ],
-            deleted: cluster.gone(),
+            deleted: cluster.removed_pod_count(),
         }
     }
 }
@@ -57,7 +59,7 @@ fn exceeds_node_capacity(world: &World, node: NodeId) -> bool {
     let mut used = [0; 4];
     for pod in state.pods().iter().map(|pod| &world.cluster.pods[pod.index()]) {
         if !matches!(pod.object(), PodObjectState::Finished | PodObjectState::Gone) {
-            let requests = world.cluster.placement.needs_of(pod.deployment);
+            let requests = world.cluster.placement.requests_of(pod.deployment);
             used.iter_mut().zip(requests).for_each(|(used, request)| *used += request);
         }
     }

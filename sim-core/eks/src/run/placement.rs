@@ -28,8 +28,10 @@ pub fn serving_pods(run: &Run) -> Vec<ServingPod> {
 /// Like [`serving_pods`], with each pod's ordinal in its StatefulSet, or its number in its Deployment.
 pub fn serving_pods_with_ordinals(run: &Run) -> Vec<(ServingPod, u32)> {
     let world = run.world();
-    let serving =
-        (0..).map(PodId).zip(world.cluster.pods.iter()).filter(|(_, pod)| pod.is_served() && pod.standing().serving);
+    let serving = (0..)
+        .map(PodId)
+        .zip(world.cluster.pods.iter())
+        .filter(|(_, pod)| pod.is_service_endpoint() && pod.endpoint_status().serving);
     serving
         .filter_map(|(pod_id, pod)| {
             let id = pod.node?;

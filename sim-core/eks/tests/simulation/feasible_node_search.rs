@@ -22,8 +22,8 @@ fn search_finds_the_nodes_that_pass_the_filters() {
     let mut placement = Placement::new(&plan);
     for node in 0..NODE_COUNT {
         placement.add(ZoneId((node % 3) as u8), OfferingId(0), plan.cluster.offering(OfferingId(0)));
-        placement.exists(NodeId(node), true);
-        placement.set_open(NodeId(node), true);
+        placement.set_has_node_object(NodeId(node), true);
+        placement.set_schedulable(NodeId(node), true);
     }
     let mut draw = RunKey::new(1, 0).draw(StreamId::new("test/placement"), 0, 0);
     let (mut pods, mut unschedulable, mut workload) = (Vec::new(), 0, WorkloadId(0));
@@ -31,23 +31,23 @@ fn search_finds_the_nodes_that_pass_the_filters() {
         let node = NodeId(draw.below(u64::from(NODE_COUNT)) as u32);
         match draw.below(12) {
             0 => workload = WorkloadId(draw.below(4) as u32),
-            1 => _ = placement.set_open(node, draw.chance(0.9)),
+            1 => _ = placement.set_schedulable(node, draw.chance(0.9)),
             2 if draw.chance(0.1) => placement.taint(node, disk_pressure()),
             2 => placement.untaint(node, &disk_pressure()),
             3 | 4 if !pods.is_empty() => {
                 let (workload, node) = pods.swap_remove(draw.below(pods.len() as u64) as usize);
-                placement.uncount(workload, node);
-                placement.free(workload, node);
+                placement.mark_workload_pod_terminating(workload, node);
+                placement.remove_terminating_workload_pod(workload, node);
             }
             _ => {
                 let fitting: Vec<NodeId> =
-                    (0..NODE_COUNT).map(NodeId).filter(|node| placement.is_fit(workload, *node)).collect();
+                    (0..NODE_COUNT).map(NodeId).filter(|node| placement.fits_on(workload, *node)).collect();
                 let found = placement.search(workload);
                 assert_eq!((found.scored as usize, found.node.is_some()), (fitting.len(), !fitting.is_empty()));
                 assert!(found.node.is_none_or(|node| fitting.contains(&node)));
                 unschedulable += u32::from(found.node.is_none());
                 pods.extend(found.node.map(|node| (workload, node)));
-                found.node.into_iter().for_each(|node| placement.take(workload, node));
+                found.node.into_iter().for_each(|node| placement.bind_workload_pod(workload, node));
             }
         }
     }

@@ -143,7 +143,7 @@ fn watch_event_delay_grows_with_watcher_count() {
     let parameters = Parameters::default().api_server;
     let median_ms = |watchers| {
         let cores = Cores::new(2, parameters.time_slice);
-        cores.turn(parameters.watch_event_cpu, watchers, 0.5).as_secs_f64() * 1e3
+        cores.fan_out_delay(parameters.watch_event_cpu, watchers, 0.5).as_secs_f64() * 1e3
     };
     let rows = [
         (10, 0.0, Tolerance::Absolute(0.25)),

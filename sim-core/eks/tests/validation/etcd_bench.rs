@@ -208,7 +208,7 @@ impl BenchModel {
     fn draw_request_speed(&self, client: u32) -> RequestSpeed {
         let mut draw =
             RunKey::new(1, 0).draw(REQUEST_SPEED_STREAM, client.into(), self.sequence_numbers[client as usize]);
-        self.machines.pace(&mut draw, self.bench.size_dependent_times.copying)
+        self.machines.draw_request_speed(&mut draw, self.bench.size_dependent_times.copying)
     }
 
     fn on_request_at_member(&mut self, now: SimTime, client: u32, calendar: &mut Calendar<BenchEvent>) {
@@ -224,7 +224,7 @@ impl BenchModel {
         let sent = if operation == Operation::Put {
             self.machines.handle(member, now, speed.without_copies())
         } else {
-            let turn = speed.of(self.machines.turn());
+            let turn = speed.of(self.machines.raft_loop_time());
             let environment = RaftDelays {
                 rtt,
                 overhead: speed.overhead,
@@ -233,7 +233,7 @@ impl BenchModel {
                 fsync: &self.bench.fsync_times,
             };
             let etcd = &self.etcd;
-            self.machines.ask(
+            self.machines.request_read_index(
                 member,
                 LEADER,
                 (now, speed),
@@ -248,7 +248,7 @@ impl BenchModel {
         let (member, rtt) = (self.member_for_client(client), self.bench.member_rtt);
         let delay = |_: MemberId, _: MemberId| rtt / 2;
         let speed = self.draw_request_speed(client);
-        let turn = speed.of(self.machines.turn());
+        let turn = speed.of(self.machines.raft_loop_time());
         let object = self.bench.size_dependent_times;
         let arrives = if member == LEADER { object.network } else { object.network * 2 };
         let overhead = speed.overhead + object.network / 2;

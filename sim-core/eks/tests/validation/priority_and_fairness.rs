@@ -203,7 +203,7 @@ fn queue_holds_fifty_requests_and_retry_after_doubles_under_overload() {
     let mut slot = 0;
     let mut arrive = |flow: &mut FlowControl, now| {
         slot += 1;
-        flow.arrive(now, Level::System, 1, RequestRef { slot, generation: 0 }, Width::ONE)
+        flow.start_request(now, Level::System, 1, RequestRef { slot, generation: 0 }, Width::ONE)
     };
     let start = SimTime::ZERO + SimDuration::from_secs(1);
     let seated = (0..).take_while(|_| matches!(arrive(&mut flow, start), Admission::Seated(_))).count();
@@ -218,7 +218,7 @@ fn queue_holds_fifty_requests_and_retry_after_doubles_under_overload() {
     let mut delays = Vec::new();
     for tenth in 0..1_000 {
         let now = start + SimDuration::from_millis(100) * tenth;
-        let retry_after = flow.retry_after(now, Level::System);
+        let retry_after = flow.record_rejection(now, Level::System);
         if delays.last() != Some(&retry_after) {
             delays.push(retry_after);
         }

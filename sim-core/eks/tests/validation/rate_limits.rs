@@ -101,7 +101,7 @@ fn seconds_to_launch_3500_pods(burst: &str, cluster_rate: Option<&str>) -> f64 {
     let mut fargate = Fargate::new(&scenario.plan);
     let (mut now, mut last) = (SimTime::ZERO, SimTime::ZERO);
     for pod in 0..3500 {
-        fargate.asks(now, PodId(pod));
+        fargate.queue_launch(now, PodId(pod));
     }
     loop {
         match fargate.next(now, |_| true) {
@@ -146,7 +146,7 @@ fn last_of_60_image_pulls_starts_after_ten_seconds() {
     let mut store = ImageStore::new(settings);
     let mut now = SimTime::ZERO;
     for _ in 0..60 {
-        while !store.may_begin(now) {
+        while !store.try_take_pull_token(now) {
             now += SimDuration::from_millis(1);
         }
     }

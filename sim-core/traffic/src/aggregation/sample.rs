@@ -202,7 +202,7 @@ impl TrafficSample {
     }
 
     /// Returns whether the routes should be checked again, and if so notes that they are.
-    pub fn is_route_check_due(&mut self, traffic: &Traffic) -> bool {
+    pub fn take_due_route_check(&mut self, traffic: &Traffic) -> bool {
         let requests = self.simulated_request_count(traffic);
         let is_due = requests >= self.requests_at_last_route_check + REQUESTS_PER_ROUTE_CHECK;
         if is_due {

@@ -78,7 +78,7 @@ impl Traffic {
         self.record_backend_failure(now, id, has_disconnected);
 
         let is_caller_running = self.work_interruption_cause(&self.attempts[request.parent_attempt]).is_none();
-        if is_caller_running && !has_disconnected && self.should_proxy_retry(now, id, &history) {
+        if is_caller_running && !has_disconnected && self.try_admit_proxy_retry(now, id, &history) {
             let client = self.senders[request.flow.index()].client;
             let backoff = client.retry_backoff(
                 history.earlier_proxy_attempts,
@@ -168,7 +168,7 @@ impl Traffic {
 
     /// Returns whether the proxy retries a failed attempt, following `ngx_http_upstream_next` and Envoy's
     /// `RetryStateImpl`. A client without a proxy retries every failure.
-    fn should_proxy_retry(&mut self, now: SimTime, id: AttemptId, history: &RetryHistory) -> bool {
+    fn try_admit_proxy_retry(&mut self, now: SimTime, id: AttemptId, history: &RetryHistory) -> bool {
         let flow = self.attempts[id].request.flow;
         let (upstream, elapsed) = (self.upstream(flow), now - history.application_sent_at);
         let is_allowed = u32::from(history.earlier_proxy_attempts) < self.senders[flow.index()].client.retries

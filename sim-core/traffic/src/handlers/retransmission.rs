@@ -355,7 +355,7 @@ impl Traffic {
         let process = self.servers[route.server.index()].process;
         match process {
             Process::Down | Process::Closing => Err(self.connection_reset_error(id, Cause::PortClosed)),
-            Process::Frozen if self.is_queue_full(now, route.server) => Err(lost(Cause::PodFrozen)),
+            Process::Frozen if self.check_queue_full(now, route.server) => Err(lost(Cause::PodFrozen)),
             Process::Serving if now >= expires => Err(self.connection_reset_error(id, Cause::IdleClosed)),
             _ => self.add_round_trip(now, id, path).map_err(lost),
         }

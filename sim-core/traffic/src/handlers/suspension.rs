@@ -23,7 +23,7 @@ impl Traffic {
     #[cold]
     pub(super) fn on_arrival_at_frozen_pod(&mut self, now: SimTime, id: AttemptId) {
         let server_id = self.attempts[id].route.server;
-        if self.is_queue_full(now, server_id) {
+        if self.check_queue_full(now, server_id) {
             let segment = LostSegment::RequestToPod {
                 generation: self.servers[server_id.index()].generation,
                 expires: SimTime::MAX,
@@ -39,7 +39,7 @@ impl Traffic {
         self.record_possible_timeout_cause(id, Cause::PodFrozen, SimDuration::MAX);
     }
 
-    pub(super) fn is_queue_full(&mut self, now: SimTime, id: ServerId) -> bool {
+    pub(super) fn check_queue_full(&mut self, now: SimTime, id: ServerId) -> bool {
         let server = &mut self.servers[id.index()];
         server.queue_length_and_wait(now).0 >= self.layout.services[server.service.index()].queue as usize
     }

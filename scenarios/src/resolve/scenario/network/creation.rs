@@ -20,7 +20,7 @@ pub(crate) fn apply(network: &Fields, vpc: &mut Network, errors: &mut Errors) {
     }
     if let Some([first, others @ ..]) = network.texts("control_plane_security_groups").map(Vec::as_slice) {
         vpc.security_groups[Network::CONTROL_PLANE_GROUP].name.clone_from(&first.text);
-        let others = Vec::from_iter(others.iter().map(|it| vpc.group_named(&it.text)));
+        let others = Vec::from_iter(others.iter().map(|it| vpc.ensure_security_group(&it.text)));
         vpc.control_plane_groups.extend(others);
     }
     let (cluster, shared) = (Network::CLUSTER_GROUP, Network::SHARED_NODE_GROUP);
@@ -36,9 +36,9 @@ pub(crate) fn apply(network: &Fields, vpc: &mut Network, errors: &mut Errors) {
 /// Adds the security groups that eksctl would create for a node group, and returns all of its groups.
 pub(crate) fn secure_nodes(group: &Fields, name: &str, managed: bool, vpc: &mut Network) -> Vec<usize> {
     let texts = |key| group.texts(key).into_iter().flatten().map(|it| it.text.as_str());
-    let attached = texts("attached_security_groups").map(|name| vpc.group_named(name)).collect();
+    let attached = texts("attached_security_groups").map(|name| vpc.ensure_security_group(name)).collect();
     let ssh =
-        texts("ssh_from").map(|it| it.parse().map_or_else(|_| Peer::Group(vpc.group_named(it)), Peer::Cidr)).collect();
+        texts("ssh_from").map(|it| it.parse().map_or_else(|_| Peer::Group(vpc.ensure_security_group(it)), Peer::Cidr)).collect();
     let [with_shared, with_local] =
         ["shared_security_group", "local_security_group"].map(|key| group.flag(key) != Some(&false));
     vpc.secure_nodes(name, &NodeSecurity { managed, attached, with_shared, with_local, ssh })

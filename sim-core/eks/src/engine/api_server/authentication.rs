@@ -46,13 +46,13 @@ pub struct TokenReview {
 }
 
 impl Sts {
-    /// Makes STS fail in the given way, until [`Sts::recovers`] is called.
-    pub fn fails(&mut self, failure: StsFailure, cause: Cause) {
+    /// Makes STS fail in the given way, until [`Sts::end_failure`] is called.
+    pub fn start_failure(&mut self, failure: StsFailure, cause: Cause) {
         self.failure = Some((failure, cause));
     }
 
     /// Makes STS healthy again.
-    pub fn recovers(&mut self) {
+    pub fn end_failure(&mut self) {
         self.failure = None;
     }
 
@@ -63,7 +63,7 @@ impl Sts {
 
     /// Returns the result of a call to STS that verifies a token. `latency` is the duration of the call when STS is
     /// healthy. The API server cancels the call after `timeout`.
-    pub fn ask(&self, latency: SimDuration, timeout: SimDuration) -> TokenReview {
+    pub fn review_token(&self, latency: SimDuration, timeout: SimDuration) -> TokenReview {
         let (is_accepted, after) = match self.failure.map(|(failure, _)| failure) {
             None => (true, latency),
             Some(StsFailure::Refuses) => (false, latency),
@@ -82,8 +82,8 @@ impl Sts {
         let delay = StsFailure::Slow(faults.added_delay(Target::Sts));
         let slow = faults.with_target(Target::Sts).last().map(|fault| (delay, fault.cause));
         match silent.or(refuses).or(slow) {
-            Some((failure, cause)) => self.fails(failure, cause),
-            None => self.recovers(),
+            Some((failure, cause)) => self.start_failure(failure, cause),
+            None => self.end_failure(),
         }
     }
 }
@@ -97,13 +97,13 @@ pub struct TokenCache {
 
 impl TokenCache {
     /// Whether the cache contains the current token of the node's kubelet.
-    pub fn knows(&self, node: NodeId, now: SimTime) -> bool {
+    pub fn contains(&self, node: NodeId, now: SimTime) -> bool {
         self.expires_at.get(node.index()).is_some_and(|until| now < *until)
     }
 
     /// Caches the node's token. The entry is valid until the earlier of `expires_at` (the end of the cache TTL) and
     /// `renewed_at` (the kubelet's next token renewal).
-    pub fn learns(&mut self, node: NodeId, renewed_at: SimTime, expires_at: SimTime) {
+    pub fn insert(&mut self, node: NodeId, renewed_at: SimTime, expires_at: SimTime) {
         if self.expires_at.len() <= node.index() {
             self.expires_at.resize(node.index() + 1, SimTime::ZERO);
         }
@@ -111,7 +111,7 @@ impl TokenCache {
     }
 
     /// Clears the cache, as a restart of the API server does.
-    pub fn forgets_all(&mut self) {
+    pub fn clear(&mut self) {
         self.expires_at.clear();
     }
 }
@@ -129,7 +129,7 @@ impl ApiLayer {
         if let Caller::Kubelet(node) = caller {
             let expires_at = now + parameters.authentication.cache_ttl;
             let renewed_at = next_token_renewal(parameters, key, node, now);
-            self.token_caches[server.index()].learns(node, renewed_at, expires_at);
+            self.token_caches[server.index()].insert(node, renewed_at, expires_at);
         }
     }
 
@@ -148,7 +148,7 @@ impl ApiLayer {
             let ConnectionState::Open { server, .. } = connection.state else { continue };
             let remaining: SimDuration = ttl.scaled(key.draw(INITIAL_CACHE_TTL_STREAM, u64::from(node.0), 0).uniform());
             let renewed_at = next_token_renewal(parameters, key, node, SimTime::ZERO);
-            self.token_caches[server.index()].learns(node, renewed_at, SimTime::ZERO + remaining);
+            self.token_caches[server.index()].insert(node, renewed_at, SimTime::ZERO + remaining);
         }
     }
 }
@@ -176,23 +176,26 @@ mod tests {
     fn token_is_cached_until_it_expires_or_is_renewed() {
         let mut cache = TokenCache::default();
         let node = NodeId(3);
-        assert!(!cache.knows(node, at_secs(0)));
-        cache.learns(node, at_secs(840), at_secs(120));
-        assert!(cache.knows(node, at_secs(119)) && !cache.knows(node, at_secs(120)));
-        assert!(!cache.knows(NodeId(2), at_secs(60)), "the cache has one entry per node");
-        cache.learns(node, at_secs(200), at_secs(300));
-        assert!(cache.knows(node, at_secs(199)) && !cache.knows(node, at_secs(200)), "a renewed token is a cache miss");
-        cache.forgets_all();
-        assert!(!cache.knows(node, at_secs(60)));
+        assert!(!cache.contains(node, at_secs(0)));
+        cache.insert(node, at_secs(840), at_secs(120));
+        assert!(cache.contains(node, at_secs(119)) && !cache.contains(node, at_secs(120)));
+        assert!(!cache.contains(NodeId(2), at_secs(60)), "the cache has one entry per node");
+        cache.insert(node, at_secs(200), at_secs(300));
+        assert!(
+            cache.contains(node, at_secs(199)) && !cache.contains(node, at_secs(200)),
+            "a renewed token is a cache miss"
+        );
+        cache.clear();
+        assert!(!cache.contains(node, at_secs(60)));
     }
 
     #[test]
     fn sts_call_succeeds_fails_or_times_out() {
         let mut sts = Sts::default();
-        assert_eq!(sts.ask(LATENCY, TIMEOUT), TokenReview { known: true, after: LATENCY });
+        assert_eq!(sts.review_token(LATENCY, TIMEOUT), TokenReview { known: true, after: LATENCY });
         let mut result_with = |failure| {
-            sts.fails(failure, None);
-            sts.ask(LATENCY, TIMEOUT)
+            sts.start_failure(failure, None);
+            sts.review_token(LATENCY, TIMEOUT)
         };
         assert_eq!(result_with(StsFailure::Refuses), TokenReview { known: false, after: LATENCY });
         assert_eq!(result_with(StsFailure::Silent), TokenReview { known: false, after: TIMEOUT });
@@ -203,7 +206,7 @@ mod tests {
             TokenReview { known: false, after: TIMEOUT },
             "a late response is a failure"
         );
-        sts.recovers();
-        assert!(sts.ask(LATENCY, TIMEOUT).known);
+        sts.end_failure();
+        assert!(sts.review_token(LATENCY, TIMEOUT).known);
     }
 }

@@ -99,7 +99,7 @@ impl Cores {
     }
 
     /// Returns the number of running and queued jobs.
-    pub fn inside(&self) -> u64 {
+    pub fn job_count(&self) -> u64 {
         self.run_queue.len() as u64 + self.busy_core_count()
     }
 
@@ -114,14 +114,14 @@ impl Cores {
 
     /// Adds `cpu`, the CPU time of sending a change to watchers, to [`Cores::busy_time`] without occupying a core. The
     /// caller later submits the work of several changes together, as one [`CpuJob::FanOut`].
-    pub fn collects(&mut self, cpu: SimDuration) {
+    pub fn charge_fan_out_cpu(&mut self, cpu: SimDuration) {
         self.busy_time += cpu;
     }
 
     /// Adds the cost of waking threads for a new request to [`Cores::busy_time`]. The cost is `cpu` multiplied by the
     /// fraction of cores that are idle. It delays no job.
     #[inline]
-    pub fn wakes(&mut self, cpu: SimDuration) {
+    pub fn charge_wakeup_cpu(&mut self, cpu: SimDuration) {
         self.busy_time += match self.idle_mask == u128::MAX >> (Self::MOST - self.cores.len() as u64) {
             true => cpu,
             false => cpu.scaled(f64::from(self.idle_mask.count_ones()) / self.cores.len() as f64),
@@ -142,8 +142,8 @@ impl Cores {
         self.busy_time += cpu;
     }
 
-    /// Submits a job that needs `cpu` time. The caller must then schedule the timers from [`Cores::next_ring`].
-    pub fn arrive(&mut self, now: SimTime, job: CpuJob, cpu: SimDuration) {
+    /// Submits a job that needs `cpu` time. The caller must then schedule the timers from [`Cores::pop_timer`].
+    pub fn submit(&mut self, now: SimTime, job: CpuJob, cpu: SimDuration) {
         self.jobs_arrived += 1;
         // `collects` has already counted the CPU time of a fan-out job.
         if job != CpuJob::FanOut {
@@ -160,8 +160,8 @@ impl Cores {
         self.enqueue(job, cpu);
     }
 
-    /// Handles the expiry of a timer from [`Cores::next_ring`]. Returns the job that has finished, if any.
-    pub fn ask(&mut self, now: SimTime, core: u8, generation: u32) -> Option<CpuJob> {
+    /// Handles the expiry of a timer from [`Cores::pop_timer`]. Returns the job that has finished, if any.
+    pub fn on_timer(&mut self, now: SimTime, core: u8, generation: u32) -> Option<CpuJob> {
         let index = core as usize;
         if self.cores[index].timer_generation != generation {
             return None;
@@ -187,13 +187,13 @@ impl Cores {
     }
 
     /// Removes and returns a core timer that the caller still has to schedule.
-    pub fn next_ring(&mut self) -> Option<CoreTimer> {
+    pub fn pop_timer(&mut self) -> Option<CoreTimer> {
         self.timers_to_schedule.pop()
     }
 
     /// Drops and returns all jobs, as when the API server dies.
-    pub fn lose_all(&mut self) -> Vec<CpuJob> {
-        self.jobs_dropped += self.inside();
+    pub fn drop_all(&mut self) -> Vec<CpuJob> {
+        self.jobs_dropped += self.job_count();
         self.timers_to_schedule.clear();
         self.queued_slice_time = SimDuration::ZERO;
         let mut dropped: Vec<CpuJob> = self.run_queue.drain(..).map(|(job, _)| job).collect();
@@ -209,7 +209,7 @@ impl Cores {
     /// running. `station` is the name under which the counts are reported.
     pub fn balance(&self, station: String) -> Balance {
         let (arrived, left, lost) = (self.jobs_arrived, self.jobs_finished, self.jobs_dropped);
-        Balance { station, arrived, left, refused: 0, lost, inside: self.inside() }
+        Balance { station, arrived, left, refused: 0, lost, inside: self.job_count() }
     }
 
     fn enqueue(&mut self, job: CpuJob, cpu: SimDuration) {
@@ -232,7 +232,7 @@ impl Cores {
     /// Returns how long one of `watchers` watchers waits to be notified of a change. `fraction` (0 to 1) is this
     /// watcher's position in the order of notifications. Each notification takes `cpu_per_watcher`, and the work is
     /// spread over all cores.
-    pub fn turn(&self, cpu_per_watcher: SimDuration, watchers: u64, fraction: f64) -> SimDuration {
+    pub fn fan_out_delay(&self, cpu_per_watcher: SimDuration, watchers: u64, fraction: f64) -> SimDuration {
         (cpu_per_watcher * watchers / self.cores.len() as u64).scaled(fraction)
     }
 
@@ -292,18 +292,18 @@ mod tests {
             let arrival = jobs.get(next).map_or(SimTime::MAX, |job| job.0);
             if let Some((now, (core, generation))) = calendar.pop_until(arrival) {
                 events += 1;
-                if let Some(CpuJob::Request(done)) = cores.ask(now, core, generation) {
+                if let Some(CpuJob::Request(done)) = cores.on_timer(now, core, generation) {
                     response_times[done.slot as usize] = now.saturating_since(jobs[done.slot as usize].0);
                 }
             } else if let Some((now, cpu)) = jobs.get(next) {
                 calendar.advance_to(*now);
-                cores.arrive(*now, request_job(next as u32), *cpu);
+                cores.submit(*now, request_job(next as u32), *cpu);
                 next += 1;
             } else {
-                assert!(cores.balance(String::new()).holds() && cores.inside() == 0);
+                assert!(cores.balance(String::new()).holds() && cores.job_count() == 0);
                 return (response_times, events);
             }
-            while let Some(timer) = cores.next_ring() {
+            while let Some(timer) = cores.pop_timer() {
                 calendar.schedule(timer.at, (timer.core, timer.generation));
             }
         }
@@ -316,15 +316,15 @@ mod tests {
         let mut cores = Cores::new(2, TIME_SLICE);
         assert_eq!(cores.wait(), SimDuration::ZERO);
         for slot in 0..2 {
-            cores.arrive(at_ms(0), request_job(slot), ONE_MILLISECOND * 5);
+            cores.submit(at_ms(0), request_job(slot), ONE_MILLISECOND * 5);
         }
         assert_eq!(cores.wait(), SimDuration::ZERO, "all cores are busy, and the queue is empty");
         for slot in 2..11 {
-            cores.arrive(at_ms(0), request_job(slot), ONE_MILLISECOND * 1000);
+            cores.submit(at_ms(0), request_job(slot), ONE_MILLISECOND * 1000);
         }
-        cores.arrive(at_ms(0), request_job(11), ONE_MILLISECOND * 2);
+        cores.submit(at_ms(0), request_job(11), ONE_MILLISECOND * 2);
         assert_eq!(cores.wait(), ONE_MILLISECOND * 46);
-        assert_eq!(cores.lose_all().len(), 12);
+        assert_eq!(cores.drop_all().len(), 12);
         assert_eq!(cores.wait(), SimDuration::ZERO);
     }
 
@@ -334,13 +334,13 @@ mod tests {
         let costs: Vec<SimDuration> = (0..3)
             .map(|slot| {
                 let before = cores.busy_time();
-                cores.wakes(ONE_MILLISECOND * 2);
-                cores.arrive(at_ms(0), request_job(slot), ONE_MILLISECOND);
+                cores.charge_wakeup_cpu(ONE_MILLISECOND * 2);
+                cores.submit(at_ms(0), request_job(slot), ONE_MILLISECOND);
                 SimDuration::from_nanos(cores.busy_time().as_nanos() - before.as_nanos())
             })
             .collect();
         assert_eq!(costs, [ONE_MILLISECOND * 3, ONE_MILLISECOND * 2, ONE_MILLISECOND]);
-        assert_eq!(cores.next_ring().map(|timer| timer.at), Some(at_ms(1)), "the wake-up cost delays no job");
+        assert_eq!(cores.pop_timer().map(|timer| timer.at), Some(at_ms(1)), "the wake-up cost delays no job");
     }
 
     #[test]
@@ -372,12 +372,12 @@ mod tests {
     #[test]
     fn crash_drops_all_jobs_and_invalidates_timers() {
         let mut cores = Cores::new(1, TIME_SLICE);
-        cores.arrive(at_ms(0), request_job(0), ONE_MILLISECOND);
-        let timer = cores.next_ring().expect("the job has a timer");
-        cores.arrive(at_ms(0), request_job(1), ONE_MILLISECOND);
-        assert_eq!(cores.lose_all(), [request_job(1), request_job(0)]);
-        assert_eq!(cores.ask(at_ms(1), timer.core, timer.generation), None);
-        assert!(cores.balance(String::new()).holds() && cores.inside() == 0);
+        cores.submit(at_ms(0), request_job(0), ONE_MILLISECOND);
+        let timer = cores.pop_timer().expect("the job has a timer");
+        cores.submit(at_ms(0), request_job(1), ONE_MILLISECOND);
+        assert_eq!(cores.drop_all(), [request_job(1), request_job(0)]);
+        assert_eq!(cores.on_timer(at_ms(1), timer.core, timer.generation), None);
+        assert!(cores.balance(String::new()).holds() && cores.job_count() == 0);
     }
 
     /// Compares the cores with an M/M/c queue. With exponential service times, time slicing does not change the

@@ -287,7 +287,7 @@ impl ControlPlaneDemand {
             let decoding = if is_listed_from_etcd { response_mb / api.cache_mb_per_s } else { 0.0 };
             let cpu = (op.mean_cpu_seconds(requests.speaks_protobuf(), (objects, size), api) + decoding)
                 * load.cpu_factor.unwrap_or(1.0);
-            let max_seats = flow_control.widest(level);
+            let max_seats = flow_control.max_seats_per_request(level);
             let (width, fan_out) = match op.work() {
                 WorkKind::Write => {
                     writes += rate;

@@ -60,7 +60,7 @@ pub(crate) struct FastPathState {
     pub fast_path_request_count: u64,
     /// The number of requests that were recorded as latency samples since the samples were last cleared.
     pub(super) samples_taken: u64,
-    /// A cache for `is_in_sampling_interval`: the index of the last time interval that was queried, and the random
+    /// A cache for `check_sampling_interval`: the index of the last time interval that was queried, and the random
     /// number (0 to 1) drawn for that interval.
     cached_interval_draw: Option<(u64, f64)>,
     /// Whether any control plane component may currently renew or read its leader Lease without scheduling events. See
@@ -273,7 +273,7 @@ impl FastPathState {
         op: ApiOp,
         (entity, ordinal): (u64, u64),
     ) -> Option<RequestSample> {
-        if self.is_in_sampling_interval(key, now) {
+        if self.check_sampling_interval(key, now) {
             return None;
         }
         let samples = &self.servers[server.index()].samples;
@@ -285,7 +285,7 @@ impl FastPathState {
     /// Whether all requests at time `at` must be fully simulated and recorded for reuse. Time is divided into intervals
     /// of [`TIME_SLICE_LENGTH`], and a random subset of these intervals is chosen for sampling.
     #[inline]
-    pub(super) fn is_in_sampling_interval(&mut self, key: RunKey, at: SimTime) -> bool {
+    pub(super) fn check_sampling_interval(&mut self, key: RunKey, at: SimTime) -> bool {
         let slice = at.as_nanos() / TIME_SLICE_LENGTH.as_nanos();
         let (_, random) = match self.cached_interval_draw {
             Some(cached) if cached.0 == slice => cached,
@@ -320,8 +320,8 @@ impl FastPathState {
     pub(super) fn record_lease_fan_out(&mut self, parameters: &Parameters, api: &mut ApiLayer, count: u64) {
         for (server, state) in api.servers.iter_mut().zip(&self.servers) {
             if server.is_up() {
-                server.cores.wakes(parameters.api_server.wake_up_cpu * count);
-                server.cores.collects(state.lease_fan_out_cpu * count);
+                server.cores.charge_wakeup_cpu(parameters.api_server.wake_up_cpu * count);
+                server.cores.charge_fan_out_cpu(state.lease_fan_out_cpu * count);
             }
         }
     }

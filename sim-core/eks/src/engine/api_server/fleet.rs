@@ -131,7 +131,7 @@ impl Fleet {
     }
 
     /// Returns the instances in a lifecycle state, in launch order.
-    pub fn with(&self, state: ServerInstanceState) -> impl Iterator<Item = ApiServerId> {
+    pub fn servers_with_role(&self, state: ServerInstanceState) -> impl Iterator<Item = ApiServerId> {
         (0..).zip(&self.instances).filter(move |(_, instance)| instance.role == state).map(|(id, _)| ApiServerId(id))
     }
 
@@ -146,7 +146,7 @@ impl Fleet {
     pub fn begin_restarts(&mut self) -> bool {
         let can_start = self.restart_queue.is_empty();
         if can_start {
-            self.restart_queue = self.with(ServerInstanceState::Serving).collect();
+            self.restart_queue = self.servers_with_role(ServerInstanceState::Serving).collect();
         }
         can_start
     }
@@ -163,12 +163,12 @@ impl Fleet {
     }
 
     /// Returns the size and version of the control plane.
-    pub fn kind(&self) -> ApiServerSpec {
+    pub fn spec(&self) -> ApiServerSpec {
         self.kind
     }
 
     /// Returns the desired number of API servers.
-    pub fn wanted(&self) -> usize {
+    pub fn desired_count(&self) -> usize {
         self.desired_count
     }
 
@@ -243,8 +243,8 @@ impl Fleet {
 
     /// Returns the number of minor versions by which the oldest kubelet lags the API servers.
     pub(crate) fn kubelet_version_skew(&self, cluster: &ClusterState) -> u32 {
-        let groups = cluster.node_groups.iter().filter(|group| group.has() > 0);
-        groups.map(|group| self.kind().minor - group.kubelet).max().unwrap_or(0)
+        let groups = cluster.node_groups.iter().filter(|group| group.instance_count() > 0);
+        groups.map(|group| self.spec().minor - group.kubelet).max().unwrap_or(0)
     }
 }
 
@@ -256,7 +256,7 @@ mod tests {
 
     fn launch_instances_for_upgrade(fleet: &mut Fleet) -> RollingUpdate {
         let spec = ApiServerSpec { minor: 34, ..INITIAL_SPEC };
-        let old: Vec<ApiServerId> = fleet.with(ServerInstanceState::Serving).collect();
+        let old: Vec<ApiServerId> = fleet.servers_with_role(ServerInstanceState::Serving).collect();
         let new = old.iter().map(|_| fleet.launch(spec).expect("server IDs are available")).collect();
         let (started_at, duration) = (SimTime::ZERO, SimDuration::from_mins(12));
         RollingUpdate {
@@ -287,13 +287,13 @@ mod tests {
         let first = launch_instances_for_upgrade(&mut fleet);
         fleet.begin_roll(first.clone(), 2);
         assert_eq!(fleet.end_roll().map(|update| update.kind.minor), Some(34));
-        assert_eq!(fleet.kind().minor, 34);
+        assert_eq!(fleet.spec().minor, 34);
         fleet.begin_roll(
             RollingUpdate { kind: ApiServerSpec { minor: 35, ..INITIAL_SPEC }, returning: true, ..first },
             3,
         );
         fleet.end_roll();
-        assert_eq!((fleet.kind().minor, fleet.wanted()), (34, 2));
+        assert_eq!((fleet.spec().minor, fleet.desired_count()), (34, 2));
     }
 
     #[test]

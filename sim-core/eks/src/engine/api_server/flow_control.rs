@@ -95,7 +95,7 @@ impl FlowControl {
 
     /// Shortens the first period between seat redistributions to `fraction_left` (0 to 1) of its normal length. This
     /// keeps the API servers from all redistributing their seats at the same time.
-    pub fn is_in_its_rounds(&mut self, fraction_left: f64) {
+    pub fn stagger_borrowing_period(&mut self, fraction_left: f64) {
         self.period_ends_at = SimTime::ZERO + self.borrowing_period.scaled(fraction_left);
     }
 
@@ -125,12 +125,12 @@ impl FlowControl {
     }
 
     /// Returns a level's cumulative demand in seat-seconds, of both queued and executing requests.
-    pub fn seats_wanted(&self, level: Level) -> f64 {
+    pub fn demand_seat_seconds(&self, level: Level) -> f64 {
         self.levels[level.index()].demand.total_seat_seconds()
     }
 
     /// Returns the maximum number of seats that one request can take in a level.
-    pub fn widest(&self, level: Level) -> u64 {
+    pub fn max_seats_per_request(&self, level: Level) -> u64 {
         self.levels[level.index()].max_seats_per_request()
     }
 
@@ -161,7 +161,14 @@ impl FlowControl {
     }
 
     /// Executes, queues or rejects a request of a flow.
-    pub fn arrive(&mut self, now: SimTime, level: Level, flow: u64, request: RequestRef, width: Width) -> Admission {
+    pub fn start_request(
+        &mut self,
+        now: SimTime,
+        level: Level,
+        flow: u64,
+        request: RequestRef,
+        width: Width,
+    ) -> Admission {
         self.apply_due_redistributions(now);
         let admission = self.levels[level.index()].admit(now, flow, request, width);
         if let Admission::Queued(_) = admission {
@@ -171,11 +178,11 @@ impl FlowControl {
     }
 
     /// Finishes an executing request. Queued requests that get the released seats are returned by
-    /// [`FlowControl::next_seated`].
+    /// [`FlowControl::pop_dispatched`].
     ///
     /// A write may keep some seats, called final seats, while its watchers are notified. In that case, the result is
-    /// how long these seats stay occupied. Call [`FlowControl::last_seats_free`] after that time.
-    pub fn leave(&mut self, now: SimTime, seat: Seat) -> Option<SimDuration> {
+    /// how long these seats stay occupied. Call [`FlowControl::release_final_seats`] after that time.
+    pub fn finish_request(&mut self, now: SimTime, seat: Seat) -> Option<SimDuration> {
         self.apply_due_redistributions(now);
         let level = seat.level.index();
         self.levels[level].finish(now, seat);
@@ -184,14 +191,14 @@ impl FlowControl {
     }
 
     /// Releases the seats that a finished write kept while its watchers were being notified.
-    pub fn last_seats_free(&mut self, now: SimTime, level: Level, seats: u64) {
+    pub fn release_final_seats(&mut self, now: SimTime, level: Level, seats: u64) {
         self.apply_due_redistributions(now);
         self.levels[level.index()].release_final_seats(now, seats);
         self.dispatch(now, level.index());
     }
 
     /// Removes a request from its queue. Returns false if it is not queued.
-    pub fn give_up(&mut self, now: SimTime, level: Level, queue: u16, request: RequestRef) -> bool {
+    pub fn cancel_queued_request(&mut self, now: SimTime, level: Level, queue: u16, request: RequestRef) -> bool {
         self.apply_due_redistributions(now);
         let was_queued = self.levels[level.index()].cancel(now, queue, request);
         if was_queued {
@@ -201,32 +208,32 @@ impl FlowControl {
     }
 
     /// Records a rejection, and returns its `Retry-After` value in seconds.
-    pub fn retry_after(&mut self, now: SimTime, level: Level) -> u64 {
+    pub fn record_rejection(&mut self, now: SimTime, level: Level) -> u64 {
         self.levels[level.index()].retry_after_tracker.record_drop(now, self.max_retry_after_seconds)
     }
 
     /// Removes and returns the next request that has left its queue and acquired seats. The caller must then execute
     /// it.
-    pub fn next_seated(&mut self) -> Option<(RequestRef, Seat)> {
+    pub fn pop_dispatched(&mut self) -> Option<(RequestRef, Seat)> {
         self.dispatched_requests.pop_front()
     }
 
-    /// Returns the time at which the caller must call [`FlowControl::period_ends`]. Returns `None` if no request is
+    /// Returns the time at which the caller must call [`FlowControl::on_borrowing_period_end`]. Returns `None` if no request is
     /// queued, or if an earlier call has already asked for this timer.
-    pub fn alarm(&mut self) -> Option<SimTime> {
+    pub fn arm_borrowing_timer(&mut self) -> Option<SimTime> {
         let is_needed = !self.is_period_timer_set && self.levels.iter().any(|level| level.waiting_requests() > 0);
         self.is_period_timer_set |= is_needed;
         is_needed.then_some(self.period_ends_at)
     }
 
-    /// Redistributes the seats among the priority levels. Call it at the time that [`FlowControl::alarm`] returned.
-    pub fn period_ends(&mut self, now: SimTime) {
+    /// Redistributes the seats among the priority levels. Call it at the time that [`FlowControl::arm_borrowing_timer`] returned.
+    pub fn on_borrowing_period_end(&mut self, now: SimTime) {
         self.is_period_timer_set = false;
         self.apply_due_redistributions(now);
     }
 
     /// Drops all executing and queued requests, as when the API server dies. Returns the queued ones.
-    pub fn lose_all(&mut self, now: SimTime) -> Vec<RequestRef> {
+    pub fn drop_all(&mut self, now: SimTime) -> Vec<RequestRef> {
         let mut queued = Vec::new();
         for level in &mut self.levels {
             level.drop_all(now, &mut queued);
@@ -237,7 +244,7 @@ impl FlowControl {
     }
 
     /// Returns the number of executing and queued requests, over all levels.
-    pub fn inside(&self) -> u64 {
+    pub fn request_count(&self) -> u64 {
         self.levels.iter().map(PriorityLevel::in_flight_request_count).sum()
     }
 
@@ -390,39 +397,39 @@ mod tests {
         let mut flow = flow_control_with_only_system_level(1, |p| {
             (p.system_queues, p.system_hand_size, p.queue_length) = (1, 1, 2)
         });
-        let mut arrive = |slot| flow.arrive(at_secs(1), SYSTEM_LEVEL, 7, request(slot), Width::ONE);
+        let mut arrive = |slot| flow.start_request(at_secs(1), SYSTEM_LEVEL, 7, request(slot), Width::ONE);
         let seat = expect_seat(arrive(0));
         assert_eq!([1, 2, 3].map(arrive), [Admission::Queued(0), Admission::Queued(0), Admission::Rejected]);
         assert!(
-            flow.give_up(at_secs(2), SYSTEM_LEVEL, 0, request(1))
-                && !flow.give_up(at_secs(2), SYSTEM_LEVEL, 0, request(1))
+            flow.cancel_queued_request(at_secs(2), SYSTEM_LEVEL, 0, request(1))
+                && !flow.cancel_queued_request(at_secs(2), SYSTEM_LEVEL, 0, request(1))
         );
-        flow.leave(at_secs(3), seat);
-        let (next, seat) = flow.next_seated().expect("a request is queued");
+        flow.finish_request(at_secs(3), seat);
+        let (next, seat) = flow.pop_dispatched().expect("a request is queued");
         assert_eq!((next, seat.waited), (request(2), SimDuration::from_secs(2)));
-        flow.leave(at_secs(4), seat);
-        assert!(flow.next_seated().is_none() && flow.balance(String::new()).holds());
+        flow.finish_request(at_secs(4), seat);
+        assert!(flow.pop_dispatched().is_none() && flow.balance(String::new()).holds());
     }
 
     #[test]
     fn wide_request_at_queue_head_blocks_its_level_until_enough_seats_are_free() {
         let mut flow = flow_control_with_only_system_level(10, |p| (p.system_queues, p.system_hand_size) = (1, 1));
         let seats = [0, 1].map(|slot| {
-            expect_seat(flow.arrive(at_secs(0), SYSTEM_LEVEL, 0, request(slot), width_with_initial_seats(4)))
+            expect_seat(flow.start_request(at_secs(0), SYSTEM_LEVEL, 0, request(slot), width_with_initial_seats(4)))
         });
         assert_eq!(
-            flow.arrive(at_secs(0), SYSTEM_LEVEL, 0, request(2), width_with_initial_seats(8)),
+            flow.start_request(at_secs(0), SYSTEM_LEVEL, 0, request(2), width_with_initial_seats(8)),
             Admission::Queued(0)
         );
         assert_eq!(
-            flow.arrive(at_secs(0), SYSTEM_LEVEL, 0, request(3), Width::ONE),
+            flow.start_request(at_secs(0), SYSTEM_LEVEL, 0, request(3), Width::ONE),
             Admission::Queued(0),
             "two seats are free"
         );
-        flow.leave(at_secs(1), seats[0]);
-        assert_eq!(flow.next_seated(), None, "only six seats are free");
-        flow.leave(at_secs(2), seats[1]);
-        let dispatched = [0, 1].map(|_| flow.next_seated().map(|(request, _)| request));
+        flow.finish_request(at_secs(1), seats[0]);
+        assert_eq!(flow.pop_dispatched(), None, "only six seats are free");
+        flow.finish_request(at_secs(2), seats[1]);
+        let dispatched = [0, 1].map(|_| flow.pop_dispatched().map(|(request, _)| request));
         assert_eq!(dispatched, [Some(request(2)), Some(request(3))]);
     }
 
@@ -430,28 +437,31 @@ mod tests {
     fn final_seats_are_held_during_and_after_the_request() {
         let mut flow = flow_control_with_only_system_level(10, |p| (p.system_queues, p.system_hand_size) = (1, 1));
         let width = Width::of_write(100, 10, &Parameters::default().flow_control);
-        let seat = expect_seat(flow.arrive(at_secs(0), SYSTEM_LEVEL, 0, request(0), width));
+        let seat = expect_seat(flow.start_request(at_secs(0), SYSTEM_LEVEL, 0, request(0), width));
         assert_eq!(flow.seats_used(SYSTEM_LEVEL), 10);
-        assert_eq!(flow.arrive(at_secs(0), SYSTEM_LEVEL, 0, request(1), Width::ONE), Admission::Queued(0));
-        let after = flow.leave(at_secs(1), seat);
-        assert_eq!((after, flow.next_seated()), (Some(width.after), None), "the events are being sent");
-        flow.last_seats_free(at_secs(1) + width.after, SYSTEM_LEVEL, 10);
-        assert_eq!(flow.next_seated().map(|(request, _)| request), Some(request(1)));
+        assert_eq!(flow.start_request(at_secs(0), SYSTEM_LEVEL, 0, request(1), Width::ONE), Admission::Queued(0));
+        let after = flow.finish_request(at_secs(1), seat);
+        assert_eq!((after, flow.pop_dispatched()), (Some(width.after), None), "the events are being sent");
+        flow.release_final_seats(at_secs(1) + width.after, SYSTEM_LEVEL, 10);
+        assert_eq!(flow.pop_dispatched().map(|(request, _)| request), Some(request(1)));
     }
 
     /// With fair queuing, a flow's only request does not wait for the forty requests of another flow.
     #[test]
     fn flow_with_one_request_is_served_before_the_backlog_of_another_flow() {
         let mut flow = flow_control_with_only_system_level(1, |p| p.system_hand_size = 1);
-        let mut seat = expect_seat(flow.arrive(at_secs(0), SYSTEM_LEVEL, 1, request(0), Width::ONE));
+        let mut seat = expect_seat(flow.start_request(at_secs(0), SYSTEM_LEVEL, 1, request(0), Width::ONE));
         for slot in 1..40 {
-            assert_eq!(flow.arrive(at_secs(0), SYSTEM_LEVEL, 1, request(slot), Width::ONE), Admission::Queued(1));
+            assert_eq!(
+                flow.start_request(at_secs(0), SYSTEM_LEVEL, 1, request(slot), Width::ONE),
+                Admission::Queued(1)
+            );
         }
-        assert_eq!(flow.arrive(at_secs(0), SYSTEM_LEVEL, 2, request(99), Width::ONE), Admission::Queued(2));
+        assert_eq!(flow.start_request(at_secs(0), SYSTEM_LEVEL, 2, request(99), Width::ONE), Admission::Queued(2));
         let mut order = Vec::new();
         for second in 1..=3 {
-            flow.leave(at_secs(second), seat);
-            let (next, next_seat) = flow.next_seated().expect("requests are queued");
+            flow.finish_request(at_secs(second), seat);
+            let (next, next_seat) = flow.pop_dispatched().expect("requests are queued");
             (seat, order) = (next_seat, [order, vec![next.slot]].concat());
         }
         assert!(order.contains(&99), "{order:?}");
@@ -467,33 +477,39 @@ mod tests {
         let idle = flow.seats(SYSTEM_LEVEL);
         let seats: Vec<Seat> = (0..idle as u32)
             .map(|slot| {
-                expect_seat(flow.arrive(at_secs(1), SYSTEM_LEVEL, u64::from(slot) * 7919, request(slot), Width::ONE))
+                expect_seat(flow.start_request(
+                    at_secs(1),
+                    SYSTEM_LEVEL,
+                    u64::from(slot) * 7919,
+                    request(slot),
+                    Width::ONE,
+                ))
             })
             .collect();
         let queued = (0..300).filter(|slot| {
             let admission =
-                flow.arrive(at_secs(1), SYSTEM_LEVEL, slot * 104_729, request(1000 + *slot as u32), Width::ONE);
+                flow.start_request(at_secs(1), SYSTEM_LEVEL, slot * 104_729, request(1000 + *slot as u32), Width::ONE);
             matches!(admission, Admission::Queued(_))
         });
-        assert_eq!((queued.count(), flow.alarm()), (300, Some(at_secs(10))));
-        flow.period_ends(at_secs(10));
+        assert_eq!((queued.count(), flow.arm_borrowing_timer()), (300, Some(at_secs(10))));
+        flow.on_borrowing_period_end(at_secs(10));
         let busy_seats = flow.seats(SYSTEM_LEVEL);
         assert!(busy_seats > 2 * idle, "{idle} seats, then {busy_seats}");
         assert_eq!(
-            std::iter::from_fn(|| flow.next_seated()).count() as u64,
+            std::iter::from_fn(|| flow.pop_dispatched()).count() as u64,
             busy_seats - idle,
             "borrowed seats are used at once"
         );
         assert!(flow.seats(Level::WorkloadLow) >= 24 && flow.seats(Level::LeaderElection) >= 25);
         assert!(sum(&flow).abs_diff(602) <= 3, "{}", sum(&flow));
         for seat in seats {
-            flow.leave(at_secs(11), seat);
+            flow.finish_request(at_secs(11), seat);
         }
         let busy = (0..200).map(|slot| {
-            flow.arrive(at_secs(12), Level::WorkloadLow, slot * 7919, request(5000 + slot as u32), Width::ONE)
+            flow.start_request(at_secs(12), Level::WorkloadLow, slot * 7919, request(5000 + slot as u32), Width::ONE)
         });
         assert!(busy.filter(|admission| matches!(admission, Admission::Seated(_))).count() < 100);
-        flow.period_ends(at_secs(20));
+        flow.on_borrowing_period_end(at_secs(20));
         assert!(flow.seats(Level::WorkloadLow) >= 200, "its high-water mark, up to its nominal seats");
     }
 }

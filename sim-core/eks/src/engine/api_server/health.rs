@@ -113,7 +113,7 @@ impl ControlPlaneHealth<'_> {
             return is_link_ready && self.etcd.raft.is_up(member);
         }
         let running_members = self.running_etcd_member_count();
-        let has_leader = matches!(self.etcd.raft.view(member), MemberRole::Leads | MemberRole::Follows(_));
+        let has_leader = matches!(self.etcd.raft.role(member), MemberRole::Leads | MemberRole::Follows(_));
         is_link_ready && has_leader && 2 * running_members > self.etcd.raft.ids().count()
     }
 

@@ -175,8 +175,8 @@ impl Nlb {
     }
 
     /// Restarts an NLB node's periodic health checks of a target. Returns the sequence number of the new series of
-    /// checks, for [`Nlb::is_round`].
-    pub fn begin_round(&mut self, node: ZoneId, server: ApiServerId) -> u32 {
+    /// checks, for [`Nlb::is_health_check_current`].
+    pub fn restart_health_checks(&mut self, node: ZoneId, server: ApiServerId) -> u32 {
         let health = self.target_health_mut(node, server).expect("only registered targets are checked");
         health.health_check_generation += 1;
         health.consecutive_results_toward_change = 0;
@@ -184,8 +184,8 @@ impl Nlb {
     }
 
     /// Whether an NLB node's series of health checks of a target is still running. `generation` is the number that
-    /// [`Nlb::begin_round`] returned for the series. Returns false if the target has been deregistered.
-    pub fn is_round(&self, node: ZoneId, server: ApiServerId, generation: u32) -> bool {
+    /// [`Nlb::restart_health_checks`] returned for the series. Returns false if the target has been deregistered.
+    pub fn is_health_check_current(&self, node: ZoneId, server: ApiServerId, generation: u32) -> bool {
         let is_registered =
             self.targets.get(server.index()).and_then(Option::as_ref).is_some_and(|target| target.is_registered);
         is_registered
@@ -193,9 +193,9 @@ impl Nlb {
     }
 
     /// Records the result of a health check. Returns `None` if the target's health status stays the same. Otherwise
-    /// returns whether the target is healthy, and the sequence number of the change for [`Nlb::route`]. A new target
+    /// returns whether the target is healthy, and the sequence number of the change for [`Nlb::apply_health_change`]. A new target
     /// becomes healthy after a single successful check.
-    pub fn checked(&mut self, node: ZoneId, server: ApiServerId, passed: bool) -> Option<(bool, u32)> {
+    pub fn record_health_check(&mut self, node: ZoneId, server: ApiServerId, passed: bool) -> Option<(bool, u32)> {
         let (healthy_threshold, unhealthy_threshold) = (self.healthy_threshold, self.unhealthy_threshold);
         let health = self.target_health_mut(node, server)?;
         if passed == health.is_healthy {
@@ -218,7 +218,7 @@ impl Nlb {
     }
 
     /// Applies a target's status change to an NLB node's routing, unless a later change has superseded it.
-    pub fn route(&mut self, node: ZoneId, server: ApiServerId, change: u32) {
+    pub fn apply_health_change(&mut self, node: ZoneId, server: ApiServerId, change: u32) {
         if let Some(health) = self.target_health_mut(node, server).filter(|health| health.status_change_count == change)
         {
             health.receives_traffic = health.is_healthy;
@@ -227,7 +227,7 @@ impl Nlb {
 
     /// Marks a zone's NLB node as unreachable. Without cross-zone load balancing, no other NLB node checks the targets
     /// in that zone. These targets then become unhealthy, and must pass their health checks again.
-    pub fn address_dies(&mut self, zone: ZoneId) {
+    pub fn mark_node_unreachable(&mut self, zone: ZoneId) {
         let cross_zone = self.cross_zone;
         if let Some(node) = &mut self.nodes[zone.index()] {
             node.is_reachable = false;
@@ -240,7 +240,7 @@ impl Nlb {
     }
 
     /// Marks a zone's NLB node as reachable again.
-    pub fn address_lives(&mut self, zone: ZoneId) {
+    pub fn mark_node_reachable(&mut self, zone: ZoneId) {
         if let Some(node) = &mut self.nodes[zone.index()] {
             node.is_reachable = true;
         }
@@ -248,7 +248,7 @@ impl Nlb {
 
     /// Counts a DNS update for a zone's NLB node, and returns the update's sequence number. The caller uses that number
     /// as the key for drawing the update's delay.
-    pub fn next_publication(&mut self, zone: ZoneId) -> u32 {
+    pub fn count_dns_update(&mut self, zone: ZoneId) -> u32 {
         let node = self.nodes[zone.index()].as_mut().expect("only a zone with a node changes DNS");
         node.dns_update_count += 1;
         node.dns_update_count
@@ -260,7 +260,7 @@ impl Nlb {
     ///
     /// If no NLB node qualifies, DNS fails open and lists all reachable nodes. If none is reachable, it lists all
     /// nodes.
-    pub fn answer(&self) -> Addresses {
+    pub fn dns_addresses(&self) -> Addresses {
         let zones = |include: &dyn Fn(ZoneId, &NlbNode) -> bool| {
             let numbered = (0u8..).map(ZoneId).zip(&self.nodes);
             let chosen = numbered.filter(|(zone, node)| {
@@ -312,10 +312,10 @@ mod tests {
 
     fn make_target_unhealthy(balancer: &mut Nlb, node: ZoneId, server: u16) {
         let server = ApiServerId(server);
-        assert_eq!(balancer.checked(node, server, false), None, "one failed check is not enough");
-        let (healthy, change) = balancer.checked(node, server, false).expect("the second one counts");
+        assert_eq!(balancer.record_health_check(node, server, false), None, "one failed check is not enough");
+        let (healthy, change) = balancer.record_health_check(node, server, false).expect("the second one counts");
         assert!(!healthy);
-        balancer.route(node, server, change);
+        balancer.apply_health_change(node, server, change);
     }
 
     #[test]
@@ -323,9 +323,9 @@ mod tests {
         let mut balancer = balancer(false, &[ZONE_A, ZONE_C]);
         make_target_unhealthy(&mut balancer, ZONE_A, 0);
         for _ in 0..4 {
-            assert_eq!(balancer.checked(ZONE_A, ApiServerId(0), true), None);
+            assert_eq!(balancer.record_health_check(ZONE_A, ApiServerId(0), true), None);
         }
-        assert_eq!(balancer.checked(ZONE_A, ApiServerId(0), true), Some((true, 2)));
+        assert_eq!(balancer.record_health_check(ZONE_A, ApiServerId(0), true), Some((true, 2)));
     }
 
     #[test]
@@ -334,9 +334,10 @@ mod tests {
         balancer.register(ApiServerId(1), ZONE_C);
         let mut draw = RunKey::new(1, 0).draw(StreamId::new("test"), 0, 0);
         assert!((0..20).all(|_| balancer.choose(ZONE_A, &mut draw) == Some(ApiServerId(0))));
-        let (healthy, change) = balancer.checked(ZONE_A, ApiServerId(1), true).expect("one check is enough");
+        let (healthy, change) =
+            balancer.record_health_check(ZONE_A, ApiServerId(1), true).expect("one check is enough");
         assert!(healthy);
-        balancer.route(ZONE_A, ApiServerId(1), change);
+        balancer.apply_health_change(ZONE_A, ApiServerId(1), change);
         assert!((0..50).any(|_| balancer.choose(ZONE_A, &mut draw) == Some(ApiServerId(1))));
     }
 
@@ -344,21 +345,21 @@ mod tests {
     fn dns_lists_reachable_nodes_with_healthy_targets_and_fails_open() {
         let both = Addresses::of([ZONE_A, ZONE_C].into_iter());
         let mut balancer = balancer(false, &[ZONE_A, ZONE_C]);
-        assert_eq!(balancer.answer(), both);
-        balancer.address_dies(ZONE_A);
-        assert_eq!(balancer.answer(), both.without(Address::balancer(ZONE_A)));
+        assert_eq!(balancer.dns_addresses(), both);
+        balancer.mark_node_unreachable(ZONE_A);
+        assert_eq!(balancer.dns_addresses(), both.without(Address::balancer(ZONE_A)));
         make_target_unhealthy(&mut balancer, ZONE_C, 1);
         assert_eq!(
-            balancer.answer(),
+            balancer.dns_addresses(),
             both.without(Address::balancer(ZONE_A)),
             "no healthy target: the reachable node stays"
         );
-        balancer.address_lives(ZONE_A);
-        assert_eq!(balancer.answer(), both, "neither zone has a healthy target yet");
+        balancer.mark_node_reachable(ZONE_A);
+        assert_eq!(balancer.dns_addresses(), both, "neither zone has a healthy target yet");
         for _ in 0..5 {
-            balancer.checked(ZONE_A, ApiServerId(0), true);
+            balancer.record_health_check(ZONE_A, ApiServerId(0), true);
         }
-        assert_eq!(balancer.answer(), both.without(Address::balancer(ZONE_C)));
+        assert_eq!(balancer.dns_addresses(), both.without(Address::balancer(ZONE_C)));
     }
 
     #[test]

@@ -39,13 +39,14 @@ impl LoadMeter {
             let consumed = cpu.as_secs_f64() - std::mem::replace(&mut last.cpu, cpu).as_secs_f64();
             is_light &= consumed <= MAX_CPU_UTILIZATION * seconds * server.cores.count() as f64;
             for level in Level::ALL {
-                let (seats, demand) = (server.flow_control.seats(level), server.flow_control.seats_wanted(level));
+                let (seats, demand) =
+                    (server.flow_control.seats(level), server.flow_control.demand_seat_seconds(level));
                 let consumed = demand - std::mem::replace(&mut last.seat_seconds[level.index()], demand);
                 last.is_level_busy[level.index()] = consumed > MAX_SEAT_UTILIZATION * seconds * seats as f64;
             }
         }
         self.etcd_cpu_seconds.resize(etcd.raft.ids().count(), 0.0);
-        for ((cpu, cores), before) in etcd.cpus.wanted().zip(&mut self.etcd_cpu_seconds) {
+        for ((cpu, cores), before) in etcd.cpus.cpu_demand_and_capacity().zip(&mut self.etcd_cpu_seconds) {
             is_light &= cpu - std::mem::replace(before, cpu) <= MAX_CPU_UTILIZATION * seconds * cores;
         }
         is_light

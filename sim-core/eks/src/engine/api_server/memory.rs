@@ -24,7 +24,7 @@ impl Memory {
 
     /// Allocates `bytes` for a request. `cache_bytes` is the current size of the watch cache. Returns false if the API
     /// server's total memory usage then exceeds its capacity.
-    pub fn takes(&mut self, bytes: u64, cache_bytes: u64) -> bool {
+    pub fn allocate(&mut self, bytes: u64, cache_bytes: u64) -> bool {
         self.request_bytes += bytes;
         let used = cache_bytes + self.request_bytes;
         self.peak_bytes = self.peak_bytes.max(used);
@@ -32,19 +32,19 @@ impl Memory {
     }
 
     /// Frees the memory of a request.
-    pub fn frees(&mut self, bytes: u64) {
+    pub fn free(&mut self, bytes: u64) {
         self.request_bytes -= bytes;
     }
 
     /// Frees the memory of all requests, as when the process exits.
-    pub fn is_lost(&mut self) {
+    pub fn free_all(&mut self) {
         self.request_bytes = 0;
     }
 
     /// Returns the peak memory utilization since the last call, and resets the peak. The utilization is the memory of
     /// the requests and the watch cache, divided by the memory that remains after the server's fixed base usage.
     /// `cache_bytes` is the current size of the watch cache in bytes.
-    pub fn look(&mut self, cache_bytes: u64) -> f64 {
+    pub fn take_peak_utilization(&mut self, cache_bytes: u64) -> f64 {
         let used = cache_bytes + self.request_bytes;
         let peak = std::mem::replace(&mut self.peak_bytes, used).max(used);
         peak as f64 / self.capacity_bytes.saturating_sub(self.base_bytes).max(1) as f64
@@ -73,14 +73,18 @@ mod tests {
         let mut parameters = Parameters::default().api_server;
         (parameters.memory_gib, parameters.base_memory_gib) = (4.0, 1.0);
         let (mut memory, gib) = (Memory::new(&parameters), 1 << 30);
-        assert!(memory.takes(gib, gib) && memory.takes(gib, gib) && !memory.takes(1, gib));
-        memory.frees(gib);
-        assert!(memory.takes(gib - 1, gib));
-        assert!(memory.look(gib) > 1.0, "the peak demand exceeded the capacity");
-        memory.frees(gib);
-        assert_eq!(memory.look(gib), 1.0, "the usage at the start of the window");
-        assert_eq!(memory.look(gib), 2.0 / 3.0, "the cache and one LIST use 2 of the 3 GiB above the base");
-        memory.is_lost();
-        assert!(memory.takes(2 * gib, gib));
+        assert!(memory.allocate(gib, gib) && memory.allocate(gib, gib) && !memory.allocate(1, gib));
+        memory.free(gib);
+        assert!(memory.allocate(gib - 1, gib));
+        assert!(memory.take_peak_utilization(gib) > 1.0, "the peak demand exceeded the capacity");
+        memory.free(gib);
+        assert_eq!(memory.take_peak_utilization(gib), 1.0, "the usage at the start of the window");
+        assert_eq!(
+            memory.take_peak_utilization(gib),
+            2.0 / 3.0,
+            "the cache and one LIST use 2 of the 3 GiB above the base"
+        );
+        memory.free_all();
+        assert!(memory.allocate(2 * gib, gib));
     }
 }

@@ -189,7 +189,7 @@ mod tests {
         watches.open(0, PodWatch::new(SimTime::ZERO, SimTime::ZERO, reader, &cache));
         let mut lagging = Vec::new();
         for now in (1..3000).map(|change| at_ms(20 * change)) {
-            cache.changes(now, Pods);
+            cache.record_change(now, Pods);
             watches.on_fan_out_submitted(&cache);
             watches.dispatch(now, &cache, &mut lagging);
             if let Some((_, reason)) = lagging.pop() {

@@ -101,7 +101,7 @@ impl<'a> RequestCosts<'a> {
     pub(super) fn required_seats(&self, slot: u32, level: Level) -> Width {
         let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
         let parameters = &self.model.parameters;
-        let max_seats = self.api.servers[server.index()].flow_control.widest(level);
+        let max_seats = self.api.servers[server.index()].flow_control.max_seats_per_request(level);
         match op.work() {
             _ if !parameters.flow_control.enabled => Width::ONE,
             WorkKind::QuorumRead | WorkKind::Stream => Width::ONE,

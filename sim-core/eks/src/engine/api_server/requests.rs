@@ -152,12 +152,12 @@ impl Request {
     }
 
     /// Whether the API server has yet to respond. This is true while the request travels to the server or is processed.
-    pub fn is_in_hand(&self) -> bool {
+    pub fn is_pending_on_server(&self) -> bool {
         !matches!(self.standing, ServerPhase::Outside | ServerPhase::Cancelled(_))
     }
 
     /// Starts a new attempt to call etcd. Events that were scheduled for earlier attempts become stale.
-    pub fn next_try(&mut self) {
+    pub fn start_etcd_attempt(&mut self) {
         self.etcd_try = self.etcd_try.wrapping_add(1);
         self.call = MemberCall::UnderWay;
     }
@@ -252,12 +252,12 @@ impl Requests {
 
     /// Returns a handle to the request at index `slot`. Events carry this handle, so that their handlers can detect
     /// that another request has reused the index.
-    pub fn life(&self, slot: u32) -> RequestRef {
+    pub fn handle_of(&self, slot: u32) -> RequestRef {
         RequestRef { slot, generation: self.at(slot).generation }
     }
 
     /// Whether the request that a handle refers to still exists.
-    pub fn lives(&self, request: RequestRef) -> bool {
+    pub fn is_current(&self, request: RequestRef) -> bool {
         self.at(request.slot).generation == request.generation
     }
 
@@ -287,7 +287,7 @@ impl Requests {
     /// Returns the simulation event that runs `step` for the request at index `slot`.
     #[inline]
     pub(crate) fn event_for_step(&self, slot: u32, step: RequestStep) -> Event {
-        Event::Request(self.life(slot), step)
+        Event::Request(self.handle_of(slot), step)
     }
 
     /// Whether the API server sends a GOAWAY with its response.
@@ -363,7 +363,7 @@ impl Requests {
     /// exist.
     pub(crate) fn drop_all_from_server(&mut self, dropped: Vec<RequestRef>) {
         for request in dropped {
-            if self.lives(request) {
+            if self.is_current(request) {
                 self.drop_from_server(request.slot);
             }
         }
@@ -379,7 +379,7 @@ mod tests {
         let mut requests = Requests::default();
         let node = NodeId(0);
         let slot = requests.add(Caller::Kubelet(node), ApiOp::RenewLease(node), (0, 1), 0, SimTime::ZERO);
-        let reference = requests.life(slot);
+        let reference = requests.handle_of(slot);
         (requests, reference)
     }
 
@@ -389,21 +389,21 @@ mod tests {
         let request = requests.at_mut(reference.slot);
         (request.passage, request.entry) = (ClientPhase::Over, LogEntryState::Proposed);
         requests.free_if_over(reference.slot);
-        assert!(requests.lives(reference));
+        assert!(requests.is_current(reference));
         requests.at_mut(reference.slot).entry = LogEntryState::Committed;
         requests.free_if_over(reference.slot);
-        assert!(!requests.lives(reference));
+        assert!(!requests.is_current(reference));
     }
 
     #[test]
     fn server_owes_a_response_only_while_the_request_is_arriving_or_in_progress() {
         let (mut requests, reference) = table_with_one_request();
         let request = requests.at_mut(reference.slot);
-        assert!(request.is_awaited() && !request.is_in_hand());
+        assert!(request.is_awaited() && !request.is_pending_on_server());
         request.standing = ServerPhase::Arriving;
-        assert!(request.is_in_hand());
+        assert!(request.is_pending_on_server());
         request.standing = ServerPhase::Outside;
-        assert!(!request.is_in_hand());
+        assert!(!request.is_pending_on_server());
     }
 
     #[test]

@@ -17,7 +17,7 @@ impl ScalingState {
     /// A size is given as the number of scale-ups above the smallest size. `current_size` is the size of the control
     /// plane, and `required_size` is the minimum size for the cluster's node count. `utilization` is the higher of the
     /// CPU utilization and the utilization of the API Priority and Fairness seats.
-    pub fn look(
+    pub fn evaluate(
         &mut self,
         utilization: f64,
         required_size: u8,
@@ -51,12 +51,15 @@ mod tests {
     fn control_plane_scales_up_after_three_high_evaluations_and_down_after_thirty_low_ones() {
         let parameters = Parameters::default().scaling;
         let mut scaling = ScalingState::default();
-        let results = [0.9, 0.9, 0.5, 0.9, 0.9].map(|utilization| scaling.look(utilization, 0, 0, &parameters));
+        let results = [0.9, 0.9, 0.5, 0.9, 0.9].map(|utilization| scaling.evaluate(utilization, 0, 0, &parameters));
         assert_eq!(results, [None; 5], "not in a row");
-        assert_eq!(scaling.look(0.9, 0, 0, &parameters), Some(1));
-        assert!((0..29).all(|_| scaling.look(0.1, 0, 1, &parameters).is_none()));
-        assert_eq!(scaling.look(0.1, 0, 1, &parameters), Some(0));
-        assert!((0..40).all(|_| scaling.look(0.1, 1, 1, &parameters).is_none()), "the node count requires this size");
-        assert_eq!(scaling.look(0.1, 2, 1, &parameters), Some(2));
+        assert_eq!(scaling.evaluate(0.9, 0, 0, &parameters), Some(1));
+        assert!((0..29).all(|_| scaling.evaluate(0.1, 0, 1, &parameters).is_none()));
+        assert_eq!(scaling.evaluate(0.1, 0, 1, &parameters), Some(0));
+        assert!(
+            (0..40).all(|_| scaling.evaluate(0.1, 1, 1, &parameters).is_none()),
+            "the node count requires this size"
+        );
+        assert_eq!(scaling.evaluate(0.1, 2, 1, &parameters), Some(2));
     }
 }

@@ -58,7 +58,7 @@ pub struct ApiServer {
     pub cores: Cores,
     /// The total number of API Priority and Fairness seats, over all priority levels.
     pub seats: u64,
-    /// The total CPU time at the last call of [`ApiServer::cpu_since_asked`].
+    /// The total CPU time at the last call of [`ApiServer::sample_cpu_time`].
     cpu_time_at_last_sample: SimDuration,
     phase: Phase,
     /// Whether the machine is down, so that packets get no response.
@@ -149,7 +149,7 @@ impl ApiServer {
 
     /// Moves the process from phase `from` to phase `to`. Returns `false`, and changes nothing, if the current phase is
     /// not `from`.
-    pub fn goes(&mut self, from: Phase, to: Phase) -> bool {
+    pub fn try_transition(&mut self, from: Phase, to: Phase) -> bool {
         let matches = self.phase == from;
         if matches {
             self.phase = to;
@@ -172,7 +172,7 @@ impl ApiServer {
     }
 
     /// Returns the CPU time that was submitted to the cores since the previous call of this method.
-    pub fn cpu_since_asked(&mut self) -> SimDuration {
+    pub fn sample_cpu_time(&mut self) -> SimDuration {
         let total = self.cores.busy_time();
         let since = total.as_nanos().saturating_sub(self.cpu_time_at_last_sample.as_nanos());
         self.cpu_time_at_last_sample = total;
@@ -181,12 +181,12 @@ impl ApiServer {
 
     /// Whether no request is executing or queued.
     pub fn is_idle(&self) -> bool {
-        self.flow_control.inside() == 0
+        self.flow_control.request_count() == 0
     }
 
     /// Returns the generation of the process, which increases at each crash. Requests sent to an earlier generation are
     /// lost.
-    pub fn life(&self) -> u32 {
+    pub fn generation(&self) -> u32 {
         self.generation
     }
 
@@ -203,7 +203,7 @@ impl ApiServer {
     }
 
     /// Simulates a failure of the whole machine. Returns the requests that are lost, as [`ApiServer::crash`] does.
-    pub fn die(&mut self, now: SimTime, cause: Cause) -> Vec<RequestRef> {
+    pub fn fail_machine(&mut self, now: SimTime, cause: Cause) -> Vec<RequestRef> {
         self.is_machine_down = true;
         self.crash(now, cause)
     }
@@ -215,11 +215,11 @@ impl ApiServer {
             self.phase = Phase::Down { since: now, cause };
         }
         self.generation += 1;
-        self.memory.is_lost();
+        self.memory.free_all();
         self.pod_watches.on_crash();
         self.fan_out = SimDuration::ZERO;
-        let mut dropped = self.flow_control.lose_all(now);
-        for job in self.cores.lose_all() {
+        let mut dropped = self.flow_control.drop_all(now);
+        for job in self.cores.drop_all() {
             if let CpuJob::Request(request) = job {
                 dropped.push(request);
             }

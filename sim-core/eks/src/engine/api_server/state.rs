@@ -92,13 +92,14 @@ impl ApiLayer {
     /// Whether a request's API server has kept running, without a crash or restart, since the request was sent.
     pub(crate) fn has_server_run_since_send(&self, requests: &Requests, slot: u32) -> bool {
         let request = requests.at(slot);
-        self.servers[request.server.index()].life() == request.server_life
+        self.servers[request.server.index()].generation() == request.server_life
     }
 
     /// Picks a zone that is up and has the fewest API servers. If all zones are down, returns the zone of `server`.
     pub(super) fn pick_zone_for_new_server(&self, zones: &Zones, key: RunKey, server: ApiServerId) -> ZoneId {
         let servers_in = |zone: &ZoneId| {
-            let count = |role| self.fleet.with(role).filter(|id| self.servers[id.index()].zone == *zone).count();
+            let count =
+                |role| self.fleet.servers_with_role(role).filter(|id| self.servers[id.index()].zone == *zone).count();
             count(ServerInstanceState::Serving) + count(ServerInstanceState::Launching)
         };
         let healthy_zones = || (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| zones.has_power(*zone));
@@ -130,13 +131,14 @@ impl ApiLayer {
     /// last call, and the current utilization of the API Priority and Fairness seats.
     pub(super) fn measure_utilization(&mut self, parameters: &Parameters) -> f64 {
         let period = parameters.scaling.period.as_secs_f64();
-        let serving: Vec<usize> = self.fleet.with(ServerInstanceState::Serving).map(|server| server.index()).collect();
+        let serving: Vec<usize> =
+            self.fleet.servers_with_role(ServerInstanceState::Serving).map(|server| server.index()).collect();
         let (mut cpu, mut cores, mut in_flight, mut seats) = (0.0, 0.0, 0.0, 0.0);
         for server in serving {
             let api_server = &mut self.servers[server];
-            cpu += api_server.cpu_since_asked().as_secs_f64();
+            cpu += api_server.sample_cpu_time().as_secs_f64();
             cores += api_server.cores.count() as f64;
-            in_flight += api_server.flow_control.inside() as f64;
+            in_flight += api_server.flow_control.request_count() as f64;
             seats += api_server.seats as f64;
         }
         if cores == 0.0 {

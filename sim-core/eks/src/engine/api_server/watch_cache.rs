@@ -48,7 +48,7 @@ impl WatchCache {
     }
 
     /// Empties the cache, as when the process starts.
-    pub fn starts(&mut self, now: SimTime) {
+    pub fn reset(&mut self, now: SimTime) {
         self.is_initialized = false;
         self.history_start = now;
         for history in &mut self.histories {
@@ -57,7 +57,7 @@ impl WatchCache {
     }
 
     /// Marks the cache as initialized.
-    pub fn is_filled_now(&mut self) {
+    pub fn mark_initialized(&mut self) {
         self.is_initialized = true;
     }
 
@@ -67,7 +67,7 @@ impl WatchCache {
     }
 
     /// Appends a change to the history of `resource`. A full history is resized or drops its oldest changes.
-    pub fn changes(&mut self, now: SimTime, resource: Resource) {
+    pub fn record_change(&mut self, now: SimTime, resource: Resource) {
         let history = &mut self.histories[resource as usize];
         if history.changes.len() >= history.capacity {
             history.resize(now, self.min_capacity, self.max_capacity, self.target_history_duration);
@@ -140,7 +140,7 @@ mod tests {
         let resumes_after_60_s = |parameters: &WatchCacheParameters| {
             let mut cache = WatchCache::new(parameters);
             for change in 0..100_000 {
-                cache.changes(at_ms(2 * change), Resource::Leases); // 500 changes per second
+                cache.record_change(at_ms(2 * change), Resource::Leases); // 500 changes per second
             }
             (cache.can_resume(Resource::Leases, at_ms(140_000)), cache.can_resume(Resource::Leases, at_ms(1_000)))
         };
@@ -153,12 +153,12 @@ mod tests {
     fn rarely_changed_resource_keeps_its_history_until_a_restart() {
         let mut cache = WatchCache::new(&Parameters::default().watch_cache);
         for change in 0..90 {
-            cache.changes(at_ms(60_000 * change), Resource::Pods);
+            cache.record_change(at_ms(60_000 * change), Resource::Pods);
         }
         assert!(cache.can_resume(Resource::Pods, at_ms(0)), "a hundred changes are kept, however old");
-        cache.starts(at_ms(6_000_000));
+        cache.reset(at_ms(6_000_000));
         assert!(!cache.can_resume(Resource::Pods, at_ms(5_999_000)) && !cache.is_filled());
-        cache.is_filled_now();
+        cache.mark_initialized();
         assert!(cache.can_resume(Resource::Pods, at_ms(6_000_000)) && cache.is_filled());
     }
 }

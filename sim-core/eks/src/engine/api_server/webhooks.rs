@@ -101,12 +101,12 @@ impl Webhooks {
     }
 
     /// Starts a failure of a webhook.
-    pub fn fails(&mut self, webhook: usize, mode: WebhookFailureMode, cause: Cause) {
+    pub fn start_failure(&mut self, webhook: usize, mode: WebhookFailureMode, cause: Cause) {
         self.failures[webhook] = Some((mode, cause));
     }
 
     /// Ends the failure of a webhook.
-    pub fn recovers(&mut self, webhook: usize) {
+    pub fn end_failure(&mut self, webhook: usize) {
         self.failures[webhook] = None;
     }
 
@@ -117,7 +117,7 @@ impl Webhooks {
 
     /// Updates the endpoints of every webhook that is served by the workload with index `workload`. Adds `pod` if
     /// `is_endpoint` is true, and removes `pod` otherwise.
-    pub fn lists(&mut self, workload: usize, pod: PodId, is_endpoint: bool) {
+    pub fn update_endpoint(&mut self, workload: usize, pod: PodId, is_endpoint: bool) {
         for service in self.services.iter_mut().filter(|service| service.workload_index == Some(workload)) {
             service.has_had_endpoint |= is_endpoint;
             match (service.endpoints.binary_search(&pod), is_endpoint) {
@@ -160,8 +160,9 @@ impl Webhooks {
         for webhook in &model.webhooks {
             let Some(deployment) = webhook.deployment else { continue };
             let pods = (0..).map(PodId).zip(cluster.pods.iter());
-            for (id, _) in pods.filter(|(_, pod)| pod.deployment.index() == deployment && pod.standing().listed) {
-                self.lists(deployment, id, true);
+            for (id, _) in pods.filter(|(_, pod)| pod.deployment.index() == deployment && pod.endpoint_status().listed)
+            {
+                self.update_endpoint(deployment, id, true);
             }
         }
     }
@@ -172,8 +173,8 @@ impl Webhooks {
         let failure = |effect, mode| Some((mode, faults.find(Target::Webhook(webhook), effect)?.cause));
         match failure(Effect::Stop, WebhookFailureMode::Silent).or(failure(Effect::OUTAGE, WebhookFailureMode::Refuses))
         {
-            Some((mode, cause)) => self.fails(webhook, mode, cause),
-            None => self.recovers(webhook),
+            Some((mode, cause)) => self.start_failure(webhook, mode, cause),
+            None => self.end_failure(webhook),
         }
     }
 
@@ -245,12 +246,12 @@ mod tests {
         let mut webhooks = webhooks(Some(3));
         assert_eq!(webhooks.backend(0, 0.5), Backend::Nobody);
         for pod in [7, 5, 9] {
-            webhooks.lists(3, PodId(pod), true);
+            webhooks.update_endpoint(3, PodId(pod), true);
         }
-        webhooks.lists(4, PodId(1), true); // this pod belongs to another Deployment
+        webhooks.update_endpoint(4, PodId(1), true); // this pod belongs to another Deployment
         let chosen = [0.0, 0.34, 0.99].map(|fraction| webhooks.backend(0, fraction));
         assert_eq!(chosen, [5, 7, 9].map(|pod| Backend::Pod(PodId(pod))));
-        webhooks.lists(3, PodId(7), false);
+        webhooks.update_endpoint(3, PodId(7), false);
         assert_eq!(webhooks.pods(0), [PodId(5), PodId(9)]);
     }
 
@@ -267,12 +268,12 @@ mod tests {
     fn unresponsive_webhook_times_out_and_refusing_webhook_fails_fast() {
         let mut webhooks = webhooks(None);
         let mut result_with = |mode| {
-            webhooks.fails(0, mode, None);
+            webhooks.start_failure(0, mode, None);
             webhooks.call(0, LATENCY, TIMEOUT, true)
         };
         assert_eq!(result_with(WebhookFailureMode::Silent), WebhookReply { answered: false, after: TIMEOUT });
         assert_eq!(result_with(WebhookFailureMode::Refuses), WebhookReply { answered: false, after: LATENCY });
-        webhooks.recovers(0);
+        webhooks.end_failure(0);
         assert!(webhooks.call(0, LATENCY, TIMEOUT, true).answered);
     }
 }

@@ -14,7 +14,12 @@ pub struct Backoff {
 
 impl Backoff {
     /// Records a failure and returns the delay before the next attempt. `jitter_fraction` (0 to 1) scales the jitter.
-    pub fn failed(&mut self, now: SimTime, jitter_fraction: f64, parameters: &InformerParameters) -> SimDuration {
+    pub fn record_failure(
+        &mut self,
+        now: SimTime,
+        jitter_fraction: f64,
+        parameters: &InformerParameters,
+    ) -> SimDuration {
         if now.saturating_since(self.last_failure) > parameters.backoff_reset {
             self.next_delay = SimDuration::ZERO;
         }
@@ -43,15 +48,16 @@ mod tests {
         let parameters = Parameters::default().informer;
         let mut backoff = Backoff::default();
         let at = |seconds: u64| SimTime::ZERO + SimDuration::from_secs(seconds);
-        let delays: Vec<u64> = (0..8).map(|n| backoff.failed(at(n), 0.0, &parameters).as_nanos() / 1_000_000).collect();
+        let delays: Vec<u64> =
+            (0..8).map(|n| backoff.record_failure(at(n), 0.0, &parameters).as_nanos() / 1_000_000).collect();
         assert_eq!(delays, [800, 1600, 3200, 6400, 12_800, 25_600, 30_000, 30_000]);
         assert_eq!(
-            backoff.failed(at(127), 1.0, &parameters),
+            backoff.record_failure(at(127), 1.0, &parameters),
             SimDuration::from_secs(60),
             "jitter at most doubles the delay"
         );
         assert_eq!(
-            backoff.failed(at(248), 0.5, &parameters),
+            backoff.record_failure(at(248), 0.5, &parameters),
             SimDuration::from_millis(1200),
             "121 s without a failure"
         );

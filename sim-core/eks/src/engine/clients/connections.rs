@@ -148,7 +148,7 @@ impl Connection {
 
     /// Returns the time at which the client closes a connection whose network path has dropped all packets since
     /// `since`. The client closes the connection `read_idle + ping_timeout` after its last read or successful ping.
-    pub fn given_up_at(&self, since: SimTime, read_idle: SimDuration, ping_timeout: SimDuration) -> SimTime {
+    pub fn health_check_deadline(&self, since: SimTime, read_idle: SimDuration, ping_timeout: SimDuration) -> SimTime {
         let idle = since.saturating_since(self.last_read).as_nanos();
         let answered_pings = idle.checked_div(read_idle.as_nanos()).unwrap_or(0);
         self.last_read + read_idle * answered_pings + read_idle + ping_timeout
@@ -202,7 +202,7 @@ impl Connections {
     /// Returns the index of the replacement.
     pub fn retire(&mut self, slot: u32) -> u32 {
         let (owner, origin, dials) = (self.at(slot).owner, self.at(slot).origin, self.at(slot).dials);
-        let retired_connection = self.life(slot);
+        let retired_connection = self.handle_of(slot);
         self.at_mut(slot).retired = true;
         let next = self.add(owner, origin);
         let entry = self.at_mut(next);
@@ -211,7 +211,7 @@ impl Connections {
     }
 
     /// Whether a connection has received a GOAWAY and has no requests left.
-    pub fn is_over(&self, slot: u32) -> bool {
+    pub fn is_drained(&self, slot: u32) -> bool {
         let entry = self.at(slot);
         entry.retired && entry.first == NONE
     }
@@ -237,22 +237,22 @@ impl Connections {
 
     /// Returns a handle to the connection at index `slot`. Events carry this handle, which expires when the
     /// connection's generation changes.
-    pub fn life(&self, slot: u32) -> ConnectionRef {
+    pub fn handle_of(&self, slot: u32) -> ConnectionRef {
         ConnectionRef { slot, generation: self.at(slot).generation }
     }
 
     /// Whether a handle is still valid, which means that the connection's generation has not changed.
-    pub fn lives(&self, connection: ConnectionRef) -> bool {
+    pub fn is_current(&self, connection: ConnectionRef) -> bool {
         self.at(connection.slot).generation == connection.generation
     }
 
     /// Sets the state of a connection and increments its generation. Events already scheduled for the connection become
     /// stale.
-    pub fn turn(&mut self, slot: u32, state: ConnectionState) -> ConnectionRef {
+    pub fn transition(&mut self, slot: u32, state: ConnectionState) -> ConnectionRef {
         let entry = self.at_mut(slot);
         entry.state = state;
         entry.generation += 1;
-        self.life(slot)
+        self.handle_of(slot)
     }
 
     /// Marks a connection as open to `server` at `address`. `generations` is stored in [`Connection::met`].
@@ -260,7 +260,7 @@ impl Connections {
         let connection = self.at_mut(slot);
         (connection.met, connection.is_forgotten) = (generations, false);
         (connection.unanswered, connection.unheard) = (None, None);
-        self.turn(slot, ConnectionState::Open { through: address, server, silent: None })
+        self.transition(slot, ConnectionState::Open { through: address, server, silent: None })
     }
 
     /// Whether the remote end still has the state of a connection. `generations` are the current values of the counters
@@ -323,9 +323,9 @@ mod tests {
         let connection = connections.at_mut(slot);
         connection.last_read = at_secs(100);
         let (idle, ping) = (SimDuration::from_secs(30), SimDuration::from_secs(15));
-        assert_eq!(connection.given_up_at(at_secs(105), idle, ping), at_secs(145));
+        assert_eq!(connection.health_check_deadline(at_secs(105), idle, ping), at_secs(145));
         assert_eq!(
-            connection.given_up_at(at_secs(165), idle, ping),
+            connection.health_check_deadline(at_secs(165), idle, ping),
             at_secs(205),
             "pings at 130 and 160 were answered"
         );
@@ -335,9 +335,9 @@ mod tests {
     fn table_entry_is_reused_with_a_new_generation() {
         let mut connections = Connections::default();
         let slot = connections.add(ConnectionOwner::External(0), INTERNET_ORIGIN);
-        let first = connections.life(slot);
+        let first = connections.handle_of(slot);
         connections.remove(slot);
         assert_eq!(connections.add(ConnectionOwner::External(1), INTERNET_ORIGIN), slot);
-        assert!(!connections.lives(first) && connections.lives(connections.life(slot)));
+        assert!(!connections.is_current(first) && connections.is_current(connections.handle_of(slot)));
     }
 }

@@ -53,7 +53,7 @@ impl NetworkView<'_> {
         }
         let hops = [(NetworkLocation::Internet(0), zone); 2]; // one hop each for the query and the response
         let round_trip = time + self.zones.added_latency(&hops, &mut draw);
-        round_trip + self.zones.repeats(self.zones.loss(&hops), dns.retry, &mut draw)
+        round_trip + self.zones.draw_retransmission_delay(self.zones.loss(&hops), dns.retry, &mut draw)
     }
 
     /// Returns the response that a client gets when it dials an address. The client gets no response if security rules
@@ -131,7 +131,10 @@ impl NetworkView<'_> {
     /// Returns two counters: the number of power losses in the zone of `address`, and the generation of the API server
     /// process. If either counter changes, the remote end has lost the state of its connections.
     pub(crate) fn remote_restart_counts(&self, address: Address, server: ApiServerId) -> (u32, u32) {
-        (self.zones.losses(self.network.zone_of_address(address)), self.api.servers[server.index()].life())
+        (
+            self.zones.power_failure_count(self.network.zone_of_address(address)),
+            self.api.servers[server.index()].generation(),
+        )
     }
 
     /// Returns the network hops from an API server, through its network interface, to a kubelet.
@@ -193,7 +196,7 @@ pub(crate) fn draw_handshake_duration(
         return one_way * (2 + messages);
     }
     let delivery_rate = 1.0 - zones.loss(hops); // the SYN is retransmitted if it or the SYN-ACK is lost
-    let syn = zones.repeats(1.0 - delivery_rate * delivery_rate, parameters.syn_retry, draw);
+    let syn = zones.draw_retransmission_delay(1.0 - delivery_rate * delivery_rate, parameters.syn_retry, draw);
     let tcp = one_way * 2 + zones.added_latency(hops, draw) + zones.added_latency(hops, draw);
     syn + tcp + (0..messages).map(|_| zones.impaired(one_way, hops, draw)).sum()
 }

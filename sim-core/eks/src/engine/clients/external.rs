@@ -70,7 +70,7 @@ impl ExternalClientState {
     }
 
     /// Whether kubectl itself sends a failed request again. It does so `retries` times after a 429.
-    pub(super) fn retries_request(&mut self, op: ApiOp, outcome: Outcome, retries: u64) -> bool {
+    pub(super) fn try_count_retry(&mut self, op: ApiOp, outcome: Outcome, retries: u64) -> bool {
         let Some(command) = self.retried.get_mut(&op) else { return false };
         let is_retried = outcome == Outcome::TooManyRequests && command.throttled < retries;
         command.throttled = if is_retried { command.throttled + 1 } else { 0 };
@@ -94,13 +94,13 @@ impl ExternalClientState {
     }
 
     /// Records the success of a CI job.
-    pub fn job_succeeded(&mut self, job: u32) {
+    pub fn record_job_success(&mut self, job: u32) {
         self.failed_attempts.remove(&job);
     }
 
     /// Records a failed attempt of a CI job, and returns the delay before the next attempt. The delay doubles each
     /// time. Returns `None` if no attempts are left.
-    pub fn job_failed(&mut self, job: u32, retry: &CiParameters) -> Option<SimDuration> {
+    pub fn record_job_failure(&mut self, job: u32, retry: &CiParameters) -> Option<SimDuration> {
         let failed = self.failed_attempts.entry(job).or_insert(0);
         *failed += 1;
         if *failed < retry.tries {
@@ -127,9 +127,9 @@ mod tests {
         let op = ApiOp::Get(7);
         for second in 0..=10 {
             client.note_failure(op, SimTime::ZERO + SimDuration::from_secs(second));
-            assert_eq!(client.retries_request(op, Outcome::TooManyRequests, 10), second < 10);
+            assert_eq!(client.try_count_retry(op, Outcome::TooManyRequests, 10), second < 10);
         }
-        assert!(!client.retries_request(op, Outcome::ServerError, 10));
+        assert!(!client.try_count_retry(op, Outcome::ServerError, 10));
         assert_eq!([client.end_command(op), client.end_command(op)], [Some(SimTime::ZERO), None]);
     }
 
@@ -138,13 +138,13 @@ mod tests {
         let retry = Parameters::default().ci;
         let mut client =
             ExternalClientState::new(ExternalClient::Ci, Origin::new(NetworkLocation::Internet(0), SiteId(1)));
-        let delays = [0, 1, 2].map(|_| client.job_failed(7, &retry));
+        let delays = [0, 1, 2].map(|_| client.record_job_failure(7, &retry));
         assert_eq!(delays, [Some(SimDuration::from_secs(5)), Some(SimDuration::from_secs(10)), None]);
         assert_eq!(client.jobs_failed, 1);
-        client.job_failed(8, &retry);
-        client.job_succeeded(8);
+        client.record_job_failure(8, &retry);
+        client.record_job_success(8);
         assert_eq!(
-            client.job_failed(8, &retry),
+            client.record_job_failure(8, &retry),
             Some(SimDuration::from_secs(5)),
             "another job of that number starts with the first delay"
         );

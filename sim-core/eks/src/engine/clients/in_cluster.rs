@@ -122,14 +122,14 @@ impl Process {
     }
 
     /// Starts the process with a full token bucket.
-    pub fn starts(&mut self) {
+    pub fn start(&mut self) {
         self.is_running = true;
         self.generation += 1;
         self.rate_limiter = TokenBucket::per_second(self.qps, self.burst);
     }
 
     /// Stops the process. Returns whether it was running.
-    pub fn ends(&mut self) -> bool {
+    pub fn stop(&mut self) -> bool {
         self.generation += 1;
         std::mem::take(&mut self.is_running)
     }
@@ -140,7 +140,7 @@ impl Process {
     }
 
     /// Reserves a token from the rate limiter, and returns the time at which the request may be sent.
-    pub fn turn(&mut self, now: SimTime) -> SimTime {
+    pub fn reserve_token(&mut self, now: SimTime) -> SimTime {
         self.rate_limiter.reserve(now)
     }
 }
@@ -266,7 +266,9 @@ impl Clients {
     pub(crate) fn start_replay(&mut self, model: &Model, now: SimTime, worker: u32, cache: &WatchCache) -> SimDuration {
         let reader = self.slow_reader(model, worker);
         let informer = &mut self.workers[worker as usize].informer;
-        let (Some(synced_until), Some(lag)) = (informer.seen(), &mut informer.lag) else { return SimDuration::ZERO };
+        let (Some(synced_until), Some(lag)) = (informer.synced_until(), &mut informer.lag) else {
+            return SimDuration::ZERO;
+        };
         lag.replay_started_at = now;
         model.parameters.api_server.watch_event_cpu * PodWatch::count_replayed(synced_until, reader, cache)
     }
@@ -320,12 +322,12 @@ mod tests {
     #[test]
     fn process_sends_a_burst_and_then_follows_the_rate_limit() {
         let mut process = Process::new(0, NodeId(0), 0, 0, (5.0, 2));
-        process.starts();
-        let send_times = [0; 4].map(|_| process.turn(SimTime::ZERO).as_nanos() / 1_000_000);
+        process.start();
+        let send_times = [0; 4].map(|_| process.reserve_token(SimTime::ZERO).as_nanos() / 1_000_000);
         assert_eq!(send_times, [0, 0, 200, 400]);
-        assert!(process.ends() && !process.ends() && !process.is_running());
-        process.starts();
+        assert!(process.stop() && !process.stop() && !process.is_running());
+        process.start();
         let later = SimTime::ZERO + SimDuration::from_millis(1);
-        assert_eq!((process.turn(later), process.generation()), (later, 4), "a restart refills the bucket");
+        assert_eq!((process.reserve_token(later), process.generation()), (later, 4), "a restart refills the bucket");
     }
 }

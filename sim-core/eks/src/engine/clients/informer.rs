@@ -71,19 +71,19 @@ impl Informer {
     }
 
     /// Returns the time up to which the informers have received all changes, or `None` if they must relist.
-    pub fn seen(&self) -> Option<SimTime> {
+    pub fn synced_until(&self) -> Option<SimTime> {
         self.synced_until
     }
 
     /// Records a successful LIST, which covers all changes up to `now`.
-    pub fn lists(&mut self, now: SimTime) {
+    pub fn record_list(&mut self, now: SimTime) {
         self.synced_until = Some(now);
         self.lag = None;
         self.throttled_attempts = 0;
     }
 
     /// Records that the watches have started on an API server. Returns their new [`Informer::generation`].
-    pub fn watches(&mut self, server: ApiServerId) -> u32 {
+    pub fn start_watches(&mut self, server: ApiServerId) -> u32 {
         self.server = Some(server);
         self.lag = None;
         self.throttled_attempts = 0;
@@ -95,7 +95,7 @@ impl Informer {
     /// or `None` if none were open.
     ///
     /// `synced_until` is the time up to which all changes were received, or `None` to force a relist.
-    pub fn breaks(&mut self, synced_until: Option<SimTime>) -> Option<ApiServerId> {
+    pub fn stop_watches(&mut self, synced_until: Option<SimTime>) -> Option<ApiServerId> {
         self.synced_until = synced_until;
         self.generation += 1;
         self.server.take()
@@ -103,7 +103,7 @@ impl Informer {
 
     /// Counts a 429 response, and returns whether the request is retried after `Retry-After`. A request is retried at
     /// most `retries` times.
-    pub fn may_retry(&mut self, retries: u64) -> bool {
+    pub fn try_count_retry(&mut self, retries: u64) -> bool {
         self.throttled_attempts += 1;
         if self.throttled_attempts <= retries {
             return true;
@@ -143,21 +143,21 @@ mod tests {
         let at = |seconds: u64| SimTime::ZERO + SimDuration::from_secs(seconds);
         let mut informer = Informer::default();
         assert_eq!(informer.next(), NextInformerRequest::List);
-        informer.lists(at(1));
-        assert_eq!((informer.next(), informer.watches(ApiServerId(1))), (NextInformerRequest::Watch, 1));
-        assert_eq!(informer.breaks(Some(at(300))), Some(ApiServerId(1)));
+        informer.record_list(at(1));
+        assert_eq!((informer.next(), informer.start_watches(ApiServerId(1))), (NextInformerRequest::Watch, 1));
+        assert_eq!(informer.stop_watches(Some(at(300))), Some(ApiServerId(1)));
         assert_eq!(
-            (informer.next(), informer.seen(), informer.server()),
+            (informer.next(), informer.synced_until(), informer.server()),
             (NextInformerRequest::Watch, Some(at(300)), None)
         );
-        assert_eq!((informer.breaks(None), informer.next()), (None, NextInformerRequest::List));
+        assert_eq!((informer.stop_watches(None), informer.next()), (None, NextInformerRequest::List));
     }
 
     /// client-go, rest/request.go: a 429 is retried up to 10 times, each after the server's `Retry-After`.
     #[test]
     fn throttled_request_is_retried_ten_times() {
         let mut informer = Informer::default();
-        assert!((0..10).all(|_| informer.may_retry(10)) && !informer.may_retry(10));
-        assert!(informer.may_retry(10), "the count restarts for the next request");
+        assert!((0..10).all(|_| informer.try_count_retry(10)) && !informer.try_count_retry(10));
+        assert!(informer.try_count_retry(10), "the count restarts for the next request");
     }
 }

@@ -17,14 +17,14 @@ pub struct Submitter {
 
 impl Submitter {
     /// Initializes the client with its connection and the number of pods in the trace.
-    pub fn begins(&mut self, connection: u32, pods: usize) {
+    pub fn initialize(&mut self, connection: u32, pods: usize) {
         self.connection = connection;
         self.request_counts = vec![0; pods];
         self.is_pod_created = vec![false; pods];
     }
 
     /// Marks the pod of a trace row as created. Returns `false` if it had already been created.
-    pub fn creates(&mut self, row: u32) -> bool {
+    pub fn mark_created(&mut self, row: u32) -> bool {
         !std::mem::replace(&mut self.is_pod_created[row as usize], true)
     }
 
@@ -44,8 +44,8 @@ mod tests {
     #[test]
     fn trace_pod_is_created_once_and_its_requests_are_numbered() {
         let mut submitter = Submitter::default();
-        submitter.begins(7, 80);
-        assert!(submitter.creates(70) && !submitter.creates(70) && submitter.creates(6));
+        submitter.initialize(7, 80);
+        assert!(submitter.mark_created(70) && !submitter.mark_created(70) && submitter.mark_created(6));
         assert_eq!([70, 70, 6, 70].map(|row| submitter.next_request(row)), [1, 2, 1, 3]);
     }
 }

@@ -15,37 +15,37 @@ pub struct OutageTracker {
 impl OutageTracker {
     /// Records the outcome of a request that started at `started_at`. If the request ends an outage, returns the
     /// duration of that outage.
-    pub fn hears(&mut self, now: SimTime, started_at: SimTime, outcome: Outcome) -> Option<SimDuration> {
+    pub fn record_outcome(&mut self, now: SimTime, started_at: SimTime, outcome: Outcome) -> Option<SimDuration> {
         match outcome {
-            Outcome::Succeeded | Outcome::Withheld => return self.succeeded(now),
-            Outcome::Abandoned => self.ends(now),
-            _ => self.failed(started_at),
+            Outcome::Succeeded | Outcome::Withheld => return self.record_success(now),
+            Outcome::Abandoned => self.on_client_stopped(now),
+            _ => self.record_failure(started_at),
         }
         None
     }
 
     /// Records a successful request. Returns the duration of the outage that the request ends, if any.
-    pub fn succeeded(&mut self, now: SimTime) -> Option<SimDuration> {
+    pub fn record_success(&mut self, now: SimTime) -> Option<SimDuration> {
         self.last_success = now;
         self.outage_start.take().map(|since| now.saturating_since(since))
     }
 
     /// Records a failed request. The outage begins when the request started, at `started_at`. If another request has
     /// succeeded since then, the outage begins at the time of that success instead.
-    pub fn failed(&mut self, started_at: SimTime) {
+    pub fn record_failure(&mut self, started_at: SimTime) {
         let since = started_at.max(self.last_success);
         self.outage_start = Some(self.outage_start.map_or(since, |earlier| earlier.min(since)));
     }
 
     /// Ends the current outage because the client has stopped.
-    pub fn ends(&mut self, now: SimTime) {
+    pub fn on_client_stopped(&mut self, now: SimTime) {
         let duration = self.outage_start.take().map_or(SimDuration::ZERO, |since| now.saturating_since(since));
         self.longest_interrupted_outage = self.longest_interrupted_outage.max(duration);
     }
 
     /// Returns the duration of the longest outage that no successful request has ended. Such an outage is either
     /// ongoing at `now`, or was cut short when the client stopped. Returns `None` if there is no such outage.
-    pub fn lasts(&self, now: SimTime) -> Option<SimDuration> {
+    pub fn longest_unresolved_outage(&self, now: SimTime) -> Option<SimDuration> {
         let cut_short = Some(self.longest_interrupted_outage).filter(|duration| *duration > SimDuration::ZERO);
         self.outage_start.map(|since| now.saturating_since(since)).max(cut_short)
     }
@@ -62,14 +62,14 @@ mod tests {
     #[test]
     fn outage_is_a_period_without_any_success() {
         let mut outage = OutageTracker::default();
-        outage.succeeded(at(10));
-        outage.failed(at(5)); // this request started before the success at 10 s, and failed after it
-        assert_eq!(outage.lasts(at(12)), Some(SimDuration::from_secs(2)));
-        outage.failed(at(11));
-        assert_eq!(outage.succeeded(at(15)), Some(SimDuration::from_secs(5)));
-        assert_eq!((outage.succeeded(at(16)), outage.lasts(at(20))), (None, None));
-        outage.failed(at(20));
-        outage.ends(at(27)); // the client's node fails
-        assert_eq!(outage.lasts(at(90)), Some(SimDuration::from_secs(7)));
+        outage.record_success(at(10));
+        outage.record_failure(at(5)); // this request started before the success at 10 s, and failed after it
+        assert_eq!(outage.longest_unresolved_outage(at(12)), Some(SimDuration::from_secs(2)));
+        outage.record_failure(at(11));
+        assert_eq!(outage.record_success(at(15)), Some(SimDuration::from_secs(5)));
+        assert_eq!((outage.record_success(at(16)), outage.longest_unresolved_outage(at(20))), (None, None));
+        outage.record_failure(at(20));
+        outage.on_client_stopped(at(27)); // the client's node fails
+        assert_eq!(outage.longest_unresolved_outage(at(90)), Some(SimDuration::from_secs(7)));
     }
 }

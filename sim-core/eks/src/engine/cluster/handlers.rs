@@ -36,7 +36,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         // Update the metrics, the workload's count of serving pods, and the endpoints of webhooks and CoreDNS.
-        self.update_pod(now, pod, |pod| pod.becomes(change));
+        self.update_pod(now, pod, |pod| pod.apply_change(change));
         self.update_pod_statistics_and_gc(now, pod, change);
         let workload = self.cluster.pods[pod.index()].deployment;
         self.controllers.quotas.on_pod_changed(&self.model, now, workload, pod, change);
@@ -76,7 +76,7 @@ impl World {
     /// kube-proxy rules.
     pub(crate) fn update_pod(&mut self, now: SimTime, pod: PodId, change: impl FnOnce(&mut Pod)) {
         let state = &mut self.cluster.pods[pod.index()];
-        let (before, was_healthy) = (state.standing(), state.is_ready() && state.is_active());
+        let (before, was_healthy) = (state.endpoint_status(), state.is_ready() && state.is_active());
         change(state);
         self.sync_pod_to_traffic(now, pod);
         self.sync_pod_cpu(now, pod);
@@ -88,12 +88,12 @@ impl World {
         let zone = state.node.map_or(ZoneId(0), |node| self.cluster.nodes[node.index()].zone);
         state.is_cut_off = self.cluster.partitioned_zones.contains(zone) || is_behind_acl;
         state.is_unresponsive = is_unresponsive;
-        let after = state.standing();
+        let after = state.endpoint_status();
         self.update_pod_wait_phase(now, pod);
         let state = &self.cluster.pods[pod.index()];
         let timeouts = (self.model.parameters.connection.syn_retry, self.model.parameters.app_client.connect_timeout);
         let link = if is_behind_acl { link.with_added_loss(1.0) } else { link };
-        let is_agent = state.is_daemon() && !state.is_served();
+        let is_agent = state.is_daemon() && !state.is_service_endpoint();
         let failing_fraction = if is_agent { 0.0 } else { link.connection_failure_rate(timeouts) };
         self.cluster.metrics.set_connection_loss(now, pod, (zone, after), failing_fraction);
         let (deployment, cause, node) = (state.deployment, state.story, state.node);
@@ -105,13 +105,14 @@ impl World {
             return;
         }
         if before.listed != after.listed {
-            self.api.webhooks.lists(deployment.index(), pod, after.listed);
-            self.network.coredns.lists(deployment, pod, after.listed);
+            self.api.webhooks.update_endpoint(deployment.index(), pod, after.listed);
+            self.network.coredns.update_endpoint(deployment, pod, after.listed);
         }
         if is_agent {
             return self.cluster.metrics.on_pending_changed(now, before, after);
         }
-        let is_voluntary_disruption = node.is_some_and(|node| self.cluster.nodes[node.index()].is_emptied_by_will())
+        let is_voluntary_disruption = node
+            .is_some_and(|node| self.cluster.nodes[node.index()].is_voluntarily_disrupted())
             || self.cluster.pods[pod.index()].is_preempted_without_fault;
         let workload = &mut self.cluster.deployments[deployment.index()];
         workload.serving = workload.serving + u32::from(after.serving) - u32::from(before.serving);
@@ -163,7 +164,8 @@ impl World {
             let spec = Spec::of(&self.model).workload(workload.index());
             if spec.has_bare_pods() && spec.runs_to_completion() {
                 let node = state.node.map(|node| &self.cluster.nodes[node.index()]);
-                let cause = node.filter(|it| !it.lives() || !it.is_schedulable()).map_or(state.story, |it| it.story);
+                let cause =
+                    node.filter(|it| !it.is_running() || !it.is_schedulable()).map_or(state.story, |it| it.story);
                 let text = || format!("the bare pod {} is stopped before it has finished", spec.declared_name());
                 self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodWorkLost, workload, text);
             }
@@ -179,10 +181,10 @@ impl World {
             }
             PodChange::Finished => {
                 self.cluster.pod_latency.on_pod_finished(now);
-                self.cluster.pod_gc.is_finished(pod, created);
+                self.cluster.pod_gc.record_terminated_pod(pod, created);
             }
             PodChange::Gone(previous) => {
-                self.cluster.pod_gc.is_gone(pod, created);
+                self.cluster.pod_gc.forget_pod(pod, created);
                 self.cluster.record_pod_removal(workload, previous == PodObjectState::Pending);
             }
             _ => {}
@@ -209,10 +211,10 @@ impl World {
     }
 
     fn add_pod_to_node(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
-        self.cluster.nodes[node.index()].binds(pod);
+        self.cluster.nodes[node.index()].add_pod(pod);
         self.update_taint_evictions(now, node, calendar);
         if self.cluster.nodes[node.index()].is_deleted() {
-            self.cluster.pod_gc.is_deleted(node);
+            self.cluster.pod_gc.record_node_deletion(node);
         }
     }
 
@@ -231,7 +233,7 @@ impl World {
         if previous != PodObjectState::Finished {
             self.release_pod_resources(now, pod, node);
         }
-        self.cluster.nodes[node.index()].loses(pod);
+        self.cluster.nodes[node.index()].remove_pod(pod);
         self.continue_node_drain(now, node, calendar);
     }
 
@@ -258,7 +260,7 @@ impl World {
             PodChange::Gone(_) => {
                 self.release_pod_address(now, pod, calendar);
                 self.clear_pull_progress(pod);
-                self.cluster.pod_memory.forgets(pod);
+                self.cluster.pod_memory.forget_pod(pod);
                 self.cluster.root_volumes.forget(pod);
             }
             _ => {}
@@ -268,7 +270,7 @@ impl World {
     /// Notifies the EndpointSlice controller of readiness changes, and marks a deleted or finished pod as unready.
     fn update_pod_endpoint(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
         match change {
-            PodChange::Readiness(_) if self.cluster.pods[pod.index()].is_served() => {
+            PodChange::Readiness(_) if self.cluster.pods[pod.index()].is_service_endpoint() => {
                 self.on_endpoint_changed(now, pod, calendar);
             }
             PodChange::Deleted | PodChange::Finished | PodChange::Gone(_) => {
@@ -313,8 +315,8 @@ impl World {
 
     /// Schedules the event at which a watcher observes a change of the pod, after the watch delay.
     fn schedule_pod_watch_delivery(&mut self, now: SimTime, pod: PodId, step: PodStep, calendar: &mut Calendar) {
-        let observed_at = now + self.watch_delay(WatchedObject::Pod(pod));
-        calendar.schedule(observed_at, Event::Pod(pod, self.cluster.pods[pod.index()].life(), step));
+        let observed_at = now + self.draw_watch_delay(WatchedObject::Pod(pod));
+        calendar.schedule(observed_at, Event::Pod(pod, self.cluster.pods[pod.index()].generation(), step));
     }
 
     /// Requeues the unschedulable pods that may fit now because `pod` has finished or was removed.
@@ -332,7 +334,7 @@ impl World {
         };
         let node = self.cluster.pods[pod.index()].node.filter(|_| frees_resources);
         match node {
-            Some(node) if self.cluster.placement.is_open(node) => {
+            Some(node) if self.cluster.placement.is_schedulable(node) => {
                 self.requeue_unschedulable_pods(now, UnschedulableReasons::ROOM, calendar)
             }
             Some(_) => self.requeue_unschedulable_pods(now, UnschedulableReasons::PODS, calendar),

@@ -121,7 +121,7 @@ impl ClusterState {
         }
         let mut by_name = BTreeMap::new();
         for (group, observed) in observed.into_iter().enumerate() {
-            let desired = self.node_groups[group].wanted() as usize;
+            let desired = self.node_groups[group].desired_size() as usize;
             let is_pool = model.cluster.node_groups[group].pool.is_some();
             let kept_count = if is_pool { observed.len() } else { observed.len().min(desired) };
             for &(index, launch) in &observed[..kept_count] {
@@ -137,7 +137,7 @@ impl ClusterState {
     /// Adds nodes until a node group has its desired size. Each node goes to the zone where the group has the fewest
     /// nodes. A zone whose subnet is full is skipped, and the group stays smaller if all its subnets are full.
     pub(crate) fn fill_initial_node_group(&mut self, model: &Model, group: GroupId, can_join: &impl CanJoinFn) {
-        for number in self.node_groups[group.index()].has()..self.node_groups[group.index()].wanted() {
+        for number in self.node_groups[group.index()].instance_count()..self.node_groups[group.index()].desired_size() {
             let is_full = |zone| !self.has_address_for_initial_node(model, group.index(), zone);
             let Some(zone) = self.node_groups[group.index()].zone_to_grow(is_full) else { return };
             let offering = model.cluster.offering_of_instance(group.index(), number);
@@ -153,7 +153,7 @@ impl ClusterState {
         observed: Option<usize>,
         can_join: &impl CanJoinFn,
     ) -> Option<NodeId> {
-        self.node_groups[launch.group.index()].launched(launch.zone);
+        self.node_groups[launch.group.index()].record_launch(launch.zone);
         self.reserve_address_for_initial_node(model, launch.group.index(), launch.zone);
         if !can_join(launch.group.index(), launch.zone) {
             self.add_node(model, Node::joining(launch));
@@ -167,7 +167,7 @@ impl ClusterState {
             // The input does not say when a NotReady node recovers, so such a node stays unschedulable for the whole
             // run.
             if node.unschedulable || node.not_ready {
-                self.nodes[id.index()].is_made_unschedulable();
+                self.nodes[id.index()].set_spec_unschedulable();
             }
         }
         self.register_initial_node(id);
@@ -176,19 +176,19 @@ impl ClusterState {
 
     /// Registers a node with the scheduler and the node lifecycle controller, and starts its DaemonSet pods.
     fn register_initial_node(&mut self, node: NodeId) {
-        self.placement.exists(node, true);
-        self.placement.set_open(node, self.nodes[node.index()].is_schedulable());
-        self.node_lifecycle.condition(node, self.nodes[node.index()].ready());
+        self.placement.set_has_node_object(node, true);
+        self.placement.set_schedulable(node, self.nodes[node.index()].is_schedulable());
+        self.node_lifecycle.record_ready_condition(node, self.nodes[node.index()].ready());
         for index in 0..self.daemon_sets.len() {
             let id = self.daemon_set_id(index);
             let set = &mut self.daemon_sets[index];
-            if !set.exists || !self.placement.is_possible(id, node) {
+            if !set.exists || !self.placement.matches_labels_and_taints(id, node) {
                 continue;
             }
             let pod = PodId(self.pods.len() as u32);
-            set.gains(node, pod);
-            set.readiness_changes(true);
-            let new = Pod::of_daemon_set(id, set.numbers_a_pod(), node, None).runs_from_the_start(node);
+            set.add_pod(node, pod);
+            set.record_readiness_change(true);
+            let new = Pod::of_daemon_set(id, set.next_pod_number(), node, None).running_on(node);
             self.pods.push(if id.index() < self.deployments.len() { new.behind_service() } else { new });
             self.bind_initial_pod(pod, id, node);
         }
@@ -217,9 +217,9 @@ impl ClusterState {
             let id = WorkloadId(workload as u32);
             let free = self.placement.free_on(node);
             let free = std::array::from_fn(|kind| free[kind] + daemon_requests[node.index()][kind]);
-            let is_desired =
-                placed[workload] < self.deployments[workload].wanted() && self.is_ordinal_available(id, observed);
-            if is_desired && self.fargate.profile_of(id).is_none() && covers(free, self.placement.needs_of(id)) {
+            let is_desired = placed[workload] < self.deployments[workload].desired_replicas()
+                && self.is_ordinal_available(id, observed);
+            if is_desired && self.fargate.profile_of(id).is_none() && covers(free, self.placement.requests_of(id)) {
                 let (pod, number) = self.register_initial_pod(model, id, observed.ordinal);
                 self.add_initial_pod(pod, id, number, Some(node));
                 placed[workload] += 1;
@@ -231,7 +231,7 @@ impl ClusterState {
     fn is_ordinal_available(&self, workload: WorkloadId, observed: &objects::Pod) -> bool {
         let (Some(set), Some(ordinal)) = (self.stateful_set_index(workload), observed.ordinal) else { return true };
         let set = &self.stateful_sets[set];
-        ordinal < self.deployments[workload.index()].wanted()
+        ordinal < self.deployments[workload.index()].desired_replicas()
             && set.pods().all(|pod| set.ordinal_of(pod) != Some(ordinal))
     }
 
@@ -356,7 +356,7 @@ impl ClusterState {
             }
             let name = model.workload_full_name(index);
             let mut draw = key.draw(StreamId::new(&format!("placement/{name}")), 0, 0);
-            let requests = self.placement.needs_of(workload);
+            let requests = self.placement.requests_of(workload);
             let pods_per_node =
                 (0..2).map(|kind| largest[kind] / requests[kind].max(1)).fold(MIN_SMALL_PODS_PER_NODE, i64::min);
             let is_pinned = self.volumes.has_known_zone(workload);
@@ -423,19 +423,19 @@ impl ClusterState {
     /// workload.
     fn register_initial_pod(&mut self, model: &Model, workload: WorkloadId, ordinal: Option<u32>) -> (PodId, u32) {
         let pod = PodId(self.pods.len() as u32);
-        let set = self.deployments[workload.index()].set(0);
-        self.replica_sets[set.index()].gains_a_pod();
-        self.replica_sets[set.index()].keeps_in_mind(pod);
+        let set = self.deployments[workload.index()].replica_set_of(0);
+        self.replica_sets[set.index()].increment_replicas();
+        self.replica_sets[set.index()].track_pod(pod);
         if let Some(at) = self.stateful_set_index(workload) {
             let set = &mut self.stateful_sets[at];
-            let ordinal = ordinal.or_else(|| set.lacks()).expect("there are as many ordinals as pods");
-            set.gains(ordinal, pod);
+            let ordinal = ordinal.or_else(|| set.first_missing_ordinal()).expect("there are as many ordinals as pods");
+            set.add_pod(ordinal, pod);
             if Spec::of(model).workload(workload.index()).volume_claim_template_gib().is_some() {
-                self.volumes.is_claimed(workload, ordinal, pod);
+                self.volumes.claim_for_ordinal(workload, ordinal, pod);
             }
         }
         self.volumes.claim_shared_volume(workload, pod);
-        (pod, self.deployments[workload.index()].gains_a_pod())
+        (pod, self.deployments[workload.index()].next_pod_number())
     }
 
     /// Adds a pod to the pod table. The pod is Ready on `node`, or Pending if `node` is `None`.
@@ -450,16 +450,16 @@ impl ClusterState {
     fn make_initial_pod_ready(&mut self, pod: PodId, workload: WorkloadId, number: u32, node: NodeId) {
         self.pods[pod.index()] = Pod::running(workload, number, node).on_fargate(self.fargate.profile_of(workload));
         self.bind_initial_pod(pod, workload, node);
-        let set = self.deployments[workload.index()].set(0);
-        self.replica_sets[set.index()].readiness_changes(true);
+        let set = self.deployments[workload.index()].replica_set_of(0);
+        self.replica_sets[set.index()].record_readiness_change(true);
         if let Some(volume) = self.volumes.of(pod).filter(|volume| self.volumes.at(*volume).kubelet.is_none()) {
-            self.volumes.at_mut(volume).is_used_from_the_start(node, self.nodes[node.index()].zone);
+            self.volumes.at_mut(volume).initialize_as_mounted(node, self.nodes[node.index()].zone);
         }
     }
 
     fn bind_initial_pod(&mut self, pod: PodId, workload: WorkloadId, node: NodeId) {
-        self.placement.take(workload, node);
-        self.nodes[node.index()].binds(pod);
+        self.placement.bind_workload_pod(workload, node);
+        self.nodes[node.index()].add_pod(pod);
     }
 
     /// Makes each DaemonSet behind a Service desire one replica. It has no replica count, and works while any of its
@@ -468,18 +468,18 @@ impl ClusterState {
         for &id in &self.daemon_set_ids {
             let Some(workload) = self.deployments.get_mut(id.index()) else { continue };
             let has_clients = model.creation.is_none() && Spec::of(model).workload(id.index()).has_clients();
-            workload.want(u32::from(has_clients || self.pods.objects_of(id) > 0));
+            workload.set_desired_replicas(u32::from(has_clients || self.pods.objects_of(id) > 0));
         }
     }
 
     /// Brings the status of ReplicaSets, DaemonSets and Deployments up to date.
     fn sync_initial_workload_statuses(&mut self) {
-        self.daemon_sets.iter_mut().for_each(DaemonSet::is_settled);
+        self.daemon_sets.iter_mut().for_each(DaemonSet::initialize_status);
         for set in &mut self.replica_sets {
-            set.is_settled();
+            set.initialize_status();
             let deployment = &mut self.deployments[set.deployment.index()];
-            deployment.look(set.status());
-            deployment.tells();
+            deployment.start_sync(set.status());
+            deployment.apply_status_update();
         }
     }
 }

@@ -158,7 +158,7 @@ impl Node {
 
     /// Queues the CPU work of starting a pod, which occupies all vCPUs for `duration`. Returns the time at which that
     /// work is done.
-    pub fn starts_pod(&mut self, now: SimTime, duration: SimDuration) -> SimTime {
+    pub fn queue_pod_start_work(&mut self, now: SimTime, duration: SimDuration) -> SimTime {
         self.busy_starting_pods_until = self.busy_starting_pods_until.max(now) + duration;
         self.busy_starting_pods_until
     }
@@ -186,12 +186,12 @@ impl Node {
 
     /// Returns a counter that increases whenever the instance stops, reboots or is terminated. Events that carry an
     /// earlier value are stale.
-    pub fn life(&self) -> u32 {
+    pub fn generation(&self) -> u32 {
         self.generation
     }
 
     /// Returns whether the instance has booted and not stopped.
-    pub fn lives(&self) -> bool {
+    pub fn is_running(&self) -> bool {
         matches!(self.instance, Instance::Runs { .. })
     }
 
@@ -218,7 +218,7 @@ impl Node {
         self.ready() == Some(Ready::True)
             && !self.has_no_schedule_taint
             && !self.has_no_execute_taint
-            && !self.takes_no_pods()
+            && !self.is_cordoned_or_out_of_service()
     }
 
     /// Returns whether the node lifecycle controller has tainted the node.
@@ -233,27 +233,27 @@ impl Node {
 
     /// Returns a counter that increases whenever the NoExecute taint is added or removed. A pod's toleration timer is
     /// ignored if the counter has changed since the timer was set.
-    pub fn taint_life(&self) -> u32 {
+    pub fn taint_generation(&self) -> u32 {
         self.taint_generation
     }
 
     /// Marks the instance as booting.
-    pub fn boots(&mut self) {
+    pub fn mark_booting(&mut self) {
         self.instance = Instance::Boots;
     }
 
     /// Marks the kubelet as running, before the network is up.
-    pub fn kubelet_runs(&mut self) {
+    pub fn mark_kubelet_running(&mut self) {
         self.instance = Instance::Runs { network: false };
     }
 
     /// Marks the pod network as up.
-    pub fn network_comes_up(&mut self) {
+    pub fn mark_network_ready(&mut self) {
         self.instance = Instance::Runs { network: true };
     }
 
     /// Stops the instance without notice. Returns `false` if it was already stopped or terminated.
-    pub fn goes_dark(&mut self, cause: Cause) -> bool {
+    pub fn power_off(&mut self, cause: Cause) -> bool {
         if matches!(self.instance, Instance::Dark | Instance::Terminated) {
             return false;
         }
@@ -265,22 +265,22 @@ impl Node {
     }
 
     /// Reboots a stopped instance, which keeps its disk.
-    pub fn wakes(&mut self) {
+    pub fn reboot(&mut self) {
         debug_assert_eq!(self.instance, Instance::Dark, "only a stopped instance reboots");
         self.generation += 1;
         self.is_stop_requested = false;
         self.story = self.returns_by.take().or(self.story);
-        self.boots();
+        self.mark_booting();
     }
 
     /// Terminates the instance.
-    pub fn terminates(&mut self) {
+    pub fn terminate(&mut self) {
         self.instance = Instance::Terminated;
         self.generation += 1;
     }
 
     /// Starts a graceful node shutdown. The kubelet delays the shutdown until the node's pods are terminated.
-    pub fn shuts_down(&mut self, cause: Cause) {
+    pub fn start_graceful_shutdown(&mut self, cause: Cause) {
         (self.is_shutting_down, self.story) = (true, cause);
     }
 
@@ -295,12 +295,12 @@ impl Node {
     }
 
     /// Cordons the node by setting `spec.unschedulable`.
-    pub fn is_made_unschedulable(&mut self) {
+    pub fn set_spec_unschedulable(&mut self) {
         self.is_spec_unschedulable = true;
     }
 
     /// Uncordons the node.
-    pub fn is_made_schedulable(&mut self) {
+    pub fn clear_spec_unschedulable(&mut self) {
         (self.is_spec_unschedulable, self.is_marked_for_removal) = (false, false);
     }
 
@@ -318,18 +318,18 @@ impl Node {
     }
 
     /// Returns whether the node is cordoned or out of service.
-    pub fn takes_no_pods(&self) -> bool {
+    pub fn is_cordoned_or_out_of_service(&self) -> bool {
         self.is_cordoned_for_scale_in || self.is_spec_unschedulable || self.has_out_of_service_taint
     }
 
     /// Returns whether the loss of the node's pods counts as a voluntary disruption. This is the case if the node is
     /// cordoned or out of service, and EC2 is not reclaiming the instance.
-    pub fn is_emptied_by_will(&self) -> bool {
-        self.takes_no_pods() && !self.is_taken_back
+    pub fn is_voluntarily_disrupted(&self) -> bool {
+        self.is_cordoned_or_out_of_service() && !self.is_taken_back
     }
 
     /// Sets or clears the `node.kubernetes.io/out-of-service` taint.
-    pub fn puts_out_of_service(&mut self, is_tainted: bool) {
+    pub fn set_out_of_service_taint(&mut self, is_tainted: bool) {
         self.has_out_of_service_taint = is_tainted && self.ready().is_some();
     }
 
@@ -359,7 +359,7 @@ impl Node {
     }
 
     /// Creates the Node object, which starts as NotReady.
-    pub fn registers(&mut self) {
+    pub fn register(&mut self) {
         if self.object == NodeObjectState::Absent {
             self.object = NodeObjectState::Present(Ready::False);
         }
@@ -367,7 +367,7 @@ impl Node {
 
     /// Applies a node status update from the kubelet once etcd has committed it. Returns the previous Ready condition,
     /// or `None` if there is no Node object. The update changes nothing if the kubelet has stopped in the meantime.
-    pub fn reports(&mut self) -> Option<Ready> {
+    pub fn apply_status_update(&mut self) -> Option<Ready> {
         let previous = self.ready()?;
         if let Instance::Runs { network } = self.instance {
             self.object =
@@ -382,12 +382,12 @@ impl Node {
     }
 
     /// Records that the node has become Ready, and returns whether it had ever been Ready before.
-    pub fn is_ready_again(&mut self) -> bool {
+    pub fn record_became_ready(&mut self) -> bool {
         std::mem::replace(&mut self.has_been_ready, true)
     }
 
     /// Sets the Ready condition to Unknown. Returns `false` if it was already Unknown, or if there is no Node object.
-    pub fn is_given_up(&mut self) -> bool {
+    pub fn mark_ready_unknown(&mut self) -> bool {
         let is_change = matches!(self.ready(), Some(Ready::True | Ready::False));
         if is_change {
             self.object = NodeObjectState::Present(Ready::Unknown);
@@ -398,7 +398,7 @@ impl Node {
 
     /// Starts a node auto repair check for a NotReady node. Returns the sequence number of the check, which the caller
     /// passes to [`Node::needs_repair`] when the repair is due.
-    pub fn awaits_repair(&mut self) -> u32 {
+    pub fn start_repair_check(&mut self) -> u32 {
         self.latest_repair_check += 1;
         self.latest_repair_check
     }
@@ -413,7 +413,7 @@ impl Node {
     }
 
     /// Adds the NoExecute taint. Returns `false` if the node already has it, or has no Node object.
-    pub fn is_tainted_now(&mut self) -> bool {
+    pub fn add_no_execute_taint(&mut self) -> bool {
         let is_change = self.ready().is_some() && !self.has_no_execute_taint;
         if is_change {
             self.has_no_execute_taint = true;
@@ -429,14 +429,14 @@ impl Node {
     }
 
     /// Removes the not-ready and unreachable taints. The NoSchedule taint stays while the Ready condition is Unknown.
-    pub fn is_untainted(&mut self) {
+    pub fn remove_condition_taints(&mut self) {
         self.has_no_schedule_taint &= self.ready() == Some(Ready::Unknown);
         self.has_no_execute_taint = false;
         self.taint_generation += 1;
     }
 
     /// Deletes the Node object. Returns whether there was one.
-    pub fn object_goes(&mut self) -> bool {
+    pub fn delete_object(&mut self) -> bool {
         let existed = self.ready().is_some();
         if existed {
             self.object = NodeObjectState::Deleted;
@@ -450,12 +450,12 @@ impl Node {
     }
 
     /// Adds a pod that has been bound to the node.
-    pub fn binds(&mut self, pod: PodId) {
+    pub fn add_pod(&mut self, pod: PodId) {
         self.pods.push(pod);
     }
 
     /// Removes a pod from the node.
-    pub fn loses(&mut self, pod: PodId) {
+    pub fn remove_pod(&mut self, pod: PodId) {
         self.pods.retain(|&bound| bound != pod);
     }
 
@@ -465,7 +465,7 @@ impl Node {
     }
 
     /// Adds an image to the node's cache.
-    pub fn gains_image(&mut self, image: (ImageId, u32)) {
+    pub fn add_image(&mut self, image: (ImageId, u32)) {
         if !self.has_image(image) {
             self.cached_images.push(image);
         }
@@ -490,45 +490,45 @@ mod tests {
     #[test]
     fn node_object_lags_behind_the_instance_state() {
         let mut node = Node::running(LAUNCH);
-        assert!(node.goes_dark(None));
-        assert!(!node.goes_dark(None), "it has stopped already");
-        assert!(!node.lives() && node.ready() == Some(Ready::True) && node.is_schedulable());
-        assert!(node.is_given_up());
-        assert!(!node.is_given_up());
+        assert!(node.power_off(None));
+        assert!(!node.power_off(None), "it has stopped already");
+        assert!(!node.is_running() && node.ready() == Some(Ready::True) && node.is_schedulable());
+        assert!(node.mark_ready_unknown());
+        assert!(!node.mark_ready_unknown());
         assert!(node.is_tainted() && !node.is_schedulable());
     }
 
     #[test]
     fn recovered_node_is_schedulable_once_untainted() {
         let mut node = Node::running(LAUNCH);
-        node.is_given_up();
-        assert!(node.is_tainted_now());
-        let generation = node.taint_life();
-        assert_eq!(node.reports(), Some(Ready::Unknown));
+        node.mark_ready_unknown();
+        assert!(node.add_no_execute_taint());
+        let generation = node.taint_generation();
+        assert_eq!(node.apply_status_update(), Some(Ready::Unknown));
         assert!(node.ready() == Some(Ready::True) && !node.is_schedulable());
-        node.is_untainted();
-        assert!(node.is_schedulable() && node.taint_life() != generation);
+        node.remove_condition_taints();
+        assert!(node.is_schedulable() && node.taint_generation() != generation);
     }
 
     #[test]
     fn new_node_becomes_ready_once_its_network_is_up() {
         let mut node = Node::ordered(LAUNCH, None, false);
-        assert_eq!(node.reports(), None, "the node is not registered");
-        node.boots();
-        node.kubelet_runs();
-        node.registers();
-        node.reports();
+        assert_eq!(node.apply_status_update(), None, "the node is not registered");
+        node.mark_booting();
+        node.mark_kubelet_running();
+        node.register();
+        node.apply_status_update();
         assert_eq!(node.ready(), Some(Ready::False));
-        node.network_comes_up();
-        node.reports();
+        node.mark_network_ready();
+        node.apply_status_update();
         assert!(node.is_schedulable());
     }
 
     #[test]
     fn image_cache_distinguishes_template_revisions() {
         let mut node = Node::running(LAUNCH);
-        node.gains_image((ImageId(3), 0));
-        node.gains_image((ImageId(3), 0));
+        node.add_image((ImageId(3), 0));
+        node.add_image((ImageId(3), 0));
         assert!(node.has_image((ImageId(3), 0)) && !node.has_image((ImageId(3), 1)));
         assert_eq!(node.cached_images.len(), 1);
     }

@@ -242,12 +242,12 @@ impl Pod {
 
     /// Returns this pod as running and Ready on `node`. This is used to build the initial state of a run. The pod is
     /// not added to the endpoints of a Service.
-    pub fn runs_from_the_start(self, node: NodeId) -> Self {
+    pub fn running_on(self, node: NodeId) -> Self {
         let (object, containers) = (PodObjectState::Bound, Containers::Running);
         Pod { node: Some(node), object, containers, is_start_reported: true, is_ready: true, ..self }
     }
 
-    /// Reverts [`Pod::runs_from_the_start`], but keeps the pod bound to its node. The pod then starts the run in
+    /// Reverts [`Pod::running_on`], but keeps the pod bound to its node. The pod then starts the run in
     /// ContainerCreating.
     pub(crate) fn reset_to_container_creating(&mut self) {
         (self.containers, self.is_start_reported, self.is_ready, self.is_in_proxy_rules) =
@@ -279,7 +279,7 @@ impl Pod {
 
     /// Returns whether the pod is modeled as a Service endpoint. It then belongs to a ReplicaSet, a StatefulSet or a
     /// DaemonSet that is behind a Service.
-    pub fn is_served(&self) -> bool {
+    pub fn is_service_endpoint(&self) -> bool {
         self.owner == Owner::Set || self.is_serving_daemon
     }
 
@@ -330,7 +330,7 @@ impl Pod {
 
     /// Creates a pod that is running on a node and is an endpoint of its Service.
     pub fn running(workload: WorkloadId, number: u32, node: NodeId) -> Self {
-        Pod { is_in_proxy_rules: true, ..Pod::new(workload, number, None).runs_from_the_start(node) }
+        Pod { is_in_proxy_rules: true, ..Pod::new(workload, number, None).running_on(node) }
     }
 
     /// Returns the placeholder that replaces a removed pod in the pod table.
@@ -355,7 +355,7 @@ impl Pod {
 
     /// Returns a counter that increases whenever the containers start, stop, crash or are lost. Events that carry an
     /// earlier value are stale.
-    pub fn life(&self) -> u32 {
+    pub fn generation(&self) -> u32 {
         self.generation
     }
 
@@ -390,7 +390,7 @@ impl Pod {
     }
 
     /// Returns the pod's status as a Service endpoint and as a client of other Services.
-    pub fn standing(&self) -> PodEndpointStatus {
+    pub fn endpoint_status(&self) -> PodEndpointStatus {
         let is_responding =
             matches!(self.containers, Containers::Running | Containers::Stopping) && !self.is_unresponsive;
         let serving = self.is_in_proxy_rules && is_responding && !self.is_cut_off;
@@ -418,76 +418,76 @@ impl Pod {
     }
 
     /// Applies a state transition.
-    pub fn becomes(&mut self, change: PodChange) {
+    pub fn apply_change(&mut self, change: PodChange) {
         match change {
-            PodChange::Bound(node) => self.is_bound(node),
-            PodChange::Started => self.has_started(),
-            PodChange::Runs => self.runs(),
-            PodChange::Stopped => self.has_stopped(),
+            PodChange::Bound(node) => self.bind(node),
+            PodChange::Started => self.mark_containers_started(),
+            PodChange::Runs => self.mark_containers_running(),
+            PodChange::Stopped => self.mark_containers_stopped(),
             PodChange::Readiness(ready) => self.is_ready = ready,
-            PodChange::Deleted => self.is_deleted(),
-            PodChange::Finished => self.finishes(),
-            PodChange::Gone(_) => self.is_gone(),
+            PodChange::Deleted => self.mark_terminating(),
+            PodChange::Finished => self.mark_finished(),
+            PodChange::Gone(_) => self.mark_removed(),
         }
     }
 
     /// Binds the pod to a node.
-    pub fn is_bound(&mut self, node: NodeId) {
+    pub fn bind(&mut self, node: NodeId) {
         self.node = Some(node);
         self.object = PodObjectState::Bound;
     }
 
     /// Marks the containers as starting.
-    pub fn starts(&mut self) {
+    pub fn mark_containers_starting(&mut self) {
         self.containers = Containers::Starting;
         self.generation += 1;
     }
 
     /// Marks the containers as started, but not yet ready.
-    pub fn has_started(&mut self) {
+    pub fn mark_containers_started(&mut self) {
         self.containers = Containers::Started;
     }
 
     /// Returns whether the kubelet has reported that the containers have started.
-    pub fn start_is_told(&self) -> bool {
+    pub fn is_start_reported(&self) -> bool {
         self.is_start_reported
     }
 
     /// Records the kubelet's report that the containers have started. Returns whether this is the first such report.
-    pub fn tells_start(&mut self) -> bool {
+    pub fn record_start_report(&mut self) -> bool {
         !std::mem::replace(&mut self.is_start_reported, true)
     }
 
     /// Marks the pod as succeeded or failed.
-    pub fn finishes(&mut self) {
+    pub fn mark_finished(&mut self) {
         self.object = PodObjectState::Finished;
     }
 
     /// Marks the containers as running and serving.
-    pub fn runs(&mut self) {
+    pub fn mark_containers_running(&mut self) {
         self.containers = Containers::Running;
     }
 
     /// Starts the shutdown of the containers. Crashed containers are not restarted.
-    pub fn stops(&mut self) {
+    pub fn stop_containers(&mut self) {
         let is_running = self.containers != Containers::Restarting;
         self.containers = if is_running { Containers::Stopping } else { Containers::Stopped };
         self.generation += 1;
     }
 
     /// Marks the containers as crashed.
-    pub fn crashes(&mut self) {
+    pub fn mark_containers_crashed(&mut self) {
         self.containers = Containers::Restarting;
         self.generation += 1;
     }
 
     /// Marks the containers as stopped.
-    pub fn has_stopped(&mut self) {
+    pub fn mark_containers_stopped(&mut self) {
         self.containers = Containers::Stopped;
     }
 
     /// Marks the containers as lost because their node has failed.
-    pub fn dies_with_its_node(&mut self) {
+    pub fn mark_containers_lost(&mut self) {
         self.containers = Containers::Absent;
         self.generation += 1;
         self.reports = false;
@@ -502,19 +502,19 @@ impl Pod {
     }
 
     /// Marks the pod as terminating.
-    pub fn is_deleted(&mut self) {
+    pub fn mark_terminating(&mut self) {
         self.object = PodObjectState::Terminating;
         self.is_being_deleted = false;
     }
 
     /// Marks the pod's object as removed.
-    pub fn is_gone(&mut self) {
+    pub fn mark_removed(&mut self) {
         self.object = PodObjectState::Gone;
     }
 
     /// Updates the kube-proxy rules: a Ready pod is added, and an unready pod is removed. The kube-proxies in
     /// `stale_zones` keep their old rules.
-    pub fn is_propagated(&mut self, stale_zones: ZoneSet) {
+    pub fn sync_proxy_rules(&mut self, stale_zones: ZoneSet) {
         let was_listed_in = if self.is_in_proxy_rules {
             ZoneSet::ALL.without(self.zones_with_stale_rules)
         } else {
@@ -540,13 +540,16 @@ mod tests {
             is_client: true,
             ..PodEndpointStatus::default()
         };
-        assert_eq!(pod.standing(), serving);
-        pod.dies_with_its_node();
-        assert_eq!(pod.standing(), PodEndpointStatus { serving: false, answers: false, is_client: false, ..serving });
-        pod.becomes(PodChange::Readiness(false));
-        assert!(pod.standing().listed, "kube-proxies do not know yet");
-        pod.is_propagated(ZoneSet::default());
-        assert_eq!(pod.standing(), PodEndpointStatus::default());
+        assert_eq!(pod.endpoint_status(), serving);
+        pod.mark_containers_lost();
+        assert_eq!(
+            pod.endpoint_status(),
+            PodEndpointStatus { serving: false, answers: false, is_client: false, ..serving }
+        );
+        pod.apply_change(PodChange::Readiness(false));
+        assert!(pod.endpoint_status().listed, "kube-proxies do not know yet");
+        pod.sync_proxy_rules(ZoneSet::default());
+        assert_eq!(pod.endpoint_status(), PodEndpointStatus::default());
     }
 
     #[test]
@@ -554,33 +557,33 @@ mod tests {
         let [a, b] = [ZoneId(0), ZoneId(1)];
         let stale = ZoneSet::default().with(a);
         let mut pod = Pod::running(WorkloadId(0), 1, NodeId(0));
-        pod.becomes(PodChange::Readiness(false));
-        pod.is_propagated(stale);
-        let listed = |pod: &Pod| [a, b].map(|zone| pod.standing().is_listed_in(zone));
+        pod.apply_change(PodChange::Readiness(false));
+        pod.sync_proxy_rules(stale);
+        let listed = |pod: &Pod| [a, b].map(|zone| pod.endpoint_status().is_listed_in(zone));
         assert_eq!((listed(&pod), pod.is_listed()), ([true, false], true));
-        pod.becomes(PodChange::Readiness(true));
-        pod.is_propagated(stale);
-        assert_eq!((listed(&pod), pod.standing().outdated), ([true, true], ZoneSet::default()));
-        pod.becomes(PodChange::Readiness(false));
-        pod.is_propagated(stale);
-        pod.is_propagated(ZoneSet::default());
+        pod.apply_change(PodChange::Readiness(true));
+        pod.sync_proxy_rules(stale);
+        assert_eq!((listed(&pod), pod.endpoint_status().outdated), ([true, true], ZoneSet::default()));
+        pod.apply_change(PodChange::Readiness(false));
+        pod.sync_proxy_rules(stale);
+        pod.sync_proxy_rules(ZoneSet::default());
         assert_eq!((listed(&pod), pod.is_listed()), ([false, false], false));
     }
 
     #[test]
     fn pod_is_pending_until_its_start_is_reported() {
         let mut pod = Pod::new(WorkloadId(0), 1, None);
-        assert!(pod.standing().pending);
-        pod.is_bound(NodeId(0));
-        pod.starts();
-        assert!(pod.standing().pending, "it has a node, and pulls its images");
-        assert!(pod.tells_start() && !pod.standing().pending);
+        assert!(pod.endpoint_status().pending);
+        pod.bind(NodeId(0));
+        pod.mark_containers_starting();
+        assert!(pod.endpoint_status().pending, "it has a node, and pulls its images");
+        assert!(pod.record_start_report() && !pod.endpoint_status().pending);
     }
 
     #[test]
     fn terminating_pod_is_never_ready() {
         let mut pod = Pod::running(WorkloadId(0), 1, NodeId(0));
-        pod.is_deleted();
+        pod.mark_terminating();
         assert_eq!(pod.new_readiness(true), Some(false));
         assert!(!pod.is_active());
     }

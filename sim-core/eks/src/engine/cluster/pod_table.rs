@@ -77,7 +77,7 @@ impl Pods {
     }
 
     /// Decrements the number of pod objects of a workload.
-    pub fn loses_object(&mut self, workload: WorkloadId) {
+    pub fn decrement_object_count(&mut self, workload: WorkloadId) {
         self.pod_count_by_workload[workload.index()] -= 1;
     }
 
@@ -98,7 +98,7 @@ impl Pods {
     }
 
     /// Frees a pod's storage if the pod is removed from the API and no kube-proxy sends traffic to it.
-    pub fn free_if_over(&mut self, pod: PodId) {
+    pub fn free_if_removed(&mut self, pod: PodId) {
         let (slot, state) = (self.slot_by_pod[pod.index()], &self[pod.index()]);
         if slot != NO_SLOT && state.object() == PodObjectState::Gone && !state.is_listed() {
             self[pod.index()] = Pod::over();
@@ -164,12 +164,12 @@ mod tests {
         let mut pods = Pods::default();
         pods.push(Pod::running(WorkloadId(0), 1, NodeId(4)));
         pods.push(Pod::new(WorkloadId(0), 2, None));
-        pods[0].is_gone();
-        pods.free_if_over(PodId(0));
+        pods[0].mark_removed();
+        pods.free_if_removed(PodId(0));
         assert_eq!(pods[0].node, Some(NodeId(4)), "services still list it");
-        pods[0].becomes(PodChange::Readiness(false));
-        pods[0].is_propagated(ZoneSet::default());
-        pods.free_if_over(PodId(0));
+        pods[0].apply_change(PodChange::Readiness(false));
+        pods[0].sync_proxy_rules(ZoneSet::default());
+        pods.free_if_removed(PodId(0));
         pods.push(Pod::new(WorkloadId(1), 1, None));
         assert_eq!((pods.len(), pods.peak()), (3, 2));
         assert_eq!(pods[2].deployment, WorkloadId(1));

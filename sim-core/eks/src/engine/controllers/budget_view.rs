@@ -47,7 +47,7 @@ impl<'a> BudgetView<'a> {
         let node = &self.cluster.nodes[state.node?.index()];
         let is_in_pool = self.model.cluster.node_groups.get(node.group.index()).is_some_and(|it| it.pool.is_some());
         let is_only_tainted = is_in_pool && node.is_excluded_from_load_balancers();
-        let is_moved = node.takes_no_pods() && !(signal == DrainSignal::Cordon && is_only_tainted)
+        let is_moved = node.is_cordoned_or_out_of_service() && !(signal == DrainSignal::Cordon && is_only_tainted)
             || self.cluster.is_micro_vm(state.node?);
         (!is_moved && state.is_ready() && self.cluster.is_store_primary(pod)).then_some(budget)
     }
@@ -89,10 +89,14 @@ impl<'a> BudgetView<'a> {
             let ready = cluster.pods.iter().filter(|pod| pod.deployment == workload && pod.is_ready());
             return WorkloadPodCounts { pods, healthy: ready.count() as u32, scale: ControllerScale::NoController };
         }
-        let healthy = deployment.sets().iter().map(|set| cluster.replica_sets[set.index()].has().ready).sum();
+        let healthy =
+            deployment.replica_sets().iter().map(|set| cluster.replica_sets[set.index()].current_counts().ready).sum();
         let is_unmanaged = self.controllers.rollout_settings_of(workload).is_unmanaged;
-        let scale =
-            if is_unmanaged { ControllerScale::NoController } else { ControllerScale::Replicas(deployment.wanted()) };
+        let scale = if is_unmanaged {
+            ControllerScale::NoController
+        } else {
+            ControllerScale::Replicas(deployment.desired_replicas())
+        };
         WorkloadPodCounts { pods, healthy, scale }
     }
 }

@@ -66,7 +66,7 @@ impl<T> ControllerClient<T> {
     }
 
     /// Queues a failed request for a retry after the retry delay.
-    pub fn repeat(&mut self, now: SimTime, request: T) {
+    pub fn retry_after_delay(&mut self, now: SimTime, request: T) {
         self.queued_total += 1;
         self.pending_retries.push_back((now + self.retry_delay, request));
     }
@@ -106,7 +106,7 @@ impl<T> ControllerClient<T> {
     }
 
     /// Records that a sent request has completed.
-    pub fn ended(&mut self) {
+    pub fn finish_request(&mut self) {
         self.in_flight = self.in_flight.saturating_sub(1);
     }
 
@@ -117,7 +117,7 @@ impl<T> ControllerClient<T> {
 
     /// Sets the client's timer to the time at which the next request may be sent, and returns that time. The caller
     /// must schedule an event for that time. Returns `None` if no new event is needed.
-    pub fn alarm(&mut self, now: SimTime) -> Option<SimTime> {
+    pub fn set_timer(&mut self, now: SimTime) -> Option<SimTime> {
         let token_available_at = { self.rate_limiter }.take(now).err().unwrap_or(now);
         let next = match (self.queued_requests.is_empty(), self.pending_retries.front()) {
             _ if self.is_at_in_flight_limit() => return None, // The next response resumes sending.
@@ -132,7 +132,7 @@ impl<T> ControllerClient<T> {
 
     /// Clears the timer and returns `true` if the timer is set for `now`. Otherwise returns `false`, which means that
     /// the timer event is stale.
-    pub fn rings(&mut self, now: SimTime) -> bool {
+    pub fn take_timer_if_due(&mut self, now: SimTime) -> bool {
         let is_set = self.timer_at == Some(now);
         if is_set {
             self.timer_at = None;
@@ -141,7 +141,7 @@ impl<T> ControllerClient<T> {
     }
 
     /// Cancels the timer for the next request.
-    pub fn forget_alarm(&mut self) {
+    pub fn cancel_timer(&mut self) {
         self.timer_at = None;
     }
 
@@ -162,7 +162,7 @@ impl<T> ControllerClient<T> {
     }
 
     /// Returns the number of requests ever queued, including retries.
-    pub fn wanted(&self) -> u64 {
+    pub fn queued_total(&self) -> u64 {
         self.queued_total
     }
 
@@ -193,10 +193,10 @@ mod tests {
         (0..4).for_each(|request| queue.push(request));
         let second = at(0) + MIN_INTERVAL;
         assert_eq!([queue.next(at(0)), queue.next(at(0))], [Some(0), None]);
-        assert_eq!((queue.alarm(at(0)), queue.alarm(at(0))), (Some(second), None), "the timer is already set");
-        assert!(queue.rings(second));
+        assert_eq!((queue.set_timer(at(0)), queue.set_timer(at(0))), (Some(second), None), "the timer is already set");
+        assert!(queue.take_timer_if_due(second));
         assert_eq!([queue.next(second), queue.next(at(10))], [Some(1), None]);
-        assert_eq!(queue.alarm(at(10)), Some(at(50)));
+        assert_eq!(queue.set_timer(at(10)), Some(at(50)));
         assert_eq!(queue.next(at(50)), Some(2));
         queue.clear(20.0, 2);
         let balance = queue.balance("queue".to_owned());
@@ -208,16 +208,16 @@ mod tests {
         let mut client = ControllerClient::new(20.0, 9, SimDuration::from_secs(1), MIN_INTERVAL).with_workers(2);
         (0..3).for_each(|request| client.push(request));
         assert_eq!([client.next(at(0)), client.next(at(1)), client.next(at(2))], [Some(0), Some(1), None]);
-        assert_eq!(client.alarm(at(2)), None, "the next response frees a worker");
-        client.ended();
+        assert_eq!(client.set_timer(at(2)), None, "the next response frees a worker");
+        client.finish_request();
         assert_eq!(client.next(at(3)), Some(2));
     }
 
     #[test]
     fn failed_request_is_retried_after_the_delay() {
         let mut queue = ControllerClient::new(20.0, 2, SimDuration::from_secs(1), MIN_INTERVAL);
-        queue.repeat(at(0), 7);
-        assert_eq!((queue.next(at(999)), queue.alarm(at(999))), (None, Some(at(1_000))));
+        queue.retry_after_delay(at(0), 7);
+        assert_eq!((queue.next(at(999)), queue.set_timer(at(999))), (None, Some(at(1_000))));
         assert_eq!(queue.next(at(1_000)), Some(7));
         assert!(queue.is_empty());
     }

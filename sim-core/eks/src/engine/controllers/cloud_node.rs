@@ -15,20 +15,20 @@ pub struct CloudNodes {
 
 impl CloudNodes {
     /// Adds a NotReady node whose instance is terminated. The next sync deletes the node.
-    pub fn notice(&mut self, node: NodeId) {
+    pub fn queue_deletion(&mut self, node: NodeId) {
         if !self.nodes_to_delete.contains(&node) {
             self.nodes_to_delete.push(node);
         }
     }
 
     /// Removes and returns the nodes to delete, in order of id.
-    pub fn look(&mut self) -> Vec<NodeId> {
+    pub fn take_nodes_to_delete(&mut self) -> Vec<NodeId> {
         self.nodes_to_delete.sort_unstable();
         std::mem::take(&mut self.nodes_to_delete)
     }
 
     /// Resets the state for a new leader. The caller must add the NotReady nodes with terminated instances again.
-    pub fn begins(&mut self) {
+    pub fn reset_for_new_leader(&mut self) {
         self.nodes_to_delete.clear();
     }
 }

@@ -85,7 +85,7 @@ impl DaemonSet {
     }
 
     /// Marks a node that may need a pod. The next sync checks the node.
-    pub fn may_lack(&mut self, node: NodeId) {
+    pub fn queue_node_check(&mut self, node: NodeId) {
         if matches!(self.pod_state_by_node[node.index()], NodePodState::NoPod | NodePodState::Creating) {
             self.desired_pod_count += u32::from(self.pod_state_by_node[node.index()] == NodePodState::NoPod);
             self.pod_state_by_node[node.index()] = NodePodState::NeedsCheck;
@@ -120,20 +120,20 @@ impl DaemonSet {
     }
 
     /// Allocates and returns the next pod's sequence number, which seeds the pod's random draws.
-    pub fn numbers_a_pod(&mut self) -> u32 {
+    pub fn next_pod_number(&mut self) -> u32 {
         self.created_pod_count += 1;
         self.created_pod_count
     }
 
     /// Records a pod that was created for a node.
-    pub fn gains(&mut self, node: NodeId, pod: PodId) {
+    pub fn add_pod(&mut self, node: NodeId, pod: PodId) {
         self.desired_pod_count += u32::from(self.pod_state_by_node[node.index()] == NodePodState::NoPod);
         self.pod_state_by_node[node.index()] = NodePodState::HasPod(pod);
         self.current_counts.0 += 1;
     }
 
     /// Records that the pod on a node was removed.
-    pub fn loses(&mut self, node: NodeId) {
+    pub fn remove_pod(&mut self, node: NodeId) {
         self.pod_state_by_node[node.index()] = NodePodState::NoPod;
         self.desired_pod_count -= 1;
         self.nodes_with_outdated_pod.remove(&node);
@@ -142,18 +142,18 @@ impl DaemonSet {
     }
 
     /// Records that a pod became Ready or unready.
-    pub fn readiness_changes(&mut self, ready: bool) {
+    pub fn record_readiness_change(&mut self, ready: bool) {
         self.current_counts.1 = if ready { self.current_counts.1 + 1 } else { self.current_counts.1 - 1 };
     }
 
     /// Sets the DaemonSet's status to the current pod counts. This is used at the start of a run.
-    pub fn is_settled(&mut self) {
+    pub fn initialize_status(&mut self) {
         self.status = self.current_counts;
     }
 
     /// Resets the state after a change of leader, and drops all pending pod creations. The caller must then mark each
-    /// node that needs a pod, by calling [`DaemonSet::may_lack`].
-    pub fn begins(&mut self) {
+    /// node that needs a pod, by calling [`DaemonSet::queue_node_check`].
+    pub fn reset_for_new_leader(&mut self) {
         self.nodes_to_check.clear();
         self.nodes_left_in_sync = 0;
         self.nodes_with_outdated_pod.append(&mut self.nodes_with_deleting_pod);
@@ -166,7 +166,7 @@ impl DaemonSet {
     }
 
     /// Starts a sync that creates at most `burst` pods.
-    pub fn look(&mut self, burst: u32) {
+    pub fn start_sync(&mut self, burst: u32) {
         self.counts_at_sync_start = self.current_counts;
         self.nodes_left_in_sync = self.nodes_to_check.len();
         (self.creations_left_in_sync, self.batch_size, self.requests_in_flight, self.has_failed_request) =
@@ -209,7 +209,7 @@ impl DaemonSet {
     }
 
     /// Starts an update to a new pod template, which makes all existing pods outdated.
-    pub fn wants_another_template(&mut self, now: SimTime) {
+    pub fn start_rollout(&mut self, now: SimTime) {
         self.revision += 1;
         self.rollout_started_at = Some(now);
         let nodes = (0..).map(NodeId).zip(&self.pod_state_by_node);
@@ -244,7 +244,7 @@ impl DaemonSet {
 
     /// Ends the rolling update if every node has a Ready pod of the new revision. Returns the update's start time if
     /// this call ends it.
-    pub fn rollout_ends(&mut self) -> Option<SimTime> {
+    pub fn finish_rollout_if_complete(&mut self) -> Option<SimTime> {
         let is_complete = self.nodes_with_outdated_pod.is_empty()
             && self.nodes_with_deleting_pod.is_empty()
             && self.status == (self.desired_pod_count, self.desired_pod_count);
@@ -252,26 +252,26 @@ impl DaemonSet {
     }
 
     /// Returns whether any nodes are waiting for a sync to check whether they need a pod.
-    pub fn has_more(&self) -> bool {
+    pub fn has_nodes_to_check(&self) -> bool {
         !self.nodes_to_check.is_empty()
     }
 
     /// Records that a request of the sync has completed. Returns whether no other request is in flight.
-    pub fn ended(&mut self, succeeded: bool) -> bool {
+    pub fn finish_request(&mut self, succeeded: bool) -> bool {
         self.has_failed_request |= !succeeded;
         self.requests_in_flight = self.requests_in_flight.saturating_sub(1);
         self.requests_in_flight == 0
     }
 
     /// Returns whether the sync has to update the DaemonSet's status. If so, the status update is counted as in flight.
-    pub fn must_tell(&mut self) -> bool {
+    pub fn start_status_update_if_needed(&mut self) -> bool {
         let has_changed = self.counts_at_sync_start != self.status;
         self.requests_in_flight += u32::from(has_changed);
         has_changed
     }
 
     /// Applies a committed status update, which holds the pod counts from the start of the sync.
-    pub fn tells(&mut self) {
+    pub fn apply_status_update(&mut self) {
         self.status = self.counts_at_sync_start;
     }
 
@@ -289,7 +289,7 @@ mod tests {
         let mut set = DaemonSet::new(true);
         for node in 0..nodes {
             set.add_node();
-            set.may_lack(NodeId(node));
+            set.queue_node_check(NodeId(node));
         }
         set
     }
@@ -299,87 +299,87 @@ mod tests {
         let mut set = DaemonSet::new(true);
         for node in 0..4 {
             set.add_node();
-            set.may_lack(NodeId(node));
+            set.queue_node_check(NodeId(node));
         }
-        set.look(250);
+        set.start_sync(250);
         while !set.next_batch(|_| true).is_empty() {}
-        (0..4).for_each(|node| set.gains(NodeId(node), PodId(node)));
-        (0..3).for_each(|_| set.readiness_changes(true));
-        set.wants_another_template(SimTime::ZERO);
+        (0..4).for_each(|node| set.add_pod(NodeId(node), PodId(node)));
+        (0..3).for_each(|_| set.record_readiness_change(true));
+        set.start_rollout(SimTime::ZERO);
         let is_ready = |pod: PodId| pod != PodId(3);
         assert_eq!(set.next_outdated(1, is_ready), [PodId(3)], "one pod is not Ready, so no other may be deleted");
-        set.loses(NodeId(3));
-        set.gains(NodeId(3), PodId(9));
+        set.remove_pod(NodeId(3));
+        set.add_pod(NodeId(3), PodId(9));
         assert!(set.next_outdated(1, |_| true).is_empty(), "the new one is not Ready yet");
-        set.readiness_changes(true);
+        set.record_readiness_change(true);
         assert_eq!(set.next_outdated(1, |_| true), [PodId(0)]);
         assert!(set.next_outdated(1, |_| true).is_empty(), "the deletion is not committed yet");
-        set.readiness_changes(false);
+        set.record_readiness_change(false);
         assert!(set.next_outdated(1, |_| true).is_empty());
         assert_eq!(set.next_outdated(3, |pod| pod != PodId(0)), [PodId(1), PodId(2)], "three may be unavailable");
-        assert_eq!(set.rollout_ends(), None, "the status is not updated yet");
+        assert_eq!(set.finish_rollout_if_complete(), None, "the status is not updated yet");
     }
 
     #[test]
     fn creation_batches_double_and_pods_beyond_the_burst_limit_wait_for_the_next_sync() {
         let mut set = daemon_set_with_nodes(300);
-        set.look(250);
+        set.start_sync(250);
         let batches: Vec<_> =
             std::iter::repeat_with(|| set.next_batch(|_| true).len()).take_while(|batch| *batch > 0).collect();
         assert_eq!(batches, [1, 2, 4, 8, 16, 32, 64, 123]);
-        assert!(set.has_more());
+        assert!(set.has_nodes_to_check());
     }
 
     #[test]
     fn node_added_during_a_sync_waits_for_the_next_sync() {
         let mut set = daemon_set_with_nodes(2);
-        set.look(250);
+        set.start_sync(250);
         assert_eq!(set.next_batch(|_| true), [NodeId(0)]);
         set.add_node();
-        set.may_lack(NodeId(2));
+        set.queue_node_check(NodeId(2));
         assert_eq!(set.next_batch(|_| true), [NodeId(1)]);
-        assert!(set.next_batch(|_| true).is_empty() && set.has_more());
-        set.look(250);
+        assert!(set.next_batch(|_| true).is_empty() && set.has_nodes_to_check());
+        set.start_sync(250);
         assert_eq!(set.next_batch(|_| true), [NodeId(2)]);
     }
 
     #[test]
     fn ineligible_node_is_not_checked_again_until_it_changes() {
         let mut set = daemon_set_with_nodes(2);
-        set.look(250);
+        set.start_sync(250);
         assert_eq!(set.next_batch(|node| node.0 == 1), [NodeId(1)]);
-        assert!(!set.has_more());
-        set.may_lack(NodeId(0));
-        set.look(250);
+        assert!(!set.has_nodes_to_check());
+        set.queue_node_check(NodeId(0));
+        set.start_sync(250);
         assert_eq!(set.next_batch(|_| true), [NodeId(0)]);
     }
 
     #[test]
     fn failed_creation_is_retried_and_a_node_gets_only_one_pod() {
         let mut set = daemon_set_with_nodes(1);
-        set.look(250);
+        set.start_sync(250);
         assert_eq!(set.next_batch(|_| true), [NodeId(0)]);
-        assert!(set.ended(false) && !set.has_succeeded());
-        set.may_lack(NodeId(0));
-        set.look(250);
+        assert!(set.finish_request(false) && !set.has_succeeded());
+        set.queue_node_check(NodeId(0));
+        set.start_sync(250);
         assert_eq!(set.next_batch(|_| true), [NodeId(0)]);
-        set.gains(NodeId(0), PodId(7));
-        set.may_lack(NodeId(0));
-        assert!(!set.has_more() && set.pod_on(NodeId(0)) == Some(PodId(7)));
-        set.loses(NodeId(0));
-        set.may_lack(NodeId(0));
-        assert!(set.has_more());
+        set.add_pod(NodeId(0), PodId(7));
+        set.queue_node_check(NodeId(0));
+        assert!(!set.has_nodes_to_check() && set.pod_on(NodeId(0)) == Some(PodId(7)));
+        set.remove_pod(NodeId(0));
+        set.queue_node_check(NodeId(0));
+        assert!(set.has_nodes_to_check());
     }
 
     #[test]
     fn new_leader_has_no_pending_creations() {
         let mut set = daemon_set_with_nodes(2);
-        set.look(250);
+        set.start_sync(250);
         set.next_batch(|_| true);
-        set.begins();
-        assert!(!set.has_more());
-        set.may_lack(NodeId(0));
-        set.look(250);
+        set.reset_for_new_leader();
+        assert!(!set.has_nodes_to_check());
+        set.queue_node_check(NodeId(0));
+        set.start_sync(250);
         assert_eq!(set.next_batch(|_| true), [NodeId(0)]);
     }
 }

@@ -26,7 +26,7 @@ impl DaemonSetView<'_> {
     /// A cordon is always tolerated.
     pub(crate) fn should_run_on_node(&self, id: WorkloadId, node: NodeId) -> bool {
         let state = &self.cluster.nodes[node.index()];
-        tolerates_ready_condition(self.spec(id), state) && self.cluster.placement.is_possible(id, node)
+        tolerates_ready_condition(self.spec(id), state) && self.cluster.placement.matches_labels_and_taints(id, node)
     }
 
     /// Returns whether a pod provides its node's pod network, as aws-node does.
@@ -39,7 +39,8 @@ impl DaemonSetView<'_> {
     pub(crate) fn has_cni_daemon_set(&self, node: NodeId) -> bool {
         let sets = self.model.cluster.daemon_sets.iter().enumerate();
         let mut providers = sets.filter(|(_, spec)| spec.brings_network);
-        providers.any(|(index, _)| self.cluster.placement.is_possible(self.cluster.daemon_set_id(index), node))
+        providers
+            .any(|(index, _)| self.cluster.placement.matches_labels_and_taints(self.cluster.daemon_set_id(index), node))
     }
 
     fn spec(&self, id: WorkloadId) -> &DaemonSet {

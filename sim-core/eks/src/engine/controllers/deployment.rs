@@ -116,22 +116,22 @@ impl Deployment {
     }
 
     /// Returns the desired replicas.
-    pub fn wanted(&self) -> u32 {
+    pub fn desired_replicas(&self) -> u32 {
         self.desired_replicas
     }
 
     /// Sets the desired replicas.
-    pub fn want(&mut self, replicas: u32) {
+    pub fn set_desired_replicas(&mut self, replicas: u32) {
         self.desired_replicas = replicas;
     }
 
     /// Returns the ReplicaSets by revision.
-    pub fn sets(&self) -> &[ReplicaSetId] {
+    pub fn replica_sets(&self) -> &[ReplicaSetId] {
         &self.replica_sets
     }
 
     /// Returns the ReplicaSet of a revision.
-    pub fn set(&self, revision: u32) -> ReplicaSetId {
+    pub fn replica_set_of(&self, revision: u32) -> ReplicaSetId {
         self.replica_sets[revision as usize]
     }
 
@@ -141,18 +141,18 @@ impl Deployment {
     }
 
     /// Starts a rollout of a new pod template, whose ReplicaSet does not exist yet.
-    pub fn wants_another_template(&mut self, now: SimTime) {
+    pub fn start_rollout(&mut self, now: SimTime) {
         self.needs_new_replica_set = true;
         self.rollout_started_at = Some(now);
     }
 
     /// Returns whether the ReplicaSet of the current template is still to be created.
-    pub fn lacks_a_set(&self) -> bool {
+    pub fn needs_new_replica_set(&self) -> bool {
         self.needs_new_replica_set
     }
 
     /// Adds the ReplicaSet of the current pod template. Returns `false` if that template already has a ReplicaSet.
-    pub fn updates(&mut self, set: ReplicaSetId) -> bool {
+    pub fn add_new_replica_set(&mut self, set: ReplicaSetId) -> bool {
         let was_missing = std::mem::replace(&mut self.needs_new_replica_set, false);
         if was_missing {
             self.replica_sets.push(set);
@@ -181,45 +181,45 @@ impl Deployment {
     }
 
     /// Marks the rollout as complete.
-    pub fn rollout_ends(&mut self) {
+    pub fn finish_rollout(&mut self) {
         self.rollout_started_at = None;
     }
 
     /// Counts a new pod, and returns its sequence number within the Deployment.
-    pub fn gains_a_pod(&mut self) -> u32 {
+    pub fn next_pod_number(&mut self) -> u32 {
         self.created_pod_count += 1;
         self.created_pod_count
     }
 
     /// Starts a sync. `observed` is the sum of the statuses of the Deployment's ReplicaSets.
-    pub fn look(&mut self, observed: Status) {
+    pub fn start_sync(&mut self, observed: Status) {
         self.status_at_sync_start = observed;
         (self.requests_in_flight, self.has_failed_request) = (0, false);
     }
 
     /// Adds `requests` to the number of requests that the current sync has in flight.
-    pub fn sends(&mut self, requests: u32) {
+    pub fn add_requests_in_flight(&mut self, requests: u32) {
         self.requests_in_flight += requests;
     }
 
     /// Returns whether a request of the sync is in flight.
-    pub fn waits(&self) -> bool {
+    pub fn has_requests_in_flight(&self) -> bool {
         self.requests_in_flight > 0
     }
 
     /// Records that a request of the current sync has completed.
-    pub fn ended(&mut self, succeeded: bool) {
+    pub fn finish_request(&mut self, succeeded: bool) {
         self.has_failed_request |= !succeeded;
         self.requests_in_flight = self.requests_in_flight.saturating_sub(1);
     }
 
     /// Returns whether the sync has to update the Deployment's status.
-    pub fn must_tell(&self) -> bool {
+    pub fn needs_status_update(&self) -> bool {
         self.status_at_sync_start != self.status || self.is_status_stale
     }
 
     /// Applies a committed status update, which holds the pod counts from the start of the sync.
-    pub fn tells(&mut self) {
+    pub fn apply_status_update(&mut self) {
         self.status = self.status_at_sync_start;
         self.is_status_stale = false;
     }

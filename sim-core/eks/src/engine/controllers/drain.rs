@@ -32,7 +32,7 @@ impl Drain {
     }
 
     /// Ends the drain of a node that has no pods left. Returns whether that node was being drained.
-    pub fn is_empty_now(&mut self, node: NodeId) -> bool {
+    pub fn finish_node(&mut self, node: NodeId) -> bool {
         let is_current = self.current == Some(node);
         if is_current {
             self.current = None;
@@ -50,7 +50,7 @@ mod tests {
         let mut drain = Drain::default();
         (0..2).for_each(|node| drain.add(NodeId(node)));
         assert_eq!([drain.begin_next(), drain.begin_next()], [Some(NodeId(0)), None]);
-        assert!(!drain.is_empty_now(NodeId(1)) && drain.is_empty_now(NodeId(0)));
+        assert!(!drain.finish_node(NodeId(1)) && drain.finish_node(NodeId(0)));
         assert_eq!(drain.begin_next(), Some(NodeId(1)));
     }
 }

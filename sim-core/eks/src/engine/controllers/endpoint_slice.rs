@@ -18,18 +18,18 @@ pub struct Service {
 
 impl Service {
     /// Records a pod change for the next sync.
-    pub fn changes(&mut self, pod: PodId) {
+    pub fn record_pod_change(&mut self, pod: PodId) {
         self.pending_changes.push(pod);
     }
 
     /// Returns whether any pod changes are waiting for a sync.
-    pub fn is_behind(&self) -> bool {
+    pub fn has_pending_changes(&self) -> bool {
         !self.pending_changes.is_empty()
     }
 
     /// Starts a sync and returns the slices to write, sorted and without duplicates. `slice_of` maps a pod to its
     /// slice.
-    pub fn look(&mut self, slice_of: impl Fn(PodId) -> u32) -> Vec<u32> {
+    pub fn start_sync(&mut self, slice_of: impl Fn(PodId) -> u32) -> Vec<u32> {
         self.changes_being_written.extend(self.pending_changes.drain(..).map(|pod| (slice_of(pod), pod)));
         let mut slices: Vec<u32> = self.changes_being_written.iter().map(|(slice, _)| *slice).collect();
         slices.sort_unstable();
@@ -40,7 +40,7 @@ impl Service {
     }
 
     /// Records that a slice was written, and returns the changed pods in it.
-    pub fn is_written(&mut self, slice: u32) -> Vec<PodId> {
+    pub fn record_slice_written(&mut self, slice: u32) -> Vec<PodId> {
         let mut written = Vec::new();
         self.changes_being_written.retain(|&(pod_slice, pod)| {
             if pod_slice == slice {
@@ -53,18 +53,18 @@ impl Service {
 
     /// Records that a request of the sync has completed, and returns whether it was the last request in flight. After
     /// the last request, the pod changes whose writes failed are queued for the next sync.
-    pub fn ended(&mut self, succeeded: bool) -> bool {
+    pub fn finish_request(&mut self, succeeded: bool) -> bool {
         self.has_failed_request |= !succeeded;
         self.requests_in_flight = self.requests_in_flight.saturating_sub(1);
         let is_last = self.requests_in_flight == 0;
         if is_last {
-            self.give_up();
+            self.requeue_unwritten_changes();
         }
         is_last
     }
 
     /// Ends the sync, and requeues the changes that it has not written.
-    pub fn give_up(&mut self) {
+    pub fn requeue_unwritten_changes(&mut self) {
         self.pending_changes.extend(self.changes_being_written.drain(..).map(|(_, pod)| pod));
     }
 
@@ -85,12 +85,12 @@ mod tests {
     #[test]
     fn sync_writes_each_slice_once() {
         let mut service = Service::default();
-        [7, 150, 8, 299].into_iter().for_each(|pod| service.changes(PodId(pod)));
-        assert_eq!(service.look(slice_of), [0, 1, 2]);
-        assert_eq!(service.is_written(0), [PodId(7), PodId(8)]);
-        service.changes(PodId(9));
-        assert!(!service.ended(true) && !service.ended(false) && service.ended(true));
+        [7, 150, 8, 299].into_iter().for_each(|pod| service.record_pod_change(PodId(pod)));
+        assert_eq!(service.start_sync(slice_of), [0, 1, 2]);
+        assert_eq!(service.record_slice_written(0), [PodId(7), PodId(8)]);
+        service.record_pod_change(PodId(9));
+        assert!(!service.finish_request(true) && !service.finish_request(false) && service.finish_request(true));
         assert!(!service.has_succeeded());
-        assert_eq!(service.look(slice_of), [0, 1, 2], "the new one, and the two that were not written");
+        assert_eq!(service.start_sync(slice_of), [0, 1, 2], "the new one, and the two that were not written");
     }
 }

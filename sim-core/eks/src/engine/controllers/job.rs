@@ -129,29 +129,29 @@ impl Job {
     }
 
     /// Marks the Job as created and running.
-    pub fn begins(&mut self) {
+    pub fn start(&mut self) {
         self.phase = Phase::Running;
     }
 
     /// Marks the Job as deleted, and returns its pods for the caller to delete.
-    pub fn is_deleted(&mut self) -> Vec<PodId> {
+    pub fn mark_deleted(&mut self) -> Vec<PodId> {
         self.phase = Phase::Absent;
         self.active_pod_ids.iter().chain(&self.finished_pod_ids).copied().collect()
     }
 
     /// Returns whether the Job needs more pods: it is running and has fewer active pods than desired.
-    pub fn lacks(&self) -> bool {
+    pub fn needs_pods(&self) -> bool {
         self.phase == Phase::Running && (self.active_pod_ids.len() as u32) < self.desired_active_pods()
     }
 
     /// Adds a newly created pod to the Job's active pods.
-    pub fn gains(&mut self, pod: PodId) {
+    pub fn add_pod(&mut self, pod: PodId) {
         self.active_pod_ids.insert(pod);
     }
 
     /// Records that a pod has succeeded or failed. A pod that is deleted before it finishes counts as failed. Returns
     /// `false` if the pod's end was already recorded.
-    pub fn ends(&mut self, now: SimTime, pod: PodId, succeeded: bool) -> bool {
+    pub fn record_pod_result(&mut self, now: SimTime, pod: PodId, succeeded: bool) -> bool {
         if !self.active_pod_ids.remove(&pod) {
             return false;
         }
@@ -179,7 +179,7 @@ impl Job {
     }
 
     /// Stops tracking a pod whose object was removed.
-    pub fn forgets(&mut self, pod: PodId) {
+    pub fn forget_pod(&mut self, pod: PodId) {
         self.finished_pod_ids.remove(&pod);
     }
 
@@ -228,12 +228,12 @@ impl Job {
     }
 
     /// Adds `requests` to the number of requests that the current sync has in flight.
-    pub fn sends(&mut self, requests: u32) {
+    pub fn add_requests_in_flight(&mut self, requests: u32) {
         self.requests_in_flight += requests;
     }
 
     /// Records the response to one API request of the current sync. Returns `true` if no other request is in flight.
-    pub fn answered(&mut self, succeeded: bool) -> bool {
+    pub fn finish_request(&mut self, succeeded: bool) -> bool {
         self.has_failed_request |= !succeeded;
         self.requests_in_flight = self.requests_in_flight.saturating_sub(1);
         self.requests_in_flight == 0
@@ -241,7 +241,7 @@ impl Job {
 
     /// Returns whether the current sync has to send an update of the Job's status. If it does, this call also counts
     /// that update as an API request in flight.
-    pub fn must_tell(&mut self) -> bool {
+    pub fn start_status_update_if_needed(&mut self) -> bool {
         let has_changed = self.status_at_sync_start != self.stored_status;
         self.requests_in_flight += u32::from(has_changed);
         has_changed
@@ -249,7 +249,7 @@ impl Job {
 
     /// Sets the Job's status to the pod counts from the start of the sync. Call this once the API server has stored the
     /// status update.
-    pub fn tells(&mut self) {
+    pub fn apply_status_update(&mut self) {
         self.stored_status = self.status_at_sync_start;
     }
 
@@ -290,7 +290,7 @@ mod tests {
         };
         let mut job = Job::new(WorkloadId(0), &spec);
         assert_eq!(job.sync(at(0), BACKOFF), Action::Nothing, "it is not created yet");
-        job.begins();
+        job.start();
         job
     }
 
@@ -299,13 +299,13 @@ mod tests {
         let mut job = running_job(5, 3, 6);
         assert_eq!(job.sync(at(0), BACKOFF), Action::Create(3));
         assert_eq!([job.next_batch(), job.next_batch(), job.next_batch()], [1, 2, 0]);
-        (0..3).for_each(|pod| job.gains(PodId(pod)));
-        (0..3).for_each(|pod| assert!(job.ends(at(60), PodId(pod), true)));
+        (0..3).for_each(|pod| job.add_pod(PodId(pod)));
+        (0..3).for_each(|pod| assert!(job.record_pod_result(at(60), PodId(pod), true)));
         assert_eq!(job.sync(at(60), BACKOFF), Action::Create(2), "two are left of five");
-        (3..5).for_each(|pod| job.gains(PodId(pod)));
-        (3..5).for_each(|pod| assert!(job.ends(at(120), PodId(pod), true)));
+        (3..5).for_each(|pod| job.add_pod(PodId(pod)));
+        (3..5).for_each(|pod| assert!(job.record_pod_result(at(120), PodId(pod), true)));
         assert_eq!((job.phase(), job.sync(at(120), BACKOFF)), (Phase::Complete(at(120)), Action::Nothing));
-        assert!(!job.ends(at(130), PodId(4), false), "a pod ends once");
+        assert!(!job.record_pod_result(at(130), PodId(4), false), "a pod ends once");
     }
 
     #[test]
@@ -314,31 +314,31 @@ mod tests {
         let mut now = 0;
         let mut delays = Vec::new();
         for pod in 0..8 {
-            job.gains(PodId(pod));
-            job.ends(at(now), PodId(pod), false);
+            job.add_pod(PodId(pod));
+            job.record_pod_result(at(now), PodId(pod), false);
             let Action::Wait(until) = job.sync(at(now), BACKOFF) else { panic!("it does not wait") };
             delays.push(until.saturating_since(at(now)).as_secs_f64() as u64);
             now += delays[delays.len() - 1];
             assert_eq!(job.sync(at(now), BACKOFF), Action::Create(1));
         }
         assert_eq!(delays, [10, 20, 40, 80, 160, 320, 360, 360]);
-        job.gains(PodId(9));
-        job.ends(at(now), PodId(9), true);
+        job.add_pod(PodId(9));
+        job.record_pod_result(at(now), PodId(9), true);
         assert_eq!(job.phase(), Phase::Complete(at(now)));
     }
 
     #[test]
     fn exceeding_the_backoff_limit_fails_the_job_and_deletes_its_pods() {
         let mut job = running_job(10, 2, 1);
-        (0..2).for_each(|pod| job.gains(PodId(pod)));
-        job.ends(at(1), PodId(0), false);
+        (0..2).for_each(|pod| job.add_pod(PodId(pod)));
+        job.record_pod_result(at(1), PodId(0), false);
         assert_eq!(job.phase(), Phase::Running);
-        job.gains(PodId(2));
-        job.ends(at(2), PodId(2), false);
+        job.add_pod(PodId(2));
+        job.record_pod_result(at(2), PodId(2), false);
         assert_eq!(job.phase(), Phase::Failed(at(2)));
         assert_eq!(job.sync(at(2), BACKOFF), Action::Delete(vec![PodId(1)]));
-        assert!(job.must_tell());
-        job.tells();
-        assert!(!job.must_tell());
+        assert!(job.start_status_update_if_needed());
+        job.apply_status_update();
+        assert!(!job.start_status_update_if_needed());
     }
 }

@@ -215,7 +215,7 @@ impl NodeLifecycle {
 
     /// Resets the state for a newly elected controller manager. `first_pass` is the time of its first monitor pass, and
     /// `first_poll` is the time at which it first polls the queues of nodes to taint.
-    pub fn begins(&mut self, first_pass: SimTime, first_poll: SimTime) {
+    pub fn reset_for_new_leader(&mut self, first_pass: SimTime, first_poll: SimTime) {
         self.past_pass_ranges.clear();
         self.past_pass_ranges.push((first_pass, first_pass));
         self.phase = MonitorPhase::Idle;
@@ -228,7 +228,7 @@ impl NodeLifecycle {
             *zone = ZoneHealth { ready_nodes: 0, not_ready_nodes: 0, state: ZoneState::Normal };
         }
         for taints in &mut self.taint_queues {
-            taints.begins(self.eviction_rate);
+            taints.reset_for_new_leader(self.eviction_rate);
         }
         for index in 0..self.nodes.len() {
             let node = &mut self.nodes[index];
@@ -248,7 +248,7 @@ impl NodeLifecycle {
     /// Increments and returns a node's heartbeat count. The count selects the random numbers for a heartbeat, so that
     /// each heartbeat gets different delays.
     #[inline]
-    pub fn next_beat(&mut self, node: NodeId) -> u64 {
+    pub fn next_heartbeat_number(&mut self, node: NodeId) -> u64 {
         let count = &mut self.nodes[node.index()].heartbeat_count;
         *count += 1;
         u64::from(*count)
@@ -257,7 +257,7 @@ impl NodeLifecycle {
     /// Records a node's heartbeat. etcd committed the heartbeat at `committed_at`, and the controller's cache receives
     /// it at `observed_at`.
     #[inline]
-    pub fn heartbeat(&mut self, node: NodeId, committed_at: SimTime, observed_at: SimTime) {
+    pub fn record_heartbeat(&mut self, node: NodeId, committed_at: SimTime, observed_at: SimTime) {
         let index = node.0;
         let record = &mut self.nodes[node.index()];
         record.heartbeat_committed_at = committed_at;
@@ -269,12 +269,12 @@ impl NodeLifecycle {
     }
 
     /// Returns whether the controller expects heartbeats from a node.
-    pub fn is_listed(&self, node: NodeId) -> bool {
+    pub fn expects_heartbeats(&self, node: NodeId) -> bool {
         self.nodes[node.index()].is_in_heartbeat_list
     }
 
     /// Records a node's Ready condition, or `None` if there is no Node object.
-    pub fn condition(&mut self, node: NodeId, ready: Option<Ready>) {
+    pub fn record_ready_condition(&mut self, node: NodeId, ready: Option<Ready>) {
         let record = &mut self.nodes[node.index()];
         record.ready_condition = ready;
         record.has_been_ready |= ready == Some(Ready::True);
@@ -291,7 +291,7 @@ impl NodeLifecycle {
 
     /// Ends the current monitor pass and returns the start time of the next one. Returns `None` if no pass is in
     /// progress.
-    pub fn look_ends(&mut self, now: SimTime) -> Option<SimTime> {
+    pub fn finish_monitor_pass(&mut self, now: SimTime) -> Option<SimTime> {
         let before = std::mem::replace(&mut self.phase, MonitorPhase::Idle);
         (before != MonitorPhase::Idle).then(|| now + self.monitor_period)
     }
@@ -300,7 +300,7 @@ impl NodeLifecycle {
     /// Further calls in the same pass do nothing.
     ///
     /// If all zones become fully disrupted, adds every node to `pass.reachable`, so that the caller removes all taints.
-    pub fn judge_zones(&mut self, now: SimTime, pass: &mut MonitorPass) {
+    pub fn update_zone_disruption_states(&mut self, now: SimTime, pass: &mut MonitorPass) {
         if self.phase == MonitorPhase::UpdatingNodes {
             self.phase = MonitorPhase::ZonesUpdated;
             self.handle_disruption(now, pass);
@@ -309,37 +309,37 @@ impl NodeLifecycle {
 
     /// Adds a node that was just marked Unknown to its zone's queue of nodes to taint. Without this call, the next
     /// monitor pass would add the node.
-    pub fn queue(&mut self, node: NodeId) {
+    pub fn queue_for_tainting(&mut self, node: NodeId) {
         let zone = self.nodes[node.index()].zone;
         self.taint_queues[zone.index()].add(node);
     }
 
     /// Saves the work queue key of a node whose update failed. The next monitor pass retries the update.
-    pub fn is_unfinished(&mut self, key: u32) {
+    pub fn record_failed_update(&mut self, key: u32) {
         self.keys_to_retry.push(key);
     }
 
     /// Returns whether a node whose heartbeat has timed out should still be marked Unknown. Call this just before a
     /// worker updates the node. If a heartbeat has arrived since the monitor pass started, returns `false` and resumes
     /// monitoring the node's heartbeats.
-    pub fn is_given_up(&mut self, node: NodeId, now: SimTime) -> bool {
+    pub fn confirm_heartbeat_timeout(&mut self, node: NodeId, now: SimTime) -> bool {
         let (_, pass) = self.past_pass_ranges.last().expect("a leader starts with one series of passes");
         let record = self.nodes[node.index()];
         let has_recovered = record.heartbeat_observed_at > *pass && record.heartbeat_observed_at <= now;
         if has_recovered {
-            self.condition(node, record.ready_condition);
+            self.record_ready_condition(node, record.ready_condition);
         }
         !has_recovered
     }
 
     /// Removes and returns the work queue keys of the nodes whose update failed in earlier monitor passes.
-    pub fn take_unfinished(&mut self) -> Vec<u32> {
+    pub fn take_failed_updates(&mut self) -> Vec<u32> {
         std::mem::take(&mut self.keys_to_retry)
     }
 
     /// Starts a monitor pass and writes its results to `pass`. The caller must update the nodes that `pass` lists, and
-    /// then call [`NodeLifecycle::judge_zones`].
-    pub fn look(&mut self, now: SimTime, pass: &mut MonitorPass) {
+    /// then call [`NodeLifecycle::update_zone_disruption_states`].
+    pub fn start_monitor_pass(&mut self, now: SimTime, pass: &mut MonitorPass) {
         self.phase = MonitorPhase::UpdatingNodes;
         let (first, last) = self.past_pass_ranges.last_mut().expect("a leader starts with one series of passes");
         if next_tick(*first, self.monitor_period, now) == now {
@@ -352,8 +352,8 @@ impl NodeLifecycle {
     }
 
     /// Dequeues as many nodes as each zone's rate limiter allows, and appends them to `nodes` for the caller to taint.
-    /// If tainting a node fails, the caller must call [`NodeLifecycle::repeat`].
-    pub fn taint(&mut self, now: SimTime, nodes: &mut Vec<NodeId>) {
+    /// If tainting a node fails, the caller must call [`NodeLifecycle::requeue_for_tainting`].
+    pub fn dequeue_nodes_to_taint(&mut self, now: SimTime, nodes: &mut Vec<NodeId>) {
         for zone in &mut self.taint_queues {
             while let Some(node) = zone.next(now) {
                 // As in upstream, a node that has been deleted or has become Ready in the meantime still consumes a
@@ -373,10 +373,10 @@ impl NodeLifecycle {
     }
 
     /// Queues a node again after the API request to taint it has failed, unless the node is Ready or deleted.
-    pub fn repeat(&mut self, node: NodeId) {
+    pub fn requeue_for_tainting(&mut self, node: NodeId) {
         let record = self.nodes[node.index()];
         if matches!(record.ready_condition, Some(Ready::Unknown | Ready::False)) {
-            self.taint_queues[record.zone.index()].repeat(node);
+            self.taint_queues[record.zone.index()].requeue(node);
         }
     }
 
@@ -499,7 +499,7 @@ impl NodeLifecycle {
         }
         for (index, zone) in self.zones.iter_mut().enumerate() {
             self.taint_queues[index].clear();
-            self.taint_queues[index].swap(SimTime::ZERO, 0.0);
+            self.taint_queues[index].swap_limiter(SimTime::ZERO, 0.0);
             if zone.ready_nodes + zone.not_ready_nodes > 0 && zone.state != ZoneState::Full {
                 pass.zones.push((ZoneId(index as u8), zone.state, ZoneState::Full));
                 zone.state = ZoneState::Full;
@@ -523,7 +523,7 @@ impl NodeLifecycle {
             }
             self.zones[index].state = new;
             let rate = self.eviction_rate_for(new, ready + not_ready);
-            self.taint_queues[index].swap(now, rate);
+            self.taint_queues[index].swap_limiter(now, rate);
             if new != state {
                 pass.zones.push((ZoneId(index as u8), state, new));
             }
@@ -601,18 +601,18 @@ mod tests {
         for &(zone, count) in nodes {
             for _ in 0..count {
                 controller.add(ZoneId(zone));
-                controller.condition(NodeId(controller.nodes.len() as u32 - 1), Some(Ready::True));
+                controller.record_ready_condition(NodeId(controller.nodes.len() as u32 - 1), Some(Ready::True));
             }
         }
-        controller.begins(at_millis(2_000), at_millis(2_000));
+        controller.reset_for_new_leader(at_millis(2_000), at_millis(2_000));
         run_monitor_pass(&mut controller, at_millis(2_000));
         controller
     }
 
     fn run_monitor_pass(controller: &mut NodeLifecycle, now: SimTime) -> MonitorPass {
         let mut pass = MonitorPass::default();
-        controller.look(now, &mut pass);
-        controller.judge_zones(now, &mut pass);
+        controller.start_monitor_pass(now, &mut pass);
+        controller.update_zone_disruption_states(now, &mut pass);
         pass
     }
 
@@ -630,8 +630,8 @@ mod tests {
     #[test]
     fn grace_period_starts_at_the_first_pass_that_observes_the_heartbeat() {
         let mut controller = controller_with_ready_nodes(&[(0, 2)]);
-        controller.heartbeat(NodeId(0), at_millis(11_950), at_millis(11_990));
-        controller.heartbeat(NodeId(1), at_millis(11_980), at_millis(12_010));
+        controller.record_heartbeat(NodeId(0), at_millis(11_950), at_millis(11_990));
+        controller.record_heartbeat(NodeId(1), at_millis(11_980), at_millis(12_010));
         assert!(run_monitor_pass(&mut controller, at_millis(57_000)).expired.is_empty());
         assert_eq!(run_monitor_pass(&mut controller, at_millis(62_000)).expired, [NodeId(0)], "seen at 12 s, 50 s ago");
         assert_eq!(run_monitor_pass(&mut controller, at_millis(67_000)).expired, [NodeId(1)], "seen at 17 s");
@@ -642,45 +642,45 @@ mod tests {
     #[test]
     fn slow_pass_delays_the_observation_of_heartbeats() {
         let mut controller = controller_with_ready_nodes(&[(0, 2), (1, 1)]);
-        controller.heartbeat(NodeId(1), at_millis(6_500), at_millis(6_500));
-        controller.heartbeat(NodeId(2), at_millis(40_000), at_millis(40_000));
+        controller.record_heartbeat(NodeId(1), at_millis(6_500), at_millis(6_500));
+        controller.record_heartbeat(NodeId(2), at_millis(40_000), at_millis(40_000));
         run_monitor_pass(&mut controller, at_millis(7_000));
         run_monitor_pass(&mut controller, at_millis(33_000));
         assert_eq!(run_monitor_pass(&mut controller, at_millis(58_000)).expired, [NodeId(0), NodeId(1)]);
         let mut late = controller.clone();
         assert_eq!(controller.first_pass_at_or_after(at_millis(6_900)), at_millis(7_000));
         assert_eq!(controller.first_pass_at_or_after(at_millis(7_100)), at_millis(33_000));
-        assert_eq!(late.look_ends(at_millis(60_000)), Some(at_millis(65_000)));
-        assert_eq!(late.look_ends(at_millis(60_000)), None);
+        assert_eq!(late.finish_monitor_pass(at_millis(60_000)), Some(at_millis(65_000)));
+        assert_eq!(late.finish_monitor_pass(at_millis(60_000)), None);
     }
 
     #[test]
     fn node_that_reports_not_ready_is_queued_for_tainting() {
         let mut controller = controller_with_ready_nodes(&[(0, 1), (1, 1)]);
-        controller.condition(NodeId(0), Some(Ready::False));
+        controller.record_ready_condition(NodeId(0), Some(Ready::False));
         run_monitor_pass(&mut controller, at_millis(7_000));
         let mut nodes = Vec::new();
-        controller.taint(at_millis(7_000), &mut nodes);
+        controller.dequeue_nodes_to_taint(at_millis(7_000), &mut nodes);
         assert_eq!(nodes, [NodeId(0)]);
     }
 
     #[test]
     fn node_queued_during_a_pass_is_tainted_before_the_zone_state_changes() {
         let mut controller = controller_with_ready_nodes(&[(0, 5), (1, 1)]);
-        controller.heartbeat(NodeId(4), at_millis(50_000), at_millis(50_000));
-        controller.heartbeat(NodeId(5), at_millis(50_000), at_millis(50_000));
+        controller.record_heartbeat(NodeId(4), at_millis(50_000), at_millis(50_000));
+        controller.record_heartbeat(NodeId(5), at_millis(50_000), at_millis(50_000));
         let mut pass = MonitorPass::default();
-        controller.look(at_millis(52_000), &mut pass);
+        controller.start_monitor_pass(at_millis(52_000), &mut pass);
         assert_eq!(pass.expired.len(), 4);
         for node in pass.expired.clone() {
-            controller.condition(node, Some(Ready::Unknown));
-            controller.queue(node);
+            controller.record_ready_condition(node, Some(Ready::Unknown));
+            controller.queue_for_tainting(node);
         }
         assert_eq!(controller.next_taint(at_millis(52_010)), Some(at_millis(52_100)), "the next poll of the queues");
         let mut nodes = Vec::new();
-        controller.taint(at_millis(52_100), &mut nodes);
+        controller.dequeue_nodes_to_taint(at_millis(52_100), &mut nodes);
         assert_eq!(nodes, [NodeId(0)]);
-        controller.judge_zones(at_millis(52_200), &mut pass);
+        controller.update_zone_disruption_states(at_millis(52_200), &mut pass);
         assert_eq!(controller.zone_state(ZoneId(0)), ZoneState::Partial);
         assert_eq!(controller.next_taint(at_millis(52_200)), None, "a small zone that is partly disrupted");
         run_monitor_pass(&mut controller, at_millis(57_200));
@@ -692,23 +692,23 @@ mod tests {
     #[test]
     fn unknown_node_is_tainted_after_the_next_pass() {
         let mut controller = controller_with_ready_nodes(&[(0, 1), (1, 1)]);
-        controller.heartbeat(NodeId(1), at_millis(50_000), at_millis(50_000));
+        controller.record_heartbeat(NodeId(1), at_millis(50_000), at_millis(50_000));
         assert_eq!(run_monitor_pass(&mut controller, at_millis(52_000)).expired, [NodeId(0)]);
-        controller.condition(NodeId(0), Some(Ready::Unknown));
+        controller.record_ready_condition(NodeId(0), Some(Ready::Unknown));
         assert_eq!(controller.next_taint(at_millis(52_100)), None, "not queued before the next pass");
         run_monitor_pass(&mut controller, at_millis(57_000));
         assert_eq!(controller.next_taint(at_millis(57_000)), Some(at_millis(57_000)));
         let mut nodes = Vec::new();
-        controller.taint(at_millis(57_000), &mut nodes);
+        controller.dequeue_nodes_to_taint(at_millis(57_000), &mut nodes);
         assert_eq!(nodes, [NodeId(0)]);
     }
 
     #[test]
     fn recovered_node_is_removed_from_the_taint_queue() {
         let mut controller = controller_with_ready_nodes(&[(0, 1), (1, 1)]);
-        controller.condition(NodeId(0), Some(Ready::Unknown));
+        controller.record_ready_condition(NodeId(0), Some(Ready::Unknown));
         run_monitor_pass(&mut controller, at_millis(57_000));
-        controller.condition(NodeId(0), Some(Ready::True));
+        controller.record_ready_condition(NodeId(0), Some(Ready::True));
         assert_eq!(run_monitor_pass(&mut controller, at_millis(62_000)).reachable, [NodeId(0)]);
         assert_eq!(controller.next_taint(at_millis(62_000)), None);
     }
@@ -717,17 +717,17 @@ mod tests {
     fn tainting_stops_during_full_disruption_and_grace_periods_restart_afterwards() {
         let mut controller = controller_with_ready_nodes(&[(0, 1), (1, 2)]);
         for node in 0..2 {
-            controller.condition(NodeId(node), Some(Ready::Unknown));
+            controller.record_ready_condition(NodeId(node), Some(Ready::Unknown));
         }
-        controller.heartbeat(NodeId(2), at_millis(3_000), at_millis(3_000));
+        controller.record_heartbeat(NodeId(2), at_millis(3_000), at_millis(3_000));
         let disrupted = run_monitor_pass(&mut controller, at_millis(57_000));
         assert_eq!((disrupted.all_dark, disrupted.expired), (Some(true), vec![NodeId(2)]));
-        controller.condition(NodeId(2), Some(Ready::Unknown));
+        controller.record_ready_condition(NodeId(2), Some(Ready::Unknown));
         run_monitor_pass(&mut controller, at_millis(62_000));
         assert_eq!(controller.next_taint(at_millis(62_000)), None);
 
-        controller.condition(NodeId(2), Some(Ready::True));
-        controller.heartbeat(NodeId(2), at_millis(61_000), at_millis(61_000));
+        controller.record_ready_condition(NodeId(2), Some(Ready::True));
+        controller.record_heartbeat(NodeId(2), at_millis(61_000), at_millis(61_000));
         assert_eq!(run_monitor_pass(&mut controller, at_millis(67_000)).all_dark, Some(false));
         let due = controller.next_taint(at_millis(67_000)).expect("nodes 0 and 1 are still Unknown");
         assert_eq!(due, at_millis(77_000), "the new limiter is drained, since the old one had a rate of 0");
@@ -741,13 +741,13 @@ mod tests {
     #[test]
     fn new_leader_restarts_every_grace_period() {
         let mut controller = controller_with_ready_nodes(&[(0, 2)]);
-        controller.heartbeat(NodeId(1), at_millis(30_000), at_millis(30_000));
+        controller.record_heartbeat(NodeId(1), at_millis(30_000), at_millis(30_000));
         assert_eq!(
             run_monitor_pass(&mut controller, at_millis(52_000)).expired,
             [NodeId(0)],
             "its NotReady never reached the API"
         );
-        controller.begins(at_millis(60_000), at_millis(60_000));
+        controller.reset_for_new_leader(at_millis(60_000), at_millis(60_000));
         for pass in 12..22 {
             assert!(run_monitor_pass(&mut controller, at_millis(pass * 5_000)).expired.is_empty());
         }

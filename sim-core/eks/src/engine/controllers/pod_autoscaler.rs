@@ -204,13 +204,13 @@ impl Autoscaler {
     }
 
     /// Forgets all past recommendations and scale events, as a newly elected controller manager does.
-    pub fn begins(&mut self) {
+    pub fn reset_for_new_leader(&mut self) {
         (self.history, self.pending_scale_from_to) = (ScalingHistory::default(), None);
     }
 
     /// Runs one sync of an HPA that scales on CPU utilization and has the default `behavior`. Returns the new replica
     /// count, and assumes that the workload is scaled to that count immediately.
-    pub fn look(&mut self, now: SimTime, sample: Sample, rule: Rule) -> u32 {
+    pub fn sync_on_cpu_utilization(&mut self, now: SimTime, sample: Sample, rule: Rule) -> u32 {
         let bounds = HpaSettings { min: rule.min, max: rule.max, target: rule.target };
         self.spec = Arc::new(HorizontalPodAutoscaler { behavior: Some(ScalingBehavior::default()), ..bounds.into() });
         self.resource_requests = vec![Some(sample.requested_milli_cpu).filter(|request| *request > 0)];
@@ -233,7 +233,7 @@ impl Autoscaler {
     }
 }
 
-/// The replicas and CPU usage of a workload, as input to [`Autoscaler::look`].
+/// The replicas and CPU usage of a workload, as input to [`Autoscaler::sync_on_cpu_utilization`].
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Sample {
     /// The desired replicas.
@@ -246,7 +246,7 @@ pub struct Sample {
     pub requested_milli_cpu: u64,
 }
 
-/// The autoscaler settings for [`Autoscaler::look`].
+/// The autoscaler settings for [`Autoscaler::sync_on_cpu_utilization`].
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Rule {
     /// Minimum replicas.
@@ -367,8 +367,11 @@ mod tests {
         let rule = Rule { min: 2, max: 100, target: 0.5, tolerance: 0.1, stabilization, period };
         let sample = Sample { replicas: 10, ready: 10, used_milli_cpu: 200, requested_milli_cpu: 100 };
         let (mut autoscaler, at) = (Autoscaler::default(), |second| SimTime::ZERO + seconds(second));
-        assert_eq!([100, 385, 400].map(|second| autoscaler.look(at(second), sample, rule)), [10, 10, 4]);
-        autoscaler.begins();
-        assert_eq!(autoscaler.look(at(415), sample, rule), 10);
+        assert_eq!(
+            [100, 385, 400].map(|second| autoscaler.sync_on_cpu_utilization(at(second), sample, rule)),
+            [10, 10, 4]
+        );
+        autoscaler.reset_for_new_leader();
+        assert_eq!(autoscaler.sync_on_cpu_utilization(at(415), sample, rule), 10);
     }
 }

@@ -43,30 +43,30 @@ impl PodGc {
     }
 
     /// Records that a Node object was deleted, so that any pods left on the node are collected.
-    pub fn is_deleted(&mut self, node: NodeId) {
+    pub fn record_node_deletion(&mut self, node: NodeId) {
         if self.deleted_nodes.iter().all(|(deleted, _)| *deleted != node) {
             self.deleted_nodes.push((node, None));
         }
     }
 
     /// Records a terminated pod whose object still exists.
-    pub fn is_finished(&mut self, pod: PodId, created: SimTime) {
+    pub fn record_terminated_pod(&mut self, pod: PodId, created: SimTime) {
         self.terminated_pods.insert((created, pod));
     }
 
     /// Returns the oldest terminated pods in excess of `threshold`.
-    pub fn finished_beyond(&self, threshold: u64) -> Vec<PodId> {
+    pub fn excess_terminated_pods(&self, threshold: u64) -> Vec<PodId> {
         let excess = (self.terminated_pods.len() as u64).saturating_sub(threshold);
         self.terminated_pods.iter().take(excess as usize).map(|(_, pod)| *pod).collect()
     }
 
     /// Records that a node has the out-of-service taint. The next pass deletes the node's terminating pods.
-    pub fn is_out_of_service(&mut self, node: NodeId) {
+    pub fn mark_out_of_service(&mut self, node: NodeId) {
         self.out_of_service.insert(node);
     }
 
     /// Records that a node's out-of-service taint was removed.
-    pub fn is_in_service(&mut self, node: NodeId) {
+    pub fn clear_out_of_service(&mut self, node: NodeId) {
         self.out_of_service.remove(&node);
     }
 
@@ -77,7 +77,7 @@ impl PodGc {
 
     /// Runs one garbage collection pass, and returns the deleted nodes whose pods are due for deletion because the
     /// quarantine period has passed. Stops tracking deleted nodes that have no pods.
-    pub fn look(&mut self, now: SimTime, has_pods: impl Fn(NodeId) -> bool) -> Vec<NodeId> {
+    pub fn take_nodes_past_quarantine(&mut self, now: SimTime, has_pods: impl Fn(NodeId) -> bool) -> Vec<NodeId> {
         let mut expired = Vec::new();
         self.deleted_nodes.retain(|(node, _)| has_pods(*node));
         for (node, since) in &mut self.deleted_nodes {
@@ -93,19 +93,19 @@ impl PodGc {
 
     /// Records that the collector is about to delete a pod. Returns `false` if the collector has already requested that
     /// deletion.
-    pub fn must_delete(&mut self, pod: PodId) -> bool {
+    pub fn start_pod_deletion(&mut self, pod: PodId) -> bool {
         self.pending_deletions.insert(pod)
     }
 
     /// Forgets a pod whose object was removed.
-    pub fn is_gone(&mut self, pod: PodId, created: SimTime) {
+    pub fn forget_pod(&mut self, pod: PodId, created: SimTime) {
         self.pending_deletions.remove(&pod);
         self.terminated_pods.remove(&(created, pod));
     }
 
     /// Resets the collector for a newly elected controller manager. The waiting period of each deleted node starts
     /// again, and deletions that are still in flight are forgotten.
-    pub fn begins(&mut self) {
+    pub fn reset_for_new_leader(&mut self) {
         self.pending_deletions.clear();
         for (_, since) in &mut self.deleted_nodes {
             *since = None;
@@ -133,24 +133,25 @@ mod tests {
 
     fn collector_with_deleted_node() -> PodGc {
         let mut collector = PodGc::new(SimDuration::from_secs(40));
-        collector.is_deleted(NodeId(3));
+        collector.record_node_deletion(NodeId(3));
         collector
     }
 
     #[test]
     fn orphaned_pods_are_deleted_at_the_first_pass_after_the_quarantine() {
         let mut collector = collector_with_deleted_node();
-        assert!(collector.look(at(20), |_| true).is_empty());
-        assert!(collector.look(at(40), |_| true).is_empty());
-        assert_eq!(collector.look(at(60), |_| true), [NodeId(3)]);
-        assert!(collector.look(at(80), |_| false).is_empty());
+        assert!(collector.take_nodes_past_quarantine(at(20), |_| true).is_empty());
+        assert!(collector.take_nodes_past_quarantine(at(40), |_| true).is_empty());
+        assert_eq!(collector.take_nodes_past_quarantine(at(60), |_| true), [NodeId(3)]);
+        assert!(collector.take_nodes_past_quarantine(at(80), |_| false).is_empty());
         assert!(collector.deleted_nodes.is_empty());
     }
 
     #[test]
     fn deleted_node_is_quarantined_again_while_it_has_pods() {
         let mut collector = collector_with_deleted_node();
-        let passes: Vec<u64> = (1..10).filter(|pass| !collector.look(at(pass * 20), |_| true).is_empty()).collect();
+        let passes: Vec<u64> =
+            (1..10).filter(|pass| !collector.take_nodes_past_quarantine(at(pass * 20), |_| true).is_empty()).collect();
         assert_eq!(passes, [3, 5, 7, 9], "after each further quarantine");
     }
 
@@ -158,23 +159,23 @@ mod tests {
     fn oldest_terminated_pods_beyond_the_threshold_are_deleted() {
         let mut collector = collector_with_deleted_node();
         for (pod, created) in [(4, 30), (2, 10), (3, 20), (1, 10)] {
-            collector.is_finished(PodId(pod), at(created));
+            collector.record_terminated_pod(PodId(pod), at(created));
         }
-        assert!(collector.finished_beyond(4).is_empty());
-        assert_eq!(collector.finished_beyond(1), [PodId(1), PodId(2), PodId(3)]);
-        collector.is_gone(PodId(1), at(10));
-        assert_eq!(collector.finished_beyond(2), [PodId(2)]);
+        assert!(collector.excess_terminated_pods(4).is_empty());
+        assert_eq!(collector.excess_terminated_pods(1), [PodId(1), PodId(2), PodId(3)]);
+        collector.forget_pod(PodId(1), at(10));
+        assert_eq!(collector.excess_terminated_pods(2), [PodId(2)]);
     }
 
     #[test]
     fn new_leader_repeats_pending_deletions_after_a_new_quarantine() {
         let mut collector = collector_with_deleted_node();
-        collector.look(at(20), |_| true);
-        assert_eq!(collector.look(at(60), |_| true), [NodeId(3)]);
-        assert!(collector.must_delete(PodId(7)) && !collector.must_delete(PodId(7)));
-        collector.begins();
-        assert!(collector.look(at(100), |_| true).is_empty());
-        assert_eq!(collector.look(at(140), |_| true), [NodeId(3)]);
-        assert!(collector.must_delete(PodId(7)));
+        collector.take_nodes_past_quarantine(at(20), |_| true);
+        assert_eq!(collector.take_nodes_past_quarantine(at(60), |_| true), [NodeId(3)]);
+        assert!(collector.start_pod_deletion(PodId(7)) && !collector.start_pod_deletion(PodId(7)));
+        collector.reset_for_new_leader();
+        assert!(collector.take_nodes_past_quarantine(at(100), |_| true).is_empty());
+        assert_eq!(collector.take_nodes_past_quarantine(at(140), |_| true), [NodeId(3)]);
+        assert!(collector.start_pod_deletion(PodId(7)));
     }
 }

@@ -94,17 +94,17 @@ impl ReplicaSet {
     }
 
     /// Returns the desired replicas.
-    pub fn wanted(&self) -> u32 {
+    pub fn desired_replicas(&self) -> u32 {
         self.desired_replicas
     }
 
     /// Sets the desired replicas.
-    pub fn want(&mut self, desired: u32) {
+    pub fn set_desired_replicas(&mut self, desired: u32) {
         self.desired_replicas = desired;
     }
 
     /// Returns the current pod counts, which may be newer than the status stored in the API.
-    pub fn has(&self) -> Status {
+    pub fn current_counts(&self) -> Status {
         self.current_counts
     }
 
@@ -134,13 +134,13 @@ impl ReplicaSet {
     }
 
     /// Adds a pod to the list that [`ReplicaSet::pods`] returns, without changing the pod counts.
-    pub fn keeps_in_mind(&mut self, pod: PodId) {
+    pub fn track_pod(&mut self, pod: PodId) {
         self.pods.push(pod);
     }
 
     /// Removes the pods for which `is_gone` returns `true` from the pod list. To keep the amortized cost constant, this
     /// happens only once the list is more than twice as long as the number of existing pods.
-    pub fn forgets(&mut self, is_gone: impl Fn(PodId) -> bool) {
+    pub fn prune_pods(&mut self, is_gone: impl Fn(PodId) -> bool) {
         if self.pods.len() > 64 + 2 * (self.current_counts.replicas + self.terminating_pods) as usize {
             self.pods.retain(|pod| !is_gone(*pod));
         }
@@ -152,33 +152,33 @@ impl ReplicaSet {
     }
 
     /// Increments the replica count for a newly created pod.
-    pub fn gains_a_pod(&mut self) {
+    pub fn increment_replicas(&mut self) {
         self.current_counts.replicas += 1;
     }
 
     /// Decrements the replica count for a pod that was deleted or has finished.
-    pub fn loses_a_pod(&mut self) {
+    pub fn decrement_replicas(&mut self) {
         self.current_counts.replicas -= 1;
     }
 
     /// Moves one pod from the replica count to the count of terminating pods.
-    pub fn terminates_a_pod(&mut self) {
-        self.loses_a_pod();
+    pub fn record_pod_terminating(&mut self) {
+        self.decrement_replicas();
         self.terminating_pods += 1;
     }
 
     /// Records that a terminating pod was removed.
-    pub fn is_rid_of_a_pod(&mut self) {
+    pub fn record_terminating_pod_removed(&mut self) {
         self.terminating_pods -= 1;
     }
 
     /// Records that a pod became Ready or unready.
-    pub fn readiness_changes(&mut self, ready: bool) {
+    pub fn record_readiness_change(&mut self, ready: bool) {
         self.current_counts.ready = if ready { self.current_counts.ready + 1 } else { self.current_counts.ready - 1 };
     }
 
     /// Sets the stored status to the current pod counts. Used to set up the cluster at the start of a run.
-    pub fn is_settled(&mut self) {
+    pub fn initialize_status(&mut self) {
         self.status = self.current_counts;
     }
 
@@ -193,8 +193,8 @@ impl ReplicaSet {
     }
 
     /// Starts a sync and returns the action to take. One sync creates or deletes at most `burst` pods.
-    pub fn look(&mut self, burst: u32) -> Reconciliation {
-        self.begins(self.missing_pods().min(burst));
+    pub fn manage_replicas(&mut self, burst: u32) -> Reconciliation {
+        self.start_sync(self.missing_pods().min(burst));
         match self.current_counts.replicas.saturating_sub(self.desired_replicas).min(burst) {
             0 if self.pods_to_create == 0 => Reconciliation::Content,
             0 => Reconciliation::Create,
@@ -203,7 +203,7 @@ impl ReplicaSet {
     }
 
     /// Starts a sync that creates `count` pods.
-    pub fn begins(&mut self, count: u32) {
+    pub fn start_sync(&mut self, count: u32) {
         (self.counts_at_sync_start, self.is_status_sent) = (self.current_counts, false);
         (self.next_batch_size, self.requests_in_flight, self.has_failed_request) = (1, 0, false);
         self.pods_to_create = count;
@@ -219,12 +219,12 @@ impl ReplicaSet {
     }
 
     /// Records that the current sync has sent `requests` more API requests.
-    pub fn sends(&mut self, requests: u32) {
+    pub fn add_requests_in_flight(&mut self, requests: u32) {
         self.requests_in_flight += requests;
     }
 
     /// Records that an API request of the current sync has completed. Returns whether it was the last one in flight.
-    pub fn ended(&mut self, succeeded: bool) -> bool {
+    pub fn finish_request(&mut self, succeeded: bool) -> bool {
         self.has_failed_request |= !succeeded;
         self.requests_in_flight = self.requests_in_flight.saturating_sub(1);
         self.requests_in_flight == 0
@@ -232,7 +232,7 @@ impl ReplicaSet {
 
     /// Returns whether the current sync must send a status update. If it must, this call also counts that update as an
     /// API request in flight. Returns `true` at most once per sync.
-    pub fn must_tell(&mut self) -> bool {
+    pub fn start_status_update_if_needed(&mut self) -> bool {
         let has_changed = self.counts_at_sync_start != self.status
             || self.ready_but_unavailable_at_sync_start != self.ready_but_unavailable_in_status
             || self.is_status_stale;
@@ -246,7 +246,7 @@ impl ReplicaSet {
 
     /// Sets the status to the pod counts from the start of the sync. Call this once the API server has stored the
     /// status update.
-    pub fn tells(&mut self) {
+    pub fn apply_status_update(&mut self) {
         (self.status, self.ready_but_unavailable_in_status, self.is_status_stale) =
             (self.counts_at_sync_start, self.ready_but_unavailable_at_sync_start, false);
     }
@@ -267,7 +267,7 @@ mod tests {
     use super::*;
 
     fn creation_batch_sizes(set: &mut ReplicaSet, burst: u32) -> Vec<u32> {
-        assert_eq!(set.look(burst), Reconciliation::Create);
+        assert_eq!(set.manage_replicas(burst), Reconciliation::Create);
         std::iter::repeat_with(|| set.next_batch()).take_while(|batch| *batch > 0).collect()
     }
 
@@ -275,34 +275,34 @@ mod tests {
     fn creation_batches_double_until_their_total_reaches_the_burst_limit() {
         let mut set = ReplicaSet::new(WorkloadId(0), 0, 1000);
         assert_eq!(creation_batch_sizes(&mut set, 500), [1, 2, 4, 8, 16, 32, 64, 128, 245]);
-        set.want(6);
+        set.set_desired_replicas(6);
         assert_eq!(creation_batch_sizes(&mut set, 500), [1, 2, 3]);
     }
 
     #[test]
     fn failed_creation_stops_the_slow_start() {
         let mut set = ReplicaSet::new(WorkloadId(0), 0, 100);
-        set.look(500);
+        set.manage_replicas(500);
         let first = set.next_batch();
-        set.sends(first);
-        assert!(set.ended(true));
+        set.add_requests_in_flight(first);
+        assert!(set.finish_request(true));
         let second = set.next_batch();
-        set.sends(second);
-        assert_eq!((first, second, set.ended(false), set.ended(true)), (1, 2, false, true));
+        set.add_requests_in_flight(second);
+        assert_eq!((first, second, set.finish_request(false), set.finish_request(true)), (1, 2, false, true));
         assert_eq!((set.next_batch(), set.has_succeeded()), (0, false));
     }
 
     #[test]
     fn excess_pods_are_deleted_and_status_reflects_the_start_of_the_sync() {
         let mut set = ReplicaSet::new(WorkloadId(0), 0, 1);
-        (0..3).for_each(|_| set.gains_a_pod());
-        set.readiness_changes(true);
-        assert_eq!(set.look(500), Reconciliation::Delete(2));
-        assert!(set.must_tell());
-        set.loses_a_pod();
-        set.tells();
+        (0..3).for_each(|_| set.increment_replicas());
+        set.record_readiness_change(true);
+        assert_eq!(set.manage_replicas(500), Reconciliation::Delete(2));
+        assert!(set.start_status_update_if_needed());
+        set.decrement_replicas();
+        set.apply_status_update();
         assert_eq!(set.status(), Status { replicas: 3, ready: 1 }, "as it was when the sync began");
-        assert_eq!(set.look(500), Reconciliation::Delete(1));
-        assert!(set.must_tell());
+        assert_eq!(set.manage_replicas(500), Reconciliation::Delete(1));
+        assert!(set.start_status_update_if_needed());
     }
 }

@@ -53,7 +53,7 @@ pub(super) fn pods_to_delete(
     };
     let deployment = &cluster.deployments[cluster.replica_sets[set.index()].deployment.index()];
     let mut pods_on_node: BTreeMap<Option<NodeId>, u32> = BTreeMap::new();
-    for (_, pod) in deployment.sets().iter().flat_map(|related| active_pods(*related)) {
+    for (_, pod) in deployment.replica_sets().iter().flat_map(|related| active_pods(*related)) {
         *pods_on_node.entry(bound_node(pod)).or_default() += 1;
     }
     let rank = |pod: &Pod| {
@@ -63,7 +63,7 @@ pub(super) fn pods_to_delete(
             is_running: !pod.is_pending(),
             is_ready: pod.is_ready(),
             replicas_on_same_node: Reverse(pods_on_node[&bound_node(pod)]),
-            restarts: Reverse(if pod.is_ready() { 0 } else { pod.life() }),
+            restarts: Reverse(if pod.is_ready() { 0 } else { pod.generation() }),
             // Pods that exist at the start of the run count as older than all others.
             log2_age: since.map_or(u32::MAX, |since| now.saturating_since(since).as_nanos().max(1).ilog2()),
             uid: key.draw(POD_UID_STREAM, pod.entity(), 0).uniform().to_bits(),

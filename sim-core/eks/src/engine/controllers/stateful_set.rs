@@ -116,7 +116,7 @@ impl StatefulSet {
     }
 
     /// Sets the desired replicas.
-    pub fn want(&mut self, desired: u32) {
+    pub fn set_desired_replicas(&mut self, desired: u32) {
         self.desired_replicas = desired;
     }
 
@@ -143,18 +143,18 @@ impl StatefulSet {
     }
 
     /// Starts an update to a new pod template.
-    pub fn wants_another_template(&mut self, now: SimTime) {
+    pub fn start_rollout(&mut self, now: SimTime) {
         self.revision += 1;
         self.rollout_started_at = Some(now);
     }
 
     /// Returns the lowest ordinal that needs a pod, or `None` if every ordinal below the desired replica count has one.
-    pub fn lacks(&self) -> Option<u32> {
+    pub fn first_missing_ordinal(&self) -> Option<u32> {
         (0..self.desired_replicas).find(|ordinal| self.pod_at(*ordinal).is_none())
     }
 
     /// Assigns a new pod to an ordinal.
-    pub fn gains(&mut self, ordinal: u32, pod: PodId) {
+    pub fn add_pod(&mut self, ordinal: u32, pod: PodId) {
         let index = ordinal as usize;
         if self.pods_by_ordinal.len() <= index {
             self.pods_by_ordinal.resize(index + 1, None);
@@ -164,7 +164,7 @@ impl StatefulSet {
     }
 
     /// Frees the ordinal of a pod whose object was removed.
-    pub fn loses(&mut self, pod: PodId) {
+    pub fn remove_pod(&mut self, pod: PodId) {
         if let Some(ordinal) = self.ordinals_by_pod.remove(&pod) {
             self.pods_by_ordinal[ordinal as usize] = None;
         }
@@ -182,7 +182,7 @@ impl StatefulSet {
 
     /// Records when and why a pod failed or was removed. If the pod's ordinal already has such a record, the earlier
     /// record is kept.
-    pub fn misses(&mut self, pod: PodId, since: SimTime, cause: Cause) {
+    pub fn record_pod_loss(&mut self, pod: PodId, since: SimTime, cause: Cause) {
         if let Some(ordinal) = self.ordinal_of(pod).filter(|ordinal| *ordinal < self.desired_replicas) {
             self.unrecovered_pod_losses.entry(ordinal).or_insert(PodLoss { since, cause });
         }
@@ -190,19 +190,19 @@ impl StatefulSet {
 
     /// Removes and returns the record of when and why an ordinal lost its pod. Call this when the ordinal has a Ready
     /// pod again.
-    pub fn is_back(&mut self, ordinal: u32) -> Option<PodLoss> {
+    pub fn take_pod_loss(&mut self, ordinal: u32) -> Option<PodLoss> {
         self.unrecovered_pod_losses.remove(&ordinal)
     }
 
     /// Ends the rolling update if it is complete, and returns the time at which it started. Returns `None` if no update
     /// is in progress or the update is incomplete. An update is complete when all pods are Ready, and all pods with an
     /// ordinal of at least `partition` have the newest revision.
-    pub fn rollout_ends(&mut self, state_of: impl Fn(PodId) -> StatefulPod) -> Option<SimTime> {
+    pub fn finish_rollout_if_complete(&mut self, state_of: impl Fn(PodId) -> StatefulPod) -> Option<SimTime> {
         self.rollout_started_at?;
         let is_done = |(pod, ordinal): (&PodId, &u32)| {
             state_of(*pod).is_healthy() && state_of(*pod).revision >= self.revision_for_ordinal(*ordinal)
         };
-        let is_complete = self.lacks().is_none() && self.ordinals_by_pod.iter().all(is_done);
+        let is_complete = self.first_missing_ordinal().is_none() && self.ordinals_by_pod.iter().all(is_done);
         if is_complete { self.rollout_started_at.take() } else { None }
     }
 
@@ -304,7 +304,7 @@ mod tests {
     /// Returns a StatefulSet with `pods` pods. Each pod's ID equals its ordinal.
     fn stateful_set_with_pods(pods: u32, desired: u32, is_parallel: bool) -> StatefulSet {
         let mut set = StatefulSet::new(WorkloadId(0), desired, is_parallel);
-        (0..pods).for_each(|ordinal| set.gains(ordinal, PodId(ordinal)));
+        (0..pods).for_each(|ordinal| set.add_pod(ordinal, PodId(ordinal)));
         set
     }
 
@@ -332,10 +332,10 @@ mod tests {
         for is_parallel in [false, true] {
             let mut set = stateful_set_with_pods(3, 3, is_parallel);
             assert_eq!(set.sync(healthy_except(1, TERMINATING)), Action::Nothing);
-            set.loses(PodId(1));
-            assert_eq!((set.lacks(), set.sync(|_| HEALTHY)), (Some(1), Action::Create(1)));
-            set.gains(1, PodId(9));
-            assert_eq!((set.ordinal_of(PodId(9)), set.lacks()), (Some(1), None));
+            set.remove_pod(PodId(1));
+            assert_eq!((set.first_missing_ordinal(), set.sync(|_| HEALTHY)), (Some(1), Action::Create(1)));
+            set.add_pod(1, PodId(9));
+            assert_eq!((set.ordinal_of(PodId(9)), set.first_missing_ordinal()), (Some(1), None));
         }
     }
 
@@ -344,7 +344,7 @@ mod tests {
         let mut set = stateful_set_with_pods(5, 2, false);
         assert_eq!(set.sync(|_| HEALTHY), Action::Delete(vec![PodId(4)]));
         assert_eq!(set.sync(healthy_except(4, TERMINATING)), Action::Nothing);
-        set.loses(PodId(4));
+        set.remove_pod(PodId(4));
         assert_eq!(set.sync(|_| HEALTHY), Action::Delete(vec![PodId(3)]));
         assert_eq!(set.sync(healthy_except(2, STARTING)), Action::Nothing, "a lower ordinal is unhealthy");
         assert_eq!(
@@ -360,17 +360,17 @@ mod tests {
     fn rolling_update_replaces_one_pod_at_a_time_from_highest_ordinal() {
         for is_parallel in [false, true] {
             let mut set = stateful_set_with_pods(3, 3, is_parallel);
-            set.wants_another_template(SimTime::ZERO);
+            set.start_rollout(SimTime::ZERO);
             assert_eq!(set.sync(|_| HEALTHY), Action::Delete(vec![PodId(2)]));
-            set.loses(PodId(2));
+            set.remove_pod(PodId(2));
             assert_eq!(set.sync(|_| HEALTHY), Action::Create(1));
-            set.gains(2, PodId(7));
+            set.add_pod(2, PodId(7));
             let new = |is_ready| StatefulPod { is_ready, is_terminating: false, revision: 1 };
             assert_eq!(set.sync(healthy_except(7, new(false))), Action::Nothing, "the new one is not Ready yet");
             assert_eq!(set.sync(healthy_except(7, new(true))), Action::Delete(vec![PodId(1)]));
-            assert_eq!(set.rollout_ends(healthy_except(7, new(true))), None);
-            assert_eq!(set.rollout_ends(|_| new(true)), Some(SimTime::ZERO));
-            assert_eq!(set.rollout_ends(|_| new(true)), None, "the end is reported once");
+            assert_eq!(set.finish_rollout_if_complete(healthy_except(7, new(true))), None);
+            assert_eq!(set.finish_rollout_if_complete(|_| new(true)), Some(SimTime::ZERO));
+            assert_eq!(set.finish_rollout_if_complete(|_| new(true)), None, "the end is reported once");
         }
     }
 
@@ -378,7 +378,7 @@ mod tests {
     fn stateful_set_with_new_template(max_unavailable: Amount, partition: u32, is_parallel: bool) -> StatefulSet {
         let mut set = stateful_set_with_pods(6, 6, is_parallel);
         set.set_update_strategy(&Rollout { max_unavailable: Some(max_unavailable), partition, ..Rollout::default() });
-        set.wants_another_template(SimTime::ZERO);
+        set.start_rollout(SimTime::ZERO);
         set
     }
 

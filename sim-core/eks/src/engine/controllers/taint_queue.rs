@@ -80,7 +80,7 @@ impl ZoneTaintQueue {
     }
 
     /// Resets the queue after a controller manager leader change: empties it and refills its token bucket.
-    pub fn begins(&mut self, rate: f64) {
+    pub fn reset_for_new_leader(&mut self, rate: f64) {
         self.clear();
         self.limiter = RateLimiter::new(rate);
     }
@@ -95,7 +95,7 @@ impl ZoneTaintQueue {
     }
 
     /// Queues a node again after the API request to taint it has failed.
-    pub fn repeat(&mut self, node: NodeId) {
+    pub fn requeue(&mut self, node: NodeId) {
         if !self.queue.contains(&node) {
             self.enqueue(node);
         }
@@ -147,7 +147,7 @@ impl ZoneTaintQueue {
 
     /// Replaces the rate limiter with one that admits `rate` nodes per second (`SwapLimiter`). If the old token bucket
     /// is empty, the new bucket starts empty too.
-    pub fn swap(&mut self, now: SimTime, rate: f64) {
+    pub fn swap_limiter(&mut self, now: SimTime, rate: f64) {
         if self.limiter.rate() == rate {
             return;
         }
@@ -186,19 +186,19 @@ mod tests {
     fn new_limiter_starts_without_a_token_if_the_old_one_had_none() {
         let mut saturated = queue(2);
         saturated.next(at(100));
-        saturated.swap(at(105), 0.01);
+        saturated.swap_limiter(at(105), 0.01);
         assert_eq!(saturated.due(at(105)), Some(at(205)), "the old one had no token, so the new one is drained");
         let mut unsaturated = queue(2);
-        unsaturated.swap(at(105), 0.01);
+        unsaturated.swap_limiter(at(105), 0.01);
         assert_eq!(unsaturated.due(at(105)), Some(at(105)));
     }
 
     #[test]
     fn limiter_that_replaces_a_zero_rate_starts_without_a_token() {
         let mut queue = queue(1);
-        queue.swap(at(10), 0.0);
+        queue.swap_limiter(at(10), 0.0);
         assert_eq!(queue.due(at(1_000)), None);
-        queue.swap(at(1_000), 0.1);
+        queue.swap_limiter(at(1_000), 0.1);
         assert_eq!(queue.due(at(1_000)), Some(at(1_010)));
     }
 
@@ -211,8 +211,8 @@ mod tests {
         queue.remove(NodeId(0));
         queue.add(NodeId(0));
         assert_eq!(queue.due(at(50)), Some(at(50)));
-        queue.repeat(NodeId(1));
-        queue.begins(0.1);
+        queue.requeue(NodeId(1));
+        queue.reset_for_new_leader(0.1);
         let balance = queue.balance("queue".to_owned());
         assert_eq!((balance.arrived, balance.left, balance.lost, balance.inside), (3, 1, 2, 0));
     }

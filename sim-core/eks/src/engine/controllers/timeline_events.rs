@@ -143,7 +143,7 @@ impl EventRecorder<'_> {
     pub(super) fn record_stateful_pod_recovery(&mut self, now: SimTime, pod: PodId) {
         let Some(set) = self.cluster.stateful_set_of(pod) else { return };
         let Some(ordinal) = set.ordinal_of(pod) else { return };
-        let Some(loss) = set.is_back(ordinal) else { return };
+        let Some(loss) = set.take_pod_loss(ordinal) else { return };
         let state = &self.cluster.pods[pod.index()];
         let volume = self.cluster.volumes.of(pod).and_then(|id| self.cluster.volumes.at(id).story);
         let cause = volume.max(state.story).or(loss.cause);

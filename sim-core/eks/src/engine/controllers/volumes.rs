@@ -124,7 +124,7 @@ impl Volume {
 
     /// Marks the volume as attached to `node`, mounted on it and listed in its status. Used to set up the cluster at
     /// the start of a run.
-    pub fn is_used_from_the_start(&mut self, node: NodeId, zone: ZoneId) {
+    pub fn initialize_as_mounted(&mut self, node: NodeId, zone: ZoneId) {
         (self.zone, self.exists) = (Some(zone), true);
         (self.attachment, self.is_told) = (Attachment::Attached(node), true);
         (self.kubelet, self.is_mounted, self.in_use_on_nodes) = (Some(node), true, vec![node]);
@@ -143,7 +143,7 @@ impl Volume {
 
     /// Returns the volume's generation, a counter that increases each time the kubelet releases the volume. A mount or
     /// unmount that was scheduled in an earlier generation is ignored.
-    pub fn life(&self) -> u32 {
+    pub fn generation(&self) -> u32 {
         self.generation
     }
 
@@ -269,7 +269,7 @@ impl Volumes {
 
     /// Assigns a volume to a new StatefulSet pod. The pod reuses the volume of its ordinal. If the ordinal has no
     /// volume yet, one is added.
-    pub fn is_claimed(&mut self, workload: WorkloadId, ordinal: u32, pod: PodId) -> VolumeId {
+    pub fn claim_for_ordinal(&mut self, workload: WorkloadId, ordinal: u32, pod: PodId) -> VolumeId {
         let id = self.get_or_create_for_ordinal(workload, ordinal);
         self.add_pod(id, pod);
         id
@@ -298,7 +298,7 @@ impl Volumes {
     }
 
     /// Releases the claim of a removed pod, and returns its volume.
-    pub fn is_released(&mut self, pod: PodId) -> Option<VolumeId> {
+    pub fn release_claim(&mut self, pod: PodId) -> Option<VolumeId> {
         let id = self.by_pod.remove(&pod)?;
         let volume = &mut self.table[id.index()];
         volume.pods.retain(|other| *other != pod);
@@ -313,7 +313,7 @@ impl Volumes {
 
     /// Records that a node's kubelet needs a volume. Returns `true` if that kubelet did not need the volume before. The
     /// kubelet must then report the volume in the node's `volumesInUse`.
-    pub fn is_wanted(&mut self, id: VolumeId, node: NodeId) -> bool {
+    pub fn mark_needed_by_kubelet(&mut self, id: VolumeId, node: NodeId) -> bool {
         let is_new = self.table[id.index()].kubelet.replace(node) != Some(node);
         if is_new {
             self.unreported_in_use_changes.insert((node, id));
@@ -323,7 +323,7 @@ impl Volumes {
 
     /// Records that a volume is no longer mounted, because the kubelet has unmounted it or has died. The node's next
     /// status update removes the volume from `volumesInUse`. A dead node sends no such update.
-    pub fn is_let_go(&mut self, id: VolumeId) {
+    pub fn mark_unmounted(&mut self, id: VolumeId) {
         let volume = &mut self.table[id.index()];
         (volume.is_mounted, volume.turns) = (false, false);
         volume.generation += 1;
@@ -333,7 +333,7 @@ impl Volumes {
     }
 
     /// Returns the volumes that a node's kubelet needs or has mounted.
-    pub fn on(&self, node: NodeId) -> Vec<VolumeId> {
+    pub fn needed_on(&self, node: NodeId) -> Vec<VolumeId> {
         self.ids().filter(|id| self.at(*id).kubelet == Some(node)).collect()
     }
 
@@ -344,7 +344,7 @@ impl Volumes {
 
     /// Updates a node's `volumesInUse`, once the API server has stored the node's status. Returns the volumes that were
     /// added or removed.
-    pub fn are_told(&mut self, node: NodeId) -> Vec<VolumeId> {
+    pub fn apply_volumes_in_use_update(&mut self, node: NodeId) -> Vec<VolumeId> {
         let all = (node, VolumeId(0))..=(node, VolumeId(u32::MAX));
         let changed: Vec<VolumeId> = self.unreported_in_use_changes.range(all).map(|(_, id)| *id).collect();
         for id in &changed {
@@ -359,15 +359,15 @@ impl Volumes {
     }
 
     /// Restarts the `maxWaitForUnmountDuration` timer of every volume, as a newly elected controller manager does.
-    pub fn begin(&mut self) {
+    pub fn restart_force_detach_timers(&mut self) {
         self.table.iter_mut().for_each(|volume| volume.detach_requested_at = None);
     }
 
     /// Marks all volumes on a node as unmounted, because the node's kubelet has died. The node's `volumesInUse` keeps
     /// listing the volumes.
     pub(crate) fn on_kubelet_lost(&mut self, node: NodeId) {
-        for id in self.on(node) {
-            self.is_let_go(id);
+        for id in self.needed_on(node) {
+            self.mark_unmounted(id);
         }
     }
 }
@@ -387,8 +387,8 @@ mod tests {
 
     fn volume_in_use() -> (Volumes, VolumeId) {
         let mut volumes = Volumes::default();
-        let id = volumes.is_claimed(WorkloadId(0), 0, PodId(5));
-        volumes.at_mut(id).is_used_from_the_start(NodeId(1), ZoneId(0));
+        let id = volumes.claim_for_ordinal(WorkloadId(0), 0, PodId(5));
+        volumes.at_mut(id).initialize_as_mounted(NodeId(1), ZoneId(0));
         (volumes, id)
     }
 
@@ -405,32 +405,32 @@ mod tests {
             Reconciliation::Wait(NodeId(1), at(370)),
             "the node is Ready"
         );
-        volumes.is_let_go(id);
+        volumes.mark_unmounted(id);
         assert_eq!(
             reconcile(&mut volumes, id, 901, READY),
             Reconciliation::Wait(NodeId(1), at(370)),
             "not reported yet"
         );
-        assert_eq!(volumes.are_told(NodeId(1)), [id]);
+        assert_eq!(volumes.apply_volumes_in_use_update(NodeId(1)), [id]);
         assert_eq!(reconcile(&mut volumes, id, 902, READY), Reconciliation::Detach(NodeId(1), false));
     }
 
     #[test]
     fn volume_on_a_dead_node_is_force_detached_after_six_minutes_or_at_once_if_out_of_service() {
         let (mut volumes, id) = volume_in_use();
-        volumes.is_let_go(id); // The node has failed, so its status never reports the unmount.
+        volumes.mark_unmounted(id); // The node has failed, so its status never reports the unmount.
         assert_eq!(reconcile(&mut volumes, id, 10, NOT_READY), Reconciliation::Wait(NodeId(1), at(370)));
         assert_eq!(reconcile(&mut volumes, id, 369, NOT_READY), Reconciliation::Wait(NodeId(1), at(370)));
         assert_eq!(reconcile(&mut volumes, id, 370, NOT_READY), Reconciliation::Detach(NodeId(1), true));
         assert_eq!(reconcile(&mut volumes, id, 11, OUT_OF_SERVICE), Reconciliation::Detach(NodeId(1), true));
-        volumes.is_wanted(id, NodeId(2));
-        volumes.are_told(NodeId(2));
+        volumes.mark_needed_by_kubelet(id, NodeId(2));
+        volumes.apply_volumes_in_use_update(NodeId(2));
         assert_eq!(
             reconcile(&mut volumes, id, 369, NOT_READY),
             Reconciliation::Wait(NodeId(1), at(370)),
             "another node's report"
         );
-        volumes.begin();
+        volumes.restart_force_detach_timers();
         assert_eq!(
             reconcile(&mut volumes, id, 400, NOT_READY),
             Reconciliation::Wait(NodeId(1), at(760)),
@@ -450,18 +450,18 @@ mod tests {
     #[test]
     fn replacement_pod_gets_the_volume_of_its_ordinal() {
         let (mut volumes, id) = volume_in_use();
-        assert_eq!(volumes.is_released(PodId(5)), Some(id));
+        assert_eq!(volumes.release_claim(PodId(5)), Some(id));
         assert_eq!((volumes.of(PodId(5)), volumes.at(id).pod), (None, None));
-        assert_eq!(volumes.is_claimed(WorkloadId(0), 0, PodId(8)), id);
+        assert_eq!(volumes.claim_for_ordinal(WorkloadId(0), 0, PodId(8)), id);
         assert_eq!(volumes.zone_of(PodId(8)), Some(ZoneId(0)));
-        assert_ne!(volumes.is_claimed(WorkloadId(0), 1, PodId(9)), id);
+        assert_ne!(volumes.claim_for_ordinal(WorkloadId(0), 1, PodId(9)), id);
         assert_eq!(volumes.zone_of(PodId(9)), None, "it is bound where its pod is placed first");
     }
 
     #[test]
     fn mount_requires_node_status_to_list_the_volume_as_attached_and_in_use() {
         let mut volumes = Volumes::default();
-        let id = volumes.is_claimed(WorkloadId(0), 0, PodId(5));
+        let id = volumes.claim_for_ordinal(WorkloadId(0), 0, PodId(5));
         let attach =
             |volumes: &mut Volumes| volumes.at_mut(id).reconcile(at(0), Some(NodeId(1)), |_| READY, MAX_UNMOUNT_WAIT);
         assert_eq!(attach(&mut volumes), Reconciliation::Content);
@@ -469,9 +469,9 @@ mod tests {
         assert_eq!(attach(&mut volumes), Reconciliation::Attach(NodeId(1)));
         volumes.at_mut(id).attachment = Attachment::Attached(NodeId(1));
         volumes.at_mut(id).is_told = true;
-        assert!(volumes.is_wanted(id, NodeId(1)) && !volumes.is_wanted(id, NodeId(1)));
+        assert!(volumes.mark_needed_by_kubelet(id, NodeId(1)) && !volumes.mark_needed_by_kubelet(id, NodeId(1)));
         assert!(!volumes.at(id).may_be_mounted(NodeId(1)), "volumesInUse does not list it yet");
-        volumes.are_told(NodeId(1));
+        volumes.apply_volumes_in_use_update(NodeId(1));
         assert!(volumes.at(id).may_be_mounted(NodeId(1)));
         volumes.at_mut(id).is_told = false;
         assert!(!volumes.at(id).may_be_mounted(NodeId(1)), "volumesAttached does not list it");

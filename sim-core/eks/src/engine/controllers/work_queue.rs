@@ -66,7 +66,7 @@ impl WorkQueue {
 
     /// Records that a watch event for a key has been sent to the controller. Returns `false` if an earlier event for
     /// that key has not arrived yet.
-    pub fn announce(&mut self, key: u32) -> bool {
+    pub fn mark_event_in_flight(&mut self, key: u32) -> bool {
         !std::mem::replace(&mut self.key_state_mut(key).has_event_in_flight, true)
     }
 
@@ -102,7 +102,7 @@ impl WorkQueue {
     }
 
     /// Ends the sync of a key. If the sync failed, returns how long the caller must wait before adding the key again.
-    pub fn done(&mut self, key: u32, succeeded: bool) -> Option<SimDuration> {
+    pub fn mark_done(&mut self, key: u32, succeeded: bool) -> Option<SimDuration> {
         self.busy_workers -= 1;
         let (base, max) = (self.base_backoff, self.max_backoff);
         let state = self.key_state_mut(key);
@@ -165,13 +165,13 @@ mod tests {
     #[test]
     fn key_is_queued_once_and_synced_by_one_worker_at_a_time() {
         let mut queue = queue(2);
-        assert!(queue.announce(7) && !queue.announce(7));
+        assert!(queue.mark_event_in_flight(7) && !queue.mark_event_in_flight(7));
         queue.add(7);
         queue.add(7);
         assert_eq!([queue.take(), queue.take()], [Some(7), None]);
         queue.add(7);
         assert_eq!(queue.take(), None, "the key is still being synced");
-        assert_eq!(queue.done(7, true), None);
+        assert_eq!(queue.mark_done(7, true), None);
         assert_eq!(queue.take(), Some(7), "the key was added during its sync");
     }
 
@@ -180,7 +180,7 @@ mod tests {
         let mut queue = queue(2);
         (0..3).for_each(|key| queue.add(key));
         assert_eq!([queue.take(), queue.take(), queue.take()], [Some(0), Some(1), None]);
-        queue.done(1, true);
+        queue.mark_done(1, true);
         assert_eq!(queue.take(), Some(2));
         queue.add(9);
         queue.clear();
@@ -196,15 +196,15 @@ mod tests {
         for _ in 0..20 {
             queue.add(3);
             queue.take();
-            delays.extend(queue.done(3, false));
+            delays.extend(queue.mark_done(3, false));
         }
         let millis: Vec<u64> = delays.iter().map(|delay| delay.as_nanos() / 1_000_000).collect();
         assert_eq!((&millis[..4], millis[17], millis[18]), (&[5, 10, 20, 40][..], 655_360, 1_000_000));
         queue.add(3);
         queue.take();
-        queue.done(3, true);
+        queue.mark_done(3, true);
         queue.add(3);
         queue.take();
-        assert_eq!(queue.done(3, false), Some(SimDuration::from_millis(5)));
+        assert_eq!(queue.mark_done(3, false), Some(SimDuration::from_millis(5)));
     }
 }

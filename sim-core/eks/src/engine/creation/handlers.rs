@@ -37,12 +37,12 @@ impl World {
     /// Starts all tasks whose dependencies have succeeded, or ends the cluster creation if no task is left to run.
     fn start_unblocked_eksctl_tasks(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(creation) = &self.creation else { return };
-        let tasks = creation.may_begin();
+        let tasks = creation.startable_tasks();
         if tasks.is_empty() {
             return self.finish_cluster_creation_if_done(now);
         }
         for task in tasks {
-            self.cluster_creation_mut().begins(task, now);
+            self.cluster_creation_mut().start_task(task, now);
             let action = task_action(&self.model, task).clone();
             let text = action.describe(&self.model.cluster);
             let message = || format!("eksctl: {text}");
@@ -63,15 +63,15 @@ impl World {
             return;
         }
         let name = self.model.cluster.name.clone();
-        let failed =
-            (0..creation_tasks(&self.model).len()).find(|task| !self.cluster_creation_mut().why(*task).is_empty());
+        let failed = (0..creation_tasks(&self.model).len())
+            .find(|task| !self.cluster_creation_mut().failure_reason(*task).is_empty());
         let text = match failed {
             None => format!("eksctl: EKS cluster {name} is ready"),
             Some(task) => {
                 let description = task_action(&self.model, task).describe(&self.model.cluster);
                 format!(
                     "eksctl: failed to create cluster {name}: {description}: {}",
-                    self.cluster_creation_mut().why(task)
+                    self.cluster_creation_mut().failure_reason(task)
                 )
             }
         };
@@ -109,7 +109,7 @@ impl World {
             CreationStep::Applied => self.apply_eksctl_task_to_cluster(now, task, &action, calendar),
             CreationStep::Made => self.on_eksctl_task_resource_created(now, task, &action, calendar),
             CreationStep::Looks => self.check_new_node_group_readiness(now, task, &action, calendar),
-            CreationStep::RolledBack => self.cluster_creation_mut().phase_ends(task, now),
+            CreationStep::RolledBack => self.cluster_creation_mut().end_phase(task, now),
             CreationStep::Asks if is_running => self.poll_eksctl_task(now, task, &action, calendar),
             CreationStep::GivesUp if is_running => {
                 let after = format_elapsed(self.model.parameters.creation.patience);
@@ -123,10 +123,10 @@ impl World {
     }
 
     fn finish_eksctl_task(&mut self, now: SimTime, task: usize, result: Result<(), String>, calendar: &mut Calendar) {
-        if self.cluster_creation_mut().remote(task) == ResourceStatus::Complete || result.is_ok() {
-            self.cluster_creation_mut().phase_ends(task, now);
+        if self.cluster_creation_mut().resource_status(task) == ResourceStatus::Complete || result.is_ok() {
+            self.cluster_creation_mut().end_phase(task, now);
         }
-        self.cluster_creation_mut().ends(task, now, result);
+        self.cluster_creation_mut().finish_task(task, now, result);
         self.start_unblocked_eksctl_tasks(now, calendar);
     }
 
@@ -154,7 +154,7 @@ impl World {
             return self.finish_eksctl_task(now, task, Ok(()), calendar);
         };
         self.start_workload_rollout(now, task as u32, coredns, calendar);
-        self.cluster_creation_mut().phase(task, now, "CoreDNS pods restart, each in its own micro-VM".to_owned());
+        self.cluster_creation_mut().start_phase(task, now, "CoreDNS pods restart, each in its own micro-VM".to_owned());
         self.task_runner(now, task, calendar).schedule_poll(action);
     }
 
@@ -196,7 +196,8 @@ impl World {
         let is_match =
             |config: &crate::plan::PlannedWorkload| config.namespace == SYSTEM_NAMESPACE && config.name == name;
         let found = (0..).map(WorkloadId).zip(&model.deployments).find(|(_, config)| is_match(config));
-        if let Some((id, config)) = found.filter(|(id, _)| self.cluster.deployments[id.index()].wanted() == 0) {
+        if let Some((id, config)) = found.filter(|(id, _)| self.cluster.deployments[id.index()].desired_replicas() == 0)
+        {
             self.scale_workload(now, id, config.replicas, calendar);
         }
     }
@@ -207,10 +208,10 @@ impl World {
         let message =
             || format!("the Auto Scaling group for {name} launches {}", counted(desired as usize, "instance"));
         let event = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::CreationLaunches, id, message);
-        self.cluster.node_groups[group].is_made(desired, event);
+        self.cluster.node_groups[group].set_initial_desired_size(desired, event);
         self.reconcile_node_group(now, id, calendar);
         if managed {
-            self.cluster_creation_mut().phase(
+            self.cluster_creation_mut().start_phase(
                 task,
                 now,
                 "instances boot, join the cluster and become Ready".to_owned(),
@@ -237,10 +238,10 @@ impl World {
             return self.task_runner(now, task, calendar).schedule_stack_completion();
         }
         if now.saturating_since(launched) < self.model.parameters.creation.group_join_limit {
-            let check = self.cluster_creation_mut().is_answered(task);
+            let check = self.cluster_creation_mut().count_response(task);
             return self.task_runner(now, task, calendar).schedule_node_check(check);
         }
-        let reason = match self.cluster.node_groups[group].has() < desired {
+        let reason = match self.cluster.node_groups[group].instance_count() < desired {
             true => {
                 let zones = &self.model.cluster.node_groups[group].zones;
                 let (_, missing) = self.ec2_capacity().explain_launch_failure(GroupId(group as u16), zones);
@@ -249,7 +250,7 @@ impl World {
             false => "NodeCreationFailure: instances failed to join the kubernetes cluster".to_owned(),
         };
         self.task_runner(now, task, calendar).roll_back(reason);
-        self.cluster.node_groups[group].is_unmade();
+        self.cluster.node_groups[group].clear_desired_size();
         self.reconcile_node_group(now, GroupId(group as u16), calendar);
     }
 
@@ -261,10 +262,14 @@ impl World {
         action: &CreationAction,
         calendar: &mut Calendar,
     ) {
-        self.cluster_creation_mut().turns_out(task, Ok(()));
+        self.cluster_creation_mut().record_resource_result(task, Ok(()));
         match action {
             CreationAction::ClusterStack { .. } | CreationAction::NodeGroupStack { .. } => {
-                self.cluster_creation_mut().phase(task, now, "complete, waiting for eksctl's next poll".to_owned());
+                self.cluster_creation_mut().start_phase(
+                    task,
+                    now,
+                    "complete, waiting for eksctl's next poll".to_owned(),
+                );
             }
             CreationAction::FargateProfile { name } => self.cluster.fargate.activate_profile(&self.model, name),
             CreationAction::Addon { is_awaited: false, .. } | CreationAction::OidcProvider => {
@@ -282,7 +287,7 @@ impl World {
     fn apply_user_workloads(&mut self, now: SimTime, calendar: &mut Calendar) {
         let model = self.model.clone();
         for (id, config) in (0..).map(WorkloadId).zip(&model.deployments) {
-            let absent = self.cluster.deployments[id.index()].wanted() == 0;
+            let absent = self.cluster.deployments[id.index()].desired_replicas() == 0;
             if absent && config.namespace != SYSTEM_NAMESPACE {
                 self.scale_workload(now, id, config.replicas, calendar);
             }
@@ -295,7 +300,7 @@ impl World {
             CreationAction::ControlPlaneReady => {
                 let is_serving = self.api.servers.iter().any(|server| server.is_ready());
                 is_serving
-                    && self.cluster_creation_mut().is_answered(task)
+                    && self.cluster_creation_mut().count_response(task)
                         >= self.model.parameters.creation.api_answers as u32
             }
             CreationAction::NodesReady { group } => {
@@ -303,11 +308,11 @@ impl World {
             }
             CreationAction::DisablePublicAccess => self.vpc.update().is_none(),
             CreationAction::AfterProfiles { .. } => is_coredns_on_fargate(&self.model, &self.cluster),
-            _ => match self.cluster_creation_mut().remote(task) {
+            _ => match self.cluster_creation_mut().resource_status(task) {
                 ResourceStatus::InProgress => false,
                 ResourceStatus::Complete => true,
                 ResourceStatus::Failed => {
-                    let reason = self.cluster_creation_mut().why(task).to_owned();
+                    let reason = self.cluster_creation_mut().failure_reason(task).to_owned();
                     return self.finish_eksctl_task(
                         now,
                         task,
@@ -338,7 +343,7 @@ impl World {
                 Err("eksctl cannot reach the API server: the cluster endpoint is private only".to_owned())
             }
             _ => {
-                self.cluster_creation_mut().phase(
+                self.cluster_creation_mut().start_phase(
                     task,
                     now,
                     "skipped because eksctl cannot reach the API server".to_owned(),
@@ -395,7 +400,7 @@ fn is_coredns_on_fargate(model: &Model, cluster: &ClusterState) -> bool {
     let Some(id) = find_coredns(model) else { return true };
     let is_coredns = |pod: &&Pod| pod.deployment == id && pod.object() != PodObjectState::Gone;
     let pods: Vec<&Pod> = cluster.pods.iter().filter(is_coredns).collect();
-    let desired = cluster.deployments[id.index()].wanted() as usize;
+    let desired = cluster.deployments[id.index()].desired_replicas() as usize;
     let is_ready_on_fargate = |pod: &Pod| pod.is_ready() && pod.node.is_some_and(|node| cluster.is_micro_vm(node));
     pods.len() == desired && pods.into_iter().all(is_ready_on_fargate)
 }

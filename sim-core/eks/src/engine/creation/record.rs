@@ -20,7 +20,7 @@ impl Creation {
                 begun: started_at,
                 ended: ended_at,
                 phases: self.phases(index).iter().map(phase).collect(),
-                why: self.why(index).to_owned(),
+                why: self.failure_reason(index).to_owned(),
             }
         };
         let tasks: Vec<TaskRecord> = plan.tasks.iter().enumerate().map(task).collect();

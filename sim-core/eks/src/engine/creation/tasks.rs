@@ -80,7 +80,7 @@ impl Creation {
     }
 
     /// Returns the tasks that can start now.
-    pub fn may_begin(&self) -> Vec<usize> {
+    pub fn startable_tasks(&self) -> Vec<usize> {
         let can_start = |task: &Task| {
             task.state == State::Waiting
                 && task.dependencies.iter().all(|dependency| self.tasks[*dependency].state == State::Done)
@@ -89,20 +89,20 @@ impl Creation {
     }
 
     /// Starts a task.
-    pub fn begins(&mut self, task: usize, now: SimTime) {
+    pub fn start_task(&mut self, task: usize, now: SimTime) {
         let task = &mut self.tasks[task];
         (task.state, task.started_at) = (State::Running, Some(now));
     }
 
     /// Marks a task as succeeded or failed. An `Err` holds the reason for the failure.
-    pub fn ends(&mut self, task: usize, now: SimTime, result: Result<(), String>) {
+    pub fn finish_task(&mut self, task: usize, now: SimTime, result: Result<(), String>) {
         let task = &mut self.tasks[task];
         (task.state, task.ended_at) = (if result.is_ok() { State::Done } else { State::Failed }, Some(now));
         task.failure_reason = result.err().unwrap_or_default();
     }
 
     /// Records whether AWS succeeded in creating a task's resource. Later calls for the same task are ignored.
-    pub fn turns_out(&mut self, task: usize, result: Result<(), String>) {
+    pub fn record_resource_result(&mut self, task: usize, result: Result<(), String>) {
         let task = &mut self.tasks[task];
         if task.resource_status == ResourceStatus::InProgress {
             task.resource_status = if result.is_ok() { ResourceStatus::Complete } else { ResourceStatus::Failed };
@@ -111,30 +111,30 @@ impl Creation {
     }
 
     /// Returns the status of a task's AWS resource.
-    pub fn remote(&self, task: usize) -> ResourceStatus {
+    pub fn resource_status(&self, task: usize) -> ResourceStatus {
         self.tasks[task].resource_status
     }
 
     /// Increments the number of times that eksctl has polled for a task, and returns the new count.
-    pub fn asks(&mut self, task: usize) -> u32 {
+    pub fn count_poll(&mut self, task: usize) -> u32 {
         self.tasks[task].poll_count += 1;
         self.tasks[task].poll_count
     }
 
     /// Increments the number of responses to a task's status checks, and returns the new count.
-    pub fn is_answered(&mut self, task: usize) -> u32 {
+    pub fn count_response(&mut self, task: usize) -> u32 {
         self.tasks[task].response_count += 1;
         self.tasks[task].response_count
     }
 
     /// Starts a new phase of a task and ends the previous one.
-    pub fn phase(&mut self, task: usize, now: SimTime, description: String) {
-        self.phase_ends(task, now);
+    pub fn start_phase(&mut self, task: usize, now: SimTime, description: String) {
+        self.end_phase(task, now);
         self.tasks[task].phases.push(Phase { what: description, begun: now, ended: None });
     }
 
     /// Ends the current phase of a task.
-    pub fn phase_ends(&mut self, task: usize, now: SimTime) {
+    pub fn end_phase(&mut self, task: usize, now: SimTime) {
         if let Some(phase) = self.tasks[task].phases.last_mut() {
             phase.ended.get_or_insert(now);
         }
@@ -147,7 +147,7 @@ impl Creation {
 
     /// Returns whether no task is running and none can start.
     pub fn is_over(&self) -> bool {
-        self.tasks.iter().all(|task| task.state != State::Running) && self.may_begin().is_empty()
+        self.tasks.iter().all(|task| task.state != State::Running) && self.startable_tasks().is_empty()
     }
 
     /// Returns the state of a task.
@@ -166,7 +166,7 @@ impl Creation {
     }
 
     /// Returns the reason why a task or its AWS resource failed, or an empty string if neither has failed.
-    pub fn why(&self, task: usize) -> &str {
+    pub fn failure_reason(&self, task: usize) -> &str {
         &self.tasks[task].failure_reason
     }
 }
@@ -211,35 +211,35 @@ mod tests {
     #[test]
     fn task_waits_for_all_its_dependencies() {
         let (mut creation, now) = (creation(), SimTime::ZERO);
-        assert_eq!(creation.may_begin(), [0]);
-        creation.begins(0, now);
-        creation.ends(0, now, Ok(()));
-        assert_eq!(creation.may_begin(), [1, 2]);
-        (1..3).for_each(|task| creation.begins(task, now));
-        creation.ends(1, now, Ok(()));
-        assert!(creation.may_begin().is_empty() && !creation.is_over());
-        creation.ends(2, now, Ok(()));
-        assert_eq!(creation.may_begin(), [3]);
+        assert_eq!(creation.startable_tasks(), [0]);
+        creation.start_task(0, now);
+        creation.finish_task(0, now, Ok(()));
+        assert_eq!(creation.startable_tasks(), [1, 2]);
+        (1..3).for_each(|task| creation.start_task(task, now));
+        creation.finish_task(1, now, Ok(()));
+        assert!(creation.startable_tasks().is_empty() && !creation.is_over());
+        creation.finish_task(2, now, Ok(()));
+        assert_eq!(creation.startable_tasks(), [3]);
     }
 
     #[test]
     fn failure_lets_running_tasks_finish_and_starts_no_dependent_task() {
         let (mut creation, now) = (creation(), SimTime::ZERO);
-        creation.begins(0, now);
-        creation.ends(0, now, Ok(()));
-        (1..3).for_each(|task| creation.begins(task, now));
-        creation.ends(1, now, Err("no".to_owned()));
+        creation.start_task(0, now);
+        creation.finish_task(0, now, Ok(()));
+        (1..3).for_each(|task| creation.start_task(task, now));
+        creation.finish_task(1, now, Err("no".to_owned()));
         assert!(!creation.is_over(), "the other one still runs");
-        creation.ends(2, now, Ok(()));
-        assert!(creation.is_over() && creation.state(3) == State::Waiting && creation.why(1) == "no");
+        creation.finish_task(2, now, Ok(()));
+        assert!(creation.is_over() && creation.state(3) == State::Waiting && creation.failure_reason(1) == "no");
     }
 
     #[test]
     fn failed_resource_stays_failed_after_a_later_success() {
         let mut creation = creation();
-        creation.turns_out(0, Err("too late".to_owned()));
-        creation.turns_out(0, Ok(()));
-        assert_eq!(creation.remote(0), ResourceStatus::Failed);
+        creation.record_resource_result(0, Err("too late".to_owned()));
+        creation.record_resource_result(0, Ok(()));
+        assert_eq!(creation.resource_status(0), ResourceStatus::Failed);
     }
 
     /// eksctl polls the cluster stack at intervals of 30 s, 30 s and then one minute. It polls a Fargate profile at

@@ -63,7 +63,7 @@ pub struct NodeGroup {
     /// The instance count of each zone, in the order of the group's subnets.
     zones: Vec<ZoneInstanceCount>,
     /// The number of extra instances that the zone rebalancing in progress has added to the desired size.
-    moving: u32,
+    rebalancing_surge: u32,
     /// Whether a rebalance check is scheduled.
     is_rebalance_check_scheduled: bool,
     /// The number of rebalance checks scheduled so far.
@@ -90,7 +90,7 @@ impl NodeGroup {
             max: plan.max,
             desired: plan.desired,
             zones,
-            moving: 0,
+            rebalancing_surge: 0,
             replacements: ReplacementQueue::default(),
             is_rebalance_check_scheduled: false,
             rebalance_check_count: 0,
@@ -114,18 +114,18 @@ impl NodeGroup {
     }
 
     /// Sets the initial desired size when the group is created.
-    pub fn is_made(&mut self, desired: u32, cause: Cause) {
+    pub fn set_initial_desired_size(&mut self, desired: u32, cause: Cause) {
         (self.desired, self.story) = (desired, cause);
     }
 
     /// Sets the desired size to 0 when the group is deleted.
-    pub fn is_unmade(&mut self) {
+    pub fn clear_desired_size(&mut self) {
         self.desired = 0;
     }
 
     /// Marks the group as deleted, and sets its minimum, desired and maximum size to 0.
     pub(crate) fn delete(&mut self, drain_timeout: SimDuration, cause: Cause) {
-        (self.min, self.desired, self.max, self.moving) = (0, 0, 0, 0);
+        (self.min, self.desired, self.max, self.rebalancing_surge) = (0, 0, 0, 0);
         (self.deletion_drain_timeout, self.story) = (Some(drain_timeout), cause);
     }
 
@@ -135,7 +135,7 @@ impl NodeGroup {
     }
 
     /// Raises the desired and the maximum size by `extra` surge instances, for a rolling update or a Spot replacement.
-    pub fn surges(&mut self, extra: u32, cause: Cause) {
+    pub fn add_surge(&mut self, extra: u32, cause: Cause) {
         if self.deletion_drain_timeout.is_none() {
             (self.desired, self.max, self.story) = (self.desired + extra, self.max + extra, cause);
         }
@@ -144,7 +144,7 @@ impl NodeGroup {
     /// Lowers the desired and the maximum size by one, to remove a surge instance. `floor` is the desired size before
     /// the surge. If the desired size is already at or below `floor`, the group has been scaled down in the meantime,
     /// so the desired size is not decremented.
-    pub fn gives_one_back(&mut self, floor: u32, cause: Cause) {
+    pub fn decrement_surge(&mut self, floor: u32, cause: Cause) {
         self.max = self.max.saturating_sub(1);
         self.desired = if self.desired > floor { self.desired - 1 } else { self.desired }.min(self.max);
         self.story = cause;
@@ -153,11 +153,11 @@ impl NodeGroup {
     /// Lowers the desired and the maximum size by one. Both were raised to launch a replacement for a Spot Instance
     /// that got a rebalance recommendation.
     pub(super) fn remove_spot_replacement_surge(&mut self) {
-        self.gives_one_back(0, self.story);
+        self.decrement_surge(0, self.story);
     }
 
     /// Sets the minimum and the maximum size. `None` keeps the current value.
-    pub fn bound(&mut self, min: Option<u32>, max: Option<u32>) {
+    pub fn set_size_limits(&mut self, min: Option<u32>, max: Option<u32>) {
         (self.min, self.max) = (min.unwrap_or(self.min), max.unwrap_or(self.max));
     }
 
@@ -178,13 +178,13 @@ impl NodeGroup {
     }
 
     /// Returns the desired size.
-    pub fn wanted(&self) -> u32 {
+    pub fn desired_size(&self) -> u32 {
         self.desired
     }
 
     /// Returns the desired size plus the instances launched for rebalancing.
     pub fn size(&self) -> u32 {
-        self.desired + self.moving
+        self.desired + self.rebalancing_surge
     }
 
     /// Returns whether one zone has at least two instances fewer than another.
@@ -196,10 +196,10 @@ impl NodeGroup {
     /// Returns how many instances zone rebalancing should replace with instances in other zones. The result is limited,
     /// because the group may exceed its maximum size by only 10 % or one instance. Zones for which `lacks_capacity`
     /// returns `true` get no new instances.
-    pub fn moves(&self, lacks_capacity: impl Fn(ZoneId) -> bool) -> u32 {
+    pub fn instances_to_rebalance(&self, lacks_capacity: impl Fn(ZoneId) -> bool) -> u32 {
         let mut counts: Vec<(u32, bool)> =
             self.zones.iter().map(|entry| (entry.instances, lacks_capacity(entry.zone))).collect();
-        let allowed_excess = (self.max + (self.max / 10).max(1)).saturating_sub(self.has());
+        let allowed_excess = (self.max + (self.max / 10).max(1)).saturating_sub(self.instance_count());
         let move_one = |_: &u32| {
             let to = (0..counts.len()).filter(|at| !counts[*at].1).min_by_key(|at| counts[*at].0);
             let from = (0..counts.len()).max_by_key(|at| counts[*at].0);
@@ -214,62 +214,62 @@ impl NodeGroup {
     }
 
     /// Starts zone rebalancing, which temporarily raises the group's size by `instances`.
-    pub fn begins_to_move(&mut self, instances: u32, cause: Cause) {
-        (self.moving, self.story) = (instances, cause);
+    pub fn start_rebalancing(&mut self, instances: u32, cause: Cause) {
+        (self.rebalancing_surge, self.story) = (instances, cause);
     }
 
     /// Returns the number of extra instances that the zone rebalancing in progress has added to the desired size.
-    pub fn moving(&self) -> u32 {
-        self.moving
+    pub fn rebalancing_surge(&self) -> u32 {
+        self.rebalancing_surge
     }
 
     /// Ends zone rebalancing, once the new instances are in service. The extra instances no longer count toward
     /// [`NodeGroup::size`], so the caller must terminate the same number of instances.
-    pub fn has_moved(&mut self) {
-        self.moving = 0;
+    pub fn finish_rebalancing(&mut self) {
+        self.rebalancing_surge = 0;
     }
 
     /// Records that a check of the zone balance is scheduled, and returns the number of checks scheduled so far.
     /// Returns `None` if a check is already pending.
-    pub fn must_look(&mut self) -> Option<u32> {
+    pub fn mark_rebalance_check_scheduled(&mut self) -> Option<u32> {
         let was_scheduled = std::mem::replace(&mut self.is_rebalance_check_scheduled, true);
         self.rebalance_check_count += u32::from(!was_scheduled);
         (!was_scheduled).then_some(self.rebalance_check_count)
     }
 
     /// Records that the scheduled check of the zone balance has run. Another check can then be scheduled.
-    pub fn looks_at_zones(&mut self) {
+    pub fn clear_scheduled_rebalance_check(&mut self) {
         self.is_rebalance_check_scheduled = false;
     }
 
     /// Sets the desired size, clamped to the minimum and the maximum size.
-    pub fn want(&mut self, desired: u32) {
+    pub fn set_desired_size(&mut self, desired: u32) {
         self.desired = desired.clamp(self.min, self.max);
     }
 
     /// Returns the number of instances that are neither terminated nor being terminated. A failed instance counts until
     /// the health check detects the failure.
-    pub fn has(&self) -> u32 {
+    pub fn instance_count(&self) -> u32 {
         self.zones.iter().map(|zone| zone.instances).sum()
     }
 
     /// Returns whether the group must launch an instance to reach its size. An externally terminated instance still
     /// counts toward the size until a health check replaces the instance.
     pub(super) fn needs_launch(&self) -> bool {
-        self.has() + self.replacements.terminated_count < self.size()
+        self.instance_count() + self.replacements.terminated_count < self.size()
     }
 
     /// Cancels pending replacements of terminated instances if a scale-in has made these replacements unnecessary.
     pub(super) fn cancel_surplus_replacements(&mut self) {
-        let missing = self.size().saturating_sub(self.has());
+        let missing = self.size().saturating_sub(self.instance_count());
         self.replacements.terminated_count = self.replacements.terminated_count.min(missing);
     }
 
     /// Counts an instance launched in a zone.
-    pub fn launched(&mut self, zone: ZoneId) {
+    pub fn record_launch(&mut self, zone: ZoneId) {
         self.launches += 1;
         *self.zone_instance_count_mut(zone) += 1;
-        self.peak_instances = self.peak_instances.max(self.has());
+        self.peak_instances = self.peak_instances.max(self.instance_count());
     }
 
     /// Returns the highest number of instances so far, excluding those being terminated.
@@ -278,19 +278,19 @@ impl NodeGroup {
     }
 
     /// Stops counting an instance in a zone, because it is terminated or being terminated.
-    pub fn leaves(&mut self, zone: ZoneId) {
+    pub fn record_termination(&mut self, zone: ZoneId) {
         self.terminations += 1;
         *self.zone_instance_count_mut(zone) -= 1;
     }
 
     /// Records that an instance has failed or been interrupted. A later launch is then reported as its replacement.
-    pub fn lost_one(&mut self, cause: Cause) {
+    pub fn record_instance_loss(&mut self, cause: Cause) {
         self.unreplaced_instance_causes.push_back(cause);
     }
 
-    /// Removes the oldest failure that [`NodeGroup::lost_one`] has recorded, because a replacement instance is being
+    /// Removes the oldest failure that [`NodeGroup::record_instance_loss`] has recorded, because a replacement instance is being
     /// launched. Returns the failure's timeline event, or `None` if no instance needs a replacement.
-    pub fn replaces_one(&mut self) -> Option<Cause> {
+    pub fn take_oldest_instance_loss(&mut self) -> Option<Cause> {
         self.unreplaced_instance_causes.pop_front()
     }
 
@@ -308,7 +308,7 @@ impl NodeGroup {
     }
 
     /// Records a failed launch in the group's scaling activities.
-    pub fn launch_fails(&mut self, now: SimTime) {
+    pub fn record_failed_launch(&mut self, now: SimTime) {
         self.failed_launch = Some(now);
     }
 
@@ -319,19 +319,19 @@ impl NodeGroup {
 
     /// Marks the retry of a failed launch as scheduled. Returns `true` if no retry was pending, in which case the
     /// caller must schedule one.
-    pub fn must_retry(&mut self) -> bool {
+    pub fn mark_launch_retry_scheduled(&mut self) -> bool {
         !std::mem::replace(&mut self.is_launch_retry_scheduled, true)
     }
 
     /// Clears the pending launch retry, so that another one can be scheduled.
-    pub fn looks(&mut self) {
+    pub fn clear_scheduled_launch_retry(&mut self) {
         self.is_launch_retry_scheduled = false;
     }
 
     /// Returns how many instances were launched and terminated, and how many remain. The counts are used to check that
     /// no instance goes missing. `group_name` is the group's name in the result.
     pub fn balance(&self, group_name: String) -> Balance {
-        let (arrived, left, inside) = (self.launches, self.terminations, u64::from(self.has()));
+        let (arrived, left, inside) = (self.launches, self.terminations, u64::from(self.instance_count()));
         Balance { station: group_name, arrived, left, refused: 0, lost: 0, inside }
     }
 
@@ -355,7 +355,7 @@ mod tests {
             max: 9,
             desired: counts.iter().sum(),
             zones,
-            moving: 0,
+            rebalancing_surge: 0,
             replacements: ReplacementQueue::default(),
             is_rebalance_check_scheduled: false,
             rebalance_check_count: 0,
@@ -381,37 +381,37 @@ mod tests {
     fn group_shrinks_its_largest_zone_and_clamps_its_desired_size() {
         assert_eq!(group_with_zone_sizes([1, 3, 3]).zone_to_shrink(), ZoneId(1));
         let mut bounded = group_with_zone_sizes([1, 1, 1]);
-        bounded.want(20);
-        assert_eq!(bounded.wanted(), 9);
+        bounded.set_desired_size(20);
+        assert_eq!(bounded.desired_size(), 9);
     }
 
     #[test]
     fn rebalancing_moves_instances_only_to_zones_with_capacity() {
         assert!(group_with_zone_sizes([0, 3, 3]).is_uneven() && !group_with_zone_sizes([1, 2, 2]).is_uneven());
-        assert_eq!(group_with_zone_sizes([0, 3, 3]).moves(|_| false), 2);
+        assert_eq!(group_with_zone_sizes([0, 3, 3]).instances_to_rebalance(|_| false), 2);
         assert_eq!(
-            group_with_zone_sizes([0, 3, 3]).moves(|zone| zone == ZoneId(0)),
+            group_with_zone_sizes([0, 3, 3]).instances_to_rebalance(|zone| zone == ZoneId(0)),
             0,
             "the empty zone has no capacity"
         );
-        assert_eq!(group_with_zone_sizes([0, 1, 4]).moves(|zone| zone == ZoneId(0)), 1);
-        assert_eq!(group_with_zone_sizes([0, 3, 3]).moves(|_| true), 0);
+        assert_eq!(group_with_zone_sizes([0, 1, 4]).instances_to_rebalance(|zone| zone == ZoneId(0)), 1);
+        assert_eq!(group_with_zone_sizes([0, 3, 3]).instances_to_rebalance(|_| true), 0);
     }
 
     #[test]
     fn rebalancing_exceeds_the_maximum_size_by_ten_percent_or_one() {
-        assert_eq!(group_with_zone_sizes([0, 4, 5]).moves(|_| false), 1);
+        assert_eq!(group_with_zone_sizes([0, 4, 5]).instances_to_rebalance(|_| false), 1);
         let mut large = group_with_zone_sizes([0, 15, 15]);
         large.max = 30;
-        assert_eq!(large.moves(|_| false), 3);
+        assert_eq!(large.instances_to_rebalance(|_| false), 3);
         large.max = 60;
-        assert_eq!(large.moves(|_| false), 10);
+        assert_eq!(large.instances_to_rebalance(|_| false), 10);
     }
 
     #[test]
     fn each_lost_instance_is_replaced_once() {
         let mut group = group_with_zone_sizes([1, 1, 1]);
-        group.lost_one(None);
-        assert_eq!([group.replaces_one(), group.replaces_one()], [Some(None), None]);
+        group.record_instance_loss(None);
+        assert_eq!([group.take_oldest_instance_loss(), group.take_oldest_instance_loss()], [Some(None), None]);
     }
 }

@@ -54,7 +54,7 @@ impl Ec2Capacity<'_> {
                 |node: &&Node| node.group == group && !node.is_cordoned() && node.instance() != Instance::Terminated;
             let instances = self.cluster.nodes.iter().filter(is_in_service);
             let on_demand = instances.filter(|node| !cluster.offering(node.offering).spot).count() as u32;
-            on_demand >= mix.on_demand_of(self.cluster.node_groups[group.index()].has() + 1)
+            on_demand >= mix.on_demand_of(self.cluster.node_groups[group.index()].instance_count() + 1)
         });
         let offerings = (cluster.first_offering(group.index()).0..).map(OfferingId).zip(&config.offerings);
         let mut matching = offerings.filter(|(_, offering)| needs_spot.is_none_or(|spot| spot == offering.spot));
@@ -75,7 +75,7 @@ impl Ec2Capacity<'_> {
         let shortage = self
             .capacity_shortages()
             .find(|(shortage, _)| zones.iter().any(|zone| shortage.matches_group_and_zone(group, *zone)));
-        let power_loss = zones.iter().find_map(|zone| self.zones.dark_since(*zone)).and_then(|(_, cause)| cause);
+        let power_loss = zones.iter().find_map(|zone| self.zones.power_off_since(*zone)).and_then(|(_, cause)| cause);
         let has_power = zones.iter().any(|zone| self.zones.has_power(*zone));
         match shortage.filter(|_| !self.is_blocked_only_by_full_subnet(group, zones)) {
             Some((_, cause)) => (cause.or(power_loss), "capacity"),
@@ -94,7 +94,7 @@ impl Ec2Capacity<'_> {
     /// Returns the zone that a managed node group avoids during a zonal shift. EKS also suspends the group's zone
     /// rebalancing during the shift.
     pub(super) fn zone_avoided_by_zonal_shift(&self, group: GroupId) -> Option<ZoneId> {
-        self.cluster.zonal_shift.away().filter(|_| self.model.cluster.node_groups[group.index()].managed)
+        self.cluster.zonal_shift.away_from().filter(|_| self.model.cluster.node_groups[group.index()].managed)
     }
 
     /// Returns whether a group's subnet in a zone has a free IP address. `group` is the index of a node group or of a

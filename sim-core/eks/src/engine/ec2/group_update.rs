@@ -39,7 +39,7 @@ pub struct GroupUpdate {
     max_unavailable: u32,
     phase: Phase,
     /// The old nodes that are not being drained yet, in replacement order.
-    old: Vec<NodeId>,
+    undrained_old_nodes: Vec<NodeId>,
     draining_nodes: Vec<NodeId>,
     terminating_nodes: Vec<NodeId>,
     poll_count: u32,
@@ -58,7 +58,7 @@ impl GroupUpdate {
             left: None,
             max_unavailable,
             phase: Phase::SetUp,
-            old,
+            undrained_old_nodes: old,
             draining_nodes: Vec::new(),
             terminating_nodes: Vec::new(),
             poll_count: 0,
@@ -76,7 +76,7 @@ impl GroupUpdate {
     }
 
     /// Moves the update to `phase`.
-    pub fn turns(&mut self, phase: Phase) {
+    pub fn set_phase(&mut self, phase: Phase) {
         self.phase = phase;
         if phase == Phase::Ended {
             self.draining_nodes.clear();
@@ -84,42 +84,47 @@ impl GroupUpdate {
     }
 
     /// Increments the number of times that EKS has checked the update's progress, and returns the new count.
-    pub fn looks(&mut self) -> u32 {
+    pub fn next_poll_number(&mut self) -> u32 {
         self.poll_count += 1;
         self.poll_count
     }
 
     /// Returns the old nodes that are not being drained yet.
     pub fn old(&self) -> &[NodeId] {
-        &self.old
+        &self.undrained_old_nodes
     }
 
     /// Returns whether `node` is an old node that the update has not terminated yet.
-    pub fn replaces(&self, node: NodeId) -> bool {
-        [&self.old, &self.draining_nodes, &self.terminating_nodes].iter().any(|nodes| nodes.contains(&node))
+    pub fn is_replacing(&self, node: NodeId) -> bool {
+        [&self.undrained_old_nodes, &self.draining_nodes, &self.terminating_nodes]
+            .iter()
+            .any(|nodes| nodes.contains(&node))
     }
 
     /// Starts draining the next old node and returns it, unless `maxUnavailable` nodes are already draining or
     /// terminating.
-    pub fn next_to_go(&mut self) -> Option<NodeId> {
+    pub fn start_next_drain(&mut self) -> Option<NodeId> {
         let unavailable = self.draining_nodes.len() + self.terminating_nodes.len();
-        if self.phase != Phase::Upgrade || self.old.is_empty() || unavailable >= self.max_unavailable as usize {
+        if self.phase != Phase::Upgrade
+            || self.undrained_old_nodes.is_empty()
+            || unavailable >= self.max_unavailable as usize
+        {
             return None;
         }
-        let node = self.old.remove(0);
+        let node = self.undrained_old_nodes.remove(0);
         self.draining_nodes.push(node);
         Some(node)
     }
 
     /// Returns whether a node is being drained.
-    pub fn drains(&self, node: NodeId) -> bool {
+    pub fn is_draining(&self, node: NodeId) -> bool {
         self.draining_nodes.contains(&node)
     }
 
     /// Records that a node has been drained and is waiting for termination. Returns `false` if the update was not
     /// draining that node.
-    pub fn is_empty_now(&mut self, node: NodeId) -> bool {
-        let was_draining = self.drains(node);
+    pub fn mark_drained(&mut self, node: NodeId) -> bool {
+        let was_draining = self.is_draining(node);
         if was_draining {
             self.draining_nodes.retain(|other| *other != node);
             self.terminating_nodes.push(node);
@@ -128,15 +133,15 @@ impl GroupUpdate {
     }
 
     /// Stops tracking an old node that has been terminated.
-    pub fn is_gone(&mut self, node: NodeId) {
-        for nodes in [&mut self.old, &mut self.draining_nodes, &mut self.terminating_nodes] {
+    pub fn forget_node(&mut self, node: NodeId) {
+        for nodes in [&mut self.undrained_old_nodes, &mut self.draining_nodes, &mut self.terminating_nodes] {
             nodes.retain(|other| *other != node);
         }
     }
 
     /// Returns whether all old nodes are terminated.
     pub fn has_replaced_all(&self) -> bool {
-        self.old.is_empty() && self.draining_nodes.is_empty() && self.terminating_nodes.is_empty()
+        self.undrained_old_nodes.is_empty() && self.draining_nodes.is_empty() && self.terminating_nodes.is_empty()
     }
 
     /// Returns a random delay until EKS next checks the update's progress. `index` identifies the update, so that
@@ -148,7 +153,7 @@ impl GroupUpdate {
         distribution: &Distribution,
         stream: StreamId,
     ) -> SimDuration {
-        let poll = self.looks();
+        let poll = self.next_poll_number();
         distribution.duration(&mut key.draw(stream, u64::from(index), u64::from(poll)))
     }
 }
@@ -160,7 +165,7 @@ mod tests {
     fn update_in_upgrade_phase(max_unavailable: u32) -> GroupUpdate {
         let nodes = (0..3).map(NodeId).collect();
         let mut update = GroupUpdate::new(GroupId(0), 3, max_unavailable, false, nodes, None);
-        update.turns(Phase::Upgrade);
+        update.set_phase(Phase::Upgrade);
         update
     }
 
@@ -182,14 +187,14 @@ mod tests {
     fn update_drains_at_most_max_unavailable_nodes() {
         let mut update = update_in_upgrade_phase(2);
         assert_eq!(
-            [update.next_to_go(), update.next_to_go(), update.next_to_go()],
+            [update.start_next_drain(), update.start_next_drain(), update.start_next_drain()],
             [Some(NodeId(0)), Some(NodeId(1)), None]
         );
-        assert!(update.is_empty_now(NodeId(0)) && !update.is_empty_now(NodeId(0)));
-        assert_eq!(update.next_to_go(), None, "the drained instance is not terminated yet");
-        update.is_gone(NodeId(0));
-        assert_eq!(update.next_to_go(), Some(NodeId(2)));
-        (1..3).map(NodeId).for_each(|node| update.is_gone(node));
+        assert!(update.mark_drained(NodeId(0)) && !update.mark_drained(NodeId(0)));
+        assert_eq!(update.start_next_drain(), None, "the drained instance is not terminated yet");
+        update.forget_node(NodeId(0));
+        assert_eq!(update.start_next_drain(), Some(NodeId(2)));
+        (1..3).map(NodeId).for_each(|node| update.forget_node(node));
         assert!(update.has_replaced_all());
     }
 }

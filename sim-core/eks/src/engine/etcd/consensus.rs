@@ -138,8 +138,8 @@ impl RaftCluster {
     }
 
     /// Returns the pending membership change and the status of its Raft log entry.
-    pub fn change_under_way(&mut self, now: SimTime) -> Option<(MemberChange, EntryStatus)> {
-        self.raft.pending_change_status(now)
+    pub fn poll_pending_change(&mut self, now: SimTime) -> Option<(MemberChange, EntryStatus)> {
+        self.raft.poll_pending_change(now)
     }
 
     /// Applies the pending membership change if its log entry is committed. Discards the change if the entry is lost.
@@ -159,7 +159,7 @@ impl RaftCluster {
 
     /// Returns a counter that increases each time a member crashes. Comparing two values shows whether the member has
     /// crashed in between.
-    pub fn life(&self, member: MemberId) -> u32 {
+    pub fn generation(&self, member: MemberId) -> u32 {
         self.raft.generation(member)
     }
 
@@ -170,7 +170,7 @@ impl RaftCluster {
 
     /// Returns a member's role: down, leader, follower of a known leader, or without a leader. The role determines how
     /// the member handles a new request.
-    pub fn view(&self, member: MemberId) -> MemberRole {
+    pub fn role(&self, member: MemberId) -> MemberRole {
         self.raft.role_of(member)
     }
 
@@ -186,20 +186,20 @@ impl RaftCluster {
 
     /// Returns the earliest time at or after `at` at which a member can send a message. A member cannot send while its
     /// Raft loop blocks on an fsync.
-    pub fn sends(&self, member: MemberId, at: SimTime) -> SimTime {
+    pub fn earliest_send_time(&self, member: MemberId, at: SimTime) -> SimTime {
         self.raft.next_send_time(member, at)
     }
 
     /// Queues a write that a follower has forwarded to the leader across a network partition. Returns `true` if no
     /// other write is queued between these two members.
-    pub fn keep_on_the_way(&mut self, from: MemberId, to: MemberId, request: RequestRef) -> bool {
+    pub fn stall_forwarded_write(&mut self, from: MemberId, to: MemberId, request: RequestRef) -> bool {
         let is_first = !self.stalled_forwarded_writes.iter().any(|(a, b, _)| is_same_pair((*a, *b), (from, to)));
         self.stalled_forwarded_writes.push((from, to, request));
         is_first
     }
 
-    /// Removes and returns the writes that [`RaftCluster::keep_on_the_way`] has queued between two members.
-    pub fn were_on_the_way(&mut self, a: MemberId, b: MemberId) -> Vec<RequestRef> {
+    /// Removes and returns the writes that [`RaftCluster::stall_forwarded_write`] has queued between two members.
+    pub fn take_stalled_writes(&mut self, a: MemberId, b: MemberId) -> Vec<RequestRef> {
         let queued = self.stalled_forwarded_writes.extract_if(.., |(from, to, _)| is_same_pair((*from, *to), (a, b)));
         queued.map(|(.., request)| request).collect()
     }
@@ -207,7 +207,7 @@ impl RaftCluster {
     /// Returns the number of failures and other state changes that may have altered the outcome of requests in
     /// progress. A request's completion time is computed in advance, and stays valid as long as this number is
     /// unchanged.
-    pub fn breaks(&self) -> u32 {
+    pub fn invalidation_count(&self) -> u32 {
         self.raft.invalidation_count()
     }
 
@@ -244,7 +244,7 @@ impl RaftCluster {
 
     /// Returns the time at which a member has received the log entry `index` and knows that the entry is committed.
     /// `delay` is the one-way network delay from the leader to the member.
-    pub fn learns(&self, member: MemberId, now: SimTime, index: Index, delay: SimDuration) -> Option<SimTime> {
+    pub fn commit_known_at(&self, member: MemberId, now: SimTime, index: Index, delay: SimDuration) -> Option<SimTime> {
         self.raft.commit_known_at(member, now, index, delay)
     }
 
@@ -255,8 +255,8 @@ impl RaftCluster {
     }
 
     /// Returns the status of a log entry.
-    pub fn fate(&mut self, now: SimTime, term: Term, index: Index) -> EntryStatus {
-        self.raft.entry_status(now, term, index)
+    pub fn poll_entry_status(&mut self, now: SimTime, term: Term, index: Index) -> EntryStatus {
+        self.raft.poll_entry_status(now, term, index)
     }
 
     /// Returns the time at which a quorum has confirmed that `leader` is still the leader, as a linearizable read
@@ -267,7 +267,7 @@ impl RaftCluster {
         leader: MemberId,
         environment: &G,
     ) -> Option<SimTime> {
-        if self.view(leader) == MemberRole::Leads {
+        if self.role(leader) == MemberRole::Leads {
             self.raft.leadership_confirmed_at(requested_at, leader, environment)
         } else {
             None
@@ -293,34 +293,34 @@ impl RaftCluster {
     }
 
     /// Queues a request at a member until that member knows a leader.
-    pub fn wait(&mut self, member: MemberId, request: RequestRef) {
+    pub fn wait_for_leader(&mut self, member: MemberId, request: RequestRef) {
         self.requests_awaiting_leader[member.index()].push(request);
     }
 
     /// Removes and returns the requests that wait for a leader at a member.
-    pub fn found(&mut self, member: MemberId) -> Vec<RequestRef> {
+    pub fn take_requests_awaiting_leader(&mut self, member: MemberId) -> Vec<RequestRef> {
         std::mem::take(&mut self.requests_awaiting_leader[member.index()])
     }
 
     /// Queues a write whose outcome is unknown. The write waits until the member that received it learns whether its
     /// log entry was committed or lost.
-    pub fn hold(&mut self, request: RequestRef) {
+    pub fn add_pending_write(&mut self, request: RequestRef) {
         self.pending_writes.push(request);
     }
 
-    /// Removes and returns the writes that [`RaftCluster::hold`] has queued.
-    pub fn held(&mut self) -> Vec<RequestRef> {
+    /// Removes and returns the writes that [`RaftCluster::add_pending_write`] has queued.
+    pub fn take_pending_writes(&mut self) -> Vec<RequestRef> {
         std::mem::take(&mut self.pending_writes)
     }
 
     /// Returns the version of the Raft state. The version increases with every change that may have elected a leader,
     /// or committed or lost a log entry.
-    pub fn news(&self) -> u32 {
+    pub fn state_version(&self) -> u32 {
         self.raft.state_version()
     }
 
     /// Schedules the leader's first heartbeats at the start of a run.
-    pub fn begin<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>) {
+    pub fn schedule_first_heartbeats<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>) {
         self.raft.schedule_first_heartbeats(context);
     }
 
@@ -341,7 +341,7 @@ impl RaftCluster {
     }
 
     /// Crashes a member and drops the requests that wait there for a leader.
-    pub fn die<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, member: MemberId, cause: Cause) {
+    pub fn crash<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, member: MemberId, cause: Cause) {
         self.down_since_by_member[member.index()] = Some((context.now, cause));
         self.requests_awaiting_leader[member.index()].clear();
         self.raft.crash(context, member);
@@ -355,7 +355,7 @@ impl RaftCluster {
 
     /// Updates the connectivity between members. Two members are connected if `reaches` returns `true` in both
     /// directions.
-    pub fn ways<G: RaftEnvironment>(
+    pub fn set_connectivity<G: RaftEnvironment>(
         &mut self,
         context: &mut RaftContext<'_, G>,
         reaches: impl Fn(MemberId, MemberId) -> bool,
@@ -365,7 +365,7 @@ impl RaftCluster {
 
     /// Returns the change of leadership since the last call: the cluster has either lost or regained a leader with a
     /// quorum. Returns `None` if neither happened. If the leader was lost, `cause` is stored as the reason.
-    pub fn leadership(&mut self, now: SimTime, cause: Cause) -> Option<LeadershipChange> {
+    pub fn poll_leadership_change(&mut self, now: SimTime, cause: Cause) -> Option<LeadershipChange> {
         match (self.raft.leader_with_quorum(), self.leaderless_since) {
             (None, None) => {
                 self.leaderless_since = Some((now, cause));

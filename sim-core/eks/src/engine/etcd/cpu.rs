@@ -177,7 +177,7 @@ impl EtcdMachines {
 
     /// Draws a request's random latency overhead and the matching factor for its CPU times. `copying` is the CPU time
     /// to decode, copy and checksum the request's object.
-    pub fn pace(&self, draw: &mut Draw, copying: SimDuration) -> RequestSpeed {
+    pub fn draw_request_speed(&self, draw: &mut Draw, copying: SimDuration) -> RequestSpeed {
         let overhead = self.latency_overhead.duration(draw);
         let factor = if self.inverse_median_overhead > 0.0 {
             overhead.as_secs_f64() * self.inverse_median_overhead
@@ -191,7 +191,7 @@ impl EtcdMachines {
     /// read is complete at that time.
     pub fn handle(&mut self, member: MemberId, now: SimTime, speed: RequestSpeed) -> SimTime {
         let received = self.receive(member, now, speed);
-        self.answers(member, received)
+        self.response_sent_at(member, received)
     }
 
     /// Like [`Self::handle`], for a request that does not read the database, and so waits for no defragmentation.
@@ -238,13 +238,13 @@ impl EtcdMachines {
     /// Returns the time at which a member has learned the journal's latest position, which a linearizable read needs.
     /// Concurrent reads share one query to the journal. `handled` is the time at which the read is ready to join a
     /// query, and `length` is the duration of one query.
-    pub fn ask_for_end(&mut self, member: MemberId, handled: SimTime, length: SimDuration) -> SimTime {
+    pub fn query_journal_position(&mut self, member: MemberId, handled: SimTime, length: SimDuration) -> SimTime {
         self.machines[member.index()].read_index_batches.add_work(handled, |_| length)
     }
 
     /// Returns the time at which a member sends a response that is ready at `ready`. If the member is being
     /// defragmented, the response waits until the defragmentation ends.
-    pub fn answers(&self, member: MemberId, ready: SimTime) -> SimTime {
+    pub fn response_sent_at(&self, member: MemberId, ready: SimTime) -> SimTime {
         ready.max(self.machines[member.index()].defragmenting_until)
     }
 
@@ -254,7 +254,7 @@ impl EtcdMachines {
     ///
     /// `confirm` takes the time at which the leader polls its followers, and returns the time at which a quorum has
     /// responded.
-    pub fn ask(
+    pub fn request_read_index(
         &mut self,
         member: MemberId,
         leader: MemberId,
@@ -325,7 +325,7 @@ impl EtcdMachines {
 
     /// Returns the CPU demand and capacity of each member. The first value is the total CPU time of the member's
     /// requests so far, in seconds. The second is the number of cores that serve requests.
-    pub fn wanted(&self) -> impl Iterator<Item = (f64, f64)> {
+    pub fn cpu_demand_and_capacity(&self) -> impl Iterator<Item = (f64, f64)> {
         self.machines
             .iter()
             .map(|machine| (machine.cores.busy_time.as_secs_f64(), machine.cores.core_free_times.len() as f64))
@@ -333,14 +333,14 @@ impl EtcdMachines {
 
     /// Returns a member's CPU time as the operating system would report it. This includes the time that idle threads
     /// spin before they sleep. A request therefore costs several times more on an idle member than on a busy one.
-    /// Spinning delays no request, and [`EtcdMachines::wanted`] does not count it.
+    /// Spinning delays no request, and [`EtcdMachines::cpu_demand_and_capacity`] does not count it.
     pub fn cpu_time(&self, member: MemberId) -> SimDuration {
         self.machines[member.index()].cpu_time
     }
 
     /// Returns the duration of one Raft loop iteration. An iteration runs before each fsync, and before a committed
     /// entry is applied.
-    pub fn turn(&self) -> SimDuration {
+    pub fn raft_loop_time(&self) -> SimDuration {
         self.raft_loop_time
     }
 
@@ -444,7 +444,13 @@ mod tests {
     fn reads_share_the_next_read_index_request() {
         let mut cluster = machines(8);
         let mut sent = |us| {
-            cluster.ask(FOLLOWER, LEADER, (at_us(us), NOMINAL_SPEED), |_, _| US * 100, |asked| Some(asked + US * 200))
+            cluster.request_read_index(
+                FOLLOWER,
+                LEADER,
+                (at_us(us), NOMINAL_SPEED),
+                |_, _| US * 100,
+                |asked| Some(asked + US * 200),
+            )
         };
         // One ReadIndex request takes 100 µs to reach the leader, 50 µs for a Raft loop iteration, 200 µs for the
         // quorum, and 100 µs to return.
@@ -500,7 +506,7 @@ mod tests {
         let draw = |ordinal| RunKey::new(1, 0).draw(StreamId::new("test/pace"), 0, ordinal);
         for ordinal in 0..100 {
             let (start, speed) =
-                (at_us(1_000_000 * (ordinal + 1)), cluster.pace(&mut draw(ordinal), SimDuration::ZERO));
+                (at_us(1_000_000 * (ordinal + 1)), cluster.draw_request_speed(&mut draw(ordinal), SimDuration::ZERO));
             let took = cluster.handle(LEADER, start, speed).saturating_since(start).as_secs_f64();
             assert!((took - 1.4 * speed.overhead.as_secs_f64()).abs() < 2e-9, "{took} with {speed:?}");
         }

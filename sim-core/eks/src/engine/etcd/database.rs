@@ -157,7 +157,7 @@ impl Database {
     }
 
     /// Sets the timeline event that reports the active NOSPACE alarm.
-    pub fn blame(&mut self, cause: Cause) {
+    pub fn set_alarm_cause(&mut self, cause: Cause) {
         self.alarm = self.alarm.map(|(since, _)| (since, cause));
     }
 
@@ -180,7 +180,7 @@ impl Database {
 
     /// Returns the total time that the NOSPACE alarm has been active until `now`, or `None` if the alarm was never
     /// raised.
-    pub fn alarmed(&self, now: SimTime) -> Option<SimDuration> {
+    pub fn total_alarm_duration(&self, now: SimTime) -> Option<SimDuration> {
         let ongoing = self.alarm.map_or(SimDuration::ZERO, |(since, _)| now.saturating_since(since));
         (self.alarm_count > 0).then_some(self.past_alarm_duration + ongoing)
     }
@@ -242,6 +242,6 @@ mod tests {
         assert!(!database.has_room(MEMBER, 500), "the file is as large as before");
         database.defragment(MEMBER);
         assert!(database.has_room(MEMBER, 500) && !database.has_room(MemberId(1), 500));
-        assert_eq!((database.alarms(), database.alarmed(at(99))), (1, Some(SimDuration::from_secs(10))));
+        assert_eq!((database.alarms(), database.total_alarm_duration(at(99))), (1, Some(SimDuration::from_secs(10))));
     }
 }

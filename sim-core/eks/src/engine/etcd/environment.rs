@@ -46,7 +46,7 @@ macro_rules! etcd_environment {
             member_zones: &$world.etcd.member_zones,
             volumes: &$world.etcd.wal_volumes,
             key: $world.key,
-            loop_time: $world.etcd.cpus.turn(),
+            loop_time: $world.etcd.cpus.raft_loop_time(),
             write_draw_key: $write,
             entry_write_time: sim_kernel::SimDuration::ZERO,
             overhead: sim_kernel::SimDuration::ZERO,
@@ -69,7 +69,7 @@ impl RaftEnvironment for ClusterEnvironment<'_> {
             return delay;
         }
         let mut draw = self.key.draw(RETRANSMISSION_STREAM, u64::from(from.0) << 8 | u64::from(to.0), number);
-        delay + self.zones.repeated(from_zone, to_zone, delay, &mut draw)
+        delay + self.zones.draw_retransmission_delay_between(from_zone, to_zone, delay, &mut draw)
     }
 
     fn fsync(&self, member: MemberId, ordinal: u64, at: SimTime) -> SimDuration {
@@ -97,7 +97,7 @@ impl RaftEnvironment for ClusterEnvironment<'_> {
     fn carries_on(&self, a: MemberId, b: MemberId, partitioned_at: SimTime, now: SimTime) -> SimTime {
         let (etcd, delay) = (&self.parameters.etcd, self.delay(a, b));
         let sent = first_lost_message_time(self.key, (a, b), partitioned_at, etcd.heartbeat_interval);
-        let (retransmitted, closed) = (self.zones.next_repeat(sent, delay, now), sent + etcd.peer_timeout);
+        let (retransmitted, closed) = (self.zones.next_retransmission_at(sent, delay, now), sent + etcd.peer_timeout);
         if retransmitted < closed {
             return retransmitted + delay;
         }

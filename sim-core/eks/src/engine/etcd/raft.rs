@@ -517,7 +517,7 @@ impl Raft {
     }
 
     /// Returns the status of an entry at `now`.
-    pub(super) fn entry_status(&mut self, now: SimTime, term: Term, index: Index) -> EntryStatus {
+    pub(super) fn poll_entry_status(&mut self, now: SimTime, term: Term, index: Index) -> EntryStatus {
         self.record_commits(now);
         match self.committed_log.term_at(index) {
             Some(found) if found == term => return EntryStatus::Committed,

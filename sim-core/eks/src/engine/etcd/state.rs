@@ -214,7 +214,7 @@ impl EtcdCluster {
         self.wal_volumes.heal(member, etcd);
         self.wal_volumes.slow_down(member, &slowdowns);
         self.wal_volumes.stall(member, stalled_until);
-        self.wal_volumes.blame(member, latest_cause);
+        self.wal_volumes.set_fault_cause(member, latest_cause);
     }
 
     /// Selects the member for an API server's call. Returns `None` if the server has no connection.
@@ -246,7 +246,7 @@ impl EtcdCluster {
         let powered = || (0..CONTROL_PLANE_ZONES).map(ZoneId).filter(|zone| zones.has_power(*zone));
         let fewest = powered().map(|zone| running_in(&zone)).min()?;
         let least_used_zones: Vec<ZoneId> = powered().filter(|zone| running_in(zone) == fewest).collect();
-        let mut draw = key.draw(REPLACEMENT_ZONE_STREAM, u64::from(member.0), u64::from(self.raft.life(member)));
+        let mut draw = key.draw(REPLACEMENT_ZONE_STREAM, u64::from(member.0), u64::from(self.raft.generation(member)));
         Some(least_used_zones[draw.below(least_used_zones.len() as u64) as usize])
     }
 
@@ -260,7 +260,7 @@ impl EtcdCluster {
     /// invalidates it.
     #[inline]
     pub(super) fn is_precomputed_response_valid(&self, request: &Request) -> bool {
-        request.breaks == self.raft.breaks() || self.uses_journal_backend()
+        request.breaks == self.raft.invalidation_count() || self.uses_journal_backend()
     }
 
     /// Returns whether the member that received a request can respond by `now`. Used after a failure has invalidated
@@ -273,15 +273,15 @@ impl EtcdCluster {
             zones.present_mean(self.zone_of(leader), self.zone_of(member))
         };
         if request.asks == WorkKind::Write {
-            return self.raft.learns(member, now, request.index, return_delay).is_some_and(|at| at <= now);
+            return self.raft.commit_known_at(member, now, request.index, return_delay).is_some_and(|at| at <= now);
         }
         let (received_at, at) = (request.at_member, request.commit);
         self.raft.was_confirmed((leader, member), received_at, (at, at + return_delay))
     }
 
     /// Returns the current status of a write's log entry.
-    pub(super) fn entry_status(&mut self, now: SimTime, request: &Request) -> EntryStatus {
-        self.raft.fate(now, request.term, request.index)
+    pub(super) fn poll_entry_status(&mut self, now: SimTime, request: &Request) -> EntryStatus {
+        self.raft.poll_entry_status(now, request.term, request.index)
     }
 
     /// Returns the error with which a member rejects a write before proposing it to Raft, or `None` if the request is

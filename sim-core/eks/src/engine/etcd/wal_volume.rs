@@ -84,12 +84,12 @@ impl LogVolumes {
     }
 
     /// Sets the timeline event that reports a member's disk fault.
-    pub fn blame(&mut self, member: MemberId, cause: Cause) {
+    pub fn set_fault_cause(&mut self, member: MemberId, cause: Cause) {
         self.volumes[member.index()].fault_cause = cause;
     }
 
     /// Returns the timeline event that reports a member's disk fault, if it has one.
-    pub fn trouble(&self, member: MemberId) -> Cause {
+    pub fn fault_cause(&self, member: MemberId) -> Cause {
         self.volumes[member.index()].fault_cause
     }
 

@@ -27,7 +27,7 @@ impl Revisions {
     /// Schedules the API server's request for a watch progress notification, which a consistent LIST must wait for.
     /// Such requests are at least `interval` apart. Returns the time of the request, or `None` if the watch cache is
     /// already up to date.
-    pub fn asks(
+    pub fn request_watch_progress(
         &mut self,
         now: SimTime,
         server: ApiServerId,
@@ -61,7 +61,7 @@ mod tests {
     }
 
     fn progress_request_time_for_list(revisions: &mut Revisions, ms: u64) -> Option<SimTime> {
-        revisions.asks(at_ms(ms), SERVER, Resource::Pods, SimDuration::from_millis(100))
+        revisions.request_watch_progress(at_ms(ms), SERVER, Resource::Pods, SimDuration::from_millis(100))
     }
 
     #[test]

@@ -160,20 +160,20 @@ impl Fargate {
     }
 
     /// Marks all profiles as not created yet, for a run that simulates the creation of the cluster.
-    pub fn begins_without_profiles(mut self) -> Self {
+    pub fn with_profiles_uncreated(mut self) -> Self {
         self.is_profile_created.fill(false);
         self
     }
 
     /// Marks a profile as created. From then on, the profile selects new pods.
-    pub fn gets_profile(&mut self, profile: usize) {
+    pub fn mark_profile_created(&mut self, profile: usize) {
         self.is_profile_created[profile] = true;
     }
 
     /// Marks the profile with this name as created.
     pub(crate) fn activate_profile(&mut self, plan: &Plan, name: &str) {
         if let Some(profile) = plan.cluster.fargate_profiles.iter().position(|profile| profile.name == name) {
-            self.gets_profile(profile);
+            self.mark_profile_created(profile);
         }
     }
 
@@ -192,14 +192,14 @@ impl Fargate {
     }
 
     /// Clears the launch queue and the pending retries. Called when the Fargate scheduler gets a new leader.
-    pub fn forgets(&mut self) {
+    pub fn reset_for_new_leader(&mut self) {
         self.launch_queue.clear();
         self.pods_to_retry.clear();
         self.alarm = None;
     }
 
     /// Queues the launch of a micro-VM for a pod. Returns whether the rate limits delay the launch.
-    pub fn asks(&mut self, now: SimTime, pod: PodId) -> bool {
+    pub fn queue_launch(&mut self, now: SimTime, pod: PodId) -> bool {
         self.launch_queue.push_back((pod, now));
         let is_throttled = self.account_rate_limiter.tokens(now).min(self.cluster_rate_limiter.tokens(now))
             < self.launch_queue.len() as u64;
@@ -246,14 +246,14 @@ impl Fargate {
 
     /// Queues a pod whose launch failed for the next retry. Returns true if no retry is pending yet, in which case the
     /// caller must schedule one.
-    pub fn refuses(&mut self, pod: PodId) -> bool {
+    pub fn queue_launch_retry(&mut self, pod: PodId) -> bool {
         self.failed_launch_count += 1;
         self.pods_to_retry.push(pod);
         self.pods_to_retry.len() == 1
     }
 
     /// Moves the failed launches back into the launch queue.
-    pub fn tries_again(&mut self, now: SimTime) {
+    pub fn requeue_failed_launches(&mut self, now: SimTime) {
         self.launch_queue.extend(std::mem::take(&mut self.pods_to_retry).into_iter().map(|pod| (pod, now)));
     }
 
@@ -283,7 +283,7 @@ impl Fargate {
     ///
     /// # Panics
     /// If Fargate has no size for the workload.
-    pub fn launches(&mut self, node: NodeId, pod: PodId, workload: WorkloadId, (profile, zone): (usize, ZoneId)) {
+    pub fn record_launch(&mut self, node: NodeId, pod: PodId, workload: WorkloadId, (profile, zone): (usize, ZoneId)) {
         let size = self.size_of(workload).expect("Fargate has the size");
         self.zone_usage_mut(profile, zone).running_micro_vms += 1;
         self.used_milli_cpu += size.milli_cpu;
@@ -293,7 +293,7 @@ impl Fargate {
     }
 
     /// Records the termination of a micro-VM and returns its pod, or `None` if the node is not a running micro-VM.
-    pub fn ends(&mut self, node: NodeId) -> Option<PodId> {
+    pub fn record_termination(&mut self, node: NodeId) -> Option<PodId> {
         let position = self.position_of(node)?;
         let MicroVm { pod, profile, zone, size, is_terminated, .. } = self.micro_vms[position];
         if is_terminated {
@@ -331,12 +331,12 @@ impl Fargate {
     }
 
     /// Records the time from a pod's creation to its binding.
-    pub fn places(&mut self, elapsed: SimDuration) {
+    pub fn record_time_to_binding(&mut self, elapsed: SimDuration) {
         self.longest_binding_time = self.longest_binding_time.max(Some(elapsed));
     }
 
     /// Records the time from a pod's creation to its readiness.
-    pub fn pod_is_ready(&mut self, elapsed: SimDuration) {
+    pub fn record_time_to_ready(&mut self, elapsed: SimDuration) {
         self.times_to_ready.record(elapsed);
     }
 
@@ -346,7 +346,7 @@ impl Fargate {
     }
 
     /// Returns the metrics of a run, in the order of [`crate::record::FARGATE_MEASURES`].
-    pub fn measures(&self) -> Vec<Metric> {
+    pub fn metrics(&self) -> Vec<Metric> {
         let vcpus = self.peak_milli_cpu as f64 / MILLICORES_PER_VCPU as f64;
         vec![
             count_metric("fargate.micro_vms", self.launched_count),
@@ -390,7 +390,7 @@ mod tests {
     }
 
     fn launch(fargate: &mut Fargate, number: u32) {
-        fargate.launches(NodeId(number * 2), PodId(number), WORKLOAD, (0, ZoneId(0)));
+        fargate.record_launch(NodeId(number * 2), PodId(number), WORKLOAD, (0, ZoneId(0)));
     }
 
     #[test]
@@ -409,9 +409,9 @@ mod tests {
     fn micro_vm_is_terminated_only_once() {
         let mut fargate = fargate_with_one_profile();
         (0..5).for_each(|number| launch(&mut fargate, number));
-        assert_eq!(fargate.ends(NodeId(0)), Some(PodId(0)));
+        assert_eq!(fargate.record_termination(NodeId(0)), Some(PodId(0)));
         assert_eq!(
-            (fargate.ends(NodeId(0)), fargate.ends(NodeId(1))),
+            (fargate.record_termination(NodeId(0)), fargate.record_termination(NodeId(1))),
             (None, None),
             "the node is terminated or unknown"
         );
@@ -428,14 +428,14 @@ mod tests {
             number += 1;
         }
         assert_eq!(number, 10);
-        fargate.ends(NodeId(4));
+        fargate.record_termination(NodeId(4));
         assert!(fargate.has_quota(size));
     }
 
     #[test]
     fn launches_are_rate_limited_and_deleted_pods_are_skipped() {
         let mut fargate = fargate_with_one_profile();
-        let throttled = (0..25).map(PodId).filter(|pod| fargate.asks(SimTime::ZERO, *pod)).count();
+        let throttled = (0..25).map(PodId).filter(|pod| fargate.queue_launch(SimTime::ZERO, *pod)).count();
         assert_eq!(throttled, 5);
         let mut now = SimTime::ZERO;
         let mut last = None;
@@ -453,7 +453,7 @@ mod tests {
     fn cluster_and_account_rate_limits_both_apply() {
         let seconds_to_launch_all = |parameters: FargateParameters| {
             let mut fargate = Fargate::with_workload_profiles(Vec::new(), Vec::new(), &parameters);
-            let throttled = (0..100).filter(|pod| fargate.asks(SimTime::ZERO, PodId(*pod))).count();
+            let throttled = (0..100).filter(|pod| fargate.queue_launch(SimTime::ZERO, PodId(*pod))).count();
             assert_eq!(throttled as u64, 100 - parameters.launch_burst.min(parameters.cluster_burst));
             let mut now = SimTime::ZERO;
             while let next @ (NextLaunch::Launch(..) | NextLaunch::At(_)) = fargate.next(now, |_| true) {
@@ -477,9 +477,9 @@ mod tests {
         let fargate = fargate_with_one_profile();
         assert_eq!((fargate.profile_of(WORKLOAD), fargate.profile_of(WorkloadId(1))), (Some(0), None));
         assert_eq!(fargate.profile_of(WorkloadId(7)), None, "a DaemonSet");
-        let mut fargate = fargate.begins_without_profiles();
+        let mut fargate = fargate.with_profiles_uncreated();
         assert_eq!(fargate.profile_of(WORKLOAD), None);
-        fargate.gets_profile(0);
+        fargate.mark_profile_created(0);
         assert_eq!(fargate.profile_of(WORKLOAD), Some(0));
     }
 }

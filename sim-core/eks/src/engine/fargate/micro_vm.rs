@@ -22,7 +22,7 @@ impl ClusterState {
         let profile = node.group.index() - self.node_groups.len();
         let id = NodeId(self.node_count());
         let size = self.fargate.size_of(workload).expect("a launched pod has a Fargate size");
-        self.fargate.launches(id, pod, workload, (profile, node.zone));
+        self.fargate.record_launch(id, pod, workload, (profile, node.zone));
         self.placement.add_micro_vm(node.zone, node.offering, size);
         self.daemon_sets.iter_mut().for_each(DaemonSet::add_node);
         self.node_lifecycle.add(node.zone);
@@ -51,8 +51,8 @@ impl ClusterState {
         self.reserve_address_for_initial_node(plan, group, zone);
         let launch = Launch { group: GroupId(group as u16), offering: plan.cluster.first_offering(group), zone };
         let node = self.add_micro_vm(Node::running(launch), pod, workload);
-        self.placement.exists(node, true);
-        self.node_lifecycle.condition(node, self.nodes[node.index()].ready());
+        self.placement.set_has_node_object(node, true);
+        self.node_lifecycle.record_ready_condition(node, self.nodes[node.index()].ready());
         Some(node)
     }
 }

@@ -20,7 +20,7 @@ pub struct FargatePatch {
 
 impl FargatePatch {
     /// Starts patching. `zones` lists the micro-VMs by zone, omitting empty zones.
-    pub fn begins(&mut self, zones: Vec<Vec<NodeId>>, cause: Cause) {
+    pub fn start(&mut self, zones: Vec<Vec<NodeId>>, cause: Cause) {
         assert!(!self.is_under_way, "one patch at a time");
         (self.remaining_zones, self.story, self.is_under_way) = (zones.into(), cause, true);
     }
@@ -43,13 +43,13 @@ impl FargatePatch {
     }
 
     /// Returns whether a micro-VM is unpatched and in the zone being patched, which means that its pod must be evicted.
-    pub fn evicts(&self, node: NodeId) -> bool {
+    pub fn needs_eviction(&self, node: NodeId) -> bool {
         self.unpatched_in_current_zone.contains(&node)
     }
 
     /// Removes a terminated micro-VM from the micro-VMs to patch. Returns whether it was the last unpatched micro-VM in
     /// the current zone.
-    pub fn is_gone(&mut self, node: NodeId) -> bool {
+    pub fn forget_micro_vm(&mut self, node: NodeId) -> bool {
         let before = self.unpatched_in_current_zone.len();
         self.remaining_zones
             .iter_mut()
@@ -60,7 +60,7 @@ impl FargatePatch {
 
     /// Abandons the evictions in the zone with the sequence number `zone_number`, and returns the zone's unpatched
     /// micro-VMs. Returns an empty list if patching has already moved on to a later zone.
-    pub fn gives_up(&mut self, zone_number: u32) -> Vec<NodeId> {
+    pub fn abandon_evictions(&mut self, zone_number: u32) -> Vec<NodeId> {
         if zone_number == self.zones_started { std::mem::take(&mut self.unpatched_in_current_zone) } else { Vec::new() }
     }
 }
@@ -73,14 +73,14 @@ mod tests {
     fn zones_are_patched_in_order_and_a_timeout_returns_the_remaining_nodes() {
         let [a, b, c] = [0, 1, 2].map(NodeId);
         let mut patch = FargatePatch::default();
-        patch.begins(vec![vec![a, b], vec![c]], None);
+        patch.start(vec![vec![a, b], vec![c]], None);
         assert_eq!(patch.next_zone(), Some((1, vec![a, b])));
-        assert!(patch.evicts(a) && !patch.evicts(c));
-        assert!(!patch.is_gone(a));
-        assert_eq!((patch.gives_up(2), patch.gives_up(1)), (Vec::new(), vec![b]));
-        assert!(!patch.is_gone(b), "the zone has already timed out");
+        assert!(patch.needs_eviction(a) && !patch.needs_eviction(c));
+        assert!(!patch.forget_micro_vm(a));
+        assert_eq!((patch.abandon_evictions(2), patch.abandon_evictions(1)), (Vec::new(), vec![b]));
+        assert!(!patch.forget_micro_vm(b), "the zone has already timed out");
         assert_eq!(patch.next_zone(), Some((2, vec![c])));
-        assert!(patch.is_gone(c));
+        assert!(patch.forget_micro_vm(c));
         assert_eq!((patch.next_zone(), patch.is_under_way()), (None, false));
     }
 }

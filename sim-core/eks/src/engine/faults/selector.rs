@@ -91,7 +91,8 @@ impl TargetSelector<'_> {
 
     /// Returns the matching node that runs the most serving pods of a workload.
     fn busiest_node_of(&self, workload: usize, choice: NodeChoice) -> Option<NodeId> {
-        let pods = self.cluster.pods.iter().filter(|pod| pod.deployment.index() == workload && pod.standing().serving);
+        let pods =
+            self.cluster.pods.iter().filter(|pod| pod.deployment.index() == workload && pod.endpoint_status().serving);
         let nodes = pods.filter_map(|pod| pod.node).filter(|node| self.matches_zone_and_group(*node, choice));
         node_with_most_pods(&nodes.collect::<Vec<_>>())
     }
@@ -116,7 +117,7 @@ impl TargetSelector<'_> {
         if self.cluster.is_micro_vm(id) {
             // Users have no access to Fargate hosts, but their hardware can fail. A micro-VM never restarts.
             let is_stop = matches!((&fault.target, &fault.effect), (Target::Nodes(_), Stop));
-            return (is_stop && node.lives()).then_some(CandidateState::Running);
+            return (is_stop && node.is_running()).then_some(CandidateState::Running);
         }
         let is_running = match (&fault.target, &fault.effect) {
             // Spot interruptions and taints go through the EC2 and Kubernetes APIs, so the instance need not be
@@ -130,7 +131,9 @@ impl TargetSelector<'_> {
             // boots, regardless of this fault.
             (Target::Kubelets(_), _) => return node.has_network().then_some(CandidateState::Running),
             // These faults can also stop an instance that is still booting.
-            (_, Stop | ShutDown | Restart | Terminate { .. }) => node.lives() || node.instance() == Instance::Boots,
+            (_, Stop | ShutDown | Restart | Terminate { .. }) => {
+                node.is_running() || node.instance() == Instance::Boots
+            }
             _ => node.has_network(),
         };
         let is_down = node.instance() == Instance::Dark || node.has_been_ready();
@@ -143,7 +146,7 @@ impl TargetSelector<'_> {
             let is_in_zone = choice.zone.is_none() || choice.zone == pod.node.map(|node| self.cluster.zone_of(node));
             if pod.deployment.index() == choice.deployment
                 && is_in_zone
-                && pod.is_served()
+                && pod.is_service_endpoint()
                 && pod.object() == PodObjectState::Bound
             {
                 let state = if pod.containers() == Containers::Running {

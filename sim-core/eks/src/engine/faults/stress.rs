@@ -17,8 +17,9 @@ impl Faults {
     /// at or before `at` count.
     pub(crate) fn pod_stress_demand(&self, cluster: &ClusterState, pod: PodId, at: SimTime) -> Resources {
         let state = &cluster.pods[pod.index()];
-        let active =
-            self.affecting_pod(cluster, pod).filter(|fault| fault.pods.get(&state.entity()) == Some(&state.life()));
+        let active = self
+            .affecting_pod(cluster, pod)
+            .filter(|fault| fault.pods.get(&state.entity()) == Some(&state.generation()));
         active.fold(Resources::default(), |sum, fault| match fault.effect {
             Effect::StressContainers(usage) if fault.started_at <= at => Resources {
                 milli_cpu: sum.milli_cpu.saturating_add(usage.milli_cpu),

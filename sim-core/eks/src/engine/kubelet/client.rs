@@ -66,14 +66,14 @@ impl Kubelet {
     }
 
     /// Marks the kubelet as running at time zero.
-    pub fn runs_from_the_start(&mut self) {
+    pub fn initialize_as_running(&mut self) {
         self.running = true;
     }
 
     /// Starts the kubelet process and returns its new generation.
-    pub fn starts(&mut self) -> u32 {
+    pub fn start(&mut self) -> u32 {
         self.running = true;
-        self.renewed();
+        self.reset_lease_backoff();
         self.outdated_status_cause = None;
         self.is_status_check_scheduled = false;
         self.generation += 1;
@@ -81,20 +81,20 @@ impl Kubelet {
     }
 
     /// Stops the kubelet process. Its scheduled events are ignored from then on.
-    pub fn dies(&mut self, now: SimTime) {
+    pub fn stop(&mut self, now: SimTime) {
         self.running = false;
-        self.outage.ends(now);
+        self.outage.on_client_stopped(now);
         self.generation += 1;
     }
 
     /// Resets the backoff after a successful lease renewal.
-    pub fn renewed(&mut self) {
+    pub fn reset_lease_backoff(&mut self) {
         self.failed_renewals = 0;
         self.lease_retry_backoff = SimDuration::ZERO;
     }
 
     /// Records a failed lease renewal, and returns the timing of the retry.
-    pub fn renewal_failed(&mut self, parameters: &KubeletParameters) -> LeaseRetry {
+    pub fn record_lease_renewal_failure(&mut self, parameters: &KubeletParameters) -> LeaseRetry {
         self.failed_renewals += 1;
         if self.failed_renewals < parameters.lease_tries {
             return LeaseRetry::AtOnce;
@@ -106,25 +106,25 @@ impl Kubelet {
 
     /// Marks the node status that is stored in the API as outdated. Returns whether the caller must schedule a status
     /// check.
-    pub fn disagrees(&mut self, cause: Cause) -> bool {
+    pub fn mark_status_outdated(&mut self, cause: Cause) -> bool {
         self.outdated_status_cause.get_or_insert(cause);
         self.running && !std::mem::replace(&mut self.is_status_check_scheduled, true)
     }
 
     /// Runs the kubelet's periodic check of the node status. Returns whether the status in the API is outdated and must
     /// be updated.
-    pub fn looks(&mut self) -> bool {
+    pub fn run_status_check(&mut self) -> bool {
         self.is_status_check_scheduled = false;
         self.outdated_status_cause.is_some()
     }
 
     /// Returns the timeline event that made the node status in the API outdated, if any.
-    pub fn disagreement(&self) -> Cause {
+    pub fn outdated_status_cause(&self) -> Cause {
         self.outdated_status_cause.flatten()
     }
 
     /// Marks the node status in the API as up to date.
-    pub fn agrees(&mut self) {
+    pub fn mark_status_up_to_date(&mut self) {
         self.outdated_status_cause = None;
     }
 }
@@ -138,23 +138,26 @@ mod tests {
     fn lease_renewal_backs_off_after_five_attempts_up_to_seven_seconds() {
         let parameters = Parameters::default().kubelet;
         let mut kubelet = Kubelet::new(0);
-        let retries: Vec<LeaseRetry> = (0..12).map(|_| kubelet.renewal_failed(&parameters)).collect();
+        let retries: Vec<LeaseRetry> = (0..12).map(|_| kubelet.record_lease_renewal_failure(&parameters)).collect();
         assert_eq!(retries[..4], [LeaseRetry::AtOnce; 4]);
         let delays =
             [200, 400, 800, 1600, 3200, 6400, 7000, 7000].map(|ms| LeaseRetry::After(SimDuration::from_millis(ms)));
         assert_eq!(retries[4..], delays);
-        kubelet.renewed();
-        assert_eq!(kubelet.renewal_failed(&parameters), LeaseRetry::AtOnce);
+        kubelet.reset_lease_backoff();
+        assert_eq!(kubelet.record_lease_renewal_failure(&parameters), LeaseRetry::AtOnce);
     }
 
     #[test]
     fn outdated_status_schedules_only_one_check() {
         let mut kubelet = Kubelet::new(0);
-        assert!(!kubelet.disagrees(None), "it does not run");
-        kubelet.starts();
-        assert!(kubelet.disagrees(None) && !kubelet.disagrees(None), "only one check is scheduled");
-        kubelet.agrees();
-        assert!(!kubelet.disagrees(None), "the check is still scheduled");
-        assert!(kubelet.looks() && kubelet.disagrees(None));
+        assert!(!kubelet.mark_status_outdated(None), "it does not run");
+        kubelet.start();
+        assert!(
+            kubelet.mark_status_outdated(None) && !kubelet.mark_status_outdated(None),
+            "only one check is scheduled"
+        );
+        kubelet.mark_status_up_to_date();
+        assert!(!kubelet.mark_status_outdated(None), "the check is still scheduled");
+        assert!(kubelet.run_status_check() && kubelet.mark_status_outdated(None));
     }
 }

@@ -17,7 +17,7 @@ pub struct Load {
 
 impl Load {
     /// Sets the demand to `milli_cpu` from `now` on.
-    pub fn changes(&mut self, now: SimTime, milli_cpu: u64) {
+    pub fn set_demand(&mut self, now: SimTime, milli_cpu: u64) {
         self.demand_history.push((now, milli_cpu));
     }
 
@@ -28,7 +28,7 @@ impl Load {
 
     /// Returns the demand in millicores at the last metrics-server scrape, or `None` if no demand was set by then. The
     /// first scrape is `phase` after time zero, and scrapes repeat every `period`.
-    pub fn known(&self, now: SimTime, period: SimDuration, phase: SimDuration) -> Option<u64> {
+    pub fn demand_at_last_scrape(&self, now: SimTime, period: SimDuration, phase: SimDuration) -> Option<u64> {
         let last = last_scrape(now, period, phase);
         let step = self.demand_history.iter().rev().find(|(at, _)| *at <= last);
         step.map(|(_, milli_cpu)| *milli_cpu)
@@ -53,12 +53,13 @@ mod tests {
     #[test]
     fn load_change_is_visible_from_the_next_scrape() {
         let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
-        let known =
-            |load: &Load, seconds| load.known(at(seconds), SimDuration::from_secs(60), SimDuration::from_secs(20));
+        let known = |load: &Load, seconds| {
+            load.demand_at_last_scrape(at(seconds), SimDuration::from_secs(60), SimDuration::from_secs(20))
+        };
         let mut load = Load::default();
         assert_eq!(known(&load, 100), None);
-        load.changes(at(0), 100);
-        load.changes(at(90), 500);
+        load.set_demand(at(0), 100);
+        load.set_demand(at(90), 500);
         assert_eq!((known(&load, 19), known(&load, 95), known(&load, 139)), (Some(100), Some(100), Some(100)));
         assert_eq!((known(&load, 140), known(&load, 500)), (Some(500), Some(500)));
     }

@@ -58,7 +58,7 @@ impl ImagePuller<'_> {
         let doublings = u32::from(progress.failures).min(20);
         progress.failures = progress.failures.saturating_add(1);
         if progress.failures == 1 {
-            self.metrics.images.pod_backs_off();
+            self.metrics.images.on_first_backoff();
         }
         let kubelet = &self.model.parameters.kubelet;
         let backoff = kubelet.image_backoff_base.scaled(f64::from(1u32 << doublings)).min(kubelet.image_backoff_max);

@@ -95,7 +95,7 @@ impl ImageStore {
     }
 
     /// Registers a pod as waiting for `image`. Queues a pull of the image unless one is already queued or running.
-    pub fn wants(&mut self, image: ImageKey, size: PullSize, waiter: Waiter) {
+    pub fn request_pull(&mut self, image: ImageKey, size: PullSize, waiter: Waiter) {
         match self.pulls.iter_mut().find(|pull| pull.image == image) {
             Some(pull) => pull.waiters.push(waiter),
             None => self.pulls.push(Pull { image, size, phase: PullPhase::Queued, waiters: vec![waiter] }),
@@ -104,7 +104,7 @@ impl ImageStore {
 
     /// Returns the image of the next queued pull, and the first pod that waits for that image. Returns `None` if the
     /// queue is empty or the limit on parallel pulls is reached.
-    pub fn next_turn(&self) -> Option<(ImageKey, Waiter)> {
+    pub fn next_queued_pull(&self) -> Option<(ImageKey, Waiter)> {
         let running = self.pulls.iter().filter(|pull| pull.phase != PullPhase::Queued).count();
         let is_full = self.settings.parallel.is_some_and(|limit| running >= limit);
         let mut queued = self.pulls.iter().filter(|pull| pull.phase == PullPhase::Queued && !is_full);
@@ -112,26 +112,26 @@ impl ImageStore {
     }
 
     /// Takes a token from the kubelet's pull rate limiter. Returns whether one was available.
-    pub fn may_begin(&mut self, now: SimTime) -> bool {
+    pub fn try_take_pull_token(&mut self, now: SimTime) -> bool {
         self.rate_limiter.take(now).is_ok()
     }
 
     /// Starts the pull of `image`. The registry responds at `until`.
-    pub fn begins(&mut self, now: SimTime, image: ImageKey, until: SimTime) {
+    pub fn start_pull(&mut self, now: SimTime, image: ImageKey, until: SimTime) {
         self.advance_pulls_to(now);
         let pull = self.pulls.iter_mut().find(|pull| pull.image == image).expect("the pull is queued");
         pull.phase = PullPhase::AwaitingRegistry { until };
     }
 
     /// Removes a pull that failed to start, and returns the pods that waited for it.
-    pub fn fails(&mut self, image: ImageKey) -> Vec<Waiter> {
+    pub fn remove_failed_pull(&mut self, image: ImageKey) -> Vec<Waiter> {
         let at = self.pulls.iter().position(|pull| pull.image == image).expect("the pull is queued");
         self.pulls.remove(at).waiters
     }
 
     /// Advances the pulls to `now`, then removes one completed pull. Returns the pulled image and the pods that waited
     /// for it. Several pulls can complete at once, so call this method until it returns `None`.
-    pub fn arrived(&mut self, now: SimTime) -> Option<(ImageKey, Vec<Waiter>)> {
+    pub fn pop_completed_pull(&mut self, now: SimTime) -> Option<(ImageKey, Vec<Waiter>)> {
         self.advance_pulls_to(now);
         let is_done =
             |pull: &Pull| matches!(pull.phase, PullPhase::UnpackingLastLayer { unpack } if unpack < EPSILON_BYTES);
@@ -142,7 +142,7 @@ impl ImageStore {
 
     /// Returns the next time at which a pull changes phase, and a generation number for the timer that the caller sets.
     /// Each call invalidates the timers of earlier calls.
-    pub fn foresees(&mut self) -> Option<(SimTime, u32)> {
+    pub fn reset_timer(&mut self) -> Option<(SimTime, u32)> {
         self.timer_generation = self.timer_generation.wrapping_add(1);
         let (download, unpack) = self.download_and_unpack_rates();
         let due = self.pulls.iter().filter_map(|pull| match pull.phase {
@@ -262,7 +262,7 @@ impl ImageStores {
     }
 
     /// Sets the pull rate limit (`registryPullQPS` and `registryBurst`) of one node's kubelet, in place of the default.
-    pub fn limit(&mut self, node: NodeId, qps: f64, burst: u64) {
+    pub fn set_pull_rate_limit(&mut self, node: NodeId, qps: f64, burst: u64) {
         self.rate_limit_overrides.insert(node, (qps, burst));
     }
 
@@ -293,7 +293,7 @@ impl ImageStores {
     }
 
     /// Discards the pulls of a node whose instance has stopped.
-    pub fn stops(&mut self, node: NodeId) {
+    pub fn discard_pulls(&mut self, node: NodeId) {
         self.stores_by_node.remove(&node);
     }
 
@@ -350,12 +350,12 @@ mod tests {
         let mut completed = Vec::new();
         let mut now = SimTime::ZERO;
         loop {
-            while let Some((image, _)) = store.next_turn() {
-                store.begins(now, image, now + SimDuration::from_millis(100));
+            while let Some((image, _)) = store.next_queued_pull() {
+                store.start_pull(now, image, now + SimDuration::from_millis(100));
             }
-            let Some((due, _)) = store.foresees() else { return completed };
+            let Some((due, _)) = store.reset_timer() else { return completed };
             now = due;
-            while let Some(((image, _), _)) = store.arrived(now) {
+            while let Some(((image, _), _)) = store.pop_completed_pull(now) {
                 completed.push((image.0, now.as_secs_f64()));
             }
         }
@@ -368,7 +368,7 @@ mod tests {
     #[test]
     fn large_image_pull_is_disk_bound() {
         let mut store = ImageStore::new(settings());
-        store.wants(image(0), pull_size(3072.0), (PodId(0), 0));
+        store.request_pull(image(0), pull_size(3072.0), (PodId(0), 0));
         // Unpacking 9 GiB at 125 MiB/s takes longer than the download (31 s), so unpacking determines the pull time.
         assert_close(run_all_pulls(&mut store)[0].1, 0.1 + 9216.0 / 125.0);
     }
@@ -376,7 +376,7 @@ mod tests {
     #[test]
     fn slow_download_is_followed_by_unpacking_the_last_layer() {
         let mut store = ImageStore::new(PullSettings { image_rate: 10.0 * MIB, ..settings() });
-        store.wants(image(0), pull_size(80.0), (PodId(0), 0));
+        store.request_pull(image(0), pull_size(80.0), (PodId(0), 0));
         assert_close(run_all_pulls(&mut store)[0].1, 0.1 + 8.0 + 30.0 / 125.0);
     }
 
@@ -384,10 +384,10 @@ mod tests {
     fn parallel_pulls_share_bandwidth_and_serial_pulls_queue() {
         let network_bound = PullSettings { unpack_rate: 1e15, ..settings() };
         let mut store = ImageStore::new(network_bound);
-        (0..4).for_each(|number| store.wants(image(number), pull_size(100.0), (PodId(number), 0)));
+        (0..4).for_each(|number| store.request_pull(image(number), pull_size(100.0), (PodId(number), 0)));
         run_all_pulls(&mut store).into_iter().for_each(|(_, completed)| assert_close(completed, 0.1 + 2.0)); // Each pull gets 50 MiB/s.
         let mut store = ImageStore::new(PullSettings { parallel: Some(1), ..network_bound });
-        (0..4).for_each(|number| store.wants(image(number), pull_size(100.0), (PodId(number), 0)));
+        (0..4).for_each(|number| store.request_pull(image(number), pull_size(100.0), (PodId(number), 0)));
         let completed: Vec<u32> =
             run_all_pulls(&mut store).into_iter().map(|(_, completed)| (completed * 10.0).round() as u32).collect();
         assert_eq!(completed, [11, 22, 33, 44], "one after another, at the speed of one");
@@ -396,10 +396,10 @@ mod tests {
     #[test]
     fn pods_share_the_pull_of_an_image() {
         let mut store = ImageStore::new(settings());
-        (0..3).for_each(|number| store.wants(image(0), pull_size(10.0), (PodId(number), 0)));
-        store.begins(SimTime::ZERO, image(0), at(0.1));
-        assert_eq!(store.next_turn(), None);
-        let completed = (1..10).find_map(|minute| store.arrived(at(60.0 * f64::from(minute))));
+        (0..3).for_each(|number| store.request_pull(image(0), pull_size(10.0), (PodId(number), 0)));
+        store.start_pull(SimTime::ZERO, image(0), at(0.1));
+        assert_eq!(store.next_queued_pull(), None);
+        let completed = (1..10).find_map(|minute| store.pop_completed_pull(at(60.0 * f64::from(minute))));
         let (_, waiters) = completed.expect("the pull completes");
         assert_eq!(waiters.len(), 3);
     }
@@ -407,7 +407,7 @@ mod tests {
     #[test]
     fn pulls_are_limited_to_a_burst_of_ten_and_then_five_per_second() {
         let mut store = ImageStore::new(settings());
-        let started = |store: &mut ImageStore, now| (0..100).filter(|_| store.may_begin(now)).count();
+        let started = |store: &mut ImageStore, now| (0..100).filter(|_| store.try_take_pull_token(now)).count();
         assert_eq!(
             [started(&mut store, at(0.0)), started(&mut store, at(1.0)), started(&mut store, at(9.0))],
             [10, 5, 10]
@@ -417,18 +417,19 @@ mod tests {
     #[test]
     fn node_override_raises_the_pull_burst() {
         let mut stores = ImageStores::new(settings());
-        stores.limit(NodeId(1), 25.0, 50);
-        let mut started = |node| (0..100).filter(|_| stores.of(NodeId(node)).may_begin(SimTime::ZERO)).count();
+        stores.set_pull_rate_limit(NodeId(1), 25.0, 50);
+        let mut started =
+            |node| (0..100).filter(|_| stores.of(NodeId(node)).try_take_pull_token(SimTime::ZERO)).count();
         assert_eq!([started(0), started(1)], [10, 50]);
     }
 
     #[test]
     fn pulls_are_discarded_when_the_node_stops() {
         let mut stores = ImageStores::new(settings());
-        stores.of(NodeId(4)).wants(image(0), pull_size(10.0), (PodId(0), 0));
+        stores.of(NodeId(4)).request_pull(image(0), pull_size(10.0), (PodId(0), 0));
         stores.progress(PodId(0)).failures = 2;
-        stores.stops(NodeId(4));
-        assert_eq!(stores.of(NodeId(4)).next_turn(), None);
+        stores.discard_pulls(NodeId(4));
+        assert_eq!(stores.of(NodeId(4)).next_queued_pull(), None);
         assert_eq!(stores.forget(PodId(0)).map(|progress| progress.failures), Some(2));
         assert_eq!(stores.progress_of(PodId(0)), PodStartProgress::default());
     }

@@ -47,7 +47,7 @@ impl ClusterState {
             let Some(node) = state.node else { continue };
             let host = &mut self.nodes[node.index()];
             if !needs_internet[workload.index()] || vpc.access_of_nodes(model, host.group.index(), host.zone).internet {
-                self.images.needed_by(workload).iter().for_each(|image| host.gains_image((*image, 0)));
+                self.images.needed_by(workload).iter().for_each(|image| host.add_image((*image, 0)));
             } else if !is_pending {
                 self.reset_to_container_creating(pod);
             }

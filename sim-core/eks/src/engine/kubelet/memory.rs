@@ -53,7 +53,7 @@ impl MemoryUsage {
     }
 
     /// Returns a copy of this usage that grows by `per_second` bytes per second from `now` on, up to `max_bytes`.
-    pub fn grows(self, now: SimTime, per_second: u64, max_bytes: u64) -> Self {
+    pub fn with_growth(self, now: SimTime, per_second: u64, max_bytes: u64) -> Self {
         MemoryUsage { growing_since: now, initial_bytes: self.at(now), growth_bytes_per_second: per_second, max_bytes }
     }
 
@@ -226,7 +226,7 @@ pub struct Memory {
 
 impl Memory {
     /// Starts a leak in a workload.
-    pub fn leaks(&mut self, workload: WorkloadId, leak: Leak) {
+    pub fn start_leak(&mut self, workload: WorkloadId, leak: Leak) {
         self.is_watched = true;
         self.leaks.insert(workload, leak);
     }
@@ -243,23 +243,23 @@ impl Memory {
 
     /// Sets the memory usage of a pod. `generation` is the generation number of the pod's containers, which changes at
     /// each restart.
-    pub fn uses(&mut self, pod: PodId, generation: u32, usage: MemoryUsage) {
+    pub fn set_usage(&mut self, pod: PodId, generation: u32, usage: MemoryUsage) {
         self.usage_by_pod.insert(pod, (generation, usage));
     }
 
     /// Clears a pod's usage when its container is replaced.
-    pub fn forgets_usage(&mut self, pod: PodId) {
+    pub fn clear_usage(&mut self, pod: PodId) {
         self.usage_by_pod.remove(&pod);
     }
 
     /// Returns whether a memory usage is stored for this `generation` of the pod's containers. The generation changes
     /// at each restart.
-    pub fn knows(&self, pod: PodId, generation: u32) -> bool {
+    pub fn has_usage(&self, pod: PodId, generation: u32) -> bool {
         self.usage_by_pod.get(&pod).is_some_and(|(known, _)| *known == generation)
     }
 
     /// Removes all state of a deleted pod.
-    pub fn forgets(&mut self, pod: PodId) {
+    pub fn forget_pod(&mut self, pod: PodId) {
         self.usage_by_pod.remove(&pod);
         self.restart_backoffs.remove(&pod);
     }
@@ -267,7 +267,13 @@ impl Memory {
     /// Records a container crash and returns the restart backoff. The first restart has no backoff. The backoff then
     /// starts at `base` and doubles up to `max`. It is reset once the container has run for twice `max` without a
     /// crash.
-    pub fn pause(&mut self, now: SimTime, pod: PodId, base: SimDuration, max: SimDuration) -> SimDuration {
+    pub fn next_restart_backoff(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        base: SimDuration,
+        max: SimDuration,
+    ) -> SimDuration {
         let last = self.restart_backoffs.get(&pod).filter(|last| now.saturating_since(last.restarted_at) <= max * 2);
         let backoff = last.map_or(SimDuration::ZERO, |last| last.next_backoff);
         let next_backoff = (backoff * 2).max(base).min(max);
@@ -294,20 +300,20 @@ impl Memory {
 impl PressureMonitor {
     /// Sets the time of the next eviction check. Returns a new generation number for the check's timer, which
     /// invalidates earlier timers.
-    pub fn awaits(&mut self, check_at: Option<SimTime>) -> u32 {
+    pub fn set_next_check(&mut self, check_at: Option<SimTime>) -> u32 {
         self.look = check_at;
         self.timer_generation += 1;
         self.timer_generation
     }
 
     /// Returns whether a timer with this generation number is the latest one. An earlier timer must be ignored.
-    pub fn rings(&self, generation: u32) -> bool {
+    pub fn is_timer_current(&self, generation: u32) -> bool {
         self.timer_generation == generation
     }
 
     /// Records that the node status has been stored in the API. Returns the new value of the pressure condition, or
     /// `None` if the API already had that value.
-    pub fn tells(&mut self) -> Option<bool> {
+    pub fn apply_status_update(&mut self) -> Option<bool> {
         let has_pressure = self.last_short.is_some();
         (std::mem::replace(&mut self.is_pressure_reported, has_pressure) != has_pressure).then_some(has_pressure)
     }
@@ -315,7 +321,7 @@ impl PressureMonitor {
     /// Records the result of an eviction check. Returns the new value of the pressure condition, or `None` if the
     /// condition is unchanged. The condition stays true for `transition` after the eviction threshold was last
     /// exceeded.
-    pub fn looks(&mut self, now: SimTime, has_pressure: bool, transition: SimDuration) -> Option<bool> {
+    pub fn update_condition(&mut self, now: SimTime, has_pressure: bool, transition: SimDuration) -> Option<bool> {
         self.cleaned_up = None;
         let previous = self.last_short;
         if has_pressure {
@@ -406,8 +412,8 @@ mod tests {
     fn growth_prediction_is_exact_and_stops_at_the_maximum() {
         let mut consumers = vec![consumer(0, 100, 100, 0), consumer(1, 50, 100, 0)];
         assert_eq!(reach(&consumers, NOW, 151), None);
-        consumers[0].uses = consumers[0].uses.grows(NOW, 3, 1_000);
-        consumers[1].uses = consumers[1].uses.grows(NOW, 7, 60);
+        consumers[0].uses = consumers[0].uses.with_growth(NOW, 3, 1_000);
+        consumers[1].uses = consumers[1].uses.with_growth(NOW, 7, 60);
         let when = reach(&consumers, NOW, 160).expect("the usage grows");
         assert!(used(&consumers, when) >= 160 && when < at(2), "{when:?}");
         let early = reach(&consumers, NOW, 460).expect("the usage grows");
@@ -424,13 +430,16 @@ mod tests {
         let mut now = NOW;
         let delays: Vec<u64> = (0..8)
             .map(|_| {
-                let backoff = memory.pause(now, PodId(3), base, max);
+                let backoff = memory.next_restart_backoff(now, PodId(3), base, max);
                 now = now + backoff + SimDuration::from_secs(5);
                 backoff.as_nanos() / 1_000_000_000
             })
             .collect();
         assert_eq!(delays, [0, 10, 20, 40, 80, 160, 300, 300]);
-        assert_eq!(memory.pause(now + SimDuration::from_secs(601), PodId(3), base, max), SimDuration::ZERO);
+        assert_eq!(
+            memory.next_restart_backoff(now + SimDuration::from_secs(601), PodId(3), base, max),
+            SimDuration::ZERO
+        );
     }
 
     #[test]
@@ -438,10 +447,15 @@ mod tests {
         let mut memory = Memory::default();
         let (node, transition) = (NodeId(1), SimDuration::from_secs(300));
         let checks = [(10, false), (20, true), (30, true), (320, false), (330, false), (340, false), (350, true)];
-        let transitions =
-            checks.map(|(seconds, has_pressure)| memory.node(node, 0).looks(at(seconds), has_pressure, transition));
+        let transitions = checks.map(|(seconds, has_pressure)| {
+            memory.node(node, 0).update_condition(at(seconds), has_pressure, transition)
+        });
         assert_eq!(transitions, [None, Some(true), None, None, Some(false), None, Some(true)]);
-        assert_eq!([(); 2].map(|()| memory.node(node, 0).tells()), [Some(true), None]);
-        assert_eq!(memory.node(node, 1).tells(), Some(false), "a restarted kubelet has not detected pressure yet");
+        assert_eq!([(); 2].map(|()| memory.node(node, 0).apply_status_update()), [Some(true), None]);
+        assert_eq!(
+            memory.node(node, 1).apply_status_update(),
+            Some(false),
+            "a restarted kubelet has not detected pressure yet"
+        );
     }
 }

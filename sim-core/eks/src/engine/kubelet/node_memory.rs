@@ -55,7 +55,7 @@ impl KubeletView<'_> {
         let pod = outruns_eviction(&consumers, now, eviction.period, mib_to_bytes(eviction.memory_mib))?;
         let state = &self.cluster.pods[pod.index()];
         let chance = f64::from(self.model.objects.instances.memory_hang_percent) / 100.0;
-        (self.key.draw(HANG_STREAM, state.entity(), u64::from(state.life())).uniform() < chance).then_some(pod)
+        (self.key.draw(HANG_STREAM, state.entity(), u64::from(state.generation())).uniform() < chance).then_some(pod)
     }
 
     pub(super) fn memory_limit(&self, workload: WorkloadId) -> Option<u64> {
@@ -63,7 +63,7 @@ impl KubeletView<'_> {
     }
 
     pub(super) fn memory_usage(&self, pod: PodId) -> MemoryUsage {
-        let request = self.cluster.placement.needs_of(self.cluster.pods[pod.index()].deployment)[1];
+        let request = self.cluster.placement.requests_of(self.cluster.pods[pod.index()].deployment)[1];
         let usage =
             self.cluster.pod_memory.usage_of(pod).unwrap_or(MemoryUsage::steady(mib_to_bytes(request.unsigned_abs())));
         usage.plus(mib_to_bytes(self.faults.pod_stress_demand(self.cluster, pod, SimTime::MAX).memory_mib))
@@ -88,7 +88,7 @@ impl KubeletView<'_> {
             MemoryConsumer {
                 pod,
                 uses: self.memory_usage(pod),
-                requests: mib_to_bytes(self.cluster.placement.needs_of(state.deployment)[1].unsigned_abs()),
+                requests: mib_to_bytes(self.cluster.placement.requests_of(state.deployment)[1].unsigned_abs()),
                 limit: self.memory_limit(state.deployment),
                 priority: self.faults.pod_priority(self.model, state),
                 is_leaving: state.object() != PodObjectState::Bound || state.containers() == Containers::Stopping,

@@ -36,7 +36,7 @@ pub(crate) struct PodStartup<'a> {
 impl PodStartup<'_> {
     /// Draws the durations of a pod start, excluding image downloads.
     pub(super) fn draw_durations(&self) -> StartupDurations {
-        let mut draw = self.key.draw(STARTUP_DURATIONS_STREAM, self.pod.entity(), u64::from(self.pod.life()));
+        let mut draw = self.key.draw(STARTUP_DURATIONS_STREAM, self.pod.entity(), u64::from(self.pod.generation()));
         let parameters = &self.model.parameters.pod;
         let sandbox = parameters.sandbox_time.duration(&mut draw);
         let registry = self.model.parameters.image.request_time.duration(&mut draw);
@@ -84,7 +84,7 @@ impl PodStartup<'_> {
 
     /// Returns how much of the liveness probe's initial delay remains when a new container becomes ready.
     pub(crate) fn remaining_liveness_initial_delay(&self) -> SimDuration {
-        if self.pod.life() == 0 {
+        if self.pod.generation() == 0 {
             return SimDuration::ZERO; // The container started before the run, so the delay is over.
         }
         let main = self.model.containers_of(self.pod.deployment.index()).iter().find(|container| container.is_main);
@@ -99,7 +99,8 @@ impl PodStartup<'_> {
     pub(super) fn outcome(&self, delay: SimDuration) -> StartOutcome {
         let readiness = self.readiness_settings_with_delay(delay);
         let responds_after = readiness.map_or(SimDuration::ZERO, |readiness| readiness.answers_after);
-        let phase = self.key.draw(STARTUP_PROBE_PHASE_STREAM, self.pod.entity(), u64::from(self.pod.life())).uniform();
+        let phase =
+            self.key.draw(STARTUP_PROBE_PHASE_STREAM, self.pod.entity(), u64::from(self.pod.generation())).uniform();
         start_outcome(self.model.containers_of(self.pod.deployment.index()), responds_after, phase)
     }
 
@@ -107,7 +108,7 @@ impl PodStartup<'_> {
     pub(super) fn create_probers(&self, now: SimTime, profile: &CpuProfile) -> Option<[Prober; 2]> {
         profile.readiness_probe.or(profile.liveness_probe)?;
 
-        let mut draw = self.key.draw(PERIODIC_PROBE_PHASE_STREAM, self.pod.entity(), u64::from(self.pod.life()));
+        let mut draw = self.key.draw(PERIODIC_PROBE_PHASE_STREAM, self.pod.entity(), u64::from(self.pod.generation()));
         Some([
             Prober::with_phase(now, profile.readiness_probe, draw.uniform()),
             Prober::with_phase(now + self.remaining_liveness_initial_delay(), profile.liveness_probe, draw.uniform()),

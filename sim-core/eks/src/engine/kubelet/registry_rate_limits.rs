@@ -65,7 +65,7 @@ impl RegistryRateLimiters {
 
     /// Applies the ECR rate limits to the API calls of one pull, and stops at the first throttled call. Returns whether
     /// all calls were admitted.
-    pub fn ask_ecr(&mut self, now: SimTime, calls: EcrCalls) -> bool {
+    pub fn try_admit_ecr_pull(&mut self, now: SimTime, calls: EcrCalls) -> bool {
         let has_token = !calls.token || self.auth_token_limiter.take(now).is_ok();
         let admitted = has_token
             && self.manifest_limiter.take(now).is_ok()
@@ -76,7 +76,7 @@ impl RegistryRateLimiters {
 
     /// Applies the public registry's rate limit to a pull that comes from the address `from`. Returns whether the pull
     /// was admitted.
-    pub fn ask_public(&mut self, now: SimTime, from: PullSource) -> bool {
+    pub fn try_admit_public_pull(&mut self, now: SimTime, from: PullSource) -> bool {
         let Some((pulls, period)) = self.public_pull_limit else { return true };
         let bucket = self.limiter_by_source.entry(from).or_insert_with(|| TokenBucket::new(pulls, period, pulls));
         let admitted = bucket.take(now).is_ok();
@@ -108,7 +108,7 @@ mod tests {
     fn nodes_behind_a_nat_gateway_share_a_hundred_pulls_in_six_hours() {
         let mut registries = RegistryRateLimiters::new(&limits());
         let pulls = |registries: &mut RegistryRateLimiters, now, from| {
-            (0..300).filter(|_| registries.ask_public(now, from)).count()
+            (0..300).filter(|_| registries.try_admit_public_pull(now, from)).count()
         };
         assert_eq!(pulls(&mut registries, SimTime::ZERO, PullSource::Nat(0)), 100);
         assert_eq!(pulls(&mut registries, SimTime::ZERO, PullSource::Node(7)), 100, "an address of its own");
@@ -120,7 +120,7 @@ mod tests {
     fn ecr_throttles_at_the_tightest_limit() {
         let mut registries = RegistryRateLimiters::new(&limits());
         let pulls = |registries: &mut RegistryRateLimiters, calls| {
-            (0..5000).filter(|_| registries.ask_ecr(SimTime::ZERO, calls)).count()
+            (0..5000).filter(|_| registries.try_admit_ecr_pull(SimTime::ZERO, calls)).count()
         };
         assert_eq!(pulls(&mut registries, EcrCalls { token: true, layers: 4 }), 500);
         assert_eq!(pulls(&mut registries, EcrCalls { token: false, layers: 10 }), 100, "3,000 layers in all");

@@ -108,7 +108,7 @@ impl RootVolumes {
 
     /// Records that a node's status is stored. Returns the new value of DiskPressure, or `None` if it is unchanged.
     pub(super) fn report_pressure(&mut self, node: NodeId) -> Option<bool> {
-        self.monitors.get_mut(&node)?.tells()
+        self.monitors.get_mut(&node)?.apply_status_update()
     }
 }
 

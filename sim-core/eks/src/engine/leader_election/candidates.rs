@@ -14,7 +14,7 @@ impl ApiLayer {
     /// while the lease has no holder or the holder is still starting.
     #[inline]
     pub(crate) fn leader(&self, component: Component) -> Option<(ApiServerId, u32)> {
-        self.leases[component.index()].acting()
+        self.leases[component.index()].active_leader()
     }
 
     /// Initializes a standby candidate at a random point between two polls of the lease. Returns the duration from time
@@ -36,7 +36,7 @@ impl ApiLayer {
         let max_factor = 1.0 + parameters.jitter;
         let delay = parameters.retry_period.scaled((1.0 + draw.uniform() * (max_factor * max_factor - 1.0)).sqrt());
         let next = delay.scaled(phase);
-        self.leases[component.index()].standby_ran(server, next, delay, since_renewal);
+        self.leases[component.index()].initialize_standby(server, next, delay, since_renewal);
         next
     }
 

@@ -39,7 +39,7 @@ impl World {
             let period = self.model.parameters.leader_election.retry_period;
             let until_renewal =
                 period.scaled(self.key.draw(INITIAL_OFFSET_STREAM, candidate_draw_id(component, holder), 0).uniform());
-            self.api.leases[component.index()].holder_ran(holder, until_renewal, period);
+            self.api.leases[component.index()].initialize_holder(holder, until_renewal, period);
             for server in self.api_server_ids() {
                 let next = if server == holder {
                     until_renewal
@@ -74,11 +74,11 @@ impl World {
         }
         let lease = &mut self.api.leases[component.index()];
         if step == CandidateStep::Tries {
-            if lease.gives_up_at(server) == Some(now) {
+            if lease.renew_deadline_at(server) == Some(now) {
                 // If a renewal is due exactly at the renew deadline, the holder steps down instead of renewing.
                 return self.step_down_as_leader(now, component, server, calendar);
             }
-            lease.tries(server, now);
+            lease.record_attempt(server, now);
         }
         let caller = Caller::Component(component, server);
         match (step, lease.state(server)) {
@@ -171,7 +171,7 @@ impl World {
         }
         let ordinal = u64::from(generation) << 32 | start.backoff.failures();
         let fraction = self.key.draw(LIST_BACKOFF_STREAM, candidate_draw_id(component, server), ordinal).uniform();
-        let delay = start.backoff.failed(now, fraction, &self.model.parameters.informer);
+        let delay = start.backoff.record_failure(now, fraction, &self.model.parameters.informer);
         calendar.schedule(now + delay, Event::Candidate(component, server, generation, CandidateStep::Lists));
     }
 
@@ -236,7 +236,7 @@ impl World {
                 }
             }
             ApiOp::ReadLeadership(component, server) => {
-                if succeeded && self.api.leases[component.index()].look(server, now) {
+                if succeeded && self.api.leases[component.index()].observe_record(server, now) {
                     self.send_api_request(
                         now,
                         Caller::Component(component, server),
@@ -267,7 +267,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let lease = &self.api.leases[component.index()];
-        let Some(deadline) = lease.gives_up_at(server) else { return };
+        let Some(deadline) = lease.renew_deadline_at(server) else { return };
         self.api.lease_failure_causes[component.index()] = cause;
         if now >= deadline {
             return self.step_down_as_leader(now, component, server, calendar);
@@ -288,7 +288,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let lease = &self.api.leases[component.index()];
-        if lease.gives_up_at(server).is_some_and(|deadline| now < deadline) {
+        if lease.renew_deadline_at(server).is_some_and(|deadline| now < deadline) {
             return; // A renewal has succeeded in the meantime and extended the deadline.
         }
         let cause = self.api.lease_failure_causes[component.index()];

@@ -98,7 +98,7 @@ impl LeaderLease {
 
     /// Initializes the holder as if it had been running before time zero. `interval` is the time between renewals, and
     /// `next` is the duration from time zero to the next renewal.
-    pub fn holder_ran(&mut self, server: ApiServerId, next: SimDuration, interval: SimDuration) {
+    pub fn initialize_holder(&mut self, server: ApiServerId, next: SimDuration, interval: SimDuration) {
         let until = next + self.renew_deadline;
         let state = CandidateState::Holder { until: SimTime::ZERO + saturating_sub(until, interval) };
         self.candidates[server.index()].state = state;
@@ -108,7 +108,7 @@ impl LeaderLease {
     ///
     /// `next` is the duration from time zero to the next poll. `interval` is the time between the previous poll and the
     /// next one. `since_renewal` is the duration from the holder's last renewal to time zero.
-    pub fn standby_ran(
+    pub fn initialize_standby(
         &mut self,
         server: ApiServerId,
         next: SimDuration,
@@ -122,7 +122,7 @@ impl LeaderLease {
     }
 
     /// Returns the active leader and its term (the number of leader transitions), or `None` if no leader is active.
-    pub fn acting(&self) -> Option<(ApiServerId, u32)> {
+    pub fn active_leader(&self) -> Option<(ApiServerId, u32)> {
         self.holder.filter(|_| self.is_holder_active).map(|holder| (holder, self.transitions))
     }
 
@@ -154,7 +154,7 @@ impl LeaderLease {
     pub(crate) fn end_vacancy(&mut self, now: SimTime) {
         self.vacancies.extend(self.vacancy(now));
         self.blockers = SortedMap::new();
-        self.act();
+        self.start_leading();
     }
 
     /// Returns the role of a candidate.
@@ -173,7 +173,7 @@ impl LeaderLease {
     }
 
     /// Counts an attempt to renew or read the lease.
-    pub fn tries(&mut self, server: ApiServerId, now: SimTime) {
+    pub fn record_attempt(&mut self, server: ApiServerId, now: SimTime) {
         let candidate = &mut self.candidates[server.index()];
         candidate.attempts += 1;
         candidate.last_attempt = now;
@@ -194,7 +194,7 @@ impl LeaderLease {
 
     /// Records that a standby has read the lease. Returns whether the standby may acquire the lease, which requires
     /// that the lease has expired or was released.
-    pub fn look(&mut self, server: ApiServerId, now: SimTime) -> bool {
+    pub fn observe_record(&mut self, server: ApiServerId, now: SimTime) -> bool {
         let (version, duration) = (self.version, self.lease_duration);
         let candidate = &mut self.candidates[server.index()];
         let CandidateState::Standby { seen, free } = &mut candidate.state else { return false };
@@ -240,13 +240,13 @@ impl LeaderLease {
     }
 
     /// Makes the new holder the active leader, once its informers have synced.
-    pub fn act(&mut self) {
+    pub fn start_leading(&mut self) {
         self.is_holder_active = true;
         self.vacant_since = None;
     }
 
     /// Returns the time at which `server` must step down unless it renews the lease, or `None` if it is not the holder.
-    pub fn gives_up_at(&self, server: ApiServerId) -> Option<SimTime> {
+    pub fn renew_deadline_at(&self, server: ApiServerId) -> Option<SimTime> {
         match self.candidates[server.index()].state {
             CandidateState::Holder { until } => Some(until),
             _ => None,
@@ -295,15 +295,15 @@ mod tests {
         let (old, new) = (ApiServerId(0), ApiServerId(1));
         let mut lease = LeaderLease::new(old, 2, &Parameters::default().leader_election);
         lease.renew(old, at(10));
-        assert!(!lease.look(new, at(13)), "the renewal is observed at 13 s, so the lease expires at 28 s");
+        assert!(!lease.observe_record(new, at(13)), "the renewal is observed at 13 s, so the lease expires at 28 s");
         lease.stop(old, at(14), None);
-        assert!(!lease.look(new, at(27)) && lease.look(new, at(28)));
+        assert!(!lease.observe_record(new, at(27)) && lease.observe_record(new, at(28)));
         assert!(
-            lease.acquire(new, at(28)) && lease.acting().is_none(),
+            lease.acquire(new, at(28)) && lease.active_leader().is_none(),
             "the new holder is not active until its informers have synced"
         );
-        lease.act();
-        assert_eq!(lease.acting(), Some((new, 1)));
+        lease.start_leading();
+        assert_eq!(lease.active_leader(), Some((new, 1)));
     }
 
     #[test]
@@ -312,21 +312,24 @@ mod tests {
         let mut lease = LeaderLease::new(old, 2, &Parameters::default().leader_election);
         lease.renew(old, at(10));
         lease.release(new); // not the holder, so this has no effect
-        assert!(!lease.look(new, at(11)));
+        assert!(!lease.observe_record(new, at(11)));
         lease.release(old);
         lease.stop(old, at(12), None);
-        assert!(lease.look(new, at(13)) && lease.acquire(new, at(13)));
-        lease.act();
+        assert!(lease.observe_record(new, at(13)) && lease.acquire(new, at(13)));
+        lease.start_leading();
         lease.stop(new, at(20), None);
         lease.start(old, at(20));
-        assert!(!lease.look(old, at(34)) && lease.look(old, at(35)), "the lease was not released this time");
+        assert!(
+            !lease.observe_record(old, at(34)) && lease.observe_record(old, at(35)),
+            "the lease was not released this time"
+        );
     }
 
     #[test]
     fn two_standbys_cannot_both_take_the_lease() {
         let mut lease = LeaderLease::new(ApiServerId(0), 3, &Parameters::default().leader_election);
         lease.stop(ApiServerId(0), at(0), None);
-        assert!(lease.look(ApiServerId(1), at(20)) && lease.look(ApiServerId(2), at(20)));
+        assert!(lease.observe_record(ApiServerId(1), at(20)) && lease.observe_record(ApiServerId(2), at(20)));
         assert!(lease.acquire(ApiServerId(1), at(21)) && !lease.acquire(ApiServerId(2), at(21)));
     }
 }

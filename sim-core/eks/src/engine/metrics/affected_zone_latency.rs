@@ -51,7 +51,7 @@ impl AffectedZoneLatency {
 
     /// Records a successful request of a kubelet in `zone`.
     #[inline]
-    pub fn succeeds(&mut self, now: SimTime, started_at: SimTime, zone: ZoneId) {
+    pub fn record_success(&mut self, now: SimTime, started_at: SimTime, zone: ZoneId) {
         if !self.is_disabled && started_at >= self.counted_from {
             if self.latency_by_zone.len() <= zone.index() {
                 self.latency_by_zone.resize_with(zone.index() + 1, Histogram::default);

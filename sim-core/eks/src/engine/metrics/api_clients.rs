@@ -87,7 +87,7 @@ impl ClientMetrics {
     }
 
     /// Records the outcome and latency of a request by the client with index `client_index`.
-    pub fn ends(&mut self, now: SimTime, started_at: SimTime, client_index: usize, outcome: Outcome) {
+    pub fn record_request(&mut self, now: SimTime, started_at: SimTime, client_index: usize, outcome: Outcome) {
         self.record_attempts(now, started_at, client_index, outcome, 1);
         if outcome == Outcome::Succeeded {
             self.logs[client_index].record_served(started_at, now.saturating_since(started_at), 1);
@@ -96,7 +96,7 @@ impl ClientMetrics {
         }
     }
 
-    /// Like [`ClientMetrics::ends`], but leaves it to the caller to log the due requests.
+    /// Like [`ClientMetrics::record_request`], but leaves it to the caller to log the due requests.
     pub(crate) fn record_attempts(
         &mut self,
         now: SimTime,
@@ -138,12 +138,12 @@ impl ClientMetrics {
 
     /// Counts a request as failed because its client could not send it: the client's host has no power. `client_index`
     /// is the index of the client.
-    pub fn cannot_begin(&mut self, now: SimTime, client_index: usize) {
-        self.ends(now, now, client_index, Outcome::TimedOut);
+    pub fn record_unsent_request(&mut self, now: SimTime, client_index: usize) {
+        self.record_request(now, now, client_index, Outcome::TimedOut);
     }
 
     /// Records a period in which all requests of a client failed.
-    pub fn outage(&mut self, client_index: usize, duration: SimDuration) {
+    pub fn record_outage(&mut self, client_index: usize, duration: SimDuration) {
         let longest = &mut self.stats_by_client[client_index].outage;
         *longest = duration.max(*longest);
     }
@@ -202,11 +202,11 @@ mod tests {
             load_by_client: Vec::new(),
             logs: vec![RequestLog::new(SimDuration::from_secs(10), at(60)); 2],
         };
-        metrics.ends(at(6), at(5), 0, Outcome::TimedOut); // within the warm-up
-        metrics.ends(at(62), at(61), 0, Outcome::Succeeded);
-        metrics.ends(at(75), at(63), 0, Outcome::ServerError);
-        metrics.outage(0, SimDuration::from_secs(12));
-        metrics.outage(0, SimDuration::from_secs(3));
+        metrics.record_request(at(6), at(5), 0, Outcome::TimedOut); // within the warm-up
+        metrics.record_request(at(62), at(61), 0, Outcome::Succeeded);
+        metrics.record_request(at(75), at(63), 0, Outcome::ServerError);
+        metrics.record_outage(0, SimDuration::from_secs(12));
+        metrics.record_outage(0, SimDuration::from_secs(3));
         assert_eq!((metrics.of(0).availability(), metrics.of(1).availability()), (Some(0.5), None));
         assert_eq!(metrics.of(0).outage, SimDuration::from_secs(12));
         assert!(metrics.of(0).latency_s(0.99).is_some_and(|latency| (0.95..=1.05).contains(&latency)));

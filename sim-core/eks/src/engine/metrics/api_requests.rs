@@ -66,7 +66,7 @@ impl ApiRequestMetrics {
 
     /// Counts a request that a client has started.
     #[inline]
-    pub fn begins(&mut self, now: SimTime, op: ApiOp) {
+    pub fn record_start(&mut self, now: SimTime, op: ApiOp) {
         self.record_starts(now, op, 1);
     }
 
@@ -100,7 +100,7 @@ impl ApiRequestMetrics {
     }
 
     /// Records the outcome and latency of a request.
-    pub fn ends(&mut self, now: SimTime, started_at: SimTime, op: ApiOp, outcome: Outcome) {
+    pub fn record_request(&mut self, now: SimTime, started_at: SimTime, op: ApiOp, outcome: Outcome) {
         self.record_outcomes((started_at, now.saturating_since(started_at)), op, outcome, 1);
         if outcome == Outcome::Succeeded {
             self.record_served((started_at, now.saturating_since(started_at)), op, 1);
@@ -125,7 +125,7 @@ impl ApiRequestMetrics {
         }
     }
 
-    /// Like [`ApiRequestMetrics::ends`], but leaves it to the caller to log the due requests.
+    /// Like [`ApiRequestMetrics::record_request`], but leaves it to the caller to log the due requests.
     #[inline(always)]
     pub(crate) fn record_outcomes(
         &mut self,
@@ -151,7 +151,7 @@ impl ApiRequestMetrics {
     }
 
     /// Records a period in which all requests of a client failed.
-    pub fn outage(&mut self, class: ClientClass, outage: SimDuration) {
+    pub fn record_outage(&mut self, class: ClientClass, outage: SimDuration) {
         let longest = &mut self.longest_outages[class as usize];
         *longest = outage.max(*longest);
     }
@@ -212,7 +212,7 @@ impl ApiRequestMetrics {
     }
 
     /// Returns the availability and latency series of each class up to `end`.
-    pub fn series(&mut self, end: SimTime) -> Vec<Series> {
+    pub fn take_series(&mut self, end: SimTime) -> Vec<Series> {
         let mut series = Vec::new();
         for (class, log) in ClientClass::ALL.into_iter().zip(&mut self.logs) {
             let points = series_points(log.take_windows(end), self.window, end);
@@ -325,11 +325,11 @@ mod tests {
         for (started_at, ended, outcome) in
             [(5, 6, Outcome::TimedOut), (61, 62, Outcome::Succeeded), (63, 75, Outcome::ServerError)]
         {
-            metrics.begins(at(started_at), op);
-            metrics.ends(at(ended), at(started_at), op, outcome);
+            metrics.record_start(at(started_at), op);
+            metrics.record_request(at(ended), at(started_at), op, outcome);
         }
-        metrics.begins(at(76), op);
-        let series = metrics.series(at(80));
+        metrics.record_start(at(76), op);
+        let series = metrics.take_series(at(80));
         assert_eq!(series[0].values, [Some(0.0), None, None, None, None, None, Some(0.5), None]);
         assert_eq!(metrics.measures()[0].value, Some(0.5));
         let verb = &metrics.records()[0].verbs[0];

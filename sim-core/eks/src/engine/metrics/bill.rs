@@ -223,7 +223,7 @@ impl Bill {
 
     /// Returns the baseline bill, which covers the time from the end of the warm-up to `now`. If the warm-up has not
     /// ended yet, the baseline is instead one hour of the resources that exist at `now`.
-    pub fn standing(&self, now: SimTime) -> BaselineBill {
+    pub fn baseline(&self, now: SimTime) -> BaselineBill {
         let duration = now.saturating_since(self.counted_from);
         if duration > SimDuration::ZERO {
             return BaselineBill { bill: self.clone(), end: now, lasted: duration };
@@ -265,7 +265,14 @@ impl Bill {
     }
 
     /// Starts billing an instance, unless it is already billed.
-    pub fn rents(&mut self, now: SimTime, node: NodeId, offering: OfferingId, zone: ZoneId, is_public: bool) {
+    pub fn start_instance_billing(
+        &mut self,
+        now: SimTime,
+        node: NodeId,
+        offering: OfferingId,
+        zone: ZoneId,
+        is_public: bool,
+    ) {
         self.close_hours(now);
         if self.instances.len() <= node.index() {
             self.instances.resize(node.index() + 1, None);
@@ -290,7 +297,7 @@ impl Bill {
 
     /// Sets which NAT gateway an instance is billed for. `nat` is `Some(true)` for a gateway in another zone,
     /// `Some(false)` for one in the instance's own zone, and `None` for no gateway.
-    pub fn gets_out(&mut self, now: SimTime, node: NodeId, nat: Option<bool>) {
+    pub fn set_instance_nat(&mut self, now: SimTime, node: NodeId, nat: Option<bool>) {
         let Some(instance) = self.instances.get_mut(node.index()).and_then(Option::as_mut) else { return };
         let before = std::mem::replace(&mut instance.is_nat_cross_zone, nat);
         if let Some(is_cross_zone) = before {
@@ -310,9 +317,9 @@ impl Bill {
 
     /// Stops billing a terminated instance. An instance that ran for less than the minimum billed time is charged for
     /// that minimum.
-    pub fn returns(&mut self, now: SimTime, node: NodeId) {
+    pub fn stop_instance_billing(&mut self, now: SimTime, node: NodeId) {
         self.close_hours(now);
-        self.gets_out(now, node, None);
+        self.set_instance_nat(now, node, None);
         let Some(instance) = self.instances.get_mut(node.index()).and_then(Option::take) else { return };
         self.zones[instance.zone.index()].take(now, 1);
         let Bill { fargate_billing: (first_profile, fargate_minimum), min_billed_time, counted_from, .. } = *self;
@@ -336,7 +343,7 @@ impl Bill {
     }
 
     /// Adds a pod's resource requests to its node.
-    pub fn takes(&mut self, now: SimTime, node: NodeId, milli_cpu: u64, memory_mib: u64) {
+    pub fn add_pod_requests(&mut self, now: SimTime, node: NodeId, milli_cpu: u64, memory_mib: u64) {
         self.close_hours(now);
         let Some(instance) = self.instances.get_mut(node.index()).and_then(Option::as_mut) else { return };
         instance.requested_milli_cpu += milli_cpu;
@@ -348,7 +355,7 @@ impl Bill {
     }
 
     /// Removes a pod's resource requests from its node. Does nothing if the instance is already terminated.
-    pub fn frees(&mut self, now: SimTime, node: NodeId, milli_cpu: u64, memory_mib: u64) {
+    pub fn remove_pod_requests(&mut self, now: SimTime, node: NodeId, milli_cpu: u64, memory_mib: u64) {
         self.close_hours(now);
         let Some(instance) = self.instances.get_mut(node.index()).and_then(Option::as_mut) else { return };
         instance.requested_milli_cpu -= milli_cpu;
@@ -394,14 +401,14 @@ mod tests {
     fn instances_are_billed_from_launch_to_termination_after_warm_up() {
         let mut bill = bill(at(10));
         for node in 0..2 {
-            bill.rents(SimTime::ZERO, NodeId(node), OfferingId(0), ZoneId(node as u8), node == 0);
-            bill.takes(SimTime::ZERO, NodeId(node), 500, 100);
+            bill.start_instance_billing(SimTime::ZERO, NodeId(node), OfferingId(0), ZoneId(node as u8), node == 0);
+            bill.add_pod_requests(SimTime::ZERO, NodeId(node), 500, 100);
         }
-        bill.returns(at(40), NodeId(0));
-        bill.frees(at(41), NodeId(0), 500, 100);
-        bill.rents(at(42), NodeId(2), OfferingId(0), ZoneId(0), true);
-        bill.rents(at(45), NodeId(2), OfferingId(0), ZoneId(0), true);
-        bill.takes(at(50), NodeId(2), 500, 100);
+        bill.stop_instance_billing(at(40), NodeId(0));
+        bill.remove_pod_requests(at(41), NodeId(0), 500, 100);
+        bill.start_instance_billing(at(42), NodeId(2), OfferingId(0), ZoneId(0), true);
+        bill.start_instance_billing(at(45), NodeId(2), OfferingId(0), ZoneId(0), true);
+        bill.add_pod_requests(at(50), NodeId(2), 500, 100);
         let OfferingUsage { rented, public, milli_cpu, memory_mib } = bill.offerings[0];
         let minutes = |meter: Meter| meter.hours(at(60)) * 60.0;
         assert!((minutes(rented) - (30.0 + 18.0 + 50.0)).abs() < 1e-9);
@@ -417,11 +424,11 @@ mod tests {
     fn fargate_pod_is_billed_per_second_with_a_one_minute_minimum() {
         let mut bill = bill(SimTime::ZERO).with_fargate(1, SimDuration::from_mins(1));
         for node in 0..2 {
-            bill.rents(at(1), NodeId(node), OfferingId(1), ZoneId(0), false);
-            bill.takes(at(1), NodeId(node), 500, 1024);
+            bill.start_instance_billing(at(1), NodeId(node), OfferingId(1), ZoneId(0), false);
+            bill.add_pod_requests(at(1), NodeId(node), 500, 1024);
         }
-        bill.returns(at(1) + SimDuration::from_millis(12_000), NodeId(1));
-        bill.returns(at(1) + SimDuration::from_millis(90_200), NodeId(0));
+        bill.stop_instance_billing(at(1) + SimDuration::from_millis(12_000), NodeId(1));
+        bill.stop_instance_billing(at(1) + SimDuration::from_millis(90_200), NodeId(0));
         let [milli_cpu, memory_mib] = [bill.offerings[1].milli_cpu, bill.offerings[1].memory_mib];
         assert!((milli_cpu.hours(at(60)) * 3600.0 - 500.0 * (91.0 + 60.0)).abs() < 1e-6);
         assert!((memory_mib.hours(at(60)) * 3600.0 - 1024.0 * (91.0 + 60.0)).abs() < 1e-6);
@@ -432,10 +439,10 @@ mod tests {
     #[test]
     fn baseline_bill_covers_the_time_since_warm_up_or_one_hour_if_taken_during_warm_up() {
         let mut bill = bill(at(10));
-        bill.rents(SimTime::ZERO, NodeId(0), OfferingId(0), ZoneId(0), false);
-        let early = bill.standing(at(4));
-        bill.rents(at(20), NodeId(1), OfferingId(0), ZoneId(0), false);
-        let later = bill.standing(at(30));
+        bill.start_instance_billing(SimTime::ZERO, NodeId(0), OfferingId(0), ZoneId(0), false);
+        let early = bill.baseline(at(4));
+        bill.start_instance_billing(at(20), NodeId(1), OfferingId(0), ZoneId(0), false);
+        let later = bill.baseline(at(30));
         let rented = |baseline: &BaselineBill| {
             baseline.bill.offerings[0].rented.hours(baseline.end) / baseline.lasted.as_secs_f64() * 3600.0
         };
@@ -445,9 +452,9 @@ mod tests {
     #[test]
     fn instance_is_billed_for_at_least_one_minute() {
         let mut bill = bill(SimTime::ZERO);
-        bill.rents(at(5), NodeId(0), OfferingId(0), ZoneId(0), false);
-        bill.returns(at(5) + SimDuration::from_secs(12), NodeId(0));
-        bill.returns(at(9), NodeId(0));
+        bill.start_instance_billing(at(5), NodeId(0), OfferingId(0), ZoneId(0), false);
+        bill.stop_instance_billing(at(5) + SimDuration::from_secs(12), NodeId(0));
+        bill.stop_instance_billing(at(9), NodeId(0));
         assert!((bill.offerings[0].rented.hours(at(60)) * 60.0 - 1.0).abs() < 1e-9);
     }
 }

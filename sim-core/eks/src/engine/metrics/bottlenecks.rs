@@ -55,7 +55,7 @@ impl Resource {
     }
 
     /// Returns a human-readable description of the resource.
-    pub fn words(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         match self {
             Resource::ApiServerCpu => "API server CPU",
             Resource::ApiServerSeats => "priority level concurrency (seats)",
@@ -120,7 +120,7 @@ impl BottleneckMetrics {
     /// `demands` must list the instances of a resource in the same order on each call. New instances may be appended.
     /// `peak_usage` covers resources that have no cumulative demand, such as memory, and gives their peak utilization
     /// since the last sample.
-    pub fn look(
+    pub fn sample(
         &mut self,
         now: SimTime,
         demands: &[ResourceDemand],
@@ -166,7 +166,7 @@ impl BottleneckMetrics {
             self.peak_utilization[index] = self.peak_utilization[index].max(utilization);
         }
         if utilization >= Self::BOTTLENECK_THRESHOLD {
-            let text = || format!("demand reaches 100 % of the {}", resource.words());
+            let text = || format!("demand reaches 100 % of the {}", resource.description());
             timeline.record(at, Weight::Step, None, EventKind::LimitReached, index as u64, text);
         }
     }
@@ -197,9 +197,9 @@ mod tests {
         let cpu = |total| ResourceDemand { resource: Resource::ApiServerCpu, total, per_second: 1.0 };
         assert!(!metrics.is_due(at(9)) && metrics.is_due(at(10)));
         let memory = |utilization| [(Resource::ApiServerMemory, utilization)];
-        metrics.look(at(10), &[cpu(30.0), cpu(1.0)], &memory(0.9), &mut timeline); // the warm-up
-        metrics.look(at(20), &[cpu(32.0), cpu(5.0)], &memory(0.3), &mut timeline);
-        metrics.look(at(40), &[cpu(34.0), cpu(9.0)], &memory(0.2), &mut timeline);
+        metrics.sample(at(10), &[cpu(30.0), cpu(1.0)], &memory(0.9), &mut timeline); // the warm-up
+        metrics.sample(at(20), &[cpu(32.0), cpu(5.0)], &memory(0.3), &mut timeline);
+        metrics.sample(at(40), &[cpu(34.0), cpu(9.0)], &memory(0.2), &mut timeline);
         let value = |name: &str| {
             metrics.measures().into_iter().find(|metric| metric.name == name).expect("the metric exists").value
         };

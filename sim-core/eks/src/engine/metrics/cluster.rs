@@ -78,7 +78,7 @@ struct ReplicaCounts {
 
 impl ReplicaCounts {
     fn from_deployment(deployment: &Deployment) -> Self {
-        let desired = deployment.wanted();
+        let desired = deployment.desired_replicas();
         let unlisted = if deployment.listed == 0 { desired.into() } else { 0 };
         ReplicaCounts {
             serving_up_to_desired: deployment.serving.min(desired).into(),
@@ -168,7 +168,7 @@ impl ClusterMetrics {
     /// Initializes the counters and gauges from the nodes and pods at time zero.
     pub fn initialize(&mut self, nodes: &[Node], pods: &Pods, deployments: &mut [Deployment]) {
         for pod in pods.iter() {
-            let status = pod.standing();
+            let status = pod.endpoint_status();
             if let Some(deployment) = deployments.get_mut(pod.deployment.index()) {
                 deployment.serving += u32::from(status.serving);
                 deployment.listed += u32::from(status.listed);
@@ -204,7 +204,7 @@ impl ClusterMetrics {
         self.update_replicas(now, deployment, deployments, None);
         self.update_gauges(now);
         let scaled = &deployments[deployment.index()];
-        if scaled.wanted() > before.max(scaled.serving) {
+        if scaled.desired_replicas() > before.max(scaled.serving) {
             self.start_scale_up(deployment, self.refused_changes.scale_up_due_at(deployment, now));
         }
         self.try_complete_recovery(now)
@@ -330,7 +330,10 @@ impl ClusterMetrics {
     pub(crate) fn oldest_unschedulable_pod_times(&self, pods: &Pods) -> Vec<Option<SimTime>> {
         let mut since: Vec<Option<SimTime>> = vec![None; self.replicas_by_workload.len()];
         let is_unschedulable = |pod: &&Pod| {
-            pod.object() == PodObjectState::Pending && pod.is_unschedulable && pod.is_served() && !pod.is_daemon()
+            pod.object() == PodObjectState::Pending
+                && pod.is_unschedulable
+                && pod.is_service_endpoint()
+                && !pod.is_daemon()
         };
         for pod in pods.iter().filter(is_unschedulable) {
             if let Some(since) = since.get_mut(pod.deployment.index()) {
@@ -347,7 +350,7 @@ impl ClusterMetrics {
     }
 
     /// Returns the metrics of the individual workloads.
-    pub fn per_workload_metrics(&mut self, end: SimTime, pods: &Pods) -> Vec<Metric> {
+    pub fn finish_per_workload_metrics(&mut self, end: SimTime, pods: &Pods) -> Vec<Metric> {
         let unschedulable = self.oldest_unschedulable_pod_times(pods);
         let (metrics, unfinished) = self.workload_recoveries.finish_metrics(end, &self.fault_times, &unschedulable);
         self.unfinished_metrics.extend(unfinished);
@@ -402,7 +405,7 @@ impl ClusterMetrics {
         }
         self.counts.nodes_not_ready += 1;
         self.last_not_ready_at = Some(now);
-        if node.lives() {
+        if node.is_running() {
             self.counts.nodes_falsely_not_ready += 1;
             if let Some(falsely) = self.was_node_falsely_not_ready.get_mut(id.index()) {
                 *falsely = true;
@@ -556,11 +559,11 @@ impl ClusterMetrics {
     /// Returns the metrics of a run that ends at `end`.
     pub fn finish_metrics(&mut self, end: SimTime, pods: &Pods) -> Vec<Metric> {
         self.close_unfinished_waits(end, pods);
-        [self.node_metrics(end), self.pod_metrics(end, pods), self.workload_metrics(end)].concat()
+        [self.finish_node_metrics(end), self.pod_metrics(end, pods), self.finish_workload_metrics(end)].concat()
     }
 
-    fn node_metrics(&mut self, end: SimTime) -> Vec<Metric> {
-        let (peak, at_end) = (self.ready_nodes.most(end) as u64, self.ready_nodes.value() as u64);
+    fn finish_node_metrics(&mut self, end: SimTime) -> Vec<Metric> {
+        let (peak, at_end) = (self.ready_nodes.compute_max(end) as u64, self.ready_nodes.value() as u64);
         let counts = &self.counts;
         let uninterrupted = self.has_node_never_stopped.iter().filter(|alive| **alive).count();
         let falsely = self
@@ -604,8 +607,9 @@ impl ClusterMetrics {
         ]
     }
 
-    fn workload_metrics(&mut self, end: SimTime) -> Vec<Metric> {
-        let shares = [self.replica_availability_gauge.average(end), self.connection_failure_rate.average(end)];
+    fn finish_workload_metrics(&mut self, end: SimTime) -> Vec<Metric> {
+        let shares =
+            [self.replica_availability_gauge.compute_average(end), self.connection_failure_rate.compute_average(end)];
         let available = (self.total_replicas.desired > 0).then_some(shares[0]);
         vec![
             build_metric("workload.availability", available),
@@ -616,7 +620,7 @@ impl ClusterMetrics {
     }
 
     /// Returns the time series of a run that ends at `end`.
-    pub fn series(&mut self, plan: &Plan, end: SimTime) -> Vec<Series> {
+    pub fn finish_series(&mut self, plan: &Plan, end: SimTime) -> Vec<Series> {
         let window_s = plan.window().as_secs_f64();
         let series = |name: &str, unit, values, definition: &str| Series {
             name: name.to_owned(),
@@ -626,23 +630,28 @@ impl ClusterMetrics {
             definition: definition.to_owned(),
         };
         vec![
-            series("nodes.ready", Unit::Count, self.ready_nodes.windows(end), "Nodes with the Ready condition."),
+            series(
+                "nodes.ready",
+                Unit::Count,
+                self.ready_nodes.compute_window_averages(end),
+                "Nodes with the Ready condition.",
+            ),
             series(
                 "pods.serving",
                 Unit::Count,
-                self.serving_pods.windows(end),
+                self.serving_pods.compute_window_averages(end),
                 "Pods that are Service endpoints and respond to requests.",
             ),
             series(
                 "pods.pending",
                 Unit::Count,
-                self.pending_pods.windows(end),
+                self.pending_pods.compute_window_averages(end),
                 "Pods in the Pending phase: not scheduled yet, or with containers that have not started.",
             ),
             series(
                 "workload.connections.failed",
                 Unit::Share,
-                self.connection_failure_rate.windows(end),
+                self.connection_failure_rate.compute_window_averages(end),
                 "Probability that a new connection to a Service fails.",
             ),
         ]

@@ -24,7 +24,7 @@ impl ControlPlaneLatency {
     /// Records the latency of an etcd request. `sent` is the time at which the request reached the etcd member, and
     /// `now` is the time of the response.
     #[inline]
-    pub fn etcd_answers(&mut self, now: SimTime, sent: SimTime, is_write: bool) {
+    pub fn record_etcd_response(&mut self, now: SimTime, sent: SimTime, is_write: bool) {
         self.record_etcd_responses(now, sent, is_write, 1);
     }
 
@@ -38,7 +38,7 @@ impl ControlPlaneLatency {
     }
 
     /// Records the time that a change took to reach a watcher.
-    pub fn watcher_hears(&mut self, lag: SimDuration) {
+    pub fn record_watch_lag(&mut self, lag: SimDuration) {
         if !self.is_disabled {
             self.watch_lag.record(lag);
         }

@@ -71,7 +71,7 @@ impl CoreDnsMetrics {
     /// get an error.
     ///
     /// Returns `Some(true)` if query loss has just begun, `Some(false)` if it has just ended, and `None` otherwise.
-    pub fn look(
+    pub fn sample(
         &mut self,
         now: SimTime,
         rates: LookupRates,
@@ -96,7 +96,7 @@ impl CoreDnsMetrics {
     }
 
     /// Returns true once for each overload, when it has lasted for longer than a public service may be down by default.
-    pub(crate) fn has_new_lasting_overload(&mut self, now: SimTime, is_overloaded: bool) -> bool {
+    pub(crate) fn detect_lasting_overload(&mut self, now: SimTime, is_overloaded: bool) -> bool {
         if !is_overloaded || now < self.counted_from {
             self.overload = None;
             return false;

@@ -180,7 +180,7 @@ pub(super) fn merge_episodes(episodes: &[FailureEpisode]) -> Option<FailureEpiso
 pub(crate) fn classify_pod_exit(cluster: &ClusterState, pod: PodId, node: NodeId) -> PodExit {
     let state = &cluster.pods[pod.index()];
     match (state.object(), state.containers()) {
-        _ if !cluster.nodes[node.index()].lives() => PodExit::NodeLost,
+        _ if !cluster.nodes[node.index()].is_running() => PodExit::NodeLost,
         (_, Containers::Restarting) | (PodObjectState::Finished | PodObjectState::Bound, _) => PodExit::Killed,
         _ => PodExit::Deleted,
     }

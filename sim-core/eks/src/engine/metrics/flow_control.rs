@@ -29,7 +29,7 @@ impl FlowControlMetrics {
     }
 
     /// Counts a request that was rejected with 429.
-    pub fn rejected(&mut self, now: SimTime, level: Level) {
+    pub fn record_rejection(&mut self, now: SimTime, level: Level) {
         if !self.is_disabled && now >= self.counted_from {
             self.levels[level.index()].rejected += 1;
         }
@@ -37,11 +37,11 @@ impl FlowControlMetrics {
 
     /// Records that a request was dispatched (got its seats) after queueing for `waited`.
     #[inline]
-    pub fn seated(&mut self, now: SimTime, level: Level, waited: SimDuration) {
+    pub fn record_dispatch(&mut self, now: SimTime, level: Level, waited: SimDuration) {
         self.record_dispatches(now, level, waited, 1);
     }
 
-    /// Like [`Self::seated`], for `count` requests.
+    /// Like [`Self::record_dispatch`], for `count` requests.
     #[inline]
     pub(crate) fn record_dispatches(&mut self, now: SimTime, level: Level, waited: SimDuration, count: u64) {
         if self.is_disabled || now < self.counted_from {

@@ -51,26 +51,26 @@ impl Gauge {
     }
 
     /// Returns the average from the end of the warm-up to `end`, or the current value if no time has passed.
-    pub fn average(&mut self, end: SimTime) -> f64 {
+    pub fn compute_average(&mut self, end: SimTime) -> f64 {
         self.accumulate(end);
         let counted = to_nanos_f64(end.saturating_since(self.counted_from));
         if counted > 0.0 { self.integral / counted } else { self.value }
     }
 
     /// Returns the minimum after the warm-up, ignoring values that lasted for zero time.
-    pub fn least(&mut self, end: SimTime) -> f64 {
+    pub fn compute_min(&mut self, end: SimTime) -> f64 {
         self.accumulate(end);
         self.min_value.min(self.value)
     }
 
     /// Returns the maximum after the warm-up, ignoring values that lasted for zero time. Values must not be negative.
-    pub fn most(&mut self, end: SimTime) -> f64 {
+    pub fn compute_max(&mut self, end: SimTime) -> f64 {
         self.accumulate(end);
         self.max_value.max(self.value)
     }
 
     /// Returns the average value in each time window up to `end`. The last window is shorter if `end` falls inside it.
-    pub fn windows(&mut self, end: SimTime) -> Vec<Option<f64>> {
+    pub fn compute_window_averages(&mut self, end: SimTime) -> Vec<Option<f64>> {
         self.accumulate(end);
         let length = self.window.as_nanos();
         let mut averages = Vec::with_capacity(self.window_integrals.len());
@@ -126,8 +126,8 @@ mod tests {
     fn gauge_is_averaged_per_window_and_its_overall_average_excludes_warm_up() {
         let mut gauge = Gauge::new(2.0, SimDuration::from_secs(10), at(10));
         gauge.set(at(15), 4.0);
-        assert_eq!(gauge.windows(at(25)), [Some(2.0), Some(3.0), Some(4.0)]);
-        assert_eq!(gauge.average(at(25)), (2.0 * 5.0 + 4.0 * 10.0) / 15.0);
-        assert_eq!((gauge.least(at(25)), gauge.most(at(25))), (2.0, 4.0));
+        assert_eq!(gauge.compute_window_averages(at(25)), [Some(2.0), Some(3.0), Some(4.0)]);
+        assert_eq!(gauge.compute_average(at(25)), (2.0 * 5.0 + 4.0 * 10.0) / 15.0);
+        assert_eq!((gauge.compute_min(at(25)), gauge.compute_max(at(25))), (2.0, 4.0));
     }
 }

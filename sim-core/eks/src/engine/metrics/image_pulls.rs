@@ -33,18 +33,18 @@ impl ImagePullMetrics {
     }
 
     /// Counts a pod that starts waiting for an image.
-    pub fn pod_waits(&mut self) {
+    pub fn on_wait_started(&mut self) {
         self.waiting_pods += 1;
         self.peak_waiting_pods = self.peak_waiting_pods.max(self.waiting_pods);
     }
 
     /// Records that a pod has stopped waiting for an image, because the pull has finished or the pod was deleted.
-    pub fn pod_waits_no_more(&mut self) {
+    pub fn on_wait_ended(&mut self) {
         self.waiting_pods -= 1;
     }
 
     /// Records the time that a pod waited for its image.
-    pub fn pod_has_waited(&mut self, now: SimTime, waited: SimDuration) {
+    pub fn record_wait_time(&mut self, now: SimTime, waited: SimDuration) {
         if !self.is_disabled && now >= self.counted_from {
             self.wait_times.record(waited);
         }
@@ -56,12 +56,12 @@ impl ImagePullMetrics {
     }
 
     /// Counts a pod's first failed pull.
-    pub fn pod_backs_off(&mut self) {
+    pub fn on_first_backoff(&mut self) {
         self.pods_that_backed_off += 1;
     }
 
     /// Counts a pull that the kubelet's rate limit rejected.
-    pub fn kubelet_refuses(&mut self) {
+    pub fn on_pull_rate_limited(&mut self) {
         self.rate_limited_pulls += 1;
     }
 

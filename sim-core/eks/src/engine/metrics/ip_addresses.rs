@@ -15,23 +15,23 @@ pub struct AddressMetrics {
 
 impl AddressMetrics {
     /// Counts a pod that finds no free IP address on its node.
-    pub fn pod_waits(&mut self) {
+    pub fn on_wait_started(&mut self) {
         (self.waiting_pods, self.wait_count) = (self.waiting_pods + 1, self.wait_count + 1);
         self.peak_waiting_pods = self.peak_waiting_pods.max(self.waiting_pods);
     }
 
     /// Records that a pod has stopped waiting for an IP address, because it got one or was deleted.
-    pub fn pod_waits_no_more(&mut self) {
+    pub fn on_wait_ended(&mut self) {
         self.waiting_pods -= 1;
     }
 
     /// Records the number of free addresses in a node subnet.
-    pub fn subnet_has(&mut self, free: u32) {
+    pub fn record_free_addresses(&mut self, free: u32) {
         self.min_free_addresses = Some(self.min_free_addresses.map_or(free, |min| min.min(free)));
     }
 
     /// Records the number of subnet IP addresses that are allocated to a node.
-    pub fn node_holds(&mut self, addresses: u32) {
+    pub fn record_node_addresses(&mut self, addresses: u32) {
         self.max_addresses_per_node = self.max_addresses_per_node.max(Some(addresses));
     }
 

@@ -42,17 +42,20 @@ fn oldest_awaited_pod(model: &Model, cluster: &ClusterState, wait: AvailabilityW
         AvailabilityWait::WorkloadRecovery(workload) => workload == index,
     };
     let is_missing = |pod: &&Pod| {
-        is_included(pod.deployment.index()) && pod.is_served() && pod.is_active() && !pod.standing().serving
+        is_included(pod.deployment.index())
+            && pod.is_service_endpoint()
+            && pod.is_active()
+            && !pod.endpoint_status().serving
     };
     let missing = cluster.pods.iter().filter(is_missing).count() as u32;
     let first = cluster.pods.iter().filter(is_missing).min_by_key(|pod| (pod.created, pod.entity()));
     let without_pod = || {
         // No controller has created a replacement pod.
         let mut workloads = cluster.deployments.iter().enumerate();
-        let (index, deployment) =
-            workloads.find(|(index, deployment)| is_included(*index) && deployment.serving < deployment.wanted())?;
+        let (index, deployment) = workloads
+            .find(|(index, deployment)| is_included(*index) && deployment.serving < deployment.desired_replicas())?;
         Some(LastPod {
-            missing: deployment.wanted() - deployment.serving,
+            missing: deployment.desired_replicas() - deployment.serving,
             ..LastPod::without_timestamps(model.workload_full_name(index), since)
         })
     };

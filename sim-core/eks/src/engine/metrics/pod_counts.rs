@@ -52,7 +52,7 @@ impl PodCountMetrics {
             let names = replica_metric_names(&name);
             let has_objective = plan.objectives.iter().any(|objective| names.contains(&objective.measure));
             if has_objective || Spec::of(plan).workload(index).has_hpa() {
-                let at_end = deployments[index].wanted();
+                let at_end = deployments[index].desired_replicas();
                 let peak = self.past_peak_replicas.get(&index).map_or(at_end, |peak| at_end.max(*peak));
                 metrics.extend(
                     names.into_iter().zip([peak, at_end]).map(|(name, value)| count_metric(name, value.into())),

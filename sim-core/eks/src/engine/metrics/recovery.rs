@@ -229,15 +229,15 @@ impl WorkloadRecoveryMetrics {
             if workload.had_desired_replicas && workload.recovery.finish(end, faults, *unschedulable_since) {
                 unfinished.push(recovery.clone());
             }
-            let share = workload.had_desired_replicas.then(|| workload.availability.average(end));
+            let share = workload.had_desired_replicas.then(|| workload.availability.compute_average(end));
             metrics.push(build_metric(availability, share));
             metrics.push(duration_metric(recovery, workload.recovery.longest_duration()));
             if let Some(gauge) = &mut workload.quorum {
                 metrics.push(build_metric(
                     serving,
-                    workload.had_desired_replicas.then(|| workload.availability.least(end)),
+                    workload.had_desired_replicas.then(|| workload.availability.compute_min(end)),
                 ));
-                metrics.push(build_metric(quorum, workload.had_desired_replicas.then(|| gauge.average(end))));
+                metrics.push(build_metric(quorum, workload.had_desired_replicas.then(|| gauge.compute_average(end))));
             }
         }
         (metrics, unfinished)

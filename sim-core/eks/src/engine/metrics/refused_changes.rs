@@ -37,7 +37,7 @@ pub(crate) struct RefusedChanges(Vec<Wait>);
 impl RefusedChanges {
     pub fn on_first_refusal(&mut self, now: SimTime, step: u32, change: &Change, workloads: &[Deployment]) {
         let (kind, index) = match *change {
-            Change::ScaleDeployment { deployment, replicas } if replicas > workloads[deployment].wanted() => {
+            Change::ScaleDeployment { deployment, replicas } if replicas > workloads[deployment].desired_replicas() => {
                 (TimedChange::ScaleUp, deployment)
             }
             Change::ScaleDeployment { deployment, .. } => (TimedChange::OtherScale, deployment),

@@ -30,7 +30,7 @@ pub(crate) fn on_idle_pod_changed(cluster: &mut ClusterState, now: SimTime, work
 #[cold]
 pub(crate) fn on_port_closed(cluster: &mut ClusterState, now: SimTime, pod: PodId, generation: u32) {
     let state = &cluster.pods[pod.index()];
-    let is_counted = state.life() == generation && (state.is_served() || !state.is_daemon());
+    let is_counted = state.generation() == generation && (state.is_service_endpoint() || !state.is_daemon());
     if is_counted && let Some(loss) = classify_replica_loss(cluster, state, now) {
         let (collector, workloads) = cluster.service_graph_and_workloads();
         collector.on_port_closed(pod, workloads, loss);
@@ -45,7 +45,7 @@ fn classify_replica_loss(cluster: &ClusterState, pod: &Pod, at: SimTime) -> Opti
         Some(index) => cluster.stateful_sets[index].rollout_start_time().is_some(),
         None => pod.revision < deployment.revision(),
     };
-    let reason = if !node.lives() {
+    let reason = if !node.is_running() {
         ReplicaLoss::NodeDown
     } else if pod.is_cut_off && !cluster.partitioned_zones.contains(node.zone) {
         ReplicaLoss::SubnetDisrupted
@@ -54,8 +54,8 @@ fn classify_replica_loss(cluster: &ClusterState, pod: &Pod, at: SimTime) -> Opti
     } else if pod.is_unresponsive {
         ReplicaLoss::Unresponsive
     } else if pod.is_active() {
-        if pod.standing().answers { ReplicaLoss::NotReady } else { ReplicaLoss::Crashed }
-    } else if is_updating && !pod.is_evicted && !node.takes_no_pods() {
+        if pod.endpoint_status().answers { ReplicaLoss::NotReady } else { ReplicaLoss::Crashed }
+    } else if is_updating && !pod.is_evicted && !node.is_cordoned_or_out_of_service() {
         ReplicaLoss::Replaced
     } else {
         ReplicaLoss::Deleted
@@ -63,7 +63,8 @@ fn classify_replica_loss(cluster: &ClusterState, pod: &Pod, at: SimTime) -> Opti
     let event = if reason == ReplicaLoss::Replaced { deployment.story } else { pod.story.max(node.story) };
     // A rolling update deletes the last old pod as soon as a new pod is Ready. kube-proxy adds the new endpoint
     // slightly later, and this short gap must not count as downtime.
-    let is_successor = |other: &Pod| other.deployment == workload && other.is_ready() && other.standing().answers;
+    let is_successor =
+        |other: &Pod| other.deployment == workload && other.is_ready() && other.endpoint_status().answers;
     let has_successor = reason == ReplicaLoss::Replaced
         && deployment.serving == 0
         && cluster.pods.iter().any(|other| is_successor(other) && other.is_active());

@@ -231,9 +231,9 @@ impl ServiceReplicas {
     fn for_service(service: &MonitoredService, deployments: &[Deployment]) -> ServiceReplicas {
         let mut sum = ServiceReplicas::default();
         for deployment in service.workloads.iter().map(|workload| &deployments[*workload]) {
-            sum.desired = sum.desired.saturating_add(deployment.wanted());
+            sum.desired = sum.desired.saturating_add(deployment.desired_replicas());
             sum.serving += deployment.serving;
-            sum.serving_up_to_desired += deployment.serving.min(deployment.wanted());
+            sum.serving_up_to_desired += deployment.serving.min(deployment.desired_replicas());
         }
         sum
     }

@@ -54,7 +54,7 @@ impl SloMetrics {
     /// Records the response to a call that arrived at `arrived`. Watches and other long-running streaming requests are
     /// not counted.
     #[inline]
-    pub fn answered(&mut self, now: SimTime, arrived: SimTime, op: ApiOp) {
+    pub fn record_response(&mut self, now: SimTime, arrived: SimTime, op: ApiOp) {
         self.record_responses(now, arrived, op, 1);
     }
 
@@ -96,7 +96,7 @@ impl SloMetrics {
 
     /// Returns one metric per SLO: mutating calls, single-object reads, and lists. Each metric is the latency of the
     /// slowest pair of verb and resource.
-    pub fn measures(&mut self) -> Vec<Metric> {
+    pub fn finish_metrics(&mut self) -> Vec<Metric> {
         self.close_windows_before(u64::MAX);
         vec![
             duration_metric("slo.mutating", self.worst_p99_in_scope(SloScope::Mutating)),
@@ -131,17 +131,17 @@ mod tests {
     #[test]
     fn slo_of_a_short_run_is_its_worst_window_after_warm_up() {
         let mut metrics = SloMetrics::new(at(60.0), false);
-        metrics.answered(at(50.0), at(10.0), ApiOp::RenewLease(NodeId(0)));
+        metrics.record_response(at(50.0), at(10.0), ApiOp::RenewLease(NodeId(0)));
         for call in 0..1000 {
             let started_at = 100.0 + f64::from(call) / 10.0;
-            metrics.answered(at(started_at + 0.01), at(started_at), ApiOp::RenewLease(NodeId(0)));
+            metrics.record_response(at(started_at + 0.01), at(started_at), ApiOp::RenewLease(NodeId(0)));
         }
         for call in 0..100 {
             let started_at = 400.0 + f64::from(call) / 10.0;
             let latency = if call < 2 { 3.0 } else { 0.02 };
-            metrics.answered(at(started_at + latency), at(started_at), ApiOp::RenewLease(NodeId(0)));
+            metrics.record_response(at(started_at + latency), at(started_at), ApiOp::RenewLease(NodeId(0)));
         }
-        let measures = metrics.measures();
+        let measures = metrics.finish_metrics();
         let mutating = measures[0].value.expect("there were calls");
         assert!((mutating - 3.0).abs() < 0.05, "2 of 100 calls in the second window took 3 s: {mutating}");
         assert_eq!(measures[1].value, None);

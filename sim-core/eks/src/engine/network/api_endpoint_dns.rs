@@ -79,7 +79,7 @@ impl Addresses {
 
     /// Returns the addresses of this set that are not in `other` (the set difference).
     #[must_use]
-    pub fn lacking_in(self, other: Addresses) -> Self {
+    pub fn difference(self, other: Addresses) -> Self {
         Addresses(self.0 & !other.0)
     }
 
@@ -179,7 +179,7 @@ impl Dns {
 
     /// Returns the outdated addresses that a resolver is stuck with. Returns `None` unless the resolver never refreshes
     /// its cache and the cached record differs from the published one.
-    pub fn kept(&self, resolver: usize, view: DnsView) -> Option<Addresses> {
+    pub fn stale_pinned_addresses(&self, resolver: usize, view: DnsView) -> Option<Addresses> {
         let cache = &self.resolvers[resolver];
         (cache.never_refreshes && cache.cached_record != self.published(view)).then_some(cache.cached_record)
     }
@@ -189,7 +189,7 @@ impl Dns {
     pub fn publish(&mut self, view: DnsView, record: Addresses) -> (Addresses, Addresses) {
         let published = if view == DnsView::Private { &mut self.private_record } else { &mut self.public_record };
         let before = std::mem::replace(published, record);
-        (before.lacking_in(record), record.lacking_in(before))
+        (before.difference(record), record.difference(before))
     }
 }
 
@@ -232,8 +232,11 @@ mod tests {
             "the stuck host never refreshes"
         );
         let old = dns.published(DnsView::Public);
-        assert_eq!((dns.kept(0, DnsView::Private), dns.kept(1, DnsView::Private)), (None, Some(old)));
-        assert_eq!(dns.kept(1, DnsView::Public), None, "it is still published");
+        assert_eq!(
+            (dns.stale_pinned_addresses(0, DnsView::Private), dns.stale_pinned_addresses(1, DnsView::Private)),
+            (None, Some(old))
+        );
+        assert_eq!(dns.stale_pinned_addresses(1, DnsView::Public), None, "it is still published");
         assert!(dns.resolve(0, at(9999), DnsView::Nothing, false).is_empty());
     }
 

@@ -120,5 +120,5 @@ fn without_assumed_cluster_group(model: &Model) -> Option<Vpc> {
     let vpc = Vpc::with_hosts(&cluster, &[], &[], facts);
     let site = vpc.nodes(first, 0);
     let kubelet = vpc.trace_connection(SiteId::CONTROL_PLANE, Target::Host(site, Network::KUBELET_PORT));
-    (kubelet.closed.is_none() && vpc.lets_join(model, first, cluster.node_groups[first].zones[0])).then_some(vpc)
+    (kubelet.closed.is_none() && vpc.can_nodes_join(model, first, cluster.node_groups[first].zones[0])).then_some(vpc)
 }

@@ -147,7 +147,7 @@ impl CoreDns {
     }
 
     /// Adds or removes an endpoint. Pods of other Deployments are ignored.
-    pub fn lists(&mut self, deployment: WorkloadId, pod: PodId, listed: bool) {
+    pub fn update_endpoint(&mut self, deployment: WorkloadId, pod: PodId, listed: bool) {
         if self.deployment != Some(deployment) {
             return;
         }
@@ -158,7 +158,7 @@ impl CoreDns {
     }
 
     /// Returns the pods that are endpoints.
-    pub fn listed(&self) -> &[PodId] {
+    pub fn endpoints(&self) -> &[PodId] {
         &self.endpoints
     }
 }
@@ -219,10 +219,10 @@ mod tests {
     #[test]
     fn only_coredns_pods_become_endpoints() {
         let mut dns = CoreDns::new(Some(WorkloadId(1)));
-        dns.lists(WorkloadId(0), PodId(7), true);
-        dns.lists(WorkloadId(1), PodId(8), true);
-        dns.lists(WorkloadId(1), PodId(9), true);
-        dns.lists(WorkloadId(1), PodId(8), false);
-        assert_eq!(dns.listed(), [PodId(9)]);
+        dns.update_endpoint(WorkloadId(0), PodId(7), true);
+        dns.update_endpoint(WorkloadId(1), PodId(8), true);
+        dns.update_endpoint(WorkloadId(1), PodId(9), true);
+        dns.update_endpoint(WorkloadId(1), PodId(8), false);
+        assert_eq!(dns.endpoints(), [PodId(9)]);
     }
 }

@@ -189,10 +189,10 @@ impl ClusterState {
         self.pods[pod.index()].reset_to_container_creating();
         if self.pods[pod.index()].is_daemon() {
             let index = self.daemon_set_index(workload);
-            self.daemon_sets[index].readiness_changes(false);
+            self.daemon_sets[index].record_readiness_change(false);
         } else {
             let set = self.replica_set_of(pod);
-            self.replica_sets[set.index()].readiness_changes(false);
+            self.replica_sets[set.index()].record_readiness_change(false);
         }
     }
 }

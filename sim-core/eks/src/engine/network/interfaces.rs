@@ -89,7 +89,7 @@ impl Interfaces {
     }
 
     /// Returns the addresses in the private endpoint's DNS record.
-    pub fn named(&self) -> Addresses {
+    pub fn dns_addresses(&self) -> Addresses {
         self.addresses_matching(|interface| interface.is_named)
     }
 
@@ -215,7 +215,7 @@ impl Interfaces {
 
     /// Starts a fault on a zone's interfaces if `fails` is true, or ends such a fault if it is false. The fault also
     /// affects interfaces that are created while it is active.
-    pub fn strike(&mut self, zone: ZoneId, fails: bool, now: SimTime, cause: Cause) {
+    pub fn update_zone_fault_count(&mut self, zone: ZoneId, fails: bool, now: SimTime, cause: Cause) {
         if self.faults_by_zone.len() <= zone.index() {
             self.faults_by_zone.resize(zone.index() + 1, (0, SimTime::ZERO, None));
         }
@@ -227,7 +227,7 @@ impl Interfaces {
     }
 
     /// Returns the start time and cause of the active fault on a zone's interfaces.
-    pub fn struck(&self, zone: ZoneId) -> Option<(SimTime, Cause)> {
+    pub fn zone_fault(&self, zone: ZoneId) -> Option<(SimTime, Cause)> {
         let (faults, since, cause) = *self.faults_by_zone.get(zone.index())?;
         (faults > 0).then_some((since, cause))
     }

@@ -35,7 +35,9 @@ impl NetworkView<'_> {
         let view = self.vpc.view(site);
         let hosts = (0..).zip(self.external_clients).filter(|(_, external)| external.origin.site == site);
         // The DNS resolvers are numbered with one per zone first, followed by one per external client.
-        let cached = |client: u32| self.network.dns.kept(self.model.cluster.zones.len() + client as usize, view);
+        let cached = |client: u32| {
+            self.network.dns.stale_pinned_addresses(self.model.cluster.zones.len() + client as usize, view)
+        };
         hosts.map(|(client, _)| cached(client)).collect()
     }
 
@@ -481,7 +483,7 @@ impl NetworkView<'_> {
     fn deduplicated_paths(&self) -> Vec<Path> {
         let mut distinct: Vec<(SiteId, SiteAccess)> = Vec::new();
         for site in self.node_host_sets() {
-            let access = self.vpc.ways(site);
+            let access = self.vpc.access_of(site);
             let is_known = |(other, known): &(SiteId, SiteAccess)| {
                 self.vpc.subnet_of(*other) == self.vpc.subnet_of(site) && *known == access
             };

@@ -105,7 +105,7 @@ mod tests {
     #[test]
     fn self_managed_node_rules_allow_api_and_kubelet_traffic_but_not_ssh() {
         let mut network = network();
-        let groups = network.groups_of_nodes("old", false, false);
+        let groups = network.add_default_node_security_groups("old", false, false);
         let node = FlowEnd { ranges: &["192.168.32.0/19".parse().expect("a range")], groups: &groups };
         let interface = flow_end("192.168.0.10/32", EKS_INTERFACE_GROUPS);
         assert!(inbound(&network, node, interface, 443).is_some());

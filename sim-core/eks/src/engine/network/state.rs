@@ -52,7 +52,7 @@ impl Network {
         let interfaces = Interfaces::of_servers(vpc.network(), servers);
         let views = resolver_dns_views(vpc, zones, clients);
         Network {
-            dns: Dns::new((addresses, interfaces.named()), &views, zones, &parameters.dns, key),
+            dns: Dns::new((addresses, interfaces.dns_addresses()), &views, zones, &parameters.dns, key),
             interfaces,
             coredns: CoreDns::new(find_coredns_workload(plan)),
             registry_rate_limiters: RegistryRateLimiters::new(&registry_limits(plan)),
@@ -89,7 +89,7 @@ impl Network {
     #[inline]
     pub(super) fn path_segments(&self, vpc: &Vpc, origin: Origin, through: Address, to: ZoneId) -> Legs {
         match through.of() {
-            AddressOwner::Balancer(zone) => match vpc.ways(origin.site).public_nat {
+            AddressOwner::Balancer(zone) => match vpc.access_of(origin.site).public_nat {
                 Some(nat) => Legs::over(origin.place, &[vpc.zone_of_nat(nat), zone, to]),
                 None => Legs::over(origin.place, &[zone, to]),
             },

@@ -42,8 +42,12 @@ impl<'a> NetworkView<'a> {
     pub(super) fn path_failure(&self, origin: Origin, through: Address, server: ApiServerId) -> Option<PathFailure> {
         let at_address = match through.of() {
             AddressOwner::Balancer(zone) => {
-                let nat =
-                    self.vpc.ways(origin.site).public_nat.filter(|nat| !self.is_nat_up(*nat)).map(PathFailure::Nat);
+                let nat = self
+                    .vpc
+                    .access_of(origin.site)
+                    .public_nat
+                    .filter(|nat| !self.is_nat_up(*nat))
+                    .map(PathFailure::Nat);
                 nat.or((!self.zones.has_power(zone)).then_some(PathFailure::Zone(zone)))
             }
             AddressOwner::Interface(slot) => (!self.is_interface_up(slot)).then_some(PathFailure::Interface(slot)),
@@ -66,7 +70,7 @@ impl<'a> NetworkView<'a> {
         }
         match address.of() {
             AddressOwner::Balancer(_) => {
-                self.vpc.acl_denying_egress(origin.site, self.vpc.ways(origin.site).public_nat)
+                self.vpc.acl_denying_egress(origin.site, self.vpc.access_of(origin.site).public_nat)
             }
             AddressOwner::Interface(slot) => self.acl_denying_interface(slot, origin.site),
         }
@@ -85,7 +89,7 @@ impl<'a> NetworkView<'a> {
     /// Returns whether packets pass between a client and an endpoint address.
     pub(crate) fn can_reach_address(&self, origin: Origin, through: Address) -> bool {
         let nat = match through.of() {
-            AddressOwner::Balancer(_) => self.vpc.ways(origin.site).public_nat,
+            AddressOwner::Balancer(_) => self.vpc.access_of(origin.site).public_nat,
             AddressOwner::Interface(_) => None,
         };
         let zone = self.network.zone_of_address(through);
@@ -142,7 +146,7 @@ impl<'a> NetworkView<'a> {
     pub(crate) fn is_interface_up(&self, slot: usize) -> bool {
         let interface = self.network.interfaces.at(slot);
         interface.exists
-            && self.network.interfaces.struck(interface.zone).is_none()
+            && self.network.interfaces.zone_fault(interface.zone).is_none()
             && self.zones.has_power(interface.zone)
     }
 
@@ -211,7 +215,7 @@ impl<'a> NetworkView<'a> {
         let is_public = matches!(address.of(), AddressOwner::Balancer(_)) && !origin.is_isolated;
         let nat = self
             .vpc
-            .ways(origin.site)
+            .access_of(origin.site)
             .public_nat
             .filter(|_| is_public && self.vpc.allows_connection(origin.site, address))?;
         self.is_nat_unreachable(origin.site, nat).then(|| self.vpc.zone_of_nat(nat))
@@ -230,13 +234,13 @@ impl<'a> NetworkView<'a> {
 
     /// Returns the zone of the NAT gateway whose failure keeps the hosts of `site` from reaching the internet, if any.
     pub(crate) fn failed_nat_zone_for_internet(&self, site: SiteId) -> Option<ZoneId> {
-        let nat = self.vpc.ways(site).nat?;
+        let nat = self.vpc.access_of(site).nat?;
         self.is_nat_unreachable(site, nat).then(|| self.vpc.zone_of_nat(nat))
     }
 
     /// Returns the first of `services` that the hosts of `site` cannot reach.
     pub(crate) fn first_unreachable_service(&self, site: SiteId, services: &[AwsService]) -> Option<AwsService> {
-        let access = self.vpc.ways(site);
+        let access = self.vpc.access_of(site);
         let has_egress = self.has_egress(site, access.nat);
         services.iter().copied().find(|service| {
             !access.reaches(*service, has_egress)

@@ -282,7 +282,7 @@ impl Vpc {
     /// Returns whether routes and security rules allow new connections from the hosts of `site` to `address`.
     #[inline]
     pub(crate) fn allows_connection(&self, site: SiteId, address: Address) -> bool {
-        let access = self.ways(site);
+        let access = self.access_of(site);
         match address.of() {
             AddressOwner::Balancer(_) => access.public,
             AddressOwner::Interface(_) => access.private,
@@ -303,7 +303,7 @@ impl Vpc {
     }
 
     /// Returns the destinations that the hosts of `site` may reach, according to routes and security rules.
-    pub fn ways(&self, site: SiteId) -> SiteAccess {
+    pub fn access_of(&self, site: SiteId) -> SiteAccess {
         self.access_by_host_set[site.index()]
     }
 
@@ -324,19 +324,19 @@ impl Vpc {
 
     /// Returns whether a node group's nodes in `zone` can join the cluster. The nodes must be able to reach the API
     /// endpoint and the required AWS services.
-    pub fn lets_join(&self, plan: &Plan, group: usize, zone: ZoneId) -> bool {
+    pub fn can_nodes_join(&self, plan: &Plan, group: usize, zone: ZoneId) -> bool {
         let (zones, _) = plan.cluster.places_of(group);
         let Some(nth) = zones.iter().position(|known| *known == zone) else { return false };
         let site = self.nodes(group, nth);
         self.reaches_endpoint(site)
-            && services_to_join(&plan.cluster, group).all(|service| self.ways(site).reaches(service, true))
+            && services_to_join(&plan.cluster, group).all(|service| self.access_of(site).reaches(service, true))
     }
 
     /// Returns whether routes and security rules let the hosts of `site` reach the API endpoint by its name.
     pub(crate) fn reaches_endpoint(&self, site: SiteId) -> bool {
         match self.view(site) {
-            DnsView::Public => self.ways(site).public,
-            DnsView::Private => self.ways(site).private,
+            DnsView::Public => self.access_of(site).public,
+            DnsView::Private => self.access_of(site).private,
             DnsView::Nothing => false,
         }
     }
@@ -366,7 +366,7 @@ impl Vpc {
     pub(crate) fn access_of_nodes(&self, plan: &Plan, group: usize, zone: ZoneId) -> SiteAccess {
         let (zones, _) = plan.cluster.places_of(group);
         let nth = zones.iter().position(|known| *known == zone).expect("a node is in a zone of its group");
-        self.ways(self.nodes(group, nth))
+        self.access_of(self.nodes(group, nth))
     }
 
     /// Returns the kind of address that the API endpoint's DNS name resolves to inside the VPC.
@@ -375,7 +375,7 @@ impl Vpc {
     }
 
     /// Returns the distribution of the round-trip time between the external client at `site` and the AWS Region.
-    pub fn way_in<'p>(&self, site: SiteId, parameters: &'p NetworkParameters) -> &'p Distribution {
+    pub fn external_round_trip<'p>(&self, site: SiteId, parameters: &'p NetworkParameters) -> &'p Distribution {
         let SiteLocation::Connected { network, .. } = &self.sites[site.index()].at else {
             return &parameters.rtt_internet;
         };
@@ -420,7 +420,7 @@ impl Vpc {
     }
 
     /// Switches the API endpoint's DNS records to the access mode that the update in progress requests.
-    pub fn moves_name(&mut self) {
+    pub fn switch_endpoint_dns(&mut self) {
         if let Some(update) = &self.access_update {
             self.access_in_dns = update.target.clone();
         }
@@ -428,7 +428,7 @@ impl Vpc {
 
     /// Revokes the access that only the API endpoint's previous access mode granted. Returns whether any access was
     /// revoked.
-    pub fn closes_old_ways(&mut self) -> bool {
+    pub fn revoke_previous_access(&mut self) -> bool {
         let Some(update) = &self.access_update else { return false };
         let previous = std::mem::replace(&mut self.network.access, update.target.clone());
         self.recompute_access();
@@ -436,7 +436,7 @@ impl Vpc {
     }
 
     /// Finishes the endpoint access update, so that another can start.
-    pub fn ends_update(&mut self) {
+    pub fn finish_update(&mut self) {
         self.access_update = None;
     }
 
@@ -463,8 +463,8 @@ impl Vpc {
     }
 
     /// Starts a fault on a NAT gateway if `fails` is true, or ends one if it is false.
-    pub fn nat_fails(&mut self, nat: usize, fails: bool) {
-        self.nat_gateways.fails(nat, fails);
+    pub fn update_nat_fault_count(&mut self, nat: usize, fails: bool) {
+        self.nat_gateways.update_fault_count(nat, fails);
     }
 
     /// Returns the zone of a NAT gateway.
@@ -478,26 +478,26 @@ impl Vpc {
     }
 
     /// Returns the number of provisioned NAT gateways. A regional gateway counts once per zone.
-    pub fn nats_there(&self) -> u64 {
+    pub fn provisioned_nat_count(&self) -> u64 {
         (0..self.network.nat_gateways.len()).filter(|nat| self.nat_gateways.is_there(*nat)).count() as u64
     }
 
     /// Sets the zones in which a regional NAT gateway is present at the start of the run.
-    pub fn nat_begins_in(&mut self, zones: &[ZoneId]) {
-        self.nat_gateways.begins_in(|nat| zones.contains(&self.network.nat_gateways[nat].zone));
+    pub fn initialize_regional_nat(&mut self, zones: &[ZoneId]) {
+        self.nat_gateways.initialize_presence(|nat| zones.contains(&self.network.nat_gateways[nat].zone));
         self.recompute_access();
     }
 
     /// Starts to expand a regional NAT gateway to `zone`. Returns the index of the zone's gateway, or `None` if no
     /// expansion starts.
-    pub fn nat_sets_out(&mut self, zone: ZoneId) -> Option<u8> {
+    pub fn start_nat_expansion(&mut self, zone: ZoneId) -> Option<u8> {
         let nat = self.network.nat_gateways.iter().position(|nat| nat.zone == zone)?;
-        (self.network.regional_nat && self.nat_gateways.sets_out(nat)).then_some(nat as u8)
+        (self.network.regional_nat && self.nat_gateways.start_expansion(nat)).then_some(nat as u8)
     }
 
     /// Completes a regional NAT gateway's expansion to a zone.
-    pub fn nat_arrives(&mut self, nat: u8) {
-        self.nat_gateways.arrives(nat as usize);
+    pub fn finish_nat_expansion(&mut self, nat: u8) {
+        self.nat_gateways.finish_expansion(nat as usize);
     }
 
     /// Returns the NAT gateway that currently carries the traffic routed to `nat`. A regional NAT gateway may carry the
@@ -515,12 +515,12 @@ impl Vpc {
     /// Redirects the traffic of a regional NAT gateway from one zone to another. `nat` and `to` are the indices of the
     /// gateway in the two zones.
     pub fn reroute_nat(&mut self, nat: u8, to: u8) {
-        self.nat_gateways.reroutes(nat as usize, to as usize);
+        self.nat_gateways.reroute(nat as usize, to as usize);
         self.recompute_access();
     }
 
     /// Starts a fault on a service's VPC endpoint if `fails` is true, or ends one if it is false.
-    pub fn endpoint_fails(&mut self, service: AwsService, fails: bool) {
+    pub fn update_endpoint_fault_count(&mut self, service: AwsService, fails: bool) {
         let down = &mut self.vpc_endpoint_faults[service as usize];
         *down = if fails { *down + 1 } else { down.saturating_sub(1) };
         self.recompute_access();

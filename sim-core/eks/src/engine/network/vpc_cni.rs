@@ -250,12 +250,12 @@ impl AddressPool {
     }
 
     /// Adds a pod to the list of pods that wait for an address. The kubelet retries the pod's sandbox every `interval`.
-    pub fn waits(&mut self, now: SimTime, pod: PodId, interval: SimDuration) {
+    pub fn add_waiting_pod(&mut self, now: SimTime, pod: PodId, interval: SimDuration) {
         self.waiting_pods.push(WaitingPod { pod, last_attempt: now, retry_interval: interval });
     }
 
     /// Returns the waiting pod whose sandbox retry is scheduled for `now`, if any, and records the attempt.
-    pub fn takes_turn(&mut self, now: SimTime) -> Option<PodId> {
+    pub fn take_due_sandbox_retry(&mut self, now: SimTime) -> Option<PodId> {
         let (_, pod) = self.turn.take_if(|(at, _)| *at == now)?;
         self.waiting_pods
             .iter_mut()
@@ -265,13 +265,13 @@ impl AddressPool {
     }
 
     /// Removes a waiting pod that got an address or was deleted.
-    pub fn waits_no_more(&mut self, pod: PodId) {
+    pub fn remove_waiting_pod(&mut self, pod: PodId) {
         self.waiting_pods.retain(|waiting| waiting.pod != pod);
     }
 
     /// Returns the time and the pod of the next sandbox retry that will get an address, assuming that nothing else
     /// changes.
-    pub fn next_turn(&mut self, now: SimTime, settings: &PoolSettings) -> Option<(SimTime, PodId)> {
+    pub fn plan_sandbox_retry(&mut self, now: SimTime, settings: &PoolSettings) -> Option<(SimTime, PodId)> {
         if self.waiting_pods.is_empty() {
             return None;
         }
@@ -294,7 +294,7 @@ impl AddressPool {
 
     /// Unassigns all addresses, without a cooldown, after the node's pods have stopped. Returns the pods that were
     /// waiting for an address.
-    pub fn loses_all_pods(&mut self) -> impl Iterator<Item = PodId> + use<> {
+    pub fn unassign_all(&mut self) -> impl Iterator<Item = PodId> + use<> {
         for eni in &mut self.enis {
             (eni.assigned_addresses, eni.addresses_in_cooldown) = (0, 0);
         }
@@ -317,7 +317,7 @@ impl AddressPool {
     }
 
     /// Returns the allocation or release that the VPC CNI should request from EC2 at `now`, if any.
-    pub fn wants(&mut self, now: SimTime, settings: &PoolSettings) -> Option<PoolChange> {
+    pub fn plan_pool_change(&mut self, now: SimTime, settings: &PoolSettings) -> Option<PoolChange> {
         self.expire_cooldowns(now);
         if self.coming.is_some() {
             return None;
@@ -333,7 +333,7 @@ impl AddressPool {
 
     /// Returns the time at which the pool may next need to allocate or release addresses, assuming that no pod starts
     /// or stops.
-    pub fn due(&mut self, now: SimTime, settings: &PoolSettings) -> Option<SimTime> {
+    pub fn plan_next_reconcile(&mut self, now: SimTime, settings: &PoolSettings) -> Option<SimTime> {
         self.expire_cooldowns(now);
         if self.coming.is_some() {
             return None;
@@ -446,7 +446,7 @@ impl AddressPool {
     }
 
     /// Adds a completed allocation to the pool.
-    pub fn gains(&mut self, now: SimTime, change: PoolChange, settings: &PoolSettings) {
+    pub fn increase_pool(&mut self, now: SimTime, change: PoolChange, settings: &PoolSettings) {
         self.consecutive_failures = 0;
         self.changed_at = now;
         match change {
@@ -468,7 +468,7 @@ impl AddressPool {
 
     /// Releases addresses or detaches an ENI, as `change` specifies. Returns the number of addresses that go back to
     /// the subnet.
-    pub fn gives(&mut self, now: SimTime, change: PoolChange, settings: &PoolSettings) -> u32 {
+    pub fn decrease_pool(&mut self, now: SimTime, change: PoolChange, settings: &PoolSettings) -> u32 {
         self.changed_at = now;
         match change {
             PoolChange::Release { eni, count } => {
@@ -486,12 +486,12 @@ impl AddressPool {
     }
 
     /// Blocks allocations until `time`.
-    pub fn waits_until(&mut self, time: SimTime) {
+    pub fn block_allocations_until(&mut self, time: SimTime) {
         self.next_allocation_at = time;
     }
 
     /// Records a failed EC2 call and returns the number of consecutive failures.
-    pub fn fails(&mut self) -> u32 {
+    pub fn record_ec2_failure(&mut self) -> u32 {
         self.consecutive_failures += 1;
         self.consecutive_failures
     }
@@ -525,7 +525,7 @@ impl AddressPool {
                 PoolChange::Interface { count } if allocate(1 + count * block) => change,
                 _ => return,
             };
-            self.gains(SimTime::ZERO, granted, settings);
+            self.increase_pool(SimTime::ZERO, granted, settings);
         }
     }
 }
@@ -583,46 +583,56 @@ mod tests {
     fn waiting_pod_gets_an_address_at_its_first_retry_after_the_cooldown() {
         let settings = PoolSettings { max_pods: 29, ..settings(1, 30) };
         let (mut pool, pod_enis) = AddressPool::settled(29, &settings, |_| true);
-        pool.waits(at_second(1), PodId(7), SECOND * 12);
-        pool.waits(at_second(2), PodId(8), SECOND * 10);
-        assert_eq!(pool.next_turn(at_second(5), &settings), None, "no address becomes free");
+        pool.add_waiting_pod(at_second(1), PodId(7), SECOND * 12);
+        pool.add_waiting_pod(at_second(2), PodId(8), SECOND * 10);
+        assert_eq!(pool.plan_sandbox_retry(at_second(5), &settings), None, "no address becomes free");
         pool.unassign(at_second(5), pod_enis[0], &settings);
-        assert_eq!(pool.next_turn(at_second(5), &settings), Some((at_second(37), PodId(7))), "it is free at 35 s");
-        pool.turn = pool.next_turn(at_second(5), &settings);
-        assert_eq!((pool.takes_turn(at_second(36)), pool.takes_turn(at_second(37))), (None, Some(PodId(7))));
         assert_eq!(
-            pool.next_turn(at_second(37), &settings),
+            pool.plan_sandbox_retry(at_second(5), &settings),
+            Some((at_second(37), PodId(7))),
+            "it is free at 35 s"
+        );
+        pool.turn = pool.plan_sandbox_retry(at_second(5), &settings);
+        assert_eq!(
+            (pool.take_due_sandbox_retry(at_second(36)), pool.take_due_sandbox_retry(at_second(37))),
+            (None, Some(PodId(7)))
+        );
+        assert_eq!(
+            pool.plan_sandbox_retry(at_second(37), &settings),
             Some((at_second(42), PodId(8))),
             "the address is still free"
         );
-        pool.waits_no_more(PodId(8));
-        assert_eq!(pool.next_turn(at_second(37), &settings), Some((at_second(49), PodId(7))));
-        assert_eq!(pool.loses_all_pods().collect::<Vec<_>>(), [PodId(7)]);
-        assert_eq!(pool.next_turn(at_second(50), &settings), None);
+        pool.remove_waiting_pod(PodId(8));
+        assert_eq!(pool.plan_sandbox_retry(at_second(37), &settings), Some((at_second(49), PodId(7))));
+        assert_eq!(pool.unassign_all().collect::<Vec<_>>(), [PodId(7)]);
+        assert_eq!(pool.plan_sandbox_retry(at_second(50), &settings), None);
     }
 
     #[test]
     fn unused_secondary_eni_is_detached_after_a_minute() {
         let settings = settings(3, 10);
         let (mut pool, pod_enis) = AddressPool::settled(15, &settings, |_| true);
-        assert_eq!((pool.enis(), pool.wants(at_second(0), &settings)), (3, None));
+        assert_eq!((pool.enis(), pool.plan_pool_change(at_second(0), &settings)), (3, None));
         pod_enis.iter().for_each(|eni| pool.unassign(at_second(40), *eni, &settings));
-        assert_eq!(pool.wants(at_second(59), &settings), None, "the ENI is below its minimum lifetime");
+        assert_eq!(pool.plan_pool_change(at_second(59), &settings), None, "the ENI is below its minimum lifetime");
         assert_eq!(
-            pool.due(at_second(41), &settings),
+            pool.plan_next_reconcile(at_second(41), &settings),
             Some(at_second(60)),
             "the third has no address in use or cooldown"
         );
-        assert_eq!(pool.wants(at_second(60), &settings), Some(PoolChange::Detach { eni: 2 }));
-        assert_eq!(pool.gives(at_second(60), PoolChange::Detach { eni: 2 }, &settings), 10);
+        assert_eq!(pool.plan_pool_change(at_second(60), &settings), Some(PoolChange::Detach { eni: 2 }));
+        assert_eq!(pool.decrease_pool(at_second(60), PoolChange::Detach { eni: 2 }, &settings), 10);
         assert_eq!(
-            pool.due(at_second(61), &settings),
+            pool.plan_next_reconcile(at_second(61), &settings),
             Some(at_second(70)),
             "the second when its addresses have cooled down"
         );
-        assert_eq!(pool.wants(at_second(70), &settings), Some(PoolChange::Detach { eni: 1 }));
-        pool.gives(at_second(70), PoolChange::Detach { eni: 1 }, &settings);
-        assert_eq!((pool.wants(at_second(999), &settings), pool.due(at_second(999), &settings)), (None, None));
+        assert_eq!(pool.plan_pool_change(at_second(70), &settings), Some(PoolChange::Detach { eni: 1 }));
+        pool.decrease_pool(at_second(70), PoolChange::Detach { eni: 1 }, &settings);
+        assert_eq!(
+            (pool.plan_pool_change(at_second(999), &settings), pool.plan_next_reconcile(at_second(999), &settings)),
+            (None, None)
+        );
     }
 
     #[test]
@@ -631,15 +641,15 @@ mod tests {
         let (mut pool, pod_enis) = AddressPool::settled(8, &settings, |_| true);
         assert_eq!(pool.total(), 10);
         pod_enis.iter().for_each(|eni| pool.unassign(at_second(0), *eni, &settings));
-        assert_eq!(pool.due(at_second(1), &settings), Some(at_second(30)));
+        assert_eq!(pool.plan_next_reconcile(at_second(1), &settings), Some(at_second(30)));
         let mut all = Vec::new();
         for second in 30..200 {
-            while let Some(change) = pool.wants(at_second(second), &settings) {
+            while let Some(change) = pool.plan_pool_change(at_second(second), &settings) {
                 all.push((second, change));
-                pool.gives(at_second(second), change, &settings);
+                pool.decrease_pool(at_second(second), change, &settings);
             }
         }
-        assert_eq!((pool.total(), pool.due(at_second(200), &settings)), (5, None), "{all:?}");
+        assert_eq!((pool.total(), pool.plan_next_reconcile(at_second(200), &settings)), (5, None), "{all:?}");
     }
 
     #[test]

@@ -21,12 +21,12 @@ pub struct ZonalShift {
 
 impl ZonalShift {
     /// Returns the zone that the cluster is shifted away from.
-    pub fn away(&self) -> Option<ZoneId> {
+    pub fn away_from(&self) -> Option<ZoneId> {
         self.manual_shift.map(|(zone, _)| zone).or(self.autoshift)
     }
 
     /// Starts a manual shift. Returns false if another manual shift is active.
-    pub fn begins_by_hand(&mut self, zone: ZoneId, step: u32) -> bool {
+    pub fn start_manual_shift(&mut self, zone: ZoneId, step: u32) -> bool {
         let is_free = self.manual_shift.is_none();
         if is_free {
             self.manual_shift = Some((zone, step));
@@ -35,23 +35,23 @@ impl ZonalShift {
     }
 
     /// Ends the manual shift, if it was started by the scenario step with the index `step`.
-    pub fn ends_by_hand(&mut self, step: u32) {
+    pub fn end_manual_shift(&mut self, step: u32) {
         self.manual_shift = self.manual_shift.filter(|(_, started_by)| *started_by != step);
     }
 
     /// Records that a fault impairs a zone.
-    pub fn is_impaired(&mut self, zone: ZoneId, step: u32) {
+    pub fn add_zone_fault(&mut self, zone: ZoneId, step: u32) {
         self.zone_faults.push((zone, step));
     }
 
     /// Records the end of the zone fault that was started by the scenario step with the index `step`.
-    pub fn recovers(&mut self, step: u32) {
+    pub fn remove_zone_fault(&mut self, step: u32) {
         self.zone_faults.retain(|(_, started_by)| *started_by != step);
     }
 
     /// Starts an autoshift if `zone` is impaired and no autoshift is active. Ends the autoshift away from `zone` if the
     /// zone has recovered.
-    pub fn aws_looks(&mut self, zone: ZoneId) {
+    pub fn update_autoshift(&mut self, zone: ZoneId) {
         let is_impaired = self.zone_faults.iter().any(|(impaired, _)| *impaired == zone);
         match self.autoshift {
             None if is_impaired => self.autoshift = Some(zone),
@@ -61,12 +61,12 @@ impl ZonalShift {
     }
 
     /// Records that the shift cordoned a node.
-    pub fn cordons(&mut self, node: NodeId) {
+    pub fn record_cordon(&mut self, node: NodeId) {
         self.cordoned_nodes.push(node);
     }
 
     /// Returns the nodes that the shift cordoned, and clears that list.
-    pub fn lets_go(&mut self) -> Vec<NodeId> {
+    pub fn take_cordoned_nodes(&mut self) -> Vec<NodeId> {
         std::mem::take(&mut self.cordoned_nodes)
     }
 }
@@ -78,29 +78,29 @@ mod tests {
     #[test]
     fn manual_shift_takes_precedence_over_autoshift() {
         let mut shift = ZonalShift::default();
-        shift.is_impaired(ZoneId(1), 7);
-        shift.aws_looks(ZoneId(1));
-        assert_eq!(shift.away(), Some(ZoneId(1)));
-        assert!(shift.begins_by_hand(ZoneId(2), 8) && !shift.begins_by_hand(ZoneId(0), 9));
-        assert_eq!(shift.away(), Some(ZoneId(2)));
-        shift.ends_by_hand(9);
-        assert_eq!(shift.away(), Some(ZoneId(2)), "a rejected shift cannot end the active one");
-        shift.ends_by_hand(8);
-        assert_eq!(shift.away(), Some(ZoneId(1)));
+        shift.add_zone_fault(ZoneId(1), 7);
+        shift.update_autoshift(ZoneId(1));
+        assert_eq!(shift.away_from(), Some(ZoneId(1)));
+        assert!(shift.start_manual_shift(ZoneId(2), 8) && !shift.start_manual_shift(ZoneId(0), 9));
+        assert_eq!(shift.away_from(), Some(ZoneId(2)));
+        shift.end_manual_shift(9);
+        assert_eq!(shift.away_from(), Some(ZoneId(2)), "a rejected shift cannot end the active one");
+        shift.end_manual_shift(8);
+        assert_eq!(shift.away_from(), Some(ZoneId(1)));
     }
 
     #[test]
     fn autoshift_ends_when_the_last_zone_fault_ends() {
         let mut shift = ZonalShift::default();
-        (7..9).for_each(|step| shift.is_impaired(ZoneId(1), step));
-        shift.aws_looks(ZoneId(1));
-        shift.recovers(7);
-        shift.aws_looks(ZoneId(1));
-        assert_eq!(shift.away(), Some(ZoneId(1)));
-        shift.recovers(8);
-        shift.aws_looks(ZoneId(0));
-        assert_eq!(shift.away(), Some(ZoneId(1)), "other zones are irrelevant");
-        shift.aws_looks(ZoneId(1));
-        assert_eq!(shift.away(), None);
+        (7..9).for_each(|step| shift.add_zone_fault(ZoneId(1), step));
+        shift.update_autoshift(ZoneId(1));
+        shift.remove_zone_fault(7);
+        shift.update_autoshift(ZoneId(1));
+        assert_eq!(shift.away_from(), Some(ZoneId(1)));
+        shift.remove_zone_fault(8);
+        shift.update_autoshift(ZoneId(0));
+        assert_eq!(shift.away_from(), Some(ZoneId(1)), "other zones are irrelevant");
+        shift.update_autoshift(ZoneId(1));
+        assert_eq!(shift.away_from(), None);
     }
 }

@@ -236,7 +236,7 @@ impl Zones {
             return base_delay;
         }
         let one_way = base_delay + self.added_latency(legs, draw);
-        one_way + self.repeats(self.loss(legs), self.min_retransmission_timeout + one_way * 2, draw)
+        one_way + self.draw_retransmission_delay(self.loss(legs), self.min_retransmission_timeout + one_way * 2, draw)
     }
 
     /// Draws the latency that impaired zones add on the hops `legs`, without retransmissions.
@@ -263,7 +263,7 @@ impl Zones {
 
     /// Draws the retransmission delay of a segment with loss probability `loss`. The timeout starts at `timeout` and
     /// doubles up to TCP's maximum.
-    pub fn repeats(&self, loss: f64, mut timeout: SimDuration, draw: &mut Draw) -> SimDuration {
+    pub fn draw_retransmission_delay(&self, loss: f64, mut timeout: SimDuration, draw: &mut Draw) -> SimDuration {
         let mut delay = SimDuration::ZERO;
         while loss > 0.0 && draw.chance(loss) {
             delay += timeout;
@@ -273,13 +273,23 @@ impl Zones {
     }
 
     /// Draws the retransmission delay of a message between two zones whose one-way delay is `one_way`.
-    pub fn repeated(&self, a: ZoneId, b: ZoneId, one_way: SimDuration, draw: &mut Draw) -> SimDuration {
-        self.repeats(self.loss(&[(NetworkLocation::Zone(a), b)]), self.min_retransmission_timeout + one_way * 2, draw)
+    pub fn draw_retransmission_delay_between(
+        &self,
+        a: ZoneId,
+        b: ZoneId,
+        one_way: SimDuration,
+        draw: &mut Draw,
+    ) -> SimDuration {
+        self.draw_retransmission_delay(
+            self.loss(&[(NetworkLocation::Zone(a), b)]),
+            self.min_retransmission_timeout + one_way * 2,
+            draw,
+        )
     }
 
     /// Returns the time of a TCP segment's first retransmission at or after `now`. The segment was first sent at `sent`
     /// and has not been acknowledged. `one_way` is the one-way delay.
-    pub fn next_repeat(&self, sent: SimTime, one_way: SimDuration, now: SimTime) -> SimTime {
+    pub fn next_retransmission_at(&self, sent: SimTime, one_way: SimDuration, now: SimTime) -> SimTime {
         let mut timeout = self.min_retransmission_timeout + one_way * 2;
         let mut next = sent + timeout;
         while next < now {
@@ -341,7 +351,7 @@ impl Zones {
     }
 
     /// Returns the links from a zone to all other zones.
-    pub fn ways_out(&self, zone: ZoneId) -> Vec<NetworkLink> {
+    pub fn links_from(&self, zone: ZoneId) -> Vec<NetworkLink> {
         let others = (0..self.power_failures.len() as u8).map(ZoneId).filter(|other| *other != zone);
         others.map(|other| NetworkLink::Between(zone, other)).collect()
     }
@@ -366,7 +376,7 @@ impl Zones {
     }
 
     /// Returns whether a zone is reachable from the internet.
-    pub fn answers_outside(&self, zone: ZoneId) -> bool {
+    pub fn is_reachable_from_internet(&self, zone: ZoneId) -> bool {
         self.has_power(zone) && self.partition_counts[self.pair_index(zone, zone)] == 0
     }
 
@@ -397,12 +407,12 @@ impl Zones {
     }
 
     /// Returns the time and cause of a zone's power failure, or `None` if it has power.
-    pub fn dark_since(&self, zone: ZoneId) -> Option<(SimTime, Cause)> {
+    pub fn power_off_since(&self, zone: ZoneId) -> Option<(SimTime, Cause)> {
         self.power_failures[zone.index()].map(|failure| (failure.since, failure.cause))
     }
 
     /// Returns the number of a zone's power failures.
-    pub fn losses(&self, zone: ZoneId) -> u32 {
+    pub fn power_failure_count(&self, zone: ZoneId) -> u32 {
         self.power_failure_counts[zone.index()]
     }
 }
@@ -438,7 +448,7 @@ mod tests {
     #[test]
     fn overlapping_partitions_heal_separately_and_spare_traffic_within_a_zone() {
         let mut zones = zones();
-        for link in zones.ways_out(A) {
+        for link in zones.links_from(A) {
             zones.cut(link);
         }
         zones.cut(NetworkLink::Between(B, A));
@@ -446,7 +456,7 @@ mod tests {
         assert!(zones.passes((NetworkLocation::Internet(0), A)));
         zones.cut(NetworkLink::Internet(A));
         assert!(!zones.passes((NetworkLocation::Internet(0), A)) && zones.reaches(A, A));
-        for link in zones.ways_out(A) {
+        for link in zones.links_from(A) {
             zones.heal(link);
         }
         assert!(!zones.reaches(A, B) && zones.reaches(A, C), "a and b were cut twice");
@@ -494,9 +504,9 @@ mod tests {
         let zones = zones();
         let at = |ms: u64| SimTime::ZERO + MS * ms;
         // With zero delay, a segment is retransmitted 0.2, 0.6, 1.4, 3.0, ... s after it was first sent.
-        assert_eq!(zones.next_repeat(at(0), SimDuration::ZERO, at(1500)), at(3000));
-        assert_eq!(zones.next_repeat(at(0), SimDuration::ZERO, at(100)), at(200));
-        let late = zones.next_repeat(at(0), SimDuration::ZERO, at(1_000_000));
+        assert_eq!(zones.next_retransmission_at(at(0), SimDuration::ZERO, at(1500)), at(3000));
+        assert_eq!(zones.next_retransmission_at(at(0), SimDuration::ZERO, at(100)), at(200));
+        let late = zones.next_retransmission_at(at(0), SimDuration::ZERO, at(1_000_000));
         assert!(late < at(1_120_000), "at most 120 s later: {late:?}");
     }
 }

@@ -144,7 +144,7 @@ impl NodeAutoscaler {
     }
 
     /// Renews the lease of the Cluster Autoscaler.
-    pub fn renews(&mut self, now: SimTime) {
+    pub fn renew_cluster_autoscaler_lease(&mut self, now: SimTime) {
         self.lease_mut(Scaler::ClusterAutoscaler).renew(now);
     }
 
@@ -154,7 +154,7 @@ impl NodeAutoscaler {
     }
 
     /// Makes a pod the leader of the Cluster Autoscaler.
-    pub fn begins(&mut self, now: SimTime, pod: PodId) {
+    pub fn acquire_cluster_autoscaler_lease(&mut self, now: SimTime, pod: PodId) {
         self.lease_mut(Scaler::ClusterAutoscaler).acquire(now, pod);
     }
 
@@ -177,8 +177,8 @@ mod tests {
         let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
         let mut scaler = NodeAutoscaler::default();
         assert!(scaler.is_vacant(at(0), lease));
-        scaler.begins(at(0), PodId(3));
-        scaler.renews(at(10));
+        scaler.acquire_cluster_autoscaler_lease(at(0), PodId(3));
+        scaler.renew_cluster_autoscaler_lease(at(10));
         assert!(!scaler.is_vacant(at(24), lease));
         assert!(scaler.is_vacant(at(25), lease));
     }

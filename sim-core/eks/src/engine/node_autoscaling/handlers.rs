@@ -48,7 +48,7 @@ impl World {
         if Scaler::ClusterAutoscaler.config(&self.model).is_some() {
             let phase = self.key.draw(FIRST_SCAN_OFFSET_STREAM, 0, 0).uniform();
             let first = SimTime::ZERO + self.model.parameters.cluster_autoscaler.scan_interval.scaled(phase);
-            self.cluster_autoscaler.scan_loop.begins(first);
+            self.cluster_autoscaler.scan_loop.set_first_scan_end(first);
             calendar.schedule(first, Event::ClusterAutoscaler(ClusterAutoscalerStep::Scans));
         }
         for scaler in Scaler::ALL {
@@ -101,8 +101,8 @@ impl World {
     pub(crate) fn pod_reaches_api_server(&self, pod: PodId, is_usable: &dyn Fn(ApiServerId) -> bool) -> bool {
         let state = &self.cluster.pods[pod.index()];
         // A pod in a subnet that is cut off may still reach an EKS network interface.
-        let runs_behind_acl = |node: NodeId| state.standing().answers && self.acl_of_node(node).is_some();
-        let Some(node) = state.node.filter(|node| state.standing().is_client || runs_behind_acl(*node)) else {
+        let runs_behind_acl = |node: NodeId| state.endpoint_status().answers && self.acl_of_node(node).is_some();
+        let Some(node) = state.node.filter(|node| state.endpoint_status().is_client || runs_behind_acl(*node)) else {
             return false;
         };
         let origin = self.network_origin_of(node);
@@ -185,14 +185,14 @@ impl World {
         if scaler == Scaler::ClusterAutoscaler || self.karpenter.has_started {
             return None;
         }
-        let service = unreachable_karpenter_startup_service(&self.model, self.vpc.ways(site))?;
+        let service = unreachable_karpenter_startup_service(&self.model, self.vpc.access_of(site))?;
         let reason =
             format!("AWS {service} is unreachable: the subnet has no internet access and no VPC endpoint for it");
         Some((reason, None))
     }
 
     /// Returns whether Karpenter would receive a message from its interruption queue now and could act on it.
-    pub(super) fn can_karpenter_handle_interruption(&mut self, now: SimTime) -> bool {
+    pub(super) fn check_karpenter_can_handle_interruption(&mut self, now: SimTime) -> bool {
         if !self.check_autoscaler_can_scale(now, Scaler::Karpenter) {
             return false;
         }
@@ -201,14 +201,14 @@ impl World {
         let Some(node) = leader.and_then(|pod| self.cluster.pods[pod.index()].node) else { return true };
         let settings = &self.model.objects.node_autoscaling.karpenter;
         let site = self.network_origin_of(node).site;
-        let routes = self.vpc.ways(site);
+        let routes = self.vpc.access_of(site);
         let has_internet = routes.internet && self.network_view().has_egress(site, routes.nat);
         !settings.lacks_interruption_queue && (settings.has_sqs_endpoint || has_internet)
     }
 
     /// Makes an uncordoned node schedulable again.
     pub(crate) fn on_node_uncordoned(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        self.cluster.nodes[node.index()].is_made_schedulable();
+        self.cluster.nodes[node.index()].clear_spec_unschedulable();
         self.update_node_schedulability(now, node, calendar);
     }
 }

@@ -62,7 +62,7 @@ impl AutoscalerRequirements<'_> {
             let runs_pod = || node.pods().iter().any(|pod| cluster.pods[pod.index()].deployment == workload);
             node.has_network()
                 && !cluster.is_micro_vm(id)
-                && (cluster.placement.is_possible(workload, id) || runs_pod())
+                && (cluster.placement.matches_labels_and_taints(workload, id) || runs_pod())
                 && works_in(node.group.index(), node.zone)
         })
     }

@@ -70,7 +70,7 @@ impl Capacity {
             let spec = Spec::of(model).workload(index);
             PodKind {
                 replicas,
-                needs: groups.placement.needs_of(workload),
+                needs: groups.placement.requests_of(workload),
                 fits: (0..nodes.len()).filter(fits_pod).collect(),
                 is_alone: !spec.host_ports().is_empty() || groups.placement.has_self_anti_affinity(workload),
                 has_volume: spec.has_zonal_volume(),

@@ -192,7 +192,8 @@ impl SchedulerContext<'_> {
         if self.cluster.lowest_pod_priority >= priority || !self.model.preempts(workload.index()) {
             return false;
         }
-        let nominated = self.nomination_of(pod).filter(|nomination| self.cluster.placement.is_open(nomination.node));
+        let nominated =
+            self.nomination_of(pod).filter(|nomination| self.cluster.placement.is_schedulable(nomination.node));
         nominated.is_none_or(|nomination| {
             let mut pods = self.cluster.nodes[nomination.node.index()].pods().iter();
             pods.all(|other| {
@@ -214,8 +215,9 @@ impl SchedulerContext<'_> {
     ) {
         let placement = &self.cluster.placement;
         let is_daemon = self.cluster.pods[pod.index()].is_daemon();
-        let is_possible = placement.is_possible(workload, node) && (placement.is_open(node) || is_daemon);
-        if !is_possible || !covers(placement.capacity_of(node), placement.needs_of(workload)) {
+        let is_possible =
+            placement.matches_labels_and_taints(workload, node) && (placement.is_schedulable(node) || is_daemon);
+        if !is_possible || !covers(placement.capacity_of(node), placement.requests_of(workload)) {
             return;
         }
         let priority = self.priority_of(pod);
@@ -229,7 +231,7 @@ impl SchedulerContext<'_> {
                     pod: other,
                     priority: other_priority,
                     since: state.created,
-                    takes: placement.needs_of(state.deployment),
+                    takes: placement.requests_of(state.deployment),
                     violates: false,
                 });
             }

@@ -253,7 +253,7 @@ impl Placement {
 
     /// Records that a node's Node object was created (`exists` is true) or deleted. Topology spread and pod affinity
     /// ignore the pods on a deleted node.
-    pub fn exists(&mut self, node: NodeId, exists: bool) {
+    pub fn set_has_node_object(&mut self, node: NodeId, exists: bool) {
         if self.set_exists(node, exists) {
             self.nodes_with_stale_taints.push(node);
             self.search.invalidate_order();
@@ -294,33 +294,33 @@ impl Placement {
     }
 
     /// Binds a workload's pod to a node, which allocates the pod's requests there.
-    pub fn take(&mut self, workload: WorkloadId, node: NodeId) {
+    pub fn bind_workload_pod(&mut self, workload: WorkloadId, node: NodeId) {
         self.bind(self.newest_pod_key(workload), node);
     }
 
     /// Marks a workload's pod as terminating. The pod keeps its resources, but topology spread stops counting it.
-    pub fn uncount(&mut self, workload: WorkloadId, node: NodeId) {
+    pub fn mark_workload_pod_terminating(&mut self, workload: WorkloadId, node: NodeId) {
         self.mark_terminating(self.newest_pod_key(workload), node);
     }
 
     /// Removes a workload's terminating pod from a node, which frees the pod's resources.
-    pub fn free(&mut self, workload: WorkloadId, node: NodeId) {
+    pub fn remove_terminating_workload_pod(&mut self, workload: WorkloadId, node: NodeId) {
         self.remove_terminating_pod(self.newest_pod_key(workload), node);
     }
 
     /// Reserves resources on a node for a nominated pod (`delta` = 1), or releases them (`delta` = -1).
-    pub fn keep(&mut self, workload: WorkloadId, node: NodeId, delta: i32) {
+    pub fn adjust_nominated_reservation(&mut self, workload: WorkloadId, node: NodeId, delta: i32) {
         self.assume(self.newest_pod_key(workload), node, delta);
     }
 
-    /// Removes a pod from a node for a simulation. [`Placement::put`] undoes it.
-    pub fn lift(&mut self, workload: WorkloadId, node: NodeId) {
-        self.keep(workload, node, -1);
+    /// Removes a pod from a node for a simulation. [`Placement::assume_workload_pod`] undoes it.
+    pub fn forget_workload_pod(&mut self, workload: WorkloadId, node: NodeId) {
+        self.adjust_nominated_reservation(workload, node, -1);
     }
 
-    /// Adds a pod to a node for a simulation. [`Placement::lift`] undoes it.
-    pub fn put(&mut self, workload: WorkloadId, node: NodeId) {
-        self.keep(workload, node, 1);
+    /// Adds a pod to a node for a simulation. [`Placement::forget_workload_pod`] undoes it.
+    pub fn assume_workload_pod(&mut self, workload: WorkloadId, node: NodeId) {
+        self.adjust_nominated_reservation(workload, node, 1);
     }
 
     /// Binds a pod to a node.
@@ -332,7 +332,7 @@ impl Placement {
     /// Marks a pod as terminating. Topology spread stops counting the pod. The pod keeps its resources and still counts
     /// for pod affinity.
     pub(crate) fn mark_terminating(&mut self, pod: PodKey, node: NodeId) {
-        let template = self.template_index(pod);
+        let template = self.get_or_create_template(pod);
         self.update_selector_counts(template, node, false, -1);
     }
 
@@ -346,13 +346,13 @@ impl Placement {
     /// update the counters of bound and removed pods.
     pub(super) fn assume(&mut self, pod: PodKey, node: NodeId, pods: i32) {
         self.assume_terminating(pod, node, pods);
-        let template = self.template_index(pod);
+        let template = self.get_or_create_template(pod);
         self.update_selector_counts(template, node, false, pods);
     }
 
     /// Adds `pods` terminating pods to a node, or removes them if `pods` is negative.
     pub(super) fn assume_terminating(&mut self, pod: PodKey, node: NodeId, pods: i32) {
-        let index = self.template_index(pod);
+        let index = self.get_or_create_template(pod);
         let (template, info) = (&self.templates[index], &mut self.nodes[node.index()]);
         let times = i64::from(pods);
         info.free.iter_mut().zip(template.requests).for_each(|(free, request)| *free -= request * times);
@@ -397,7 +397,7 @@ impl Placement {
     }
 
     /// Returns the index of a pod's template. Creates the template if the pod is the first of its revision.
-    fn template_index(&mut self, pod: PodKey) -> usize {
+    fn get_or_create_template(&mut self, pod: PodKey) -> usize {
         if pod.revision == 0 {
             return pod.workload.index();
         }
@@ -419,12 +419,12 @@ impl Placement {
 
     /// Returns the number of pods bound so far, of pods removed so far, and of current Nodes. Callers compare two
     /// results to detect a change in the cluster.
-    pub fn turns(&self) -> [u64; 3] {
+    pub fn change_counters(&self) -> [u64; 3] {
         [self.bound_pods, self.removed_pods, self.used_classes.node_count() as u64]
     }
 
     /// Returns the resource requests of a workload's pod.
-    pub fn needs_of(&self, workload: WorkloadId) -> ResourceAmounts {
+    pub fn requests_of(&self, workload: WorkloadId) -> ResourceAmounts {
         self.templates[workload.index()].requests
     }
 
@@ -449,7 +449,7 @@ impl Placement {
     }
 
     /// Returns the kinds of cluster event that may make a workload's pods schedulable.
-    pub fn keeps_away(&self, workload: WorkloadId) -> UnschedulableReasons {
+    pub fn requeue_events(&self, workload: WorkloadId) -> UnschedulableReasons {
         let always = UnschedulableReasons::ROOM.and(UnschedulableReasons::NODE);
         if self.templates[workload.index()].has_required_topology_rules() {
             always.and(UnschedulableReasons::PODS)

@@ -103,7 +103,7 @@ impl PreemptionSearch {
 
     /// Evaluates a node as a candidate, checking only the preemptor's resource `requests`. `pods` are the node's
     /// lower-priority pods, and are sorted in place.
-    pub fn sees(
+    pub fn evaluate_node_by_resources(
         &mut self,
         node: NodeId,
         free: ResourceAmounts,
@@ -217,7 +217,7 @@ mod tests {
     fn best_node_and_victims(nodes: Vec<Vec<PotentialVictim>>, requests: i64) -> Option<(u32, Vec<u32>)> {
         let mut search = PreemptionSearch::over(nodes.len());
         for (node, mut pods) in (0..).map(NodeId).zip(nodes) {
-            search.sees(node, [0; 4], [requests, 0, 0, 1], &mut pods);
+            search.evaluate_node_by_resources(node, [0; 4], [requests, 0, 0, 1], &mut pods);
         }
         let best = search.best()?;
         Some((best.node.0, best.victims.iter().map(|pod| pod.0).collect()))
@@ -269,7 +269,7 @@ mod tests {
         let mut search = PreemptionSearch::over(5_000);
         let try_node = |search: &mut PreemptionSearch, violates| {
             let mut pods = [PotentialVictim { violates, ..potential_victim(0, 1, 0, 500) }];
-            search.sees(NodeId(0), [0; 4], [500, 0, 0, 1], &mut pods);
+            search.evaluate_node_by_resources(NodeId(0), [0; 4], [500, 0, 0, 1], &mut pods);
         };
         (0..600).for_each(|_| try_node(&mut search, true));
         assert!(!search.is_over());

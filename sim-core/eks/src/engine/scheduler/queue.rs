@@ -31,7 +31,7 @@ impl UnschedulableReasons {
     }
 
     /// Returns whether two sets have a reason in common.
-    pub const fn meets(self, other: UnschedulableReasons) -> bool {
+    pub const fn intersects(self, other: UnschedulableReasons) -> bool {
         self.0 & other.0 != 0
     }
 }
@@ -122,10 +122,10 @@ impl SchedulerQueue {
 
     /// Empties the queues for a new leader. The caller adds all unscheduled pods again. `pops_backoff` sets whether an
     /// idle scheduler pops pods from the backoff queue.
-    pub fn begins(&mut self, flush_origin: SimTime, pops_backoff: bool) {
+    pub fn reset_for_new_leader(&mut self, flush_origin: SimTime, pops_backoff: bool) {
         let mut counters = self.counters;
         counters.active_dropped += self.active_count() as u64;
-        counters.unschedulable_dropped += self.parked() as u64;
+        counters.unschedulable_dropped += self.unschedulable_or_backoff_count() as u64;
         *self = SchedulerQueue {
             counters,
             pops_from_backoff: pops_backoff,
@@ -139,7 +139,7 @@ impl SchedulerQueue {
     }
 
     /// Adds the duration of the current cycle to the busy time.
-    pub fn takes(&mut self, time: SimDuration) {
+    pub fn add_busy_time(&mut self, time: SimDuration) {
         self.counters.busy_time += time;
     }
 
@@ -149,7 +149,7 @@ impl SchedulerQueue {
     }
 
     /// Pops the next pod for a scheduling cycle, unless one is in progress.
-    pub fn serve(&mut self, now: SimTime) -> Option<QueuedPod> {
+    pub fn pop(&mut self, now: SimTime) -> Option<QueuedPod> {
         if self.in_flight.is_some() {
             return None;
         }
@@ -166,18 +166,23 @@ impl SchedulerQueue {
     }
 
     /// Ends the current cycle and returns its pod.
-    pub fn served(&mut self) -> Option<QueuedPod> {
+    pub fn finish_cycle(&mut self) -> Option<QueuedPod> {
         self.counters.popped += u64::from(self.in_flight.is_some());
         self.in_flight.take()
     }
 
     /// Requeues a pod that is unschedulable for `reasons`. Returns the time at which the caller must schedule a flush,
     /// if a new timer is needed.
-    pub fn park(&mut self, now: SimTime, pod: QueuedPod, reasons: UnschedulableReasons) -> Option<SimTime> {
+    pub fn add_unschedulable(
+        &mut self,
+        now: SimTime,
+        pod: QueuedPod,
+        reasons: UnschedulableReasons,
+    ) -> Option<SimTime> {
         self.counters.became_unschedulable += 1;
         let unschedulable_pod = QueuedPod { since: now, tries: pod.tries + 1, ..pod };
         let until = now + self.backoff_duration(pod.tries);
-        if self.in_flight_events.meets(reasons) {
+        if self.in_flight_events.intersects(reasons) {
             self.backoff.push(Reverse((until, unschedulable_pod)));
         } else {
             self.unschedulable[usize::from(reasons.0)].push_back((until, unschedulable_pod));
@@ -196,10 +201,10 @@ impl SchedulerQueue {
 
     /// Requeues the unschedulable pods that a cluster event may help (`MoveAllToActiveOrBackoffQueue`). Returns the
     /// time at which the caller must schedule a flush, if a new timer is needed.
-    pub fn may_help(&mut self, now: SimTime, event: UnschedulableReasons) -> Option<SimTime> {
+    pub fn move_all_to_active_or_backoff(&mut self, now: SimTime, event: UnschedulableReasons) -> Option<SimTime> {
         self.in_flight_events = self.in_flight_events.and(event);
         for set in 0..UnschedulableReasons::COMBINATIONS {
-            if UnschedulableReasons(set as u8).meets(event) {
+            if UnschedulableReasons(set as u8).intersects(event) {
                 while let Some((until, queued_pod)) = self.unschedulable[set].pop_front() {
                     self.requeue(now, until, queued_pod);
                 }
@@ -211,7 +216,7 @@ impl SchedulerQueue {
     /// Flushes the queues if the flush timer is set for `now`. A flush requeues the pods whose backoff has ended and
     /// the pods that have been unschedulable for too long. Returns the time at which the caller must schedule the next
     /// flush, if a new timer is needed.
-    pub fn rings(&mut self, now: SimTime) -> Option<SimTime> {
+    pub fn flush_if_due(&mut self, now: SimTime) -> Option<SimTime> {
         if self.flush_timer != Some(now) {
             return None;
         }
@@ -248,7 +253,7 @@ impl SchedulerQueue {
     }
 
     /// Returns the number of pods that are unschedulable or in backoff.
-    pub fn parked(&self) -> usize {
+    pub fn unschedulable_or_backoff_count(&self) -> usize {
         self.backoff.len() + self.binding_backoff.len() + self.unschedulable.iter().map(VecDeque::len).sum::<usize>()
     }
 
@@ -270,7 +275,7 @@ impl SchedulerQueue {
         } = self.counters;
         [
             balance("scheduler's queue", queued, popped, active_dropped, self.active_count()),
-            balance("unschedulable pods", parked, retried, parked_dropped, self.parked()),
+            balance("unschedulable pods", parked, retried, parked_dropped, self.unschedulable_or_backoff_count()),
         ]
     }
 
@@ -347,21 +352,21 @@ mod tests {
     }
 
     fn pop_and_finish(queue: &mut SchedulerQueue) -> Option<QueuedPod> {
-        queue.serve(at(0))?;
-        queue.served()
+        queue.pop(at(0))?;
+        queue.finish_cycle()
     }
 
     #[test]
     fn idle_scheduler_pops_from_backoff_unless_the_binding_failed() {
         let mut queue = default_queue();
-        queue.begins(at(0), true);
+        queue.reset_for_new_leader(at(0), true);
         queue.push(at(0), PodId(0), 0);
         let pod = pop_and_finish(&mut queue).expect("the pod is popped");
-        queue.park(at(1), pod, UnschedulableReasons::ROOM);
-        assert!(queue.serve(at(2)).is_none(), "nothing has changed");
+        queue.add_unschedulable(at(1), pod, UnschedulableReasons::ROOM);
+        assert!(queue.pop(at(2)).is_none(), "nothing has changed");
         queue.back_off(at(2), PodId(1), 0);
         queue.push(at(3), PodId(2), 0);
-        queue.may_help(at(3), UnschedulableReasons::ROOM);
+        queue.move_all_to_active_or_backoff(at(3), UnschedulableReasons::ROOM);
         let order: Vec<_> =
             std::iter::from_fn(|| pop_and_finish(&mut queue)).map(|queued_pod| queued_pod.pod.0).collect();
         assert_eq!(order, [2, 0], "active pods come first");
@@ -386,16 +391,16 @@ mod tests {
         let mut now = at(0);
         for seconds in [1, 2, 4, 8, 10, 10] {
             let pod = pop_and_finish(&mut queue).expect("the pod is popped");
-            queue.park(now, pod, UnschedulableReasons::ROOM);
+            queue.add_unschedulable(now, pod, UnschedulableReasons::ROOM);
             let due = now + SimDuration::from_secs(seconds);
             assert_eq!(
-                queue.may_help(now, UnschedulableReasons::NODE),
+                queue.move_all_to_active_or_backoff(now, UnschedulableReasons::NODE),
                 None,
                 "a node event does not resolve insufficient resources"
             );
-            assert_eq!(queue.may_help(now, UnschedulableReasons::ROOM), Some(due));
-            assert!(queue.serve(at(0)).is_none());
-            queue.rings(due);
+            assert_eq!(queue.move_all_to_active_or_backoff(now, UnschedulableReasons::ROOM), Some(due));
+            assert!(queue.pop(at(0)).is_none());
+            queue.flush_if_due(due);
             now = due;
         }
     }
@@ -404,11 +409,11 @@ mod tests {
     fn event_during_a_cycle_requeues_the_pod() {
         let mut queue = default_queue();
         queue.push(at(0), PodId(0), 0);
-        let pod = queue.serve(at(0)).expect("the pod is popped");
-        queue.may_help(at(1), UnschedulableReasons::ROOM);
-        queue.served();
+        let pod = queue.pop(at(0)).expect("the pod is popped");
+        queue.move_all_to_active_or_backoff(at(1), UnschedulableReasons::ROOM);
+        queue.finish_cycle();
         assert_eq!(
-            queue.park(at(2), pod, UnschedulableReasons::ROOM),
+            queue.add_unschedulable(at(2), pod, UnschedulableReasons::ROOM),
             Some(at(2_000)),
             "the first flush after its backoff"
         );
@@ -419,9 +424,9 @@ mod tests {
         let mut queue = default_queue();
         queue.push(at(0), PodId(0), 0);
         let pod = pop_and_finish(&mut queue).expect("the pod is popped");
-        let due = queue.park(at(7_000), pod, UnschedulableReasons::NODE);
+        let due = queue.add_unschedulable(at(7_000), pod, UnschedulableReasons::NODE);
         assert_eq!(due, Some(at(330_000)), "the first 30 s flush after 307 s");
-        queue.rings(at(330_000));
+        queue.flush_if_due(at(330_000));
         assert!(pop_and_finish(&mut queue).is_some());
         assert!(queue.balances().iter().all(Balance::holds));
     }

@@ -304,7 +304,7 @@ impl TrafficState {
     pub(super) fn start_probes(&mut self, now: SimTime, pod: PodId, startup: PodStartup<'_>) {
         let entry = self.pods.get_mut(&pod).expect("a pod is added to the traffic simulation before it serves");
         let config = &self.model.traffic.servers[entry.server_index];
-        let mut draw = startup.key.draw(PROBE_PHASE_STREAM, startup.pod.entity(), u64::from(startup.pod.life()));
+        let mut draw = startup.key.draw(PROBE_PHASE_STREAM, startup.pod.entity(), u64::from(startup.pod.generation()));
         entry.readiness_prober = Prober::with_phase(now, config.readiness_probe, draw.uniform());
         entry.liveness_prober =
             Prober::with_phase(now + startup.remaining_liveness_initial_delay(), config.liveness_probe, draw.uniform());
@@ -359,7 +359,7 @@ impl TrafficState {
         for (pod, entry) in &mut self.pods {
             let id = sim_traffic::PodId(pod.0);
             if self.load_histories.contains_key(&entry.server_index)
-                && cluster.nodes[entry.node.index()].lives()
+                && cluster.nodes[entry.node.index()].is_running()
                 && let Some((load, [busy_workers, queued])) = reader.pod(id).zip(reader.busy_workers_and_queue(id))
             {
                 let sample = &mut samples[entry.server_index];
@@ -394,7 +394,7 @@ impl TrafficState {
     }
 
     /// Returns the running pods of a workload that have more than `limit` requests in flight.
-    pub(super) fn overloaded_pods(
+    pub(super) fn find_overloaded_pods(
         &mut self,
         now: SimTime,
         cluster: &ClusterState,

@@ -260,7 +260,7 @@ impl Network {
     }
 
     /// Creates eksctl's default security groups for a node group. `ssh` allows SSH from anywhere.
-    pub fn groups_of_nodes(&mut self, name: &str, managed: bool, ssh: bool) -> Vec<usize> {
+    pub fn add_default_node_security_groups(&mut self, name: &str, managed: bool, ssh: bool) -> Vec<usize> {
         let ssh = if ssh { vec![Peer::everywhere()] } else { Vec::new() };
         self.secure_nodes(name, &NodeSecurity { ssh, ..NodeSecurity::new(managed) })
     }
@@ -319,7 +319,7 @@ impl Network {
     }
 
     /// Returns the index of the security group named `name`, creating it without inbound rules if it does not exist.
-    pub fn group_named(&mut self, name: &str) -> usize {
+    pub fn ensure_security_group(&mut self, name: &str) -> usize {
         self.group(name).unwrap_or_else(|| self.add_group(name.to_owned(), Vec::new()))
     }
 
@@ -425,9 +425,9 @@ mod tests {
         let names = |network: &Network, groups: &[usize]| -> Vec<String> {
             groups.iter().map(|group| network.security_groups[*group].name.clone()).collect()
         };
-        let managed = network.groups_of_nodes("m", true, true);
+        let managed = network.add_default_node_security_groups("m", true, true);
         assert_eq!(names(&network, &managed), ["eks-cluster-sg", "nodegroup-m-remoteAccess"]);
-        let self_managed = network.groups_of_nodes("s", false, true);
+        let self_managed = network.add_default_node_security_groups("s", false, true);
         assert_eq!(names(&network, &self_managed), ["ClusterSharedNodeSecurityGroup", "nodegroup-s-SG"]);
         assert!(
             network.security_groups[self_managed[1]]

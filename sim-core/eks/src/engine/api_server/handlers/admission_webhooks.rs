@@ -106,7 +106,7 @@ impl World {
     fn is_webhook_pod_reachable(&self, webhook: usize, server: ApiServerId, pod: PodId) -> bool {
         let pod = &self.cluster.pods[pod.index()];
         let pod_location = pod.node.map(|node| self.network_origin_of(node).site);
-        pod.standing().serving
+        pod.endpoint_status().serving
             && pod_location
                 .is_some_and(|pod_location| self.network_view().can_reach_webhook(webhook, server, pod_location))
     }
@@ -115,7 +115,7 @@ impl World {
         let deployment = self.model.webhooks[webhook].deployment;
         let backend_cause = deployment.and_then(|index| self.cluster.deployments[index].story);
         let nodes = self.api.webhooks.pods(webhook).iter().filter_map(|pod| self.cluster.pods[pod.index()].node);
-        let lost_node = nodes.map(|node| &self.cluster.nodes[node.index()]).find(|node| !node.lives());
+        let lost_node = nodes.map(|node| &self.cluster.nodes[node.index()]).find(|node| !node.is_running());
         let active_fault = self.faults.with_target(Target::Webhook(webhook)).next();
         let cause = self
             .api
@@ -135,14 +135,14 @@ impl World {
 
     /// Passes an admitted write on to etcd.
     pub(super) fn on_request_admitted(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        if self.requests.at(slot).is_in_hand() {
+        if self.requests.at(slot).is_pending_on_server() {
             self.send_etcd_attempt(now, slot, calendar);
         }
     }
 
     /// Fails a write because a webhook with `failurePolicy: Fail` did not respond.
     pub(super) fn on_admission_failed(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        if self.requests.at(slot).is_in_hand() {
+        if self.requests.at(slot).is_pending_on_server() {
             self.finish_request_on_server(now, slot, Outcome::NotAdmitted, calendar);
         }
     }

@@ -28,7 +28,7 @@ impl World {
         let parameters = &self.model.parameters.authentication;
         let latency =
             parameters.sts_latency.duration(&mut self.requests.rng_for_request(self.key, slot, STS_LATENCY_STREAM));
-        let review = self.api.sts.ask(latency, parameters.webhook_timeout);
+        let review = self.api.sts.review_token(latency, parameters.webhook_timeout);
         let rejection = self.revoked_credentials_cause(now, self.requests.at(slot).caller);
         let cause = rejection.unwrap_or(self.api.sts.cause());
         let request = self.requests.at_mut(slot);
@@ -45,7 +45,7 @@ impl World {
             // A service account token is also verified by signature.
             Caller::Workload(_) | Caller::Submitter(_) | Caller::Churn(_) => true,
             Caller::External(_) => !self.etcd.is_runaway_client(caller) && self.uses_oidc(caller),
-            Caller::Kubelet(node) => self.api.token_caches[server.index()].knows(node, now),
+            Caller::Kubelet(node) => self.api.token_caches[server.index()].contains(node, now),
         }
     }
 

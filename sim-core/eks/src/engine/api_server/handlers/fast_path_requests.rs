@@ -39,15 +39,15 @@ impl World {
         {
             return false;
         }
-        let request_ref = self.requests.life(slot);
+        let request_ref = self.requests.handle_of(slot);
         if let Caller::External(client) = caller {
-            if self.should_sample_command(now, client, op) {
+            if self.decide_command_sampling(now, client, op) {
                 self.api_fast_path.mark_for_sampling(request_ref);
             }
             return false;
         }
         let Some(server) =
-            self.fast_path_server_for_connection(now, connection, priority_level(&self.model.parameters, caller, op))
+            self.select_fast_path_server(now, connection, priority_level(&self.model.parameters, caller, op))
         else {
             return false;
         };
@@ -70,7 +70,7 @@ impl World {
         };
         let request = self.requests.at_mut(slot);
         (request.passage, request.server) = (ClientPhase::Sent, sample.server);
-        request.server_life = self.api.servers[sample.server.index()].life();
+        request.server_life = self.api.servers[sample.server.index()].generation();
         self.connections.at_mut(connection).last_sent = now;
         self.api_fast_path
             .set_fast_path_request(slot, FastPathRequest { sample, authentication_latency: authentication });
@@ -106,12 +106,7 @@ impl World {
     /// Returns the API server at the other end of the long-lived connection with index `slot`. Returns `None` unless
     /// that server would serve a request on the connection immediately.
     #[inline]
-    pub(super) fn fast_path_server_for_connection(
-        &mut self,
-        now: SimTime,
-        slot: u32,
-        level: Level,
-    ) -> Option<ApiServerId> {
+    pub(super) fn select_fast_path_server(&mut self, now: SimTime, slot: u32, level: Level) -> Option<ApiServerId> {
         let connection = self.connections.at(slot);
         let ConnectionState::Open { server, silent: None, .. } = connection.state else { return None };
         if connection.is_forgotten || !self.api_fast_path.can_serve_immediately(&self.api, server, level) {
@@ -128,7 +123,7 @@ impl World {
 
     /// Completes the server side of a request on the fast path.
     pub(crate) fn on_fast_path_request_served(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
-        if !self.requests.lives(request) {
+        if !self.requests.is_current(request) {
             return; // the request ended when its client stopped or its connection closed
         }
         let slot = request.slot;
@@ -146,7 +141,7 @@ impl World {
             self.etcd.record_write(now, self.requests.at(slot), 1, &self.model.parameters);
             self.on_write_committed(now, caller, op, started_at, cause, calendar);
         }
-        if !self.requests.lives(request) {
+        if !self.requests.is_current(request) {
             return;
         }
         self.requests.at_mut(slot).passage = ClientPhase::AnswerSent;
@@ -178,7 +173,7 @@ impl World {
         let level = priority_level(&self.model.parameters, caller, op);
         let server = &mut self.api.servers[sample.server.index()];
         server.flow_control.record_uncontended_request(level, sample.service_time * u64::from(sample.seats));
-        server.cores.wakes(self.model.parameters.api_server.wake_up_cpu);
+        server.cores.charge_wakeup_cpu(self.model.parameters.api_server.wake_up_cpu);
         server.cores.record_uncontended_job(sample.cpu);
         if let Some(cpu) = sample.handshake_cpu {
             server.cores.record_uncontended_job(cpu);
@@ -229,7 +224,7 @@ impl World {
     /// Records the latency and CPU time of the etcd read that precedes a DELETE's write. Does nothing unless the
     /// request is being recorded for reuse on the fast path.
     pub(crate) fn record_delete_read_in_sample(&mut self, now: SimTime, slot: u32) {
-        if self.api_fast_path.is_marked_for_sampling(self.requests.life(slot)) {
+        if self.api_fast_path.is_marked_for_sampling(self.requests.handle_of(slot)) {
             let Request { member, leader, at_member, .. } = *self.requests.at(slot);
             let [(_, cpu), _] =
                 self.etcd.cpus.request_cpu_times(member, leader, self.draw_etcd_request_speed(slot), false);

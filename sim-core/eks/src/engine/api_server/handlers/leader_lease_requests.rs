@@ -70,7 +70,7 @@ impl World {
         else {
             return self.send_api_request(now, caller, op, None, calendar);
         };
-        self.api.leases[component.index()].look(server, now + fast_path_request.latency());
+        self.api.leases[component.index()].observe_record(server, now + fast_path_request.latency());
         self.complete_lease_request_and_start_batch(now, (component, server), op, fast_path_request, calendar);
     }
 
@@ -101,7 +101,7 @@ impl World {
             let after = next
                 + latency
                 + self.api.next_lease_attempt_delay(&self.model.parameters, self.key, component, server, attempts + 1);
-            if after >= end || self.api_fast_path.is_in_sampling_interval(self.key, next) {
+            if after >= end || self.api_fast_path.check_sampling_interval(self.key, next) {
                 break;
             }
             self.api_fast_path.lease_batch_mut(component, server).add_request(next);
@@ -162,9 +162,9 @@ impl World {
                 .unwrap_or(&completed.sample);
             self.record_fast_path_resource_usage(caller, completed.op, &sample);
             let lease = &mut self.api.leases[component.index()];
-            lease.tries(server, at);
+            lease.record_attempt(server, at);
             lease.renew(server, at);
-            lease.look(server, at);
+            lease.observe_record(server, at);
         }
     }
 

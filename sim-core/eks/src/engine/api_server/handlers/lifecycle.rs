@@ -41,7 +41,7 @@ impl World {
         step: ServerStep,
         calendar: &mut Calendar,
     ) {
-        if self.api.servers[server.index()].life() != generation {
+        if self.api.servers[server.index()].generation() != generation {
             return;
         }
         match step {
@@ -54,7 +54,7 @@ impl World {
 
     /// Starts the initial LISTs from etcd, which a new API server process must finish before it is ready.
     pub(crate) fn start_initial_lists(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
-        self.api.token_caches[server.index()].forgets_all();
+        self.api.token_caches[server.index()].clear();
         let objects = self.cluster.pod_objects() + 2 * u64::from(self.cluster.node_count());
         let seconds = objects as f64 / self.model.parameters.control_plane.first_lists_per_s;
         self.submit_cpu_job(now, server, CpuJob::Start, SimDuration::from_secs_f64(seconds), calendar);
@@ -63,8 +63,8 @@ impl World {
     /// Marks an API server as ready after its initial LISTs. A server on a newly launched instance is also registered
     /// with the load balancer.
     pub(super) fn on_initial_lists_done(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
-        self.api.servers[server.index()].watch_cache.is_filled_now();
-        if !self.api.servers[server.index()].goes(Phase::Starting, Phase::Ready) {
+        self.api.servers[server.index()].watch_cache.mark_initialized();
+        if !self.api.servers[server.index()].try_transition(Phase::Starting, Phase::Ready) {
             return;
         }
         if self.api.fleet.at(server).role == ServerInstanceState::Launching {
@@ -87,10 +87,12 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let process = &mut self.api.servers[server.index()];
-        if !process.goes(Phase::Ready, Phase::Stopping) && !process.goes(Phase::Starting, Phase::Stopping) {
+        if !process.try_transition(Phase::Ready, Phase::Stopping)
+            && !process.try_transition(Phase::Starting, Phase::Stopping)
+        {
             return;
         }
-        let (zone, generation) = (process.zone, process.life());
+        let (zone, generation) = (process.zone, process.generation());
         let zone_name = self.model.zone_name(zone);
         let subject = u64::from(server.0) << 32 | u64::from(generation);
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ServerStopping, subject, || {
@@ -108,7 +110,7 @@ impl World {
 
     fn on_shutdown_delay_over(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let until = now + self.model.parameters.control_plane.drain_timeout;
-        if self.api.servers[server.index()].goes(Phase::Stopping, Phase::Draining { until }) {
+        if self.api.servers[server.index()].try_transition(Phase::Stopping, Phase::Draining { until }) {
             self.send_goaway(now, server, calendar);
             self.poll_server_drain(now, server, calendar);
         }
@@ -126,7 +128,7 @@ impl World {
             return self.exit_server_process(now, server, calendar);
         }
         let next = (now + self.model.parameters.control_plane.drain_poll).min(until).max(now);
-        calendar.schedule(next, Event::Server(server, process.life(), ServerStep::Drains));
+        calendar.schedule(next, Event::Server(server, process.generation(), ServerStep::Drains));
     }
 
     /// Ends an API server's process, and then terminates its instance or schedules a restart.
@@ -135,7 +137,7 @@ impl World {
         let cause = self.faults.latest_cause_by_zone[zone.index()];
         let (zone_name, is_leaving) =
             (self.model.zone_name(zone), self.api.fleet.at(server).role == ServerInstanceState::Leaving);
-        let subject = u64::from(server.0) << 32 | u64::from(self.api.servers[server.index()].life());
+        let subject = u64::from(server.0) << 32 | u64::from(self.api.servers[server.index()].generation());
         let suffix = if is_leaving { " and its instance is terminated" } else { "" };
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ServerExits, subject, || {
             format!("API server in {zone_name} exits{suffix}")
@@ -147,7 +149,7 @@ impl World {
             self.api.release_leader_leases(&self.model.parameters, server);
             return self.terminate_server_instance(now, server, cause, calendar);
         }
-        let generation = self.api.servers[server.index()].life();
+        let generation = self.api.servers[server.index()].generation();
         let draw = &mut self.key.draw(RESTART_TIME_STREAM, u64::from(server.0), u64::from(generation));
         let delay = self.model.parameters.api_server.restart_time.duration(draw);
         calendar.schedule(now + delay, Event::Start(ControlPlaneProcess::ApiServer(server), generation));
@@ -157,7 +159,7 @@ impl World {
     pub(crate) fn stop_components_on_instance(&mut self, now: SimTime, server: ApiServerId, cause: Cause) {
         for component in Component::ALL {
             self.stop_election_candidate(now, component, server, cause);
-            self.api.component_clients[component.index()][server.index()].outage.ends(now);
+            self.api.component_clients[component.index()][server.index()].outage.on_client_stopped(now);
         }
         if self.api.servers.iter().enumerate().all(|(index, other)| index == server.index() || other.is_silent()) {
             self.metrics.requests.record_loss_of_all_controllers(now);
@@ -173,7 +175,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         self.stop_components_on_instance(now, server, cause);
-        let dropped = self.api.servers[server.index()].die(now, cause);
+        let dropped = self.api.servers[server.index()].fail_machine(now, cause);
         self.requests.drop_all_from_server(dropped);
         self.api.fleet.set_role(server, ServerInstanceState::Gone);
         self.detach_api_server_eni(now, server, cause, calendar);
@@ -188,7 +190,7 @@ impl World {
     ) {
         let control_plane = &self.model.parameters.control_plane;
         if control_plane.repair {
-            let generation = self.api.servers[server.index()].life();
+            let generation = self.api.servers[server.index()].generation();
             let draw = &mut self.key.draw(FAILURE_DETECTION_STREAM, u64::from(server.0), u64::from(generation));
             let detected_at = now + control_plane.detection.duration(draw);
             calendar.schedule(detected_at, Event::Server(server, generation, ServerStep::FoundDead));
@@ -300,7 +302,7 @@ impl World {
     }
 
     fn schedule_next_server_restart(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
-        let generation = self.api.servers[server.index()].life();
+        let generation = self.api.servers[server.index()].generation();
         let gap = self.model.parameters.control_plane.restart_gap;
         calendar.schedule(now + gap, Event::Server(server, generation, ServerStep::NextRestarts));
     }

@@ -58,7 +58,7 @@ impl World {
 
     /// Starts an NLB node's health checks of one target, at a random offset within the interval.
     fn start_nlb_target_checks(&mut self, now: SimTime, node: ZoneId, server: ApiServerId, calendar: &mut Calendar) {
-        let generation = self.api.nlb.begin_round(node, server);
+        let generation = self.api.nlb.restart_health_checks(node, server);
         let offset = self
             .key
             .draw(HEALTH_CHECK_OFFSET_STREAM, health_check_draw_key(node, server), u64::from(generation))
@@ -87,7 +87,7 @@ impl World {
 
     fn on_nlb_target_registered(&mut self, now: SimTime, server: ApiServerId, node: ZoneId, calendar: &mut Calendar) {
         if self.api.nlb.nodes_of(server).any(|checker| checker == node) && self.zones.has_power(node) {
-            let generation = self.api.nlb.begin_round(node, server);
+            let generation = self.api.nlb.restart_health_checks(node, server);
             self.begin_nlb_health_check(now, server, node, generation, calendar);
         }
     }
@@ -149,16 +149,16 @@ impl World {
 
     /// Restarts the health checks of an NLB node that is reachable again, and schedules a DNS update.
     pub(crate) fn on_nlb_node_up(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
-        if !self.zones.answers_outside(zone) {
+        if !self.zones.is_reachable_from_internet(zone) {
             return;
         }
-        self.api.nlb.address_lives(zone);
+        self.api.nlb.mark_node_reachable(zone);
         self.start_nlb_node_checks(now, zone, calendar);
         self.schedule_nlb_dns_update(now, zone, calendar);
     }
 
     fn schedule_nlb_dns_update(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
-        let ordinal = self.api.nlb.next_publication(zone);
+        let ordinal = self.api.nlb.count_dns_update(zone);
         let mut draw = self.key.draw(DNS_UPDATE_DELAY_STREAM, u64::from(zone.0), u64::from(ordinal));
         let delay = self.model.parameters.nlb.publication.duration(&mut draw);
         calendar.schedule(now + delay, Event::Nlb(zone, 0, NlbStep::Published));
@@ -176,8 +176,8 @@ impl World {
     ) {
         match step {
             NlbStep::AddressDead => {
-                if self.zones.outages(zone) == generation && !self.zones.answers_outside(zone) {
-                    self.api.nlb.address_dies(zone);
+                if self.zones.outages(zone) == generation && !self.zones.is_reachable_from_internet(zone) {
+                    self.api.nlb.mark_node_unreachable(zone);
                     self.schedule_nlb_dns_update(now, zone, calendar);
                 }
             }
@@ -197,7 +197,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         match step {
-            TargetStep::Routed => self.api.nlb.route(node, server, number),
+            TargetStep::Routed => self.api.nlb.apply_health_change(node, server, number),
             TargetStep::Registered => self.on_nlb_target_registered(now, server, node, calendar),
             TargetStep::Closed => {
                 self.api.nlb.close(server);
@@ -212,7 +212,7 @@ impl World {
                     self.reset_nlb_flows(now, node, server, None, calendar);
                 }
             }
-            _ if !self.api.nlb.is_round(node, server, number) || !self.zones.has_power(node) => {}
+            _ if !self.api.nlb.is_health_check_current(node, server, number) || !self.zones.has_power(node) => {}
             TargetStep::CheckBegins => self.begin_nlb_health_check(now, server, node, number, calendar),
             TargetStep::CheckEnds => {
                 let timeout = self.model.parameters.nlb.health_check_timeout;
@@ -271,7 +271,7 @@ impl World {
             let next = now + nlb.health_check_interval;
             calendar.schedule(next, Event::Target(server, node, generation, TargetStep::CheckBegins));
         }
-        let Some((healthy, change)) = self.api.nlb.checked(node, server, passed) else { return };
+        let Some((healthy, change)) = self.api.nlb.record_health_check(node, server, passed) else { return };
         if !healthy {
             self.on_nlb_target_unhealthy(now, server, node, calendar);
         }
@@ -313,7 +313,7 @@ impl World {
     }
 
     fn publish_nlb_addresses(&mut self, now: SimTime) {
-        let (removed, added) = self.network.dns.publish(DnsView::Public, self.api.nlb.answer());
+        let (removed, added) = self.network.dns.publish(DnsView::Public, self.api.nlb.dns_addresses());
         for zone in nlb_zones(removed) {
             let (name, cause) = (self.model.zone_name(zone), self.faults.latest_cause_by_zone[zone.index()]);
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DnsWithdrawn, zone, || {

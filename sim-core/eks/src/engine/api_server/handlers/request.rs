@@ -42,7 +42,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         self.apply_batched_lease_requests_of_caller(now, caller);
-        let mut connection = self.main_connection(caller);
+        let mut connection = self.ensure_main_connection(caller);
         // Further loopback connections would all lead to the same server.
         if !matches!(caller, Caller::Component(..)) {
             connection = self.connections.choose(now, connection, self.clients.has_stream_limit(&self.model, caller));
@@ -75,7 +75,10 @@ impl World {
         let Request { caller, aim: op, connection, .. } = *self.requests.at(slot);
         let timeouts = self.clients.timeout_queues.for_request(caller, op);
         if timeouts.is_set_by_client {
-            calendar.schedule_in_lane(timeouts.request_timeout_queue, Event::RequestDeadline(self.requests.life(slot)));
+            calendar.schedule_in_lane(
+                timeouts.request_timeout_queue,
+                Event::RequestDeadline(self.requests.handle_of(slot)),
+            );
         }
         match self.connections.at(connection).state {
             ConnectionState::Open { .. } => self.send_request_on_connection(now, slot, calendar),
@@ -94,7 +97,7 @@ impl World {
         step: RequestStep,
         calendar: &mut Calendar,
     ) {
-        if !self.requests.lives(request) {
+        if !self.requests.is_current(request) {
             return;
         }
         let slot = request.slot;
@@ -152,7 +155,7 @@ impl World {
         let request = self.requests.at_mut(slot);
         (request.passage, request.standing) = (ClientPhase::Sent, ServerPhase::Arriving);
         request.server = server;
-        request.server_life = self.api.servers[server.index()].life();
+        request.server_life = self.api.servers[server.index()].generation();
         let delay = self.draw_client_server_delay(
             caller,
             origin,
@@ -198,7 +201,7 @@ impl World {
         self.metrics.timeline.record(now, Weight::Step, None, EventKind::NlbIdle, (), || {
             "the control plane's NLB resets a connection after its idle timeout".to_owned()
         });
-        let reference = self.connections.life(connection);
+        let reference = self.connections.handle_of(connection);
         calendar.schedule(now + delay * 2, Event::Connection(reference, ConnectionStep::Reset));
     }
 
@@ -227,7 +230,7 @@ impl World {
         if request.standing == ServerPhase::Arriving {
             request.standing = ServerPhase::Outside; // rejected before it got a seat
         }
-        request.next_try();
+        request.start_etcd_attempt();
         request.answer = outcome;
         let Request { caller, arrived, aim: op, begun: started_at, .. } = *request;
         let weight = self.clients.request_weight(caller, started_at);
@@ -319,7 +322,7 @@ impl World {
     /// Handles the expiry of a request's client-side timeout. The API server knows the client's deadline, so it cancels
     /// the request too.
     pub(crate) fn on_client_timeout(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
-        if self.requests.lives(request) && self.requests.at(request.slot).is_awaited() {
+        if self.requests.is_current(request) && self.requests.at(request.slot).is_awaited() {
             self.cancel_request_on_server(now, request.slot, calendar);
             self.finish_request_on_client(now, request.slot, Outcome::TimedOut, calendar);
         }
@@ -354,12 +357,12 @@ impl World {
         let (failure_cause, location) = (request.trouble.or(entry.cause).or(cause), entry.origin.place);
         if outcome.is_error() {
             self.count_api_failure(now, slot, outcome, failure_cause);
-            if self.api_fast_path.is_marked_for_sampling(self.requests.life(slot)) {
+            if self.api_fast_path.is_marked_for_sampling(self.requests.handle_of(slot)) {
                 self.api_fast_path.disable_and_clear_samples(now);
             }
         }
         self.requests.free_if_over(slot);
-        if matches!(caller, Caller::External(_)) || self.connections.is_over(connection) {
+        if matches!(caller, Caller::External(_)) || self.connections.is_drained(connection) {
             // An external client's connection ends with its command. Any other connection ends once it has received a
             // GOAWAY and has no requests left.
             self.connections.remove(connection);
@@ -368,7 +371,7 @@ impl World {
             return (caller, op, cause.or(failure_cause.filter(|_| outcome.is_error())));
         }
         if let (Caller::Kubelet(_), NetworkLocation::Zone(zone), Outcome::Succeeded) = (caller, location, outcome) {
-            self.metrics.struck_zone.succeeds(now, started_at, zone);
+            self.metrics.struck_zone.record_success(now, started_at, zone);
         }
         record_attempt(self, caller, op, Attempt { sent_at: started_at, ended_at: now, outcome });
         if outcome.is_error() {

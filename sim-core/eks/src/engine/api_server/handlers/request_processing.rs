@@ -40,7 +40,7 @@ impl World {
         if !self.requests.at(slot).is_awaited() {
             return self.requests.drop_from_server(slot); // the client has already timed out
         }
-        let request_ref = self.requests.life(slot);
+        let request_ref = self.requests.handle_of(slot);
         let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
         let stated_level = self.clients.open_loop_requests(&self.model, caller).and_then(|requests| requests.level);
         let level = (stated_level.filter(|_| self.model.parameters.flow_control.enabled))
@@ -50,7 +50,7 @@ impl World {
         if !timeouts.is_set_by_client {
             calendar.schedule_in_lane(timeouts.request_timeout_queue, Event::ServerDeadline(request_ref));
         }
-        match self.api.servers[server.index()].flow_control.arrive(now, level, flow, request_ref, width) {
+        match self.api.servers[server.index()].flow_control.start_request(now, level, flow, request_ref, width) {
             Admission::Seated(seat) => self.execute_request(now, slot, seat, calendar),
             Admission::Queued(queue) => {
                 self.requests.at_mut(slot).standing = ServerPhase::Queued(level, queue);
@@ -64,15 +64,15 @@ impl World {
     /// Rejects a request with 429 and `Retry-After`.
     fn reject_with_429(&mut self, now: SimTime, slot: u32, level: Level, calendar: &mut Calendar) {
         let server = self.requests.at(slot).server;
-        let seconds = self.api.servers[server.index()].flow_control.retry_after(now, level);
+        let seconds = self.api.servers[server.index()].flow_control.record_rejection(now, level);
         self.requests.at_mut(slot).retry_after = SimDuration::from_secs_f64(seconds as f64);
-        self.metrics.flow.rejected(now, level);
+        self.metrics.flow.record_rejection(now, level);
         self.send_api_response(now, slot, Outcome::TooManyRequests, calendar);
     }
 
     /// Rejects a request that has waited in its queue for too long.
     pub(crate) fn on_queue_timeout(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
-        if !self.requests.lives(request) {
+        if !self.requests.is_current(request) {
             return;
         }
         let Request { standing: ServerPhase::Queued(level, _), server, .. } = *self.requests.at(request.slot) else {
@@ -85,7 +85,7 @@ impl World {
 
     /// Fails a request whose server-side timeout has expired. Time spent in a queue counts toward this timeout.
     pub(crate) fn on_server_timeout(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
-        if self.requests.lives(request) && self.requests.at(request.slot).standing != ServerPhase::Outside {
+        if self.requests.is_current(request) && self.requests.at(request.slot).standing != ServerPhase::Outside {
             self.cancel_request_on_server(now, request.slot, calendar);
             self.send_api_response(now, request.slot, Outcome::ServerError, calendar);
         }
@@ -94,16 +94,16 @@ impl World {
     /// Cancels a request on its API server. If the request's CPU job was already submitted, the job runs to completion.
     /// The request keeps its seats until then.
     pub(super) fn cancel_request_on_server(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let request = self.requests.life(slot);
+        let request = self.requests.handle_of(slot);
         let Request { standing: server_phase, server, server_life, .. } = *self.requests.at(slot);
         let process = &mut self.api.servers[server.index()];
-        if process.life() != server_life {
+        if process.generation() != server_life {
             return self.requests.drop_from_server(slot);
         }
         match server_phase {
             ServerPhase::Outside | ServerPhase::Arriving | ServerPhase::Cancelled(_) => return,
             ServerPhase::Queued(level, queue) => {
-                process.flow_control.give_up(now, level, queue, request);
+                process.flow_control.cancel_queued_request(now, level, queue, request);
                 self.requests.at_mut(slot).standing = ServerPhase::Outside;
             }
             ServerPhase::OnCores(seat) => self.requests.at_mut(slot).standing = ServerPhase::Cancelled(seat),
@@ -112,7 +112,7 @@ impl World {
                 self.release_seats(now, slot, seat, calendar);
             }
         }
-        self.requests.at_mut(slot).next_try();
+        self.requests.at_mut(slot).start_etcd_attempt();
         self.dispatch_queued_requests(now, server, calendar);
     }
 
@@ -138,8 +138,8 @@ impl World {
                 cpu * weight,
             );
         }
-        let job = CpuJob::Request(self.requests.life(slot));
-        self.api.servers[server.index()].cores.wakes(self.model.parameters.api_server.wake_up_cpu);
+        let job = CpuJob::Request(self.requests.handle_of(slot));
+        self.api.servers[server.index()].cores.charge_wakeup_cpu(self.model.parameters.api_server.wake_up_cpu);
         self.submit_cpu_job(now, server, job, cpu, calendar);
     }
 
@@ -166,10 +166,13 @@ impl World {
         let bytes = (response_bytes as f64 * parameters.api_server.list_memory_factor) as u64;
         let cache_bytes = watch_cache_memory(&self.model, &self.cluster);
         self.requests.at_mut(slot).memory = bytes;
-        if !self.api.servers[server.index()].memory.takes(bytes, cache_bytes) {
+        if !self.api.servers[server.index()].memory.allocate(bytes, cache_bytes) {
             self.api.servers[server.index()].out_of_memory_cause = cause.filter(|_| matches!(op, ApiOp::Workload(..)));
             let after_this_instant = now + SimDuration::from_nanos(1); // after all other events at `now`
-            calendar.schedule(after_this_instant, Event::OutOfMemory(server, self.api.servers[server.index()].life()));
+            calendar.schedule(
+                after_this_instant,
+                Event::OutOfMemory(server, self.api.servers[server.index()].generation()),
+            );
         }
     }
 
@@ -195,7 +198,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let process = &self.api.servers[server.index()];
-        if process.life() != generation || !process.is_up() {
+        if process.generation() != generation || !process.is_up() {
             return;
         }
         let name = self.model.zone_name(process.zone);
@@ -234,14 +237,14 @@ impl World {
             let watchers =
                 self.request_costs().watcher_count(caller, op, server) + u64::from(kubelet_server == Some(server));
             let process = &mut self.api.servers[server.index()];
-            process.watch_cache.changes(now, resource);
+            process.watch_cache.record_change(now, resource);
             if resource == Resource::Pods {
                 process.pod_watches.dispatch(now, &process.watch_cache, &mut lagging);
             }
             let cpu = decoding + cpu_per_watcher * watchers;
             process.fan_out += cpu;
-            process.cores.wakes(wake_up_cpu);
-            process.cores.collects(cpu);
+            process.cores.charge_wakeup_cpu(wake_up_cpu);
+            process.cores.charge_fan_out_cpu(cpu);
             if process.fan_out >= min_batch_cpu {
                 let cpu = std::mem::take(&mut process.fan_out);
                 process.pod_watches.on_fan_out_submitted(&process.watch_cache);
@@ -256,10 +259,10 @@ impl World {
     /// Starts the queued requests that have acquired seats. If requests are still queued, schedules the next
     /// redistribution of seats.
     fn dispatch_queued_requests(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
-        while let Some((request, seat)) = self.api.servers[server.index()].flow_control.next_seated() {
+        while let Some((request, seat)) = self.api.servers[server.index()].flow_control.pop_dispatched() {
             self.execute_request(now, request.slot, seat, calendar);
         }
-        if let Some(at) = self.api.servers[server.index()].flow_control.alarm() {
+        if let Some(at) = self.api.servers[server.index()].flow_control.arm_borrowing_timer() {
             calendar.schedule(at.max(now), Event::RebalanceSeats(server));
         }
     }
@@ -267,7 +270,7 @@ impl World {
     /// Handles the timer for the periodic redistribution of an API server's seats among its priority levels. This timer
     /// is set only while requests are queued.
     pub(crate) fn on_borrowing_period_end(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
-        self.api.servers[server.index()].flow_control.period_ends(now);
+        self.api.servers[server.index()].flow_control.on_borrowing_period_end(now);
         self.dispatch_queued_requests(now, server, calendar);
     }
 
@@ -277,9 +280,9 @@ impl World {
         let request = self.requests.at_mut(slot);
         let (server, memory) = (request.server, std::mem::take(&mut request.memory));
         let process = &mut self.api.servers[server.index()];
-        process.memory.frees(memory);
-        if let Some(hold_time) = process.flow_control.leave(now, seat) {
-            let event = Event::ReleaseFinalSeats(server, seat.level, seat.width.last, process.life());
+        process.memory.free(memory);
+        if let Some(hold_time) = process.flow_control.finish_request(now, seat) {
+            let event = Event::ReleaseFinalSeats(server, seat.level, seat.width.last, process.generation());
             calendar.schedule(now + hold_time, event);
         }
     }
@@ -295,8 +298,8 @@ impl World {
         generation: u32,
         calendar: &mut Calendar,
     ) {
-        if self.api.servers[server.index()].life() == generation {
-            self.api.servers[server.index()].flow_control.last_seats_free(now, level, seats.into());
+        if self.api.servers[server.index()].generation() == generation {
+            self.api.servers[server.index()].flow_control.release_final_seats(now, level, seats.into());
             self.dispatch_queued_requests(now, server, calendar);
         }
     }
@@ -310,7 +313,7 @@ impl World {
         cpu: SimDuration,
         calendar: &mut Calendar,
     ) {
-        self.api.servers[server.index()].cores.arrive(now, job, cpu);
+        self.api.servers[server.index()].cores.submit(now, job, cpu);
         self.schedule_core_timers(server, calendar);
     }
 
@@ -323,7 +326,7 @@ impl World {
         generation: u32,
         calendar: &mut Calendar,
     ) {
-        let finished_job = self.api.servers[server.index()].cores.ask(now, core, generation);
+        let finished_job = self.api.servers[server.index()].cores.on_timer(now, core, generation);
         self.schedule_core_timers(server, calendar);
         match finished_job {
             Some(CpuJob::Request(request)) => self.on_request_cpu_done(now, request, calendar),
@@ -335,13 +338,13 @@ impl World {
     }
 
     fn schedule_core_timers(&mut self, server: ApiServerId, calendar: &mut Calendar) {
-        while let Some(timer) = self.api.servers[server.index()].cores.next_ring() {
+        while let Some(timer) = self.api.servers[server.index()].cores.pop_timer() {
             calendar.schedule(timer.at, Event::Core(server, timer.core, timer.generation));
         }
     }
 
     fn on_request_cpu_done(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
-        if !self.requests.lives(request) {
+        if !self.requests.is_current(request) {
             return;
         }
         let Request { standing: server_phase, server, aim: op, cause, .. } = *self.requests.at(request.slot);
@@ -384,7 +387,8 @@ impl World {
         let server = request.server;
         let server_phase = std::mem::replace(&mut request.standing, ServerPhase::Outside);
         if let ServerPhase::OnCores(seat) | ServerPhase::InEtcd(seat) = server_phase {
-            if outcome == Outcome::Succeeded && self.api_fast_path.is_marked_for_sampling(self.requests.life(slot)) {
+            if outcome == Outcome::Succeeded && self.api_fast_path.is_marked_for_sampling(self.requests.handle_of(slot))
+            {
                 self.record_request_sample(now, slot, seat);
             }
             self.release_seats(now, slot, seat, calendar);

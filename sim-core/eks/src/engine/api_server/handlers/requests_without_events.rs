@@ -27,8 +27,8 @@ impl World {
         };
         let responded_at = self.complete_request_without_events(now, caller, op, &fast_path_request);
         let observed_at = responded_at - fast_path_request.sample.server_to_client_latency
-            + self.watch_delay(WatchedObject::Heartbeat(node));
-        self.cluster.node_lifecycle.heartbeat(node, now, observed_at);
+            + self.draw_watch_delay(WatchedObject::Heartbeat(node));
+        self.cluster.node_lifecycle.record_heartbeat(node, now, observed_at);
         self.on_kubelet_response(responded_at, node, op, Outcome::Succeeded, None, calendar);
     }
 
@@ -87,15 +87,15 @@ impl World {
         if may_get_goaway || !self.check_fast_path_enabled(now) || !self.is_eligible_for_fast_path(caller, op) {
             return None;
         }
-        let (connection, request_key) = (self.main_connection(caller), self.peek_request_rng_key(caller));
+        let (connection, request_key) = (self.ensure_main_connection(caller), self.peek_request_rng_key(caller));
         let server =
-            self.fast_path_server_for_connection(now, connection, priority_level(&self.model.parameters, caller, op))?;
+            self.select_fast_path_server(now, connection, priority_level(&self.model.parameters, caller, op))?;
         let sample = self.api_fast_path.pick_sample(self.key, now, server, op, request_key)?;
         let fast_path_request = self.try_authenticate_without_events(now, caller, sample, request_key)?;
         let connection = self.connections.at_mut(connection);
         (connection.last_sent, connection.last_read) = (now, now + fast_path_request.latency());
         if let (Caller::Kubelet(_), NetworkLocation::Zone(zone)) = (caller, connection.origin.place) {
-            self.metrics.struck_zone.succeeds(connection.last_read, now, zone);
+            self.metrics.struck_zone.record_success(connection.last_read, now, zone);
         }
         Some(fast_path_request)
     }
@@ -107,8 +107,8 @@ impl World {
         let caller = Caller::External(client);
         let is_routine = self.check_fast_path_enabled(now) && self.is_eligible_for_fast_path(caller, op);
         if !is_routine
-            || !self.can_serve_command_immediately(now, client, op)
-            || self.api_fast_path.is_in_sampling_interval(self.key, now)
+            || !self.check_command_served_immediately(now, client, op)
+            || self.api_fast_path.check_sampling_interval(self.key, now)
         {
             return None;
         }
@@ -124,9 +124,9 @@ impl World {
 
     /// Whether the latency and cost of an external client's command should be recorded, so that later commands can
     /// reuse them. The command must be eligible for the fast path.
-    pub(super) fn should_sample_command(&mut self, now: SimTime, client: u32, op: ApiOp) -> bool {
-        self.can_serve_command_immediately(now, client, op)
-            && (self.api_fast_path.is_in_sampling_interval(self.key, now)
+    pub(super) fn decide_command_sampling(&mut self, now: SimTime, client: u32, op: ApiOp) -> bool {
+        self.check_command_served_immediately(now, client, op)
+            && (self.api_fast_path.check_sampling_interval(self.key, now)
                 || self.api_fast_path.clients[client as usize].samples.count(op.verb().0) < MIN_SAMPLES_FOR_COMMANDS)
     }
 
@@ -135,7 +135,7 @@ impl World {
     ///
     /// The function queries the client's DNS resolver in the same way as a fully simulated request. Cached DNS records
     /// therefore expire at the same times with and without the fast path.
-    fn can_serve_command_immediately(&mut self, now: SimTime, client: u32, op: ApiOp) -> bool {
+    fn check_command_served_immediately(&mut self, now: SimTime, client: u32, op: ApiOp) -> bool {
         let origin = self.clients.external_clients[client as usize].origin;
         let addresses = self.resolve_api_endpoint(now, ConnectionOwner::External(client), origin);
         let lookup = (addresses, self.api_fast_path.check_count);

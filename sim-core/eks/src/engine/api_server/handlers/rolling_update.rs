@@ -55,7 +55,7 @@ impl World {
     /// later if the update is rejected.
     #[cold]
     pub(crate) fn on_forced_upgrade_due(&mut self, now: SimTime, attempt: u32, calendar: &mut Calendar) {
-        let old = self.api.fleet.kind();
+        let old = self.api.fleet.spec();
         if old.minor != self.model.cluster.version.minor {
             return;
         }
@@ -72,7 +72,7 @@ impl World {
 
     /// Starts an upgrade of the control plane to the next minor version, unless the version skew forbids it.
     pub(crate) fn start_control_plane_upgrade(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let spec = ApiServerSpec { minor: self.api.fleet.kind().minor + 1, ..self.api.fleet.kind() };
+        let spec = ApiServerSpec { minor: self.api.fleet.spec().minor + 1, ..self.api.fleet.spec() };
         if let Some((group, kubelet)) = find_node_group_blocking_upgrade(&self.model, &self.cluster, spec.minor) {
             let (subject, name) = (u64::from(self.api.fleet.rolls()) + 1, &self.model.cluster.node_groups[group].name);
             let text = || {
@@ -104,8 +104,9 @@ impl World {
     pub(crate) fn record_missing_ami(&mut self, now: SimTime, group: GroupId, minor: u32) -> bool {
         let (planned, state) =
             (&self.model.cluster.node_groups[group.index()], &self.cluster.node_groups[group.index()]);
-        let is_missing =
-            state.has() > 0 && planned.ami.is_published_for(state.kubelet) && !planned.ami.is_published_for(minor);
+        let is_missing = state.instance_count() > 0
+            && planned.ami.is_published_for(state.kubelet)
+            && !planned.ami.is_published_for(minor);
         if is_missing {
             let text = || {
                 format!(
@@ -120,7 +121,7 @@ impl World {
 
     /// Starts a change of the control plane's tier.
     pub(crate) fn start_tier_change(&mut self, now: SimTime, tier: Tier, calendar: &mut Calendar) {
-        if self.api.fleet.kind().tier == tier {
+        if self.api.fleet.spec().tier == tier {
             self.reject_update_if_blocked(now, Some("the control plane is already on this tier"));
             return;
         }
@@ -143,8 +144,8 @@ impl World {
         } else {
             0
         };
-        let spec = ApiServerSpec { tier, step, ..self.api.fleet.kind() };
-        let text = format!("control plane tier change from {} to {tier} begins", self.api.fleet.kind().tier);
+        let spec = ApiServerSpec { tier, step, ..self.api.fleet.spec() };
+        let text = format!("control plane tier change from {} to {tier} begins", self.api.fleet.spec().tier);
         self.try_start_control_plane_update(now, RollingUpdateReason::Tier, spec, text, calendar);
     }
 
@@ -215,11 +216,11 @@ impl World {
         let old: Vec<ApiServerId> = self
             .api
             .fleet
-            .with(ServerInstanceState::Serving)
-            .chain(self.api.fleet.with(ServerInstanceState::Launching))
+            .servers_with_role(ServerInstanceState::Serving)
+            .chain(self.api.fleet.servers_with_role(ServerInstanceState::Launching))
             .collect();
-        let count = match spec.tier == self.api.fleet.kind().tier {
-            true => self.api.fleet.wanted(),
+        let count = match spec.tier == self.api.fleet.spec().tier {
+            true => self.api.fleet.desired_count(),
             false => self.parameters_for_server_spec(spec).api_server.count as usize,
         };
         let zones = self.api.pick_zones_for_update(&self.zones, &old, count);
@@ -310,7 +311,7 @@ impl World {
         }
         self.update_control_plane_price(now);
         if !self.etcd.uses_journal_backend() {
-            let parameters = self.parameters_for_server_spec(self.api.fleet.kind());
+            let parameters = self.parameters_for_server_spec(self.api.fleet.spec());
             self.etcd.database.set_quota((parameters.etcd.quota_gb * BYTES_PER_GB) as u64);
         }
         let summary = match update.reason {
@@ -354,12 +355,12 @@ impl World {
             self.terminate_server_instance(now, server, cause, calendar);
         }
         let zones = self.api.pick_zones_for_update(&self.zones, &update.old[..update.removed], update.removed);
-        let spec = self.api.fleet.kind();
+        let spec = self.api.fleet.spec();
         let new =
             zones.into_iter().filter_map(|zone| self.launch_api_server(now, zone, spec, cause, calendar)).collect();
         let rollback =
             RollingUpdate { kind: spec, began: now, old: serving, new, removed: 0, returning: false, cause, ..update };
-        self.store_and_schedule_rolling_update(rollback, self.api.fleet.wanted(), calendar);
+        self.store_and_schedule_rolling_update(rollback, self.api.fleet.desired_count(), calendar);
     }
 
     fn record_rolling_update_event(
@@ -384,8 +385,9 @@ fn forced_upgrade_delay(parameters: &Parameters, key: RunKey, attempt: u32) -> S
 /// group's index and the minor version of its kubelets.
 fn find_node_group_blocking_upgrade(model: &Model, cluster: &ClusterState, minor: u32) -> Option<(usize, u32)> {
     let groups = cluster.node_groups.iter().zip(&model.cluster.node_groups);
-    let is_too_old =
-        |group: &NodeGroup| group.has() > 0 && group.kubelet + max_kubelet_version_skew(group.kubelet) < minor;
+    let is_too_old = |group: &NodeGroup| {
+        group.instance_count() > 0 && group.kubelet + max_kubelet_version_skew(group.kubelet) < minor
+    };
     let at = { groups }.position(|(group, planned)| planned.managed && is_too_old(group))?;
     Some((at, cluster.node_groups[at].kubelet))
 }

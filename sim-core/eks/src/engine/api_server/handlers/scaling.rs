@@ -30,12 +30,13 @@ impl World {
     pub(crate) fn evaluate_control_plane_scaling(&mut self, now: SimTime, calendar: &mut Calendar) {
         calendar.schedule(now + self.model.parameters.scaling.period, Event::Scaling);
         let utilization = self.api.measure_utilization(&self.model.parameters);
-        let spec = self.api.fleet.kind();
+        let spec = self.api.fleet.spec();
         if self.api.fleet.roll().is_some() || spec.tier != Tier::Standard {
             return;
         }
         let step_for_nodes = control_plane_scaling_step(&self.model, self.cluster.node_objects());
-        let Some(step) = self.api.scaling.look(utilization, step_for_nodes, spec.step, &self.model.parameters.scaling)
+        let Some(step) =
+            self.api.scaling.evaluate(utilization, step_for_nodes, spec.step, &self.model.parameters.scaling)
         else {
             return;
         };

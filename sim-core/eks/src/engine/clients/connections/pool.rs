@@ -113,7 +113,7 @@ impl Connections {
 
     /// Closes a connection. Unless it is a main one, it is removed once its requests have ended.
     pub(crate) fn close(&mut self, slot: u32) {
-        self.turn(slot, ConnectionState::Closed);
+        self.transition(slot, ConnectionState::Closed);
         let Some(main) = self.memberships[slot as usize].main.take() else { return };
         let pool = self.pools.get_mut(&main).expect("a further connection is in a pool");
         pool.dialing.remove(&self.table[slot as usize].number);
@@ -122,7 +122,7 @@ impl Connections {
             self.pools.remove(&main);
         }
         self.at_mut(slot).retired = true;
-        if self.is_over(slot) {
+        if self.is_drained(slot) {
             self.remove(slot);
         }
     }

@@ -42,7 +42,7 @@ impl World {
         let picks = (0..MAX_POD_PICK_ATTEMPTS).map_while(|_| (pods > 0).then(|| PodId(draw.below(pods) as u32)));
         let is_running = |pod: &PodId| {
             let state = &self.cluster.pods[pod.index()];
-            state.object() == PodObjectState::Bound && state.is_served()
+            state.object() == PodObjectState::Bound && state.is_service_endpoint()
         };
         if let Some(pod) = { picks }.find(is_running) {
             self.send_api_request(now, Caller::Churn(number), ApiOp::DeleteAnyPod(pod), None, calendar);

@@ -40,7 +40,7 @@ const INITIAL_CONNECTION_STREAM: StreamId = StreamId::new("connection/first");
 impl World {
     /// Returns a caller's main connection. An external client gets a new connection for each request.
     #[inline]
-    pub(crate) fn main_connection(&mut self, caller: Caller) -> u32 {
+    pub(crate) fn ensure_main_connection(&mut self, caller: Caller) -> u32 {
         match caller {
             Caller::Kubelet(node) => self.clients.kubelets[node.index()].connection,
             Caller::Component(component, server) => self.api.loopback_connections[component.index()][server.index()],
@@ -107,7 +107,7 @@ impl World {
         let zone = self.api.servers[server.index()].zone;
         let slot = self.connections.add(ConnectionOwner::Component(component, server), control_plane_origin(zone));
         let address = Address::balancer(zone);
-        self.connections.turn(slot, ConnectionState::Open { through: address, server, silent: None });
+        self.connections.transition(slot, ConnectionState::Open { through: address, server, silent: None });
         slot
     }
 
@@ -116,7 +116,7 @@ impl World {
         if let ConnectionOwner::Component(_, server) = self.connections.at(slot).owner {
             return self.dial_loopback(now, slot, server, calendar);
         }
-        let reference = self.connections.turn(slot, ConnectionState::Resolving { since: now });
+        let reference = self.connections.transition(slot, ConnectionState::Resolving { since: now });
         self.connections.at_mut(slot).dials += 1;
         let lookup = self.network_view().dns_lookup_time(self.key, &self.connections, now, slot);
         calendar.schedule(now + lookup, Event::Connection(reference, ConnectionStep::Resolved));
@@ -131,7 +131,7 @@ impl World {
         step: ConnectionStep,
         calendar: &mut Calendar,
     ) {
-        if !self.connections.lives(connection) {
+        if !self.connections.is_current(connection) {
             return;
         }
         let slot = connection.slot;
@@ -230,7 +230,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let ConnectionState::Dialing { address, far: peer, until: times_out_at, .. } = state else { return };
-        let reference = self.connections.turn(slot, state);
+        let reference = self.connections.transition(slot, state);
         let origin = self.connections.at(slot).origin;
         let (at, step) = match peer {
             Peer::Answers(server) => {
@@ -259,7 +259,7 @@ impl World {
         let peer = if is_listening { Peer::Answers(server) } else { Peer::Refuses(server) };
         let untried = Addresses::default();
         let state = ConnectionState::Dialing { since: now, address, rest: untried, far: peer, tried: now, until: now };
-        let reference = self.connections.turn(slot, state);
+        let reference = self.connections.transition(slot, state);
         let parameters = &self.model.parameters;
         let mut draw = self.connections.rng_for_dial(self.key, slot, 0);
         let round_trip = parameters.network.loopback.duration(&mut draw) * 2;
@@ -370,15 +370,16 @@ impl World {
         if let Some(acl) = self.network_view().acl_denying_address(origin, address) {
             return acl.cause;
         }
-        let nat = self.vpc.ways(origin.site).public_nat.filter(|_| matches!(address.of(), AddressOwner::Balancer(_)));
-        let gateway_outage = |nat| self.zones.dark_since(self.vpc.zone_of_nat(nat));
+        let nat =
+            self.vpc.access_of(origin.site).public_nat.filter(|_| matches!(address.of(), AddressOwner::Balancer(_)));
+        let gateway_outage = |nat| self.zones.power_off_since(self.vpc.zone_of_nat(nat));
         let gateway = nat.filter(|nat| !self.network_view().is_nat_up(*nat));
         let gateway =
             gateway.and_then(|nat| gateway_outage(nat).map_or(self.network.vpc_change_cause, |(_, cause)| cause));
         let zone = self.network.zone_of_address(address);
-        let zone_outage = self.zones.dark_since(zone).and_then(|(_, cause)| cause);
+        let zone_outage = self.zones.power_off_since(zone).and_then(|(_, cause)| cause);
         let interface_failure = match address.of() {
-            AddressOwner::Interface(_) => self.network.interfaces.struck(zone).and_then(|(_, cause)| cause),
+            AddressOwner::Interface(_) => self.network.interfaces.zone_fault(zone).and_then(|(_, cause)| cause),
             AddressOwner::Balancer(_) => None,
         };
         let is_behind = |server: &&ApiServer| self.api.nlb.cross_zone() || server.zone == zone;
@@ -425,7 +426,7 @@ impl World {
             let mut draw = self.connections.rng_for_dial(self.key, slot, 0);
             return self.schedule_dial_result(now, slot, state, &mut draw, calendar);
         }
-        let reference = self.connections.life(slot);
+        let reference = self.connections.handle_of(slot);
         let parameters = &self.model.parameters.connection;
         let cpu = self.connections.draw_handshake_cpu_time(&self.model.parameters, self.key, slot);
         calendar.schedule(now + parameters.tls_timeout, Event::Connection(reference, ConnectionStep::HandshakeSilent));
@@ -441,7 +442,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let slot = connection.slot;
-        if !self.connections.lives(connection) {
+        if !self.connections.is_current(connection) {
             return;
         }
         let ConnectionState::Dialing { address, far: Peer::Answers(server), .. } = self.connections.at(slot).state
@@ -535,8 +536,8 @@ impl World {
             connection.cause = cause;
             if !self.model.modes.explicit_read_idle {
                 let timers = &self.model.parameters.connection;
-                let at = connection.given_up_at(now, timers.read_idle, timers.ping_timeout);
-                calendar.schedule(at, Event::Connection(self.connections.life(slot), ConnectionStep::GivenUp));
+                let at = connection.health_check_deadline(now, timers.read_idle, timers.ping_timeout);
+                calendar.schedule(at, Event::Connection(self.connections.handle_of(slot), ConnectionStep::GivenUp));
             }
         }
     }
@@ -555,7 +556,7 @@ impl World {
                 continue;
             };
             if has_recovered(address, server) && self.network_view().is_path_up(connection.origin, address, server) {
-                calendar.schedule(now, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
+                calendar.schedule(now, Event::Connection(self.connections.handle_of(slot), ConnectionStep::Reset));
             }
         }
     }
@@ -626,7 +627,7 @@ impl World {
                     tried: first_syn_at,
                     until: times_out_at,
                 };
-                let reference = self.connections.turn(slot, state);
+                let reference = self.connections.transition(slot, state);
                 calendar.schedule(now, Event::Connection(reference, ConnectionStep::AddressRefused));
             }
         }
@@ -634,7 +635,7 @@ impl World {
             let slot = self.api.loopback_connections[component.index()][target.index()];
             if matches!(self.connections.at(slot).state, ConnectionState::Open { .. }) {
                 self.connections.at_mut(slot).cause = cause;
-                calendar.schedule(now, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
+                calendar.schedule(now, Event::Connection(self.connections.handle_of(slot), ConnectionStep::Reset));
             }
         }
     }
@@ -661,7 +662,8 @@ impl World {
             let connection = self.connections.at_mut(slot);
             (connection.cause, connection.is_forgotten) = (cause, true);
             if is_reachable {
-                calendar.schedule(now + delay, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
+                calendar
+                    .schedule(now + delay, Event::Connection(self.connections.handle_of(slot), ConnectionStep::Reset));
             }
         }
     }
@@ -676,7 +678,7 @@ impl World {
             }
             let draw = &mut self.connections.rng_for_dial(self.key, slot, GOAWAY_DELAY_SUBSTREAM);
             let delay = self.network_view().one_way_delay(connection.origin, address, server, draw);
-            calendar.schedule(now + delay, Event::Connection(self.connections.life(slot), ConnectionStep::GoAway));
+            calendar.schedule(now + delay, Event::Connection(self.connections.handle_of(slot), ConnectionStep::GoAway));
         }
     }
 
@@ -712,7 +714,7 @@ impl World {
 
     fn on_read_idle_timer(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let timers = &self.model.parameters.connection;
-        let reference = self.connections.life(slot);
+        let reference = self.connections.handle_of(slot);
         let connection = self.connections.at_mut(slot);
         let ConnectionState::Open { silent, .. } = connection.state else { return };
         if now < connection.last_read + timers.read_idle {

@@ -97,7 +97,7 @@ impl World {
             return Some(format!("the network interface of the API server in {zone} is unreachable"));
         };
         let name = self.model.zone_name(node_zone);
-        if !self.cluster.nodes[node.index()].lives() {
+        if !self.cluster.nodes[node.index()].is_running() {
             return Some(format!("the node in {name} is down"));
         }
         if let Some(acl) = self.network_view().acl_denying_interface(interface, self.network_origin_of(node).site) {
@@ -118,7 +118,8 @@ impl World {
             return self.finish_request_on_server(now, slot, Outcome::Succeeded, calendar);
         };
         let origin = connection.origin;
-        let generations = (self.api.servers[server.index()].life(), self.cluster.nodes[node.index()].life());
+        let generations =
+            (self.api.servers[server.index()].generation(), self.cluster.nodes[node.index()].generation());
         let (stream_slot, generation) =
             self.clients.exec_streams.open(client, origin, address, (server, generations.0), (node, generations.1));
         let ApiOp::Exec(command) = op else { unreachable!("only exec opens streams") };
@@ -147,13 +148,13 @@ impl World {
             let Some(stream) = self.clients.exec_streams.at(slot, generation).copied() else { continue };
             let (server, server_generation) = stream.server;
             let process = &self.api.servers[server.index()];
-            if process.life() != server_generation && !process.is_silent() {
+            if process.generation() != server_generation && !process.is_silent() {
                 self.disconnect_exec_stream(now, slot, cause, DisconnectReason::ServerStopped);
                 continue;
             }
-            let is_reachable = process.life() == server_generation
+            let is_reachable = process.generation() == server_generation
                 && self.network_view().is_path_up(stream.origin, stream.through, server)
-                && self.cluster.nodes[stream.node.0.index()].life() == stream.node.1
+                && self.cluster.nodes[stream.node.0.index()].generation() == stream.node.1
                 // Routes and security groups are not checked, because they only affect new connections.
                 && self.describe_kubelet_path_failure(server, stream.node.0).is_none();
             match (is_reachable, stream.silent) {

@@ -47,10 +47,10 @@ impl World {
     pub(crate) fn on_external_command_due(&mut self, now: SimTime, client: u32, command: u32, calendar: &mut Calendar) {
         self.schedule_next_external_command(now, client, calendar);
         if self.clients.is_external_client_host_down(&self.zones, client) {
-            return self
-                .metrics
-                .clients
-                .cannot_begin(now, self.vpc.kind_of(self.clients.external_clients[client as usize].origin.site));
+            return self.metrics.clients.record_unsent_request(
+                now,
+                self.vpc.kind_of(self.clients.external_clients[client as usize].origin.site),
+            );
         }
         let op = match self.clients.external_clients[client as usize].class {
             ExternalClient::Ci => ApiOp::Apply(command),
@@ -80,7 +80,7 @@ impl World {
         let is_in_zone =
             |origin: &Origin| origin.place == NetworkLocation::Zone(zone) && origin.site != SiteId::CONTROL_PLANE;
         for external in self.clients.external_clients.iter_mut().filter(|external| is_in_zone(&external.origin)) {
-            external.users_outage.failed(now);
+            external.users_outage.record_failure(now);
         }
     }
 
@@ -108,14 +108,14 @@ impl World {
         }
         let (external, parameters) = (&mut self.clients.external_clients[client as usize], &self.model.parameters);
         if let ApiOp::Apply(command) | ApiOp::Get(command) | ApiOp::List(command) = op
-            && external.retries_request(op, outcome, parameters.informer.retries)
+            && external.try_count_retry(op, outcome, parameters.informer.retries)
         {
             return calendar.schedule(now + self.clients.current_retry_after, Event::CiRetry(client, command));
         }
         match op {
-            ApiOp::Apply(job) if outcome == Outcome::Succeeded => external.job_succeeded(job),
+            ApiOp::Apply(job) if outcome == Outcome::Succeeded => external.record_job_success(job),
             ApiOp::Apply(job) => {
-                if let Some(delay) = external.job_failed(job, &parameters.ci) {
+                if let Some(delay) = external.record_job_failure(job, &parameters.ci) {
                     return calendar.schedule(now + delay, Event::CiRetry(client, job));
                 }
                 let message = || "CI job failed on its last attempt".to_owned();

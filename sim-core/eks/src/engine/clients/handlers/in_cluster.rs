@@ -55,7 +55,7 @@ impl World {
                 let connection =
                     self.open_initial_connection_to(server, ConnectionOwner::Workload(process), origin, calendar);
                 self.clients.in_cluster_processes[process as usize].connection = connection;
-                self.clients.in_cluster_processes[process as usize].starts();
+                self.clients.in_cluster_processes[process as usize].start();
                 for worker in self.clients.workers_of_process(process) {
                     self.start_worker_at_time_zero(worker, calendar);
                 }
@@ -79,7 +79,7 @@ impl World {
             return calendar.schedule(first, Event::InClusterClient(worker, state.generation(), ApiClientStep::Due));
         }
         let ConnectionState::Open { server, .. } = self.connections.at(state.connection).state else { return };
-        self.clients.workers[worker as usize].informer.lists(SimTime::ZERO);
+        self.clients.workers[worker as usize].informer.record_list(SimTime::ZERO);
         let generation = self.open_worker_watch(SimTime::ZERO, worker, server);
         let ends_at = SimTime::ZERO
             + draw_watch_timeout(&self.model.parameters, self.key, rng_key_of_worker(worker), generation)
@@ -174,7 +174,7 @@ impl World {
             self.clients.sampling.pause_through(now);
             update_sampling(self, now, calendar);
         }
-        self.clients.in_cluster_processes[process as usize].starts();
+        self.clients.in_cluster_processes[process as usize].start();
         let generation = self.clients.in_cluster_processes[process as usize].generation();
         for worker in self.clients.workers_of_process(process) {
             let mut draw = self.key.draw(START_DELAY_STREAM, u64::from(worker), u64::from(generation));
@@ -186,7 +186,7 @@ impl World {
     }
 
     fn stop_client_process(&mut self, now: SimTime, process: u32) {
-        if !self.clients.in_cluster_processes[process as usize].ends() {
+        if !self.clients.in_cluster_processes[process as usize].stop() {
             return;
         }
         self.abandon_connection(now, self.clients.in_cluster_processes[process as usize].connection);
@@ -195,7 +195,7 @@ impl World {
             self.clients.workers[worker as usize].informer.lag = None;
             super::outage_metrics::log_stopped_worker(self, now, worker);
         }
-        self.clients.in_cluster_processes[process as usize].outage.ends(now);
+        self.clients.in_cluster_processes[process as usize].outage.on_client_stopped(now);
     }
 
     /// Handles a timer of an in-cluster client's worker. Ignores timers that were set before the process or its watch
@@ -230,7 +230,7 @@ impl World {
                 update_sampling(self, now, calendar);
             }
             ApiClientStep::Due => {
-                let send_at = self.clients.in_cluster_processes[process].turn(now);
+                let send_at = self.clients.in_cluster_processes[process].reserve_token(now);
                 if send_at <= now {
                     return self.send_worker_request(now, worker, calendar);
                 }
@@ -270,7 +270,7 @@ impl World {
         let informer = &mut self.clients.workers[worker as usize].informer;
         match (outcome, op) {
             (Outcome::Succeeded, ApiOp::Workload(InClusterCall::Fill, _)) => {
-                informer.lists(now);
+                informer.record_list(now);
                 self.send_worker_request(now, worker, calendar);
             }
             (Outcome::Succeeded, ApiOp::Workload(InClusterCall::Watch, _)) => {
@@ -282,7 +282,7 @@ impl World {
                     self.model.workloads[self.clients.in_cluster_processes[process].client as usize].interval;
                 self.schedule_worker_request(now + interval, worker, calendar);
             }
-            (Outcome::TooManyRequests, _) if informer.may_retry(self.model.parameters.informer.retries) => {
+            (Outcome::TooManyRequests, _) if informer.try_count_retry(self.model.parameters.informer.retries) => {
                 self.schedule_worker_request(now + self.clients.current_retry_after, worker, calendar);
             }
             _ => self.retry_worker_request(now, worker, calendar),
@@ -298,7 +298,7 @@ impl World {
         }
         let backoff = &mut self.clients.workers[worker as usize].informer.backoff;
         let fraction = self.key.draw(BACKOFF_JITTER_STREAM, u64::from(worker), backoff.failures()).uniform();
-        let delay = backoff.failed(now, fraction, &self.model.parameters.informer);
+        let delay = backoff.record_failure(now, fraction, &self.model.parameters.informer);
         self.schedule_worker_request(now + delay, worker, calendar);
     }
 

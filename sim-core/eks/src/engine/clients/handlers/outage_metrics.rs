@@ -45,8 +45,8 @@ impl World {
         }
         if let (Caller::External(client), Some(metrics_index)) = (caller, metrics_index) {
             let outage = &mut self.clients.external_clients[client as usize].users_outage;
-            if let Some(duration) = outage.hears(now, started_at, outcome) {
-                self.metrics.clients.outage(metrics_index, duration);
+            if let Some(duration) = outage.record_outcome(now, started_at, outcome) {
+                self.metrics.clients.record_outage(metrics_index, duration);
             }
         }
         let outage = match caller {
@@ -61,10 +61,10 @@ impl World {
                 &mut self.api.component_clients[component.index()][server.index()].outage
             }
         };
-        if let Some(duration) = outage.hears(now, started_at, outcome) {
-            self.metrics.requests.outage(op.class(), duration);
+        if let Some(duration) = outage.record_outcome(now, started_at, outcome) {
+            self.metrics.requests.record_outage(op.class(), duration);
             if let (Caller::Workload(_), Some(metrics_index)) = (caller, metrics_index) {
-                self.metrics.clients.outage(metrics_index, duration);
+                self.metrics.clients.record_outage(metrics_index, duration);
             }
         }
     }
@@ -100,18 +100,18 @@ impl World {
         let processes = self.clients.in_cluster_processes.iter().map(|process| (ClientClass::Workload, process.outage));
         let submitter = std::iter::once((ClientClass::Submitter, self.clients.load_generator.outage));
         for (class, outage) in kubelets.chain(components).chain(externals).chain(submitter).chain(processes) {
-            if let Some(duration) = outage.lasts(end) {
-                self.metrics.requests.outage(class, duration);
+            if let Some(duration) = outage.longest_unresolved_outage(end) {
+                self.metrics.requests.record_outage(class, duration);
             }
         }
         for external in &self.clients.external_clients {
-            if let Some(duration) = external.users_outage.lasts(end) {
-                self.metrics.clients.outage(self.vpc.kind_of(external.origin.site), duration);
+            if let Some(duration) = external.users_outage.longest_unresolved_outage(end) {
+                self.metrics.clients.record_outage(self.vpc.kind_of(external.origin.site), duration);
             }
         }
         for process in &self.clients.in_cluster_processes {
-            if let Some(duration) = process.outage.lasts(end) {
-                self.metrics.clients.outage(self.model.clients.len() + process.client as usize, duration);
+            if let Some(duration) = process.outage.longest_unresolved_outage(end) {
+                self.metrics.clients.record_outage(self.model.clients.len() + process.client as usize, duration);
             }
         }
     }

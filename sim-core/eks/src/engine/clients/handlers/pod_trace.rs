@@ -29,7 +29,9 @@ impl World {
         let Some(first) = model.pod_trace.as_ref().and_then(|trace| trace.rows.first()) else { return };
         let connection =
             self.open_initial_connection(ConnectionOwner::Submitter, self.pod_submitter_origin(), calendar);
-        self.clients.load_generator.begins(connection, model.pod_trace.as_ref().map_or(0, |trace| trace.rows.len()));
+        self.clients
+            .load_generator
+            .initialize(connection, model.pod_trace.as_ref().map_or(0, |trace| trace.rows.len()));
         calendar.schedule(first.arrival, Event::PodArrives(0));
     }
 
@@ -51,7 +53,7 @@ impl World {
     /// Creates the pod of a trace row. Does nothing if the pod was already created, which happens when the client
     /// retries a request that had in fact been committed.
     pub(crate) fn create_trace_pod(&mut self, now: SimTime, row: u32, cause: Cause, calendar: &mut Calendar) {
-        if !self.clients.load_generator.creates(row) {
+        if !self.clients.load_generator.mark_created(row) {
             return;
         }
         let Some(trace) = &self.model.pod_trace else { return };
@@ -73,7 +75,7 @@ impl World {
         let Some(row) = state.row() else { return };
         let Some(trace) = &self.model.pod_trace else { return };
         let finishes_at = now + trace.rows[row as usize].duration;
-        calendar.schedule(finishes_at, Event::Pod(pod, state.life(), PodStep::Stopped));
+        calendar.schedule(finishes_at, Event::Pod(pod, state.generation(), PodStep::Stopped));
     }
 
     /// Applies the committed final status of a pod that has completed, or that its kubelet has evicted. Frees the pod's
@@ -120,7 +122,7 @@ impl World {
         match op {
             ApiOp::SubmitPod(row) => calendar.schedule(retry_at, Event::ResubmitTracePod(row)),
             ApiOp::DeleteFinishedPod(pod) => {
-                let generation = self.cluster.pods[pod.index()].life();
+                let generation = self.cluster.pods[pod.index()].generation();
                 calendar.schedule(retry_at, Event::Pod(pod, generation, PodStep::FinishSeen));
             }
             _ => {}

@@ -36,8 +36,8 @@ impl World {
     pub(crate) fn start_kubelet_watches(&mut self, node: NodeId, calendar: &mut Calendar) {
         let kubelet = &mut self.clients.kubelets[node.index()];
         let ConnectionState::Open { server, .. } = self.connections.at(kubelet.connection).state else { return };
-        kubelet.informer.lists(SimTime::ZERO);
-        let generation = kubelet.informer.watches(server);
+        kubelet.informer.record_list(SimTime::ZERO);
+        let generation = kubelet.informer.start_watches(server);
         self.api.watchers[server.index()].kubelets += 1;
         let time = draw_watch_timeout(&self.model.parameters, self.key, u64::from(node.0), generation);
         let remaining = time.scaled(self.key.draw(FIRST_TIMEOUT_OFFSET_STREAM, u64::from(node.0), 0).uniform());
@@ -103,12 +103,14 @@ impl World {
         let kubelet = &mut self.clients.kubelets[node.index()];
         match (outcome, op) {
             (Outcome::Succeeded, ApiOp::ListWatched(_)) => {
-                kubelet.informer.lists(now);
+                kubelet.informer.record_list(now);
                 self.on_kubelet_relisted(now, node, calendar);
                 self.send_kubelet_list_or_watch(now, node, calendar);
             }
             (Outcome::Succeeded, _) => self.on_kubelet_watch_accepted(now, node, calendar),
-            (Outcome::TooManyRequests, _) if kubelet.informer.may_retry(self.model.parameters.informer.retries) => {
+            (Outcome::TooManyRequests, _)
+                if kubelet.informer.try_count_retry(self.model.parameters.informer.retries) =>
+            {
                 let generation = kubelet.informer.generation();
                 let retry_at = now + self.clients.current_retry_after;
                 calendar.schedule(retry_at, Event::Watches(node, generation, WatchStep::Again));
@@ -120,13 +122,13 @@ impl World {
     fn on_kubelet_watch_accepted(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let kubelet = &mut self.clients.kubelets[node.index()];
         let ConnectionState::Open { server, .. } = self.connections.at(kubelet.connection).state else { return };
-        let synced_until = kubelet.informer.seen().unwrap_or(SimTime::ZERO);
+        let synced_until = kubelet.informer.synced_until().unwrap_or(SimTime::ZERO);
         let cache = &self.api.servers[server.index()].watch_cache;
         if !RESOURCES_WATCHED_BY_NODES.iter().all(|resource| cache.can_resume(*resource, synced_until)) {
-            kubelet.informer.breaks(None); // the resource version is too old
+            kubelet.informer.stop_watches(None); // the resource version is too old
             return self.back_off_kubelet_watch(now, node, calendar);
         }
-        let generation = kubelet.informer.watches(server);
+        let generation = kubelet.informer.start_watches(server);
         self.api.watchers[server.index()].kubelets += 1;
         let ends_at = now + draw_watch_timeout(&self.model.parameters, self.key, u64::from(node.0), generation);
         calendar.schedule(ends_at, Event::Watches(node, generation, WatchStep::Ended));
@@ -136,7 +138,7 @@ impl World {
     fn back_off_kubelet_watch(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let informer = &mut self.clients.kubelets[node.index()].informer;
         let fraction = self.key.draw(BACKOFF_JITTER_STREAM, u64::from(node.0), informer.backoff.failures()).uniform();
-        let delay = informer.backoff.failed(now, fraction, &self.model.parameters.informer);
+        let delay = informer.backoff.record_failure(now, fraction, &self.model.parameters.informer);
         let generation = informer.generation();
         calendar.schedule(now + delay, Event::Watches(node, generation, WatchStep::Again));
     }
@@ -144,7 +146,7 @@ impl World {
     /// Stops a kubelet's watches. `synced_until` is the time up to which the kubelet has received all changes. `None`
     /// forces a relist.
     pub(crate) fn stop_kubelet_watches(&mut self, node: NodeId, synced_until: Option<SimTime>) {
-        if let Some(server) = self.clients.kubelets[node.index()].informer.breaks(synced_until) {
+        if let Some(server) = self.clients.kubelets[node.index()].informer.stop_watches(synced_until) {
             self.api.watchers[server.index()].kubelets -= 1;
         }
     }
@@ -183,11 +185,13 @@ impl World {
     }
 
     /// Draws the delay between the commit of a change and its delivery to a watcher.
-    pub(crate) fn watch_delay(&mut self, object: WatchedObject) -> SimDuration {
+    pub(crate) fn draw_watch_delay(&mut self, object: WatchedObject) -> SimDuration {
         let (stream, entity, ordinal) = match object {
-            WatchedObject::Heartbeat(node) => {
-                (HEARTBEAT_WATCH_DELAY_STREAM, u64::from(node.0), self.cluster.node_lifecycle.next_beat(node))
-            }
+            WatchedObject::Heartbeat(node) => (
+                HEARTBEAT_WATCH_DELAY_STREAM,
+                u64::from(node.0),
+                self.cluster.node_lifecycle.next_heartbeat_number(node),
+            ),
             WatchedObject::Pod(pod) => {
                 let pod = &mut self.cluster.pods[pod.index()];
                 (POD_WATCH_DELAY_STREAM, pod.entity(), pod.next_draw())
@@ -201,7 +205,7 @@ impl World {
         let latency = self.model.parameters.api_server.watch_delay.duration(&mut draw);
         let lag = latency + self.watch_delay_in_api_server(object, draw.uniform());
         if !matches!(object, WatchedObject::Heartbeat(_)) {
-            self.metrics.inner.watcher_hears(lag);
+            self.metrics.inner.record_watch_lag(lag);
         }
         lag
     }
@@ -225,7 +229,7 @@ impl World {
         server.map_or(SimDuration::ZERO, |server| {
             let cpu_per_event = self.model.parameters.api_server.watch_event_cpu;
             let cores = &self.api.servers[server.index()].cores;
-            cores.wait() + cores.turn(cpu_per_event, self.api.watcher_count(resource, server), fraction)
+            cores.wait() + cores.fan_out_delay(cpu_per_event, self.api.watcher_count(resource, server), fraction)
         })
     }
 }

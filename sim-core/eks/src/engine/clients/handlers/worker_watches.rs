@@ -25,7 +25,7 @@ impl World {
         let connection = self.connections.at(process_of(self, worker).connection);
         let ConnectionState::Open { server, .. } = connection.state else { return };
         let informer = self.clients.workers[worker as usize].informer;
-        let synced_until = informer.seen().unwrap_or(SimTime::ZERO);
+        let synced_until = informer.synced_until().unwrap_or(SimTime::ZERO);
         let cache = &self.api.servers[server.index()].watch_cache;
         if !cache.can_resume(Resource::Pods, synced_until) {
             return list_again(self, now, worker, calendar);
@@ -49,10 +49,10 @@ impl World {
         let reader = self.clients.slow_reader(&self.model, worker);
         let informer = &mut self.clients.workers[worker as usize].informer;
         let process = &mut self.api.servers[server.index()];
-        let watch = PodWatch::new(now, informer.seen().unwrap_or(now), reader, &process.watch_cache);
+        let watch = PodWatch::new(now, informer.synced_until().unwrap_or(now), reader, &process.watch_cache);
         process.pod_watches.open(worker, watch);
         self.api.watchers[server.index()].workloads += 1;
-        informer.watches(server)
+        informer.start_watches(server)
     }
 
     /// Lets the API server end a worker's watch, which the worker then resumes. `lag` has the reason and the cause of the
@@ -87,7 +87,7 @@ impl World {
     /// Stops a worker's watch. `synced_until` is the time up to which the worker has received all changes. `None`
     /// forces a relist.
     pub(super) fn stop_worker_watch(&mut self, worker: u32, synced_until: Option<SimTime>) {
-        if let Some(server) = self.clients.workers[worker as usize].informer.breaks(synced_until) {
+        if let Some(server) = self.clients.workers[worker as usize].informer.stop_watches(synced_until) {
             self.api.servers[server.index()].pod_watches.close(worker);
             self.api.watchers[server.index()].workloads -= 1;
         }

@@ -22,10 +22,10 @@ impl World {
     /// Starts the controller after a leader election. The controller begins by listing the NotReady Nodes whose
     /// instance is terminated.
     pub(super) fn start_cloud_node_controller(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
-        self.cluster.cloud_node_controller.begins();
+        self.cluster.cloud_node_controller.reset_for_new_leader();
         for (index, node) in self.cluster.nodes.iter().enumerate() {
             if node.instance() == Instance::Terminated && node.ready().is_some_and(|ready| ready != Ready::True) {
-                self.cluster.cloud_node_controller.notice(NodeId(index as u32));
+                self.cluster.cloud_node_controller.queue_deletion(NodeId(index as u32));
             }
         }
         let period = self.model.parameters.controllers.cloud_node_period;
@@ -40,7 +40,7 @@ impl World {
             return;
         }
         calendar.schedule(now + self.model.parameters.controllers.cloud_node_period, Event::CloudNodeTick(generation));
-        for node in self.cluster.cloud_node_controller.look() {
+        for node in self.cluster.cloud_node_controller.take_nodes_to_delete() {
             let cause = self.cluster.nodes[node.index()].story;
             self.queue_controller_request(now, ApiOp::DeleteNode(node), cause, calendar);
         }
@@ -50,12 +50,12 @@ impl World {
     /// their tolerations.
     pub(super) fn on_node_deleted(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let previous = self.cluster.nodes[node.index()].ready();
-        if !self.cluster.nodes[node.index()].object_goes() {
+        if !self.cluster.nodes[node.index()].delete_object() {
             return;
         }
-        self.cluster.node_lifecycle.condition(node, None);
-        self.cluster.placement.exists(node, false);
-        self.cluster.placement.set_open(node, false);
+        self.cluster.node_lifecycle.record_ready_condition(node, None);
+        self.cluster.placement.set_has_node_object(node, false);
+        self.cluster.placement.set_schedulable(node, false);
         self.requeue_unschedulable_pods(now, UnschedulableReasons::PODS, calendar);
         self.cluster.metrics.on_node_deleted(now, previous);
         self.update_pod_wait_phases_on_node(now, node);
@@ -74,7 +74,7 @@ impl World {
             .timeline
             .record(now, Weight::Step, cause, kind, zone, || format!("Node object in {name} is deleted: {reason}"));
         self.cluster.nodes[node.index()].story = event.or(cause);
-        self.cluster.pod_gc.is_deleted(node);
+        self.cluster.pod_gc.record_node_deletion(node);
         self.sync_volumes_on_node(now, node, calendar);
         for index in 0..self.cluster.daemon_sets.len() {
             self.delete_orphaned_daemon_pod(now, index, node, calendar);

@@ -36,7 +36,7 @@ impl World {
                 self.start_pod_gc(now, generation, calendar);
                 self.start_attach_detach_controller(now, calendar);
                 self.start_job_controller(now, calendar);
-                self.cluster.controller_clients[Controller::Drain.index()].forget_alarm();
+                self.cluster.controller_clients[Controller::Drain.index()].cancel_timer();
                 self.send_queued_controller_requests(now, Controller::Drain, calendar);
             }
             Component::CloudControllerManager => {
@@ -65,7 +65,7 @@ impl World {
     /// Returns the size and Kubernetes version of the control plane instance that runs a component's leader. If the
     /// component has no leader, returns the control plane's configured size and version.
     pub(crate) fn leader_instance_spec(&self, component: Component) -> ApiServerSpec {
-        self.leader(component).map_or(self.api.fleet.kind(), |(server, _)| self.api.fleet.at(server).kind)
+        self.leader(component).map_or(self.api.fleet.spec(), |(server, _)| self.api.fleet.at(server).kind)
     }
 
     /// Updates the cluster state after etcd has committed a write.
@@ -164,7 +164,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         if let Some(controller) = op.controller() {
-            self.cluster.controller_clients[controller.index()].ended();
+            self.cluster.controller_clients[controller.index()].finish_request();
             self.on_controller_response(now, op, outcome, cause, calendar);
             self.send_queued_controller_requests(now, controller, calendar);
         } else if let ApiOp::ReportPodReady(pod)
@@ -223,14 +223,14 @@ impl World {
             }
             _ if succeeded => {}
             ApiOp::TaintNoExecute(node) => {
-                self.cluster.node_lifecycle.repeat(node);
+                self.cluster.node_lifecycle.requeue_for_tainting(node);
                 self.schedule_taint_poll(now, calendar);
             }
             ApiOp::BindPod(pod, node) => self.on_binding_failed(now, pod, node, calendar),
             _ => {
                 let controller = op.controller().expect("the request is a controller's");
                 if self.leader(controller.component()).is_some() || controller == Controller::Drain {
-                    self.cluster.controller_clients[controller.index()].repeat(now, (op, cause));
+                    self.cluster.controller_clients[controller.index()].retry_after_delay(now, (op, cause));
                 }
             }
         }
@@ -255,7 +255,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         if self.is_current_leader(controller.component(), generation)
-            && self.cluster.controller_clients[controller.index()].rings(now)
+            && self.cluster.controller_clients[controller.index()].take_timer_if_due(now)
         {
             self.send_queued_controller_requests(now, controller, calendar);
         }
@@ -267,7 +267,7 @@ impl World {
         while let Some((op, cause)) = self.cluster.controller_clients[controller.index()].next(now) {
             self.send_api_request(now, Caller::Component(component, server), op, cause, calendar);
         }
-        if let Some(at) = self.cluster.controller_clients[controller.index()].alarm(now) {
+        if let Some(at) = self.cluster.controller_clients[controller.index()].set_timer(now) {
             calendar.schedule(at, Event::Dispatch(controller, generation));
         }
     }
@@ -281,8 +281,8 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let Some((_, generation)) = self.leader(controller.component()) else { return };
-        if self.cluster.work_queues[controller.index()].announce(key) {
-            let observed_at = now + self.watch_delay(WatchedObject::WorkQueueKey(controller, key));
+        if self.cluster.work_queues[controller.index()].mark_event_in_flight(key) {
+            let observed_at = now + self.draw_watch_delay(WatchedObject::WorkQueueKey(controller, key));
             calendar.schedule(observed_at, Event::Work(controller, key, generation));
         }
     }
@@ -336,7 +336,7 @@ impl World {
                 _ => unreachable!("no other controller has a work queue"),
             };
             if !has_requests_in_flight {
-                self.cluster.work_queues[controller.index()].done(key, true);
+                self.cluster.work_queues[controller.index()].mark_done(key, true);
             }
         }
     }
@@ -353,10 +353,10 @@ impl World {
         if self.leader(controller.component()).is_none() {
             return;
         }
-        if let Some(backoff) = self.cluster.work_queues[controller.index()].done(key, succeeded) {
+        if let Some(backoff) = self.cluster.work_queues[controller.index()].mark_done(key, succeeded) {
             // Add a random watch delay as jitter. Otherwise keys that fail together would be retried at the same
             // instant.
-            let retry_at = now + backoff + self.watch_delay(WatchedObject::WorkQueueKey(controller, key));
+            let retry_at = now + backoff + self.draw_watch_delay(WatchedObject::WorkQueueKey(controller, key));
             self.enqueue_key_at(now, controller, key, retry_at, calendar);
         }
         self.run_controller_workers(now, controller, calendar);

@@ -28,14 +28,14 @@ impl World {
     pub(super) fn start_daemon_set_controller(&mut self, now: SimTime, calendar: &mut Calendar) {
         for index in 0..self.cluster.daemon_sets.len() {
             let id = self.cluster.daemon_set_id(index);
-            self.cluster.daemon_sets[index].begins();
+            self.cluster.daemon_sets[index].reset_for_new_leader();
             for node in (0..self.cluster.node_count()).map(NodeId) {
                 if self.daemon_set_view().needs_pod_on_node(id, node) {
-                    self.cluster.daemon_sets[index].may_lack(node);
+                    self.cluster.daemon_sets[index].queue_node_check(node);
                 }
                 self.delete_orphaned_daemon_pod(now, index, node, calendar);
             }
-            if self.cluster.daemon_sets[index].has_more() {
+            if self.cluster.daemon_sets[index].has_nodes_to_check() {
                 self.notify_controller(now, DAEMON_SET_CONTROLLER, id.0, calendar);
             }
         }
@@ -80,7 +80,7 @@ impl World {
     ) {
         if self.daemon_set_view().needs_pod_on_node(id, node) {
             let index = self.cluster.daemon_set_index(id);
-            self.cluster.daemon_sets[index].may_lack(node);
+            self.cluster.daemon_sets[index].queue_node_check(node);
             self.notify_controller(now, DAEMON_SET_CONTROLLER, id.0, calendar);
         }
     }
@@ -89,7 +89,7 @@ impl World {
     pub(super) fn sync_daemon_set(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let burst = self.model.parameters.controllers.daemon_set_burst as u32;
         let index = self.cluster.daemon_set_index(id);
-        self.cluster.daemon_sets[index].look(burst);
+        self.cluster.daemon_sets[index].start_sync(burst);
         self.delete_outdated_daemon_pods(now, id, calendar);
         self.create_daemon_pods(now, id, calendar) || self.update_daemon_set_status(now, id, calendar)
     }
@@ -110,7 +110,7 @@ impl World {
         if let Some(serving) = self.cluster.deployments.get_mut(id.index()) {
             serving.story = cause;
         }
-        self.cluster.daemon_sets[index].wants_another_template(now);
+        self.cluster.daemon_sets[index].start_rollout(now);
         self.notify_controller(now, DAEMON_SET_CONTROLLER, id.0, calendar);
     }
 
@@ -147,8 +147,9 @@ impl World {
         let index = self.cluster.daemon_set_index(id);
         let spec = &self.model.cluster.daemon_sets[index];
         let ClusterState { daemon_sets, nodes, placement, .. } = &mut self.cluster;
-        let should_run =
-            |node: NodeId| tolerates_ready_condition(spec, &nodes[node.index()]) && placement.is_possible(id, node);
+        let should_run = |node: NodeId| {
+            tolerates_ready_condition(spec, &nodes[node.index()]) && placement.matches_labels_and_taints(id, node)
+        };
         let batch = daemon_sets[index].next_batch(should_run);
         for &node in &batch {
             let cause = self.cluster.nodes[node.index()].story;
@@ -160,7 +161,7 @@ impl World {
     /// Sends a status update if the DaemonSet's status has changed. Returns whether a request was sent.
     fn update_daemon_set_status(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let index = self.cluster.daemon_set_index(id);
-        let has_changed = self.cluster.daemon_sets[index].must_tell();
+        let has_changed = self.cluster.daemon_sets[index].start_status_update_if_needed();
         if has_changed {
             self.queue_controller_request(now, ApiOp::ReportDaemonSet(id), None, calendar);
         }
@@ -174,7 +175,7 @@ impl World {
             ApiOp::CreateDaemonPod(id, node) => {
                 if !succeeded && self.daemon_set_view().needs_pod_on_node(id, node) {
                     let index = self.cluster.daemon_set_index(id);
-                    self.cluster.daemon_sets[index].may_lack(node);
+                    self.cluster.daemon_sets[index].queue_node_check(node);
                 }
                 id
             }
@@ -182,14 +183,14 @@ impl World {
             _ => unreachable!("not a request of a DaemonSet sync"),
         };
         let index = self.cluster.daemon_set_index(id);
-        if !self.cluster.daemon_sets[index].ended(succeeded) || self.create_daemon_pods(now, id, calendar) {
+        if !self.cluster.daemon_sets[index].finish_request(succeeded) || self.create_daemon_pods(now, id, calendar) {
             return;
         }
         let succeeded = self.cluster.daemon_sets[index].has_succeeded();
         if succeeded && self.update_daemon_set_status(now, id, calendar) {
             return;
         }
-        if succeeded && self.cluster.daemon_sets[index].has_more() {
+        if succeeded && self.cluster.daemon_sets[index].has_nodes_to_check() {
             // The sync has reached its limit of pod creations, so another sync handles the remaining nodes.
             self.notify_controller(now, DAEMON_SET_CONTROLLER, id.0, calendar);
         }
@@ -211,12 +212,12 @@ impl World {
         }
         let pod = PodId(self.cluster.pods.len() as u32);
         let set = &mut self.cluster.daemon_sets[index];
-        set.gains(node, pod);
-        let (number, revision) = (set.numbers_a_pod(), set.revision());
+        set.add_pod(node, pod);
+        let (number, revision) = (set.next_pod_number(), set.revision());
         let cause = self.cluster.nodes[node.index()].story;
         let mut new = Pod::of_daemon_set(id, number, node, cause).created_at(now);
         new.revision = revision;
-        let desired = self.cluster.deployments.get(id.index()).map(|serving| serving.wanted());
+        let desired = self.cluster.deployments.get(id.index()).map(|serving| serving.desired_replicas());
         self.cluster.pods.push(if desired.is_some() { new.behind_service() } else { new });
         self.cluster.metrics.on_daemon_pod_created(now);
         if desired == Some(0) {
@@ -230,8 +231,8 @@ impl World {
     /// Applies a committed update of a DaemonSet's status. If the rolling update is complete, records a timeline event.
     pub(super) fn on_daemon_set_status_updated(&mut self, now: SimTime, id: WorkloadId) {
         let index = self.cluster.daemon_set_index(id);
-        self.cluster.daemon_sets[index].tells();
-        if let Some(since) = self.cluster.daemon_sets[index].rollout_ends() {
+        self.cluster.daemon_sets[index].apply_status_update();
+        if let Some(since) = self.cluster.daemon_sets[index].finish_rollout_if_complete() {
             let (name, duration) =
                 (&self.model.cluster.daemon_sets[index].name, format_elapsed(now.saturating_since(since)));
             let message = || format!("rolling update of DaemonSet {name} completes after {duration}");
@@ -249,7 +250,7 @@ impl World {
     ) {
         let id = self.cluster.pods[pod.index()].deployment;
         let index = self.cluster.daemon_set_index(id);
-        self.cluster.daemon_sets[index].readiness_changes(ready);
+        self.cluster.daemon_sets[index].record_readiness_change(ready);
         if let Some(node) = self.cluster.pods[pod.index()].node.filter(|_| ready) {
             self.remove_startup_taints(now, node, calendar);
         }
@@ -260,7 +261,7 @@ impl World {
     pub(crate) fn on_daemon_pod_removed(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         let id = self.cluster.pods[pod.index()].deployment;
         let index = self.cluster.daemon_set_index(id);
-        self.cluster.daemon_sets[index].loses(node);
+        self.cluster.daemon_sets[index].remove_pod(node);
         self.notify_controller(now, DAEMON_SET_CONTROLLER, id.0, calendar);
         self.queue_daemon_pod_if_missing(now, id, node, calendar);
     }

@@ -35,7 +35,7 @@ impl World {
             return;
         }
         let spec = &self.model.deployments[workload.index()];
-        let (name, before) = (spec.name.clone(), self.cluster.deployments[workload.index()].wanted());
+        let (name, before) = (spec.name.clone(), self.cluster.deployments[workload.index()].desired_replicas());
         let message = || format!("{name} is scaled from {before} to {}", counted(replicas as usize, "pod"));
         let subject = InvolvedObjects::from(workload).with_dedup_key(u64::from(before) << 32 | u64::from(replicas));
         let cause =
@@ -53,7 +53,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let name = &self.model.deployments[workload.index()].name;
-        let before = self.cluster.deployments[workload.index()].wanted();
+        let before = self.cluster.deployments[workload.index()].desired_replicas();
         let message = || {
             format!("the HorizontalPodAutoscaler scales {name} from {before} to {}", counted(replicas as usize, "pod"))
         };
@@ -67,8 +67,8 @@ impl World {
     /// Sets the desired replicas of a workload and updates the metrics. No controller is notified.
     pub(super) fn record_desired_replicas(&mut self, now: SimTime, workload: WorkloadId, replicas: u32, cause: Cause) {
         let state = &mut self.cluster.deployments[workload.index()];
-        let before = state.wanted();
-        state.want(replicas);
+        let before = state.desired_replicas();
+        state.set_desired_replicas(replicas);
         state.story = cause;
         self.track_desired_replicas(now, workload, cause);
         self.cluster.pod_counts.on_scale(workload, before);
@@ -89,13 +89,13 @@ impl World {
         calendar: &mut Calendar,
     ) {
         self.record_desired_replicas(now, workload, replicas, cause);
-        let set = self.cluster.deployments[workload.index()].set(0);
+        let set = self.cluster.deployments[workload.index()].replica_set_of(0);
         let state = &mut self.cluster.replica_sets[set.index()];
         if state.is_stateful {
             // A StatefulSet is stored as a single `ReplicaSet` value. That value is scaled directly, without a
             // Deployment sync.
-            state.want(replicas);
-            self.cluster.stateful_set_mut(workload).want(replicas);
+            state.set_desired_replicas(replicas);
+            self.cluster.stateful_set_mut(workload).set_desired_replicas(replicas);
             self.notify_replica_set_or_stateful_set_controller(now, set, calendar);
         } else {
             self.notify_controller(now, DEPLOYMENT_CONTROLLER, workload.0, calendar);
@@ -125,12 +125,12 @@ impl World {
         let involved = InvolvedObjects::from(workload).with_dedup_key(u64::from(step_index));
         let cause =
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DeploymentUpdated, involved, message);
-        let set = self.cluster.deployments[workload.index()].set(0);
+        let set = self.cluster.deployments[workload.index()].replica_set_of(0);
         if self.cluster.replica_sets[set.index()].is_stateful {
             return self.start_stateful_set_rollout(now, workload, cause, calendar);
         }
         let state = &mut self.cluster.deployments[workload.index()];
-        state.wants_another_template(now);
+        state.start_rollout(now);
         state.story = cause;
         if matches!(rollout.strategy, UpdateStrategy::Progressive(_)) {
             self.controllers.argo_rollout_progress.insert(workload, RolloutProgress::default());
@@ -148,7 +148,7 @@ impl World {
     ) {
         let set = ReplicaSetId(self.cluster.replica_sets.len() as u32);
         let state = &mut self.cluster.deployments[deployment.index()];
-        if !state.updates(set) {
+        if !state.add_new_replica_set(set) {
             return; // An earlier attempt has already created the ReplicaSet.
         }
         self.cluster.replica_sets.push(ReplicaSet::new(deployment, state.revision(), size));
@@ -160,15 +160,16 @@ impl World {
     /// available.
     pub(super) fn on_deployment_status_updated(&mut self, now: SimTime, deployment: WorkloadId) {
         let state = &mut self.cluster.deployments[deployment.index()];
-        state.tells();
-        let (&new, old) = state.sets().split_last().expect("a Deployment has a ReplicaSet");
+        state.apply_status_update();
+        let (&new, old) = state.replica_sets().split_last().expect("a Deployment has a ReplicaSet");
         let sets = &self.cluster.replica_sets;
-        let is_complete = sets[new.index()].status() == Status { replicas: state.wanted(), ready: state.wanted() }
-            && sets[new.index()].available_replicas() == state.wanted()
+        let is_complete = sets[new.index()].status()
+            == Status { replicas: state.desired_replicas(), ready: state.desired_replicas() }
+            && sets[new.index()].available_replicas() == state.desired_replicas()
             && old.iter().all(|set| sets[set.index()].status().replicas == 0)
             && self.controllers.argo_rollout_progress.get(&deployment).is_none_or(|progress| progress.is_promoted);
         if let Some(since) = state.rollout_since().filter(|_| is_complete) {
-            state.rollout_ends();
+            state.finish_rollout();
             self.controllers.argo_rollout_progress.remove(&deployment);
             self.controller_event_recorder().record_rollout_completed(now, deployment, since);
         }
@@ -182,7 +183,7 @@ impl World {
         }
         self.cluster.pods.iter_mut().for_each(|pod| pod.is_being_deleted = false);
         for key in 0..self.cluster.deployments.len() as u32 {
-            let set = self.cluster.deployments[key as usize].set(0);
+            let set = self.cluster.deployments[key as usize].replica_set_of(0);
             let is_daemon_set = self.cluster.find_daemon_set(WorkloadId(key)).is_some();
             if !self.cluster.replica_sets[set.index()].is_stateful && !is_daemon_set {
                 self.notify_controller(now, DEPLOYMENT_CONTROLLER, key, calendar);
@@ -197,16 +198,16 @@ impl World {
     pub(super) fn sync_deployment(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
         let mut sizes: Vec<ReplicaSetSize> = Vec::new();
         let mut sum = Status::default();
-        for &set in self.cluster.deployments[deployment.index()].sets() {
+        for &set in self.cluster.deployments[deployment.index()].replica_sets() {
             let state = &self.cluster.replica_sets[set.index()];
             sum.replicas += state.status().replicas;
             sum.ready += state.available_replicas();
-            sizes.push(ReplicaSetSize { set, wanted: state.wanted(), available: state.available_replicas() });
+            sizes.push(ReplicaSetSize { set, wanted: state.desired_replicas(), available: state.available_replicas() });
         }
-        self.cluster.deployments[deployment.index()].look(sum);
+        self.cluster.deployments[deployment.index()].start_sync(sum);
         let resizes = self.plan_replica_set_resizes(now, deployment, sizes, calendar);
         let state = &mut self.cluster.deployments[deployment.index()];
-        state.sends(resizes.len() as u32);
+        state.add_requests_in_flight(resizes.len() as u32);
         let cause = state.story;
         for (set, size) in resizes {
             let create = ApiOp::CreateReplicaSet(deployment, size);
@@ -217,15 +218,16 @@ impl World {
                 calendar,
             );
         }
-        self.cluster.deployments[deployment.index()].waits() || self.update_deployment_status(now, deployment, calendar)
+        self.cluster.deployments[deployment.index()].has_requests_in_flight()
+            || self.update_deployment_status(now, deployment, calendar)
     }
 
     /// Sends a status update if the Deployment's status has changed. Returns whether a request was sent.
     fn update_deployment_status(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
         let state = &mut self.cluster.deployments[deployment.index()];
-        let has_changed = state.must_tell();
+        let has_changed = state.needs_status_update();
         if has_changed {
-            state.sends(1);
+            state.add_requests_in_flight(1);
             let cause = state.story;
             self.queue_controller_request(now, ApiOp::ReportDeployment(deployment), cause, calendar);
         }
@@ -242,8 +244,8 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let state = &mut self.cluster.deployments[deployment.index()];
-        state.ended(succeeded);
-        if state.waits() {
+        state.finish_request(succeeded);
+        if state.has_requests_in_flight() {
             return;
         }
         let succeeded = state.has_succeeded();

@@ -66,8 +66,8 @@ impl World {
 
     /// Marks a node unschedulable once etcd has committed its cordon.
     pub(super) fn on_node_cordoned(&mut self, node: NodeId) {
-        self.cluster.nodes[node.index()].is_made_unschedulable();
-        self.cluster.placement.set_open(node, false);
+        self.cluster.nodes[node.index()].set_spec_unschedulable();
+        self.cluster.placement.set_schedulable(node, false);
     }
 
     fn drain_next_node(&mut self, now: SimTime, calendar: &mut Calendar) {
@@ -85,7 +85,7 @@ impl World {
             || self.is_being_drained_by_group_update(node)
             || self.karpenter.is_evicting_from(node)
             || self.is_awaiting_termination(node)
-            || self.cluster.fargate_patching.evicts(node)
+            || self.cluster.fargate_patching.needs_eviction(node)
     }
 
     /// Returns the names of the workloads that permanently block a drain, a node group update or Karpenter's drift
@@ -160,7 +160,7 @@ impl World {
         self.terminate_karpenter_node_if_drained(now, node, calendar);
         self.terminate_cordoned_node_if_drained(now, node, calendar);
         let is_empty = self.cluster_view().is_node_empty(&self.cluster.nodes[node.index()]);
-        if !is_empty || !self.cluster.kubectl_drain.is_empty_now(node) {
+        if !is_empty || !self.cluster.kubectl_drain.finish_node(node) {
             return;
         }
         self.cluster.metrics.on_node_drained();

@@ -27,7 +27,7 @@ impl World {
     /// Notifies the EndpointSlice controller that a pod's readiness has changed.
     pub(crate) fn on_endpoint_changed(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let workload = self.cluster.pods[pod.index()].deployment;
-        self.cluster.services[workload.index()].changes(pod);
+        self.cluster.services[workload.index()].record_pod_change(pod);
         self.notify_controller(now, ENDPOINT_SLICE_CONTROLLER, workload.0, calendar);
     }
 
@@ -35,8 +35,8 @@ impl World {
     /// previous leader had not written.
     pub(super) fn start_endpoint_slice_controller(&mut self, now: SimTime, calendar: &mut Calendar) {
         for index in 0..self.cluster.services.len() {
-            self.cluster.services[index].give_up();
-            if self.cluster.services[index].is_behind() {
+            self.cluster.services[index].requeue_unwritten_changes();
+            if self.cluster.services[index].has_pending_changes() {
                 self.notify_controller(now, ENDPOINT_SLICE_CONTROLLER, index as u32, calendar);
             }
         }
@@ -45,10 +45,11 @@ impl World {
     /// Writes the outdated slices of a Service. Returns whether requests are in flight.
     pub(super) fn sync_endpoint_slices(&mut self, now: SimTime, workload: WorkloadId, calendar: &mut Calendar) -> bool {
         let max_endpoints_per_slice = self.model.parameters.controllers.endpoint_slice_size as u32;
-        let slice_count = self.cluster.deployments[workload.index()].wanted().div_ceil(max_endpoints_per_slice).max(1);
+        let slice_count =
+            self.cluster.deployments[workload.index()].desired_replicas().div_ceil(max_endpoints_per_slice).max(1);
         let pods = &self.cluster.pods;
         let service = &mut self.cluster.services[workload.index()];
-        let writes = service.look(|pod| pods[pod.index()].number() % slice_count);
+        let writes = service.start_sync(|pod| pods[pod.index()].number() % slice_count);
         let cause = self.cluster.deployments[workload.index()].story;
         for &slice in &writes {
             self.queue_controller_request(now, ApiOp::UpdateEndpointSlice(workload, slice), cause, calendar);
@@ -65,14 +66,14 @@ impl World {
         slice: u32,
         calendar: &mut Calendar,
     ) {
-        for pod in self.cluster.services[workload.index()].is_written(slice) {
+        for pod in self.cluster.services[workload.index()].record_slice_written(slice) {
             let is_excluded = self.is_excluded_by_zonal_shift(pod)
                 || self.controllers.is_inactive_blue_green_pod(&self.cluster.pods[pod.index()]);
             let shared_key = self.controllers.blue_green_switch_random_key(workload);
             let state = &mut self.cluster.pods[pod.index()];
             state.is_left_out = is_excluded;
             let step = if state.is_ready() && !is_excluded { PodStep::Published } else { PodStep::Withdrawn };
-            let (entity, ordinal, generation) = (state.entity(), state.next_draw(), state.life());
+            let (entity, ordinal, generation) = (state.entity(), state.next_draw(), state.generation());
             let (entity, ordinal) = shared_key.unwrap_or((entity, ordinal));
             let mut draw = self.key.draw(PROPAGATION_DELAY_STREAM, entity, ordinal);
             let propagation = self.model.parameters.pod.endpoint_propagation.duration(&mut draw);
@@ -90,7 +91,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let service = &mut self.cluster.services[workload.index()];
-        if service.ended(succeeded) {
+        if service.finish_request(succeeded) {
             let succeeded = service.has_succeeded();
             self.finish_controller_sync(now, ENDPOINT_SLICE_CONTROLLER, workload.0, succeeded, calendar);
         }
@@ -103,8 +104,8 @@ impl World {
             self.cluster.unpropagated_endpoint_changes.push((stale, pod));
         }
         if stale != ZoneSet::ALL {
-            self.update_pod(now, pod, |pod| pod.is_propagated(stale));
-            self.cluster.pods.free_if_over(pod);
+            self.update_pod(now, pod, |pod| pod.sync_proxy_rules(stale));
+            self.cluster.pods.free_if_removed(pod);
         }
     }
 
@@ -117,7 +118,7 @@ impl World {
         let (zone, mut due) = (self.cluster.zone_of(node), now);
         for (_, pod) in self.cluster.unpropagated_endpoint_changes.extract_if(.., |(stale, _)| stale.contains(zone)) {
             due += self.model.parameters.kubelet.pod_pace;
-            calendar.schedule(due, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Withdrawn));
+            calendar.schedule(due, Event::Pod(pod, self.cluster.pods[pod.index()].generation(), PodStep::Withdrawn));
         }
     }
 

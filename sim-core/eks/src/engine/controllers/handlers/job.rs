@@ -42,7 +42,7 @@ impl World {
         let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::JobCreated, id, message);
         if let Some(job) = self.cluster.job_mut(id) {
             (job.story, job.created_at) = (cause, now);
-            job.begins();
+            job.start();
         }
         self.notify_controller(now, JOB_CONTROLLER, id.0, calendar);
     }
@@ -98,7 +98,7 @@ impl World {
     /// Sends a status update if the Job's status has changed. Returns whether a request was sent.
     fn update_job_status(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let Some(job) = self.cluster.job_mut(id) else { return false };
-        let (has_changed, cause) = (job.must_tell(), job.story);
+        let (has_changed, cause) = (job.start_status_update_if_needed(), job.story);
         if has_changed {
             self.queue_controller_request(now, ApiOp::ReportJob(id), cause, calendar);
         }
@@ -114,7 +114,7 @@ impl World {
             self.enqueue_key_at(now, JOB_CONTROLLER, id.0, since + ttl, calendar);
             return false;
         }
-        job.sends(1);
+        job.add_requests_in_flight(1);
         let cause = job.story;
         self.queue_controller_request(now, ApiOp::DeleteJob(id), cause, calendar);
         true
@@ -124,7 +124,7 @@ impl World {
     /// then ends.
     pub(super) fn on_job_response(&mut self, now: SimTime, id: WorkloadId, succeeded: bool, calendar: &mut Calendar) {
         let Some(job) = self.cluster.job_mut(id) else { return };
-        if !job.answered(succeeded) || self.create_job_pods(now, id, calendar) {
+        if !job.finish_request(succeeded) || self.create_job_pods(now, id, calendar) {
             return;
         }
         let succeeded = self.cluster.job_mut(id).is_some_and(|job| job.has_succeeded());
@@ -136,9 +136,9 @@ impl World {
     /// Adds a Job's pod once its creation is committed, unless the Job already has enough active pods.
     pub(super) fn on_job_pod_created(&mut self, now: SimTime, id: WorkloadId, cause: Cause, calendar: &mut Calendar) {
         let pod = PodId(self.cluster.pods.len() as u32);
-        let Some(job) = self.cluster.job_mut(id).filter(|job| job.lacks()) else { return };
-        job.gains(pod);
-        let number = self.cluster.deployments[id.index()].gains_a_pod();
+        let Some(job) = self.cluster.job_mut(id).filter(|job| job.needs_pods()) else { return };
+        job.add_pod(pod);
+        let number = self.cluster.deployments[id.index()].next_pod_number();
         self.cluster.pods.push(Pod::of_job(id, number, cause).created_at(now));
         self.initialize_new_pod(now, pod, calendar);
         self.cluster.metrics.on_pod_created(now);
@@ -148,14 +148,14 @@ impl World {
     /// Applies a committed update of a Job's status, and triggers another sync of the Job.
     pub(super) fn on_job_status_updated(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         if let Some(job) = self.cluster.job_mut(id) {
-            job.tells();
+            job.apply_status_update();
         }
         self.notify_controller(now, JOB_CONTROLLER, id.0, calendar);
     }
 
     /// Applies the deletion of a Job, and deletes its pods.
     pub(super) fn on_job_deleted(&mut self, now: SimTime, id: WorkloadId, cause: Cause, calendar: &mut Calendar) {
-        let pods = self.cluster.job_mut(id).map(|job| job.is_deleted()).unwrap_or_default();
+        let pods = self.cluster.job_mut(id).map(|job| job.mark_deleted()).unwrap_or_default();
         for pod in pods {
             match self.cluster.pods[pod.index()].object() {
                 PodObjectState::Pending | PodObjectState::Bound => {
@@ -170,9 +170,9 @@ impl World {
     pub(crate) fn on_job_pod_running(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let Some(spec) = self.model.job_spec(state.deployment) else { return };
-        let mut draw = self.key.draw(RUN_TIME_STREAM, state.entity(), u64::from(state.life()));
+        let mut draw = self.key.draw(RUN_TIME_STREAM, state.entity(), u64::from(state.generation()));
         let finishes_at = now + spec.run_time.duration(&mut draw);
-        calendar.schedule(finishes_at, Event::Pod(pod, state.life(), PodStep::Stopped));
+        calendar.schedule(finishes_at, Event::Pod(pod, state.generation(), PodStep::Stopped));
     }
 
     /// Draws at random whether a finished Job pod has succeeded, and records the result in its Job.
@@ -190,7 +190,7 @@ impl World {
             self.record_job_pod_result(now, pod, false, calendar);
             if self.cluster.pods[pod.index()].object() == PodObjectState::Gone {
                 let id = self.cluster.pods[pod.index()].deployment;
-                self.cluster.job_mut(id).into_iter().for_each(|job| job.forgets(pod));
+                self.cluster.job_mut(id).into_iter().for_each(|job| job.forget_pod(pod));
             }
         }
     }
@@ -201,12 +201,14 @@ impl World {
         let pod_cause = state.story;
         let is_disrupted = !succeeded && (state.has_failed || state.object() != PodObjectState::Finished);
         let is_ignored = is_disrupted && Spec::of(&self.model).workload(id.index()).ignores_disruptions();
-        let lost_node =
-            state.node.map(|node| &self.cluster.nodes[node.index()]).filter(|it| !it.lives() || !it.is_schedulable());
+        let lost_node = state
+            .node
+            .map(|node| &self.cluster.nodes[node.index()])
+            .filter(|it| !it.is_running() || !it.is_schedulable());
         let disruption = lost_node.filter(|_| is_disrupted).and_then(|node| node.story);
         let Some(job) = self.cluster.job_mut(id) else { return };
         let previous_phase = job.phase();
-        let is_new = if is_ignored { job.ignore_failure(pod) } else { job.ends(now, pod, succeeded) };
+        let is_new = if is_ignored { job.ignore_failure(pod) } else { job.record_pod_result(now, pod, succeeded) };
         if !is_new {
             return;
         }
@@ -225,9 +227,9 @@ impl World {
     /// changes.
     fn notify_job_controller_batched(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(JOB_CONTROLLER.component()) else { return };
-        if self.cluster.work_queues[JOB_CONTROLLER.index()].announce(id.0) {
+        if self.cluster.work_queues[JOB_CONTROLLER.index()].mark_event_in_flight(id.0) {
             let observed_at =
-                now + self.watch_delay(crate::engine::cluster::WatchedObject::WorkQueueKey(JOB_CONTROLLER, id.0));
+                now + self.draw_watch_delay(crate::engine::cluster::WatchedObject::WorkQueueKey(JOB_CONTROLLER, id.0));
             calendar.schedule(
                 observed_at + self.model.parameters.jobs.batch_period,
                 Event::Work(JOB_CONTROLLER, id.0, generation),

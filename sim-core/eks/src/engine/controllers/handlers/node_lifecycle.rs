@@ -41,9 +41,10 @@ impl World {
         let periods = &self.model.parameters.node_lifecycle;
         let (monitor_period, poll) = (periods.monitor_period, periods.eviction_poll);
         let first = LeaderTimer::NodeMonitor.first_tick_time(&self.model, self.key, now, monitor_period, generation);
-        self.cluster
-            .node_lifecycle
-            .begins(first, LeaderTimer::TaintPoll.first_tick_time(&self.model, self.key, now, poll, generation));
+        self.cluster.node_lifecycle.reset_for_new_leader(
+            first,
+            LeaderTimer::TaintPoll.first_tick_time(&self.model, self.key, now, poll, generation),
+        );
         self.cluster.next_taint_poll = None;
         calendar.schedule(first, Event::NodeLifecycle(generation, NodeLifecycleTimer::Monitor));
         self.start_taint_eviction_controller(now, calendar);
@@ -78,18 +79,18 @@ impl World {
     /// Passes a node's committed heartbeat to the node lifecycle controller, which observes it after the watch delay.
     #[inline]
     pub(super) fn on_heartbeat_committed(&mut self, now: SimTime, node: NodeId) {
-        let observed_at = now + self.watch_delay(WatchedObject::Heartbeat(node));
-        self.cluster.node_lifecycle.heartbeat(node, now, observed_at);
+        let observed_at = now + self.draw_watch_delay(WatchedObject::Heartbeat(node));
+        self.cluster.node_lifecycle.record_heartbeat(node, now, observed_at);
     }
 
     fn monitor_node_health(&mut self, now: SimTime, calendar: &mut Calendar) {
         let pass = &mut self.cluster.last_node_health_check;
         pass.clear();
-        self.cluster.node_lifecycle.look(now, pass);
+        self.cluster.node_lifecycle.start_monitor_pass(now, pass);
         let keys = &mut self.cluster.work_queues[NODE_LIFECYCLE_CONTROLLER.index()];
         pass.expired.iter().for_each(|node| keys.add(node.0 << 1));
         pass.reachable.iter().for_each(|node| keys.add(node.0 << 1 | NODE_REACHABLE_BIT));
-        self.cluster.node_lifecycle.take_unfinished().into_iter().for_each(|key| keys.add(key));
+        self.cluster.node_lifecycle.take_failed_updates().into_iter().for_each(|key| keys.add(key));
         self.run_controller_workers(now, NODE_LIFECYCLE_CONTROLLER, calendar);
         self.schedule_taint_poll(now, calendar);
         self.finish_node_health_check_if_idle(now, calendar);
@@ -104,7 +105,7 @@ impl World {
         }
         self.update_zone_disruption_states(now, calendar);
         if self.cluster.work_queues[NODE_LIFECYCLE_CONTROLLER.index()].is_idle()
-            && let Some(next) = self.cluster.node_lifecycle.look_ends(now)
+            && let Some(next) = self.cluster.node_lifecycle.finish_monitor_pass(now)
         {
             calendar.schedule(next, Event::NodeLifecycle(generation, NodeLifecycleTimer::Monitor));
         }
@@ -113,7 +114,7 @@ impl World {
     fn update_zone_disruption_states(&mut self, now: SimTime, calendar: &mut Calendar) {
         let mut pass = std::mem::take(&mut self.cluster.last_node_health_check);
         let already_queued = pass.reachable.len();
-        self.cluster.node_lifecycle.judge_zones(now, &mut pass);
+        self.cluster.node_lifecycle.update_zone_disruption_states(now, &mut pass);
         self.record_zone_state_changes(now, &pass);
         pass.zones.clear();
         pass.all_dark = None;
@@ -128,7 +129,7 @@ impl World {
     /// is Ready again. Returns whether requests are in flight.
     pub(super) fn sync_node_health(&mut self, now: SimTime, key: u32, calendar: &mut Calendar) -> bool {
         let node = NodeId(key >> 1);
-        if key & NODE_REACHABLE_BIT == 0 && !self.cluster.node_lifecycle.is_given_up(node, now) {
+        if key & NODE_REACHABLE_BIT == 0 && !self.cluster.node_lifecycle.confirm_heartbeat_timeout(node, now) {
             return false;
         }
         let state = &self.cluster.nodes[node.index()];
@@ -175,7 +176,7 @@ impl World {
         }
         if !succeeded {
             self.cluster.pods_to_mark_unready.retain(|(marked, _)| *marked != node);
-            self.cluster.node_lifecycle.is_unfinished(key);
+            self.cluster.node_lifecycle.record_failed_update(key);
         }
         self.finish_controller_sync(now, NODE_LIFECYCLE_CONTROLLER, key, true, calendar);
         self.finish_node_health_check_if_idle(now, calendar);
@@ -187,7 +188,7 @@ impl World {
         let Some((server, _)) = self.leader(CONTROLLER_MANAGER) else { return };
         let is_immediate = self.model.parameters.node_lifecycle.taints_at_once;
         if is_immediate.holds(self.api.fleet.at(server).kind.minor, 34) {
-            self.cluster.node_lifecycle.queue(node);
+            self.cluster.node_lifecycle.queue_for_tainting(node);
             self.schedule_taint_poll(now, calendar);
         }
     }
@@ -217,7 +218,7 @@ impl World {
     /// the failure of the kubelet's connection.
     fn missing_heartbeat_cause(&self, node: NodeId) -> Cause {
         let state = &self.cluster.nodes[node.index()];
-        let kubelet = self.clients.kubelets.get(node.index()).filter(|_| state.lives());
+        let kubelet = self.clients.kubelets.get(node.index()).filter(|_| state.is_running());
         let Some(connection) = kubelet.map(|kubelet| self.connections.at(kubelet.connection)) else {
             return state.story;
         };
@@ -273,9 +274,10 @@ impl World {
     /// the zone's outage, the cause of a heartbeat that expired in `pass`, and the latest event of an unhealthy node in
     /// the zone.
     fn zone_disruption_cause(&self, zone: ZoneId, pass: &MonitorPass) -> Cause {
-        let outage = self.zones.dark_since(zone).and_then(|(_, cause)| cause);
+        let outage = self.zones.power_off_since(zone).and_then(|(_, cause)| cause);
         let mut expired = pass.expired.iter().filter(|node| self.cluster.zone_of(**node) == zone);
-        let is_unhealthy = |node: &&Node| node.zone == zone && (!node.lives() || node.ready() != Some(Ready::True));
+        let is_unhealthy =
+            |node: &&Node| node.zone == zone && (!node.is_running() || node.ready() != Some(Ready::True));
         let mut unhealthy = self.cluster.nodes.iter().filter(is_unhealthy);
         outage
             .or_else(|| expired.find_map(|node| self.missing_heartbeat_cause(*node)))
@@ -285,13 +287,13 @@ impl World {
     /// Applies a committed update that sets a node's Ready condition to Unknown. The node becomes unschedulable.
     pub(super) fn on_node_marked_unknown(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let previous = self.cluster.nodes[node.index()].ready();
-        if !self.cluster.nodes[node.index()].is_given_up() {
+        if !self.cluster.nodes[node.index()].mark_ready_unknown() {
             return;
         }
-        self.cluster.node_lifecycle.condition(node, Some(Ready::Unknown));
+        self.cluster.node_lifecycle.record_ready_condition(node, Some(Ready::Unknown));
         self.sync_volumes_on_node(now, node, calendar);
-        self.cluster.placement.set_open(node, false);
-        let is_running = self.cluster.nodes[node.index()].lives();
+        self.cluster.placement.set_schedulable(node, false);
+        let is_running = self.cluster.nodes[node.index()].is_running();
         self.cluster.metrics.on_node_unknown(now, node, &self.cluster.nodes[node.index()], previous);
         let event = self.controller_event_recorder().record_node_not_ready(now, node, is_running, cause);
         self.cluster.nodes[node.index()].story = event;
@@ -303,7 +305,7 @@ impl World {
         if is_running {
             self.on_node_status_outdated(now, node, event, calendar);
         } else if self.cluster.nodes[node.index()].instance() == Instance::Terminated {
-            self.cluster.cloud_node_controller.notice(node);
+            self.cluster.cloud_node_controller.queue_deletion(node);
         }
     }
 
@@ -315,8 +317,8 @@ impl World {
         }
         self.set_pod_readiness(now, pod, false, calendar);
         if self.is_kubelet_watching(node) && self.cluster.pods[pod.index()].containers() == Containers::Running {
-            let observed_at = now + self.watch_delay(WatchedObject::Pod(pod));
-            let generation = self.cluster.pods[pod.index()].life();
+            let observed_at = now + self.draw_watch_delay(WatchedObject::Pod(pod));
+            let generation = self.cluster.pods[pod.index()].generation();
             calendar.schedule(observed_at, Event::Pod(pod, generation, PodStep::Seen));
         }
     }
@@ -333,7 +335,7 @@ impl World {
 
     fn taint_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
         let mut nodes = Vec::new();
-        self.cluster.node_lifecycle.taint(now, &mut nodes);
+        self.cluster.node_lifecycle.dequeue_nodes_to_taint(now, &mut nodes);
         for node in nodes {
             let state = &self.cluster.nodes[node.index()];
             if !state.is_tainted_no_execute() {
@@ -352,7 +354,7 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        if !self.cluster.nodes[node.index()].is_tainted_now() {
+        if !self.cluster.nodes[node.index()].add_no_execute_taint() {
             return;
         }
         let state = &self.cluster.nodes[node.index()];
@@ -398,7 +400,7 @@ impl World {
 
     /// Applies the removal of a node's taints, which cancels pending evictions.
     pub(super) fn on_node_untainted(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        self.cluster.nodes[node.index()].is_untainted();
+        self.cluster.nodes[node.index()].remove_condition_taints();
         self.update_pod_wait_phases_on_node(now, node);
         self.sync_ready_condition_taint(now, node, calendar);
         self.update_node_schedulability(now, node, calendar);
@@ -410,7 +412,7 @@ impl World {
             return; // The scheduler never uses a Fargate node, because Fargate binds the node's only pod.
         }
         let is_schedulable = self.cluster.nodes[node.index()].is_schedulable();
-        if self.cluster.placement.set_open(node, is_schedulable) && is_schedulable {
+        if self.cluster.placement.set_schedulable(node, is_schedulable) && is_schedulable {
             if !self.cluster.nodes[node.index()].has_startup_taints {
                 self.cluster.pod_wait_reasons.on_node_schedulable(now, node);
             }

@@ -44,7 +44,7 @@ impl World {
         let involved = InvolvedObjects::from(workload).with_dedup_key(u64::from(index));
         let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::WorkloadLoad, involved, message);
         let load = &mut self.cluster.cpu_loads[workload.index()];
-        load.changes(now, milli_cpu);
+        load.set_demand(now, milli_cpu);
         load.story = cause;
         self.on_cpu_load_changed(now, workload);
     }
@@ -86,7 +86,7 @@ impl World {
         has_metrics: bool,
         calendar: &mut Calendar,
     ) -> bool {
-        let current = self.cluster.deployments[workload.index()].wanted();
+        let current = self.cluster.deployments[workload.index()].desired_replicas();
         let server = MetricsServer {
             model: &self.model,
             key: self.key,
@@ -123,8 +123,10 @@ impl World {
 
     /// Records that an HPA's sync ends at `end`, and schedules the next sync for one sync period after `end`.
     fn schedule_next_hpa_sync(&mut self, end: SimTime, workload: WorkloadId, calendar: &mut Calendar) {
-        let (replicas, defaults) =
-            (self.cluster.deployments[workload.index()].wanted(), HpaDefaults::from_parameters(&self.model.parameters));
+        let (replicas, defaults) = (
+            self.cluster.deployments[workload.index()].desired_replicas(),
+            HpaDefaults::from_parameters(&self.model.parameters),
+        );
         self.cluster.pod_autoscalers[workload.index()].finish_sync(end, replicas, defaults);
         let Some((_, generation)) = self.leader(HPA_CONTROLLER.component()) else { return };
         let next_sync = end + self.model.parameters.hpa.sync_period;

@@ -61,7 +61,9 @@ impl World {
     pub(super) fn sync_workloads_limited_by_quota(&mut self, now: SimTime, calendar: &mut Calendar) {
         for set in (0..self.cluster.replica_sets.len() as u32).map(ReplicaSetId) {
             let state = &self.cluster.replica_sets[set.index()];
-            if state.has().replicas < state.wanted() && self.controllers.quotas.applies_to(state.deployment) {
+            if state.current_counts().replicas < state.desired_replicas()
+                && self.controllers.quotas.applies_to(state.deployment)
+            {
                 self.notify_replica_set_or_stateful_set_controller(now, set, calendar);
             }
         }

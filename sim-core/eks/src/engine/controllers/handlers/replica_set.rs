@@ -36,7 +36,7 @@ impl World {
         let burst = self.model.parameters.controllers.replica_set_burst as u32;
         let pods = &self.cluster.pods;
         self.cluster.replica_sets[set.index()]
-            .forgets(|pod| matches!(pods[pod.index()].object(), PodObjectState::Gone | PodObjectState::Finished));
+            .prune_pods(|pod| matches!(pods[pod.index()].object(), PodObjectState::Gone | PodObjectState::Finished));
         let deployment = self.cluster.replica_sets[set.index()].deployment;
         let list_pods = |cluster: &ClusterState| cluster.replica_sets[set.index()].pods().to_vec();
         let ready_but_unavailable = self.count_ready_but_unavailable_pods(
@@ -47,13 +47,13 @@ impl World {
             calendar,
         );
         self.cluster.replica_sets[set.index()].set_ready_but_unavailable_count(ready_but_unavailable);
-        match self.cluster.replica_sets[set.index()].look(burst) {
+        match self.cluster.replica_sets[set.index()].manage_replicas(burst) {
             Reconciliation::Content => self.update_replica_set_or_stateful_set_status(now, set, calendar),
             Reconciliation::Create => self.create_replica_batch(now, set, calendar),
             Reconciliation::Delete(count) => {
                 let cause = self.cluster.latest_cause_for_replica_set(set);
                 let pods = pods_to_delete(&self.cluster, self.key, now, set, count);
-                self.cluster.replica_sets[set.index()].sends(pods.len() as u32);
+                self.cluster.replica_sets[set.index()].add_requests_in_flight(pods.len() as u32);
                 for &pod in &pods {
                     self.queue_controller_request(now, ApiOp::DeleteReplica(pod, set), cause, calendar);
                 }
@@ -68,7 +68,7 @@ impl World {
         let cause = self.cluster.latest_cause_for_replica_set(set);
         let state = &mut self.cluster.replica_sets[set.index()];
         let batch = state.next_batch();
-        state.sends(batch);
+        state.add_requests_in_flight(batch);
         let op = if state.is_stateful { ApiOp::CreateStatefulPod(set) } else { ApiOp::CreatePod(set) };
         for _ in 0..batch {
             self.queue_controller_request(now, op, cause, calendar);
@@ -85,7 +85,7 @@ impl World {
         calendar: &mut Calendar,
     ) -> bool {
         let state = &mut self.cluster.replica_sets[set.index()];
-        let has_changed = state.must_tell();
+        let has_changed = state.start_status_update_if_needed();
         if has_changed {
             let op = if state.is_stateful { ApiOp::ReportStatefulSet(set) } else { ApiOp::ReportReplicaSet(set) };
             let cause = self.cluster.latest_cause_for_replica_set(set);
@@ -104,7 +104,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let state = &mut self.cluster.replica_sets[set.index()];
-        if !state.ended(succeeded) || self.create_replica_batch(now, set, calendar) {
+        if !state.finish_request(succeeded) || self.create_replica_batch(now, set, calendar) {
             return;
         }
         let succeeded = self.cluster.replica_sets[set.index()].has_succeeded();
@@ -124,7 +124,7 @@ impl World {
     /// Updates a ReplicaSet's status once the API server has stored it, and notifies the Deployment controller.
     pub(super) fn on_replica_set_status_updated(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) {
         let state = &mut self.cluster.replica_sets[set.index()];
-        state.tells();
+        state.apply_status_update();
         let deployment = state.deployment;
         self.notify_controller(now, Controller::Deployment, deployment.0, calendar);
     }
@@ -138,7 +138,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let state = &mut self.cluster.replica_sets[set.index()];
-        state.want(size);
+        state.set_desired_replicas(size);
         let deployment = state.deployment;
         self.notify_replica_set_or_stateful_set_controller(now, set, calendar);
         self.notify_controller(now, Controller::Deployment, deployment.0, calendar);
@@ -155,12 +155,12 @@ impl World {
         let pod = PodId(self.cluster.pods.len() as u32);
         let state = &mut self.cluster.replica_sets[set.index()];
         let (deployment, revision) = (state.deployment, state.revision);
-        state.gains_a_pod();
-        let number = self.cluster.deployments[deployment.index()].gains_a_pod();
+        state.increment_replicas();
+        let number = self.cluster.deployments[deployment.index()].next_pod_number();
         let mut new = Pod::new(deployment, number, cause).created_at(now);
         new.revision = revision;
         self.cluster.pods.push(new);
-        self.cluster.replica_sets[set.index()].keeps_in_mind(pod);
+        self.cluster.replica_sets[set.index()].track_pod(pod);
         self.initialize_new_pod(now, pod, calendar);
         self.cluster.metrics.on_pod_created(now);
         self.notify_scheduler(now, pod, calendar);
@@ -185,7 +185,7 @@ impl World {
             }
             PodChange::Readiness(ready) => {
                 let set = self.cluster.replica_set_of(pod);
-                self.cluster.replica_sets[set.index()].readiness_changes(ready);
+                self.cluster.replica_sets[set.index()].record_readiness_change(ready);
                 self.notify_replica_set_or_stateful_set_controller(now, set, calendar);
                 if ready {
                     self.controller_event_recorder().record_stateful_pod_recovery(now, pod);
@@ -204,7 +204,7 @@ impl World {
         if matches!(change, PodChange::Gone(_))
             && let Some(set) = self.cluster.stateful_set_of(pod)
         {
-            set.loses(pod);
+            set.remove_pod(pod);
         }
     }
 
@@ -214,9 +214,9 @@ impl World {
         let (deployment, set) = (self.cluster.pods[pod.index()].deployment, self.cluster.replica_set_of(pod));
         let state = &mut self.cluster.replica_sets[set.index()];
         if self.cluster.pods[pod.index()].object() == PodObjectState::Terminating {
-            state.terminates_a_pod();
+            state.record_pod_terminating();
         } else {
-            state.loses_a_pod();
+            state.decrement_replicas();
         }
         self.cluster.deployments[deployment.index()].story = cause;
         if self.controllers.rollout_settings_of(deployment).is_unmanaged {
@@ -236,8 +236,8 @@ impl World {
         if Spec::of(&self.model).workload(workload.index()).has_clients() {
             return state.forgo_replacement();
         }
-        state.want(state.wanted() - 1);
-        let desired = self.cluster.deployments[workload.index()].wanted().saturating_sub(1);
+        state.set_desired_replicas(state.desired_replicas() - 1);
+        let desired = self.cluster.deployments[workload.index()].desired_replicas().saturating_sub(1);
         self.record_desired_replicas(now, workload, desired, cause);
     }
 
@@ -245,7 +245,7 @@ impl World {
     /// before it creates a new pod.
     fn on_terminating_replica_removed(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
         let (deployment, set) = (self.cluster.pods[pod.index()].deployment, self.cluster.replica_set_of(pod));
-        self.cluster.replica_sets[set.index()].is_rid_of_a_pod();
+        self.cluster.replica_sets[set.index()].record_terminating_pod_removed();
         if self.cluster.replica_sets[set.index()].is_stateful {
             let last_cause = &mut self.cluster.deployments[deployment.index()].story;
             *last_cause = cause.or(*last_cause);

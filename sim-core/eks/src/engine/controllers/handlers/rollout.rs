@@ -31,7 +31,7 @@ impl World {
         let rollouts = Arc::clone(&self.controllers.rollout_settings);
         let rollout = &rollouts[id.index()];
         let state = &mut self.cluster.deployments[id.index()];
-        let (replicas, previous_replicas) = (state.wanted(), state.swap_replicas_at_last_sync());
+        let (replicas, previous_replicas) = (state.desired_replicas(), state.swap_replicas_at_last_sync());
         let bounds = Strategy::from_rollout(replicas, rollout);
         if rollout.strategy == UpdateStrategy::RollingUpdate
             && previous_replicas != replicas
@@ -46,7 +46,7 @@ impl World {
                 return scaled;
             }
         }
-        let creates_set = state.lacks_a_set() && !rollout.paused;
+        let creates_set = state.needs_new_replica_set() && !rollout.paused;
         if creates_set {
             sizes.push(ReplicaSetSize { set: PLACEHOLDER_REPLICA_SET_ID, wanted: 0, available: 0 });
         }
@@ -89,7 +89,7 @@ impl World {
         sizes: &mut [ReplicaSetSize],
         calendar: &mut Calendar,
     ) {
-        let replicas = self.cluster.deployments[id.index()].wanted();
+        let replicas = self.cluster.deployments[id.index()].desired_replicas();
         let spec = RolloutSyncInput {
             strategy: delivery,
             replicas,
@@ -126,7 +126,7 @@ impl World {
 
     /// Switches the Service of a blue-green Argo Rollout to the pods of the newly promoted revision.
     fn switch_service_to_promoted_revision(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
-        let newest_first = self.cluster.deployments[id.index()].sets().iter().rev();
+        let newest_first = self.cluster.deployments[id.index()].replica_sets().iter().rev();
         let pods = newest_first.flat_map(|set| self.cluster.replica_sets[set.index()].pods()).copied();
         let ready: Vec<PodId> = pods.filter(|pod| self.cluster.pods[pod.index()].is_ready()).collect();
         for pod in ready {

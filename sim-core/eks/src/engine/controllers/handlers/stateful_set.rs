@@ -34,13 +34,13 @@ impl World {
         let action =
             self.cluster.stateful_sets[index].sync(|pod| stateful_pod_state(&pods[pod.index()], now, min_ready));
         let create_count = if let Action::Create(count) = action { count } else { 0 };
-        self.cluster.replica_sets[set.index()].begins(create_count);
+        self.cluster.replica_sets[set.index()].start_sync(create_count);
         match action {
             Action::Nothing => self.update_replica_set_or_stateful_set_status(now, set, calendar),
             Action::Create(_) => self.create_replica_batch(now, set, calendar),
             Action::Delete(pods) => {
                 let cause = self.cluster.deployments[workload.index()].story;
-                self.cluster.replica_sets[set.index()].sends(pods.len() as u32);
+                self.cluster.replica_sets[set.index()].add_requests_in_flight(pods.len() as u32);
                 for pod in pods {
                     self.queue_controller_request(now, ApiOp::DeleteStatefulPod(pod, set), cause, calendar);
                 }
@@ -61,15 +61,15 @@ impl World {
     ) {
         let workload = self.cluster.replica_sets[set.index()].deployment;
         let stateful_set = self.cluster.stateful_set_mut(workload);
-        let Some(ordinal) = stateful_set.lacks() else { return };
+        let Some(ordinal) = stateful_set.first_missing_ordinal() else { return };
         let revision = stateful_set.revision_for_ordinal(ordinal);
         let pod = PodId(self.cluster.pods.len() as u32);
-        self.cluster.stateful_set_mut(workload).gains(ordinal, pod);
+        self.cluster.stateful_set_mut(workload).add_pod(ordinal, pod);
         if Spec::of(&self.model).workload(workload.index()).volume_claim_template_gib().is_some() {
-            self.cluster.volumes.is_claimed(workload, ordinal, pod);
+            self.cluster.volumes.claim_for_ordinal(workload, ordinal, pod);
         }
-        self.cluster.replica_sets[set.index()].gains_a_pod();
-        let number = self.cluster.deployments[workload.index()].gains_a_pod();
+        self.cluster.replica_sets[set.index()].increment_replicas();
+        let number = self.cluster.deployments[workload.index()].next_pod_number();
         let mut new = Pod::new(workload, number, cause).created_at(now);
         new.revision = revision;
         self.cluster.pods.push(new);
@@ -89,9 +89,9 @@ impl World {
     ) {
         let rollout = self.controllers.rollout_settings_of(workload).clone();
         self.cluster.stateful_set_mut(workload).set_update_strategy(&rollout);
-        self.cluster.stateful_set_mut(workload).wants_another_template(now);
+        self.cluster.stateful_set_mut(workload).start_rollout(now);
         self.cluster.deployments[workload.index()].story = cause;
-        let set = self.cluster.deployments[workload.index()].set(0);
+        let set = self.cluster.deployments[workload.index()].replica_set_of(0);
         // The rolling update is marked complete when a status update is stored. With `partition` set, there may be no
         // pod to replace and so no status change. Force a status update to cover that case.
         self.cluster.replica_sets[set.index()].invalidate_status();
@@ -101,12 +101,12 @@ impl World {
     /// Updates a StatefulSet's status once the API server has stored it. Also completes the rolling update if all pods
     /// are Ready and up to date.
     pub(super) fn on_stateful_set_status_updated(&mut self, now: SimTime, set: ReplicaSetId) {
-        self.cluster.replica_sets[set.index()].tells();
+        self.cluster.replica_sets[set.index()].apply_status_update();
         let workload = self.cluster.replica_sets[set.index()].deployment;
         let index = self.cluster.stateful_set_index(workload).expect("the workload is a StatefulSet");
         let (pods, min_ready) = (&self.cluster.pods, self.controllers.rollout_settings_of(workload).min_ready);
-        if let Some(since) =
-            self.cluster.stateful_sets[index].rollout_ends(|pod| stateful_pod_state(&pods[pod.index()], now, min_ready))
+        if let Some(since) = self.cluster.stateful_sets[index]
+            .finish_rollout_if_complete(|pod| stateful_pod_state(&pods[pod.index()], now, min_ready))
         {
             self.controller_event_recorder().record_rollout_completed(now, workload, since);
         }
@@ -115,7 +115,7 @@ impl World {
     /// Records when and why a StatefulSet pod failed or was removed. Does nothing for other pods.
     pub(crate) fn on_stateful_pod_lost(&mut self, now: SimTime, pod: PodId, cause: Cause) {
         if let Some(set) = self.cluster.stateful_set_of(pod) {
-            set.misses(pod, now, cause);
+            set.record_pod_loss(pod, now, cause);
         }
     }
 }

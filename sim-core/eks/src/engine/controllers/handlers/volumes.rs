@@ -52,7 +52,7 @@ impl World {
     /// Starts the attach-detach controller on a newly elected controller manager. The controller syncs every volume,
     /// and every `maxWaitForUnmountDuration` timer starts again.
     pub(super) fn start_attach_detach_controller(&mut self, now: SimTime, calendar: &mut Calendar) {
-        self.cluster.volumes.begin();
+        self.cluster.volumes.restart_force_detach_timers();
         if now != SimTime::ZERO {
             for id in self.cluster.volumes.ids() {
                 self.notify_attach_detach_controller(now, id, calendar);
@@ -76,7 +76,7 @@ impl World {
         if self.cluster.volumes.at(id).kubelet == Some(node)
             && self.cluster.volumes.at(id).claiming_pods_on(&self.cluster.pods, node).is_empty()
         {
-            self.cluster.volumes.is_let_go(id);
+            self.cluster.volumes.mark_unmounted(id);
             self.on_node_status_outdated(now, node, None, calendar);
         }
         self.release_volume_of_pod(now, pod, calendar);
@@ -88,7 +88,7 @@ impl World {
             return;
         }
         let cause = self.cluster.deployments[self.cluster.pods[pod.index()].deployment.index()].story;
-        if let Some(id) = self.cluster.volumes.is_released(pod) {
+        if let Some(id) = self.cluster.volumes.release_claim(pod) {
             self.cluster.volumes.at_mut(id).story = cause;
             self.notify_attach_detach_controller(now, id, calendar);
         }
@@ -183,7 +183,7 @@ impl World {
         if self.cluster.volumes.is_empty() {
             return;
         }
-        for id in self.cluster.volumes.are_told(node) {
+        for id in self.cluster.volumes.apply_volumes_in_use_update(node) {
             self.notify_attach_detach_controller(now, id, calendar);
             if self.cluster.volumes.at(id).is_in_use(node) {
                 self.notify_kubelet_of_volume(now, id, node, calendar);
@@ -193,8 +193,8 @@ impl World {
 
     fn notify_kubelet_of_volume(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
         for pod in self.cluster.volumes.at(id).claiming_pods_on(&self.cluster.pods, node) {
-            let observed_at = now + self.watch_delay(crate::engine::cluster::WatchedObject::Pod(pod));
-            calendar.schedule(observed_at, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Seen));
+            let observed_at = now + self.draw_watch_delay(crate::engine::cluster::WatchedObject::Pod(pod));
+            calendar.schedule(observed_at, Event::Pod(pod, self.cluster.pods[pod.index()].generation(), PodStep::Seen));
         }
     }
 
@@ -211,7 +211,7 @@ impl World {
             self.controller_event_recorder().record_multi_attach_error(now, pod);
             return true;
         }
-        if self.cluster.volumes.is_wanted(id, node) {
+        if self.cluster.volumes.mark_needed_by_kubelet(id, node) {
             let cause = self.cluster.pods[pod.index()].story;
             self.on_node_status_outdated(now, node, cause, calendar);
         }
@@ -241,7 +241,7 @@ impl World {
             return false;
         }
         if !volume.is_mounted && !volume.turns {
-            self.cluster.volumes.is_let_go(id);
+            self.cluster.volumes.mark_unmounted(id);
             self.on_node_status_outdated(now, node, None, calendar);
             return false;
         }
@@ -284,7 +284,8 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let volume = self.cluster.volumes.at_mut(id);
-        let (entity, generation) = (u64::from(volume.deployment.0) << 32 | u64::from(volume.ordinal), volume.life());
+        let (entity, generation) =
+            (u64::from(volume.deployment.0) << 32 | u64::from(volume.ordinal), volume.generation());
         let ordinal = volume.next_draw();
         let time = distribution.duration(&mut self.key.draw(OPERATION_TIME_STREAM, entity, ordinal));
         let (zone, is_ebs_operation) = (volume.zone, !matches!(step, VolumeStep::Mounted | VolumeStep::Unmounted));
@@ -304,7 +305,7 @@ impl World {
     ) {
         let is_zone_down = self.cluster.volumes.at(id).zone.is_some_and(|zone| !self.zones.has_power(zone));
         let outage = self.ebs_outage_cause(self.cluster.volumes.at(id).zone);
-        let is_stale = self.cluster.volumes.at(id).life() != generation;
+        let is_stale = self.cluster.volumes.at(id).generation() != generation;
         match step {
             VolumeStep::Mounted | VolumeStep::Unmounted if is_stale => {}
             VolumeStep::Mounted => {
@@ -315,7 +316,7 @@ impl World {
             }
             VolumeStep::Unmounted => {
                 let node = self.cluster.volumes.at(id).kubelet;
-                self.cluster.volumes.is_let_go(id);
+                self.cluster.volumes.mark_unmounted(id);
                 if let Some(node) = node {
                     self.on_node_status_outdated(now, node, None, calendar);
                 }

@@ -61,7 +61,7 @@ impl MetricsServer<'_> {
     }
 
     fn is_on_running_node(&self, pod: &Pod) -> bool {
-        pod.node.is_some_and(|node| self.cluster.nodes[node.index()].lives())
+        pod.node.is_some_and(|node| self.cluster.nodes[node.index()].is_running())
     }
 
     /// Returns the pods that report a custom metric, whose sum is `total`. Readiness does not matter to it.
@@ -82,7 +82,7 @@ impl MetricsServer<'_> {
 
     /// Returns the pods of a workload that are neither terminating nor failed.
     fn active_pods(&self, workload: WorkloadId) -> impl Iterator<Item = (PodId, &Pod)> {
-        let sets = self.cluster.deployments[workload.index()].sets().iter();
+        let sets = self.cluster.deployments[workload.index()].replica_sets().iter();
         let ids = sets.flat_map(|set| self.cluster.replica_sets[set.index()].pods());
         ids.map(|id| (*id, &self.cluster.pods[id.index()])).filter(|(_, pod)| pod.is_active() && !pod.has_failed)
     }

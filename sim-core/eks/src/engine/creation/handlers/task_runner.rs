@@ -132,7 +132,7 @@ impl TaskRunner<'_> {
             _ => return,
         };
         let cap = longest.as_secs_f64() / shortest.as_secs_f64();
-        let poll = self.creation.asks(self.task);
+        let poll = self.creation.count_poll(self.task);
         let uniform = self.key.draw(POLL_JITTER_STREAM, self.task as u64, u64::from(poll)).uniform();
         let delay = shortest.scaled(strategy.pause(poll, cap, uniform));
         self.schedule(delay + self.draw_call_latency(poll), CreationStep::Asks);
@@ -143,7 +143,7 @@ impl TaskRunner<'_> {
     pub(super) fn deliver_node_watch_event(&mut self) {
         if let Some(task) = tasks_waiting_for_nodes(self.model).find(|task| self.creation.is_running(*task)) {
             self.task = task;
-            let poll = self.creation.asks(task);
+            let poll = self.creation.count_poll(task);
             self.schedule(self.draw_call_latency(poll), CreationStep::Asks);
         }
     }
@@ -202,7 +202,7 @@ impl TaskRunner<'_> {
         let description = task_action(self.model, self.task).describe(&self.model.cluster);
         let message = || format!("{description}: failed and is rolling back: {reason}");
         self.timeline.record(self.now, Weight::Turn, None, EventKind::CreationRollback, self.task as u64, message);
-        self.creation.turns_out(self.task, Err(reason));
+        self.creation.record_resource_result(self.task, Err(reason));
         self.enter_phase("rollback");
         self.schedule(
             self.draw_duration(ROLLBACK_TIME_STREAM, &self.model.parameters.creation.rollback),
@@ -211,7 +211,7 @@ impl TaskRunner<'_> {
     }
 
     fn enter_phase(&mut self, description: &str) {
-        self.creation.phase(self.task, self.now, description.to_owned());
+        self.creation.start_phase(self.task, self.now, description.to_owned());
     }
 
     fn schedule_resource_creation(&mut self, time: &Distribution) {

@@ -30,7 +30,7 @@ impl World {
     /// whose subnets are full.
     pub(crate) fn start_initial_launch_retries(&mut self, calendar: &mut Calendar) {
         for index in 0..self.cluster.node_groups.len() {
-            if self.cluster.node_groups[index].has() < self.cluster.node_groups[index].wanted() {
+            if self.cluster.node_groups[index].instance_count() < self.cluster.node_groups[index].desired_size() {
                 self.reconcile_node_group(SimTime::ZERO, GroupId(index as u16), calendar);
             }
         }
@@ -46,8 +46,8 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let state = &mut self.cluster.node_groups[group.index()];
-        state.bound(min, max);
-        let before = state.wanted();
+        state.set_size_limits(min, max);
+        let before = state.desired_size();
         let desired = desired.unwrap_or(before);
         if min.or(max).is_some() && state.min().max(desired).min(state.max()) == before {
             let text = || self.faults.step(step_index).description.clone();
@@ -103,9 +103,9 @@ impl World {
     ) {
         let name = self.model.cluster.node_groups[group.index()].name.clone();
         let state = &mut self.cluster.node_groups[group.index()];
-        let before = state.wanted();
-        state.want(desired);
-        let after = state.wanted();
+        let before = state.desired_size();
+        state.set_desired_size(desired);
+        let after = state.desired_size();
         let subject = InvolvedObjects::from(group).with_dedup_key(u64::from(after)).with_scale_in(after < before);
         let message =
             || format!("node group {name} is scaled from {before} to {}", counted(after as usize, "instance"));
@@ -120,7 +120,7 @@ impl World {
         if self.cluster_view().is_node_pool(group) {
             return; // Karpenter decides the size of a NodePool.
         }
-        self.cluster.node_groups[group.index()].looks();
+        self.cluster.node_groups[group.index()].clear_scheduled_launch_retry();
         self.cluster.node_groups[group.index()].cancel_surplus_replacements();
         while self.cluster.node_groups[group.index()].needs_launch() {
             let Some(zone) = self.cluster.node_groups[group.index()]
@@ -131,23 +131,24 @@ impl World {
             if let Err(at) = self.cluster.run_instances_limiter.take(now) {
                 return self.retry_throttled_launch(now, group, at, calendar);
             }
-            let caller = u64::from(group.0) << 32 | u64::from(self.cluster.node_groups[group.index()].has());
+            let caller = u64::from(group.0) << 32 | u64::from(self.cluster.node_groups[group.index()].instance_count());
             if self.draw_aws_error(now, AwsCall::LaunchInstance, caller).is_some() {
                 return self.retry_launch_after_api_error(now, group, calendar);
             }
             self.launch_group_instance(now, group, zone, calendar);
         }
         set_scale_up_blocker(&mut self.cluster, now, group, None);
-        while self.cluster.node_groups[group.index()].has() > self.cluster.node_groups[group.index()].size() {
+        while self.cluster.node_groups[group.index()].instance_count() > self.cluster.node_groups[group.index()].size()
+        {
             self.remove_surplus_instance(now, group, calendar);
         }
         self.schedule_rebalance_if_unbalanced(now, group, calendar);
     }
 
     fn retry_launch_after_insufficient_capacity(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
-        self.cluster.node_groups[group.index()].launch_fails(now);
+        self.cluster.node_groups[group.index()].record_failed_launch(now);
         set_scale_up_blocker(&mut self.cluster, now, group, Some(ScaleUpLimit::Capacity));
-        if self.cluster.node_groups[group.index()].must_retry() {
+        if self.cluster.node_groups[group.index()].mark_launch_retry_scheduled() {
             let name = &self.model.cluster.node_groups[group.index()].name;
             let (cause, missing) =
                 self.ec2_capacity().explain_launch_failure(group, &self.model.cluster.node_groups[group.index()].zones);
@@ -165,7 +166,7 @@ impl World {
 
     fn retry_launch_after_api_error(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
         set_scale_up_blocker(&mut self.cluster, now, group, Some(ScaleUpLimit::Throttling));
-        if self.cluster.node_groups[group.index()].must_retry() {
+        if self.cluster.node_groups[group.index()].mark_launch_retry_scheduled() {
             calendar.schedule(now + self.model.parameters.node_group.launch_failure_retry, Event::NodeGroup(group));
         }
     }
@@ -174,7 +175,7 @@ impl World {
     /// all retry at once.
     fn retry_throttled_launch(&mut self, now: SimTime, group: GroupId, at: SimTime, calendar: &mut Calendar) {
         set_scale_up_blocker(&mut self.cluster, now, group, Some(ScaleUpLimit::Throttling));
-        if self.cluster.node_groups[group.index()].must_retry() {
+        if self.cluster.node_groups[group.index()].mark_launch_retry_scheduled() {
             let name = &self.model.cluster.node_groups[group.index()].name;
             let cause = self.cluster.node_groups[group.index()].story;
             let message = || format!("EC2 throttles RunInstances: node group {name} launches instances one at a time");
@@ -189,7 +190,7 @@ impl World {
             .ec2_capacity()
             .first_available_offering(group, zone)
             .expect("the chosen zone has an available offering");
-        let replaced = self.cluster.node_groups[group.index()].replaces_one();
+        let replaced = self.cluster.node_groups[group.index()].take_oldest_instance_loss();
         let config = &self.model.cluster.node_groups[group.index()];
         let instance_type = &self.model.cluster.offering(offering).instance_type;
         // The message names the instance type only if it differs from the group's preferred type.
@@ -214,7 +215,7 @@ impl World {
     /// The Node object is created later, when the kubelet registers.
     pub(crate) fn request_instance(&mut self, launch: Launch, cause: Cause, is_replacement: bool) -> NodeId {
         let node = NodeId(self.cluster.node_count());
-        self.cluster.node_groups[launch.group.index()].launched(launch.zone);
+        self.cluster.node_groups[launch.group.index()].record_launch(launch.zone);
         self.cluster.metrics.on_instance_launched(is_replacement);
         self.cluster.node_scaling_metrics.on_instance_launched();
         let model = self.model.clone();
@@ -230,14 +231,14 @@ impl World {
             self.cluster.stop_counting_instance(node);
         }
         let state = &mut self.cluster.nodes[node.index()];
-        let (group, was_running) = (state.group, state.lives());
-        state.terminates();
-        self.bill.returns(now, node);
+        let (group, was_running) = (state.group, state.is_running());
+        state.terminate();
+        self.bill.stop_instance_billing(now, node);
         self.cluster.metrics.on_instance_terminated(node);
         self.kill_node_processes(now, node, was_running);
         self.release_node_addresses(node);
         if self.cluster.nodes[node.index()].ready().is_some_and(|ready| ready != Ready::True) {
-            self.cluster.cloud_node_controller.notice(node);
+            self.cluster.cloud_node_controller.queue_deletion(node);
         }
         self.on_karpenter_instance_terminated(now, node);
         match is_micro_vm {
@@ -281,7 +282,7 @@ impl World {
         let index = node.index();
         self.cluster.stop_counting_instance(node);
         self.cluster.nodes[index].cordon();
-        self.cluster.placement.set_open(node, false);
+        self.cluster.placement.set_schedulable(node, false);
         self.schedule_drain_deadline(now + timeout, node, calendar);
         if should_drain {
             for pod in self.cluster.nodes[index].pods().to_vec() {
@@ -298,7 +299,7 @@ impl World {
         let shutdown_at = deadline + self.model.parameters.controllers.pace * node.index() as u64;
         calendar.schedule(
             shutdown_at,
-            Event::Instance(node, self.cluster.nodes[node.index()].life(), InstanceStep::Drained),
+            Event::Instance(node, self.cluster.nodes[node.index()].generation(), InstanceStep::Drained),
         );
     }
 
@@ -328,7 +329,7 @@ impl World {
     pub(super) fn shut_down_instance(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if !self.cluster.nodes[node.index()].is_shutting_down() {
             let pods = self.cluster.nodes[node.index()].pods().iter().map(|pod| &self.cluster.pods[pod.index()]);
-            let killed = pods.filter(|pod| pod.standing().serving).count() as u64;
+            let killed = pods.filter(|pod| pod.endpoint_status().serving).count() as u64;
             self.cluster.metrics.on_pods_killed(killed);
             if self.begin_graceful_shutdown(now, node, calendar) {
                 return;

@@ -47,7 +47,7 @@ impl World {
                 "node group update is rejected: another update is in progress",
             );
         }
-        if self.record_missing_ami(now, group, self.api.fleet.kind().minor) {
+        if self.record_missing_ami(now, group, self.api.fleet.spec().minor) {
             return;
         }
         let is_member = |node: &Node| node.group == group && is_in_service(node);
@@ -58,7 +58,7 @@ impl World {
         let message = || format!("update of node group {name} begins: {} to replace", counted(old.len(), "node"));
         let involved = InvolvedObjects::from(group).with_dedup_key(u64::from(index));
         let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::UpdateBegins, involved, message);
-        let before = self.cluster.node_groups[group.index()].wanted();
+        let before = self.cluster.node_groups[group.index()].desired_size();
         self.cluster.node_group_updates.push(GroupUpdate::new(group, before, max_unavailable, force, old, cause));
         let update = self.cluster.node_group_updates.len() as u16 - 1;
         self.cluster.metrics.on_group_update_started(now, update);
@@ -106,7 +106,7 @@ impl World {
                     "NodeCreationFailure: new nodes did not join the cluster in every zone",
                 );
             }
-            (UpdateStep::DrainLimit(node), _) if state.drains(node) => {
+            (UpdateStep::DrainLimit(node), _) if state.is_draining(node) => {
                 self.on_group_update_drain_timeout(now, update, node, calendar)
             }
             (UpdateStep::Settled(node), _) => {
@@ -123,7 +123,7 @@ impl World {
                 if self.cluster.nodes[node.index()].instance() != Instance::Terminated {
                     self.terminate_instance(now, node, calendar);
                 }
-                self.cluster.node_group_updates[usize::from(update)].is_gone(node);
+                self.cluster.node_group_updates[usize::from(update)].forget_node(node);
                 self.schedule_group_update_poll(now, update, calendar);
             }
             (UpdateStep::GivesUp | UpdateStep::DrainLimit(_), _) => {}
@@ -135,10 +135,10 @@ impl World {
         let group = state.group;
         let surge = state.surge(self.model.cluster.node_groups[group.index()].zones.len() as u32);
         state.surplus = surge;
-        state.turns(Phase::ScaleUp);
+        state.set_phase(Phase::ScaleUp);
         let progress = format!("scales up by {}", counted(surge as usize, "instance"));
         let cause = self.record_group_update_progress(now, update, EventKind::UpdateScaleUp, &progress);
-        self.cluster.node_groups[group.index()].surges(surge, cause);
+        self.cluster.node_groups[group.index()].add_surge(surge, cause);
         self.reconcile_node_group(now, group, calendar);
         let limit = now + self.model.parameters.creation.group_join_limit;
         calendar.schedule(limit, Event::GroupUpdate(update, UpdateStep::GivesUp));
@@ -150,7 +150,7 @@ impl World {
     fn cordon_old_nodes_if_surge_ready(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
         let state = &self.cluster.node_group_updates[usize::from(update)];
         let is_new =
-            |(id, node): &(NodeId, &Node)| node.group == state.group && is_in_service(node) && !state.replaces(*id);
+            |(id, node): &(NodeId, &Node)| node.group == state.group && is_in_service(node) && !state.is_replacing(*id);
         let new = || (0..).map(NodeId).zip(&self.cluster.nodes).filter(is_new).map(|(_, node)| node);
         let has_new_node = |zone| new().any(|node| node.zone == zone);
         let all_ready = new().all(|node| node.ready() == Some(Ready::True));
@@ -159,7 +159,7 @@ impl World {
             return self.schedule_group_update_poll(now, update, calendar);
         }
         let old = state.old().to_vec();
-        self.cluster.node_group_updates[usize::from(update)].turns(Phase::Upgrade);
+        self.cluster.node_group_updates[usize::from(update)].set_phase(Phase::Upgrade);
         let cause = self.record_group_update_progress(
             now,
             update,
@@ -177,9 +177,9 @@ impl World {
     /// Starts draining more old nodes, with at most `maxUnavailable` unavailable at a time. Starts the scale-down phase
     /// once all old nodes are terminated.
     fn drain_next_old_nodes(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
-        while let Some(node) = self.cluster.node_group_updates[usize::from(update)].next_to_go() {
+        while let Some(node) = self.cluster.node_group_updates[usize::from(update)].start_next_drain() {
             if self.cluster.nodes[node.index()].instance() == Instance::Terminated {
-                self.cluster.node_group_updates[usize::from(update)].is_gone(node);
+                self.cluster.node_group_updates[usize::from(update)].forget_node(node);
                 continue;
             }
             let limit = now + self.model.parameters.node_group.update_drain_limit;
@@ -190,9 +190,9 @@ impl World {
             self.terminate_old_node_if_drained(now, node, calendar);
         }
         if self.cluster.node_group_updates[usize::from(update)].has_replaced_all() {
-            self.cluster.node_group_updates[usize::from(update)].turns(Phase::ScaleDown);
+            self.cluster.node_group_updates[usize::from(update)].set_phase(Phase::ScaleDown);
             let group = self.cluster.node_group_updates[usize::from(update)].group;
-            self.cluster.node_groups[group.index()].kubelet = self.api.fleet.kind().minor;
+            self.cluster.node_groups[group.index()].kubelet = self.api.fleet.spec().minor;
             self.record_group_update_progress(
                 now,
                 update,
@@ -205,16 +205,16 @@ impl World {
 
     /// Returns whether a managed node group update is draining `node`.
     pub(crate) fn is_being_drained_by_group_update(&self, node: NodeId) -> bool {
-        self.cluster.node_group_updates.iter().any(|update| update.drains(node))
+        self.cluster.node_group_updates.iter().any(|update| update.is_draining(node))
     }
 
     /// Schedules the termination of a node that an update is draining, if only DaemonSet and finished pods remain.
     pub(crate) fn terminate_old_node_if_drained(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let Some(update) = self.cluster.node_group_updates.iter().position(|update| update.drains(node)) else {
+        let Some(update) = self.cluster.node_group_updates.iter().position(|update| update.is_draining(node)) else {
             return;
         };
         let is_empty = self.cluster_view().is_node_empty(&self.cluster.nodes[node.index()]);
-        if !is_empty || !self.cluster.node_group_updates[update].is_empty_now(node) {
+        if !is_empty || !self.cluster.node_group_updates[update].mark_drained(node) {
             return;
         }
         self.cluster.metrics.on_node_drained();
@@ -258,7 +258,7 @@ impl World {
             return self.schedule_group_update_poll(now, update, calendar);
         }
         let is_scaling_up =
-            last_desired_size.is_some_and(|size| self.cluster.node_groups[group.index()].wanted() > size);
+            last_desired_size.is_some_and(|size| self.cluster.node_groups[group.index()].desired_size() > size);
         if surplus == 0 || is_scaling_up {
             let progress = if is_scaling_up {
                 "completes without scaling down further, because the group is scaling up"
@@ -267,12 +267,12 @@ impl World {
             };
             self.record_group_update_progress(now, update, EventKind::UpdateEnds, progress);
             self.cluster.metrics.on_group_update_completed(now, update);
-            return self.cluster.node_group_updates[usize::from(update)].turns(Phase::Ended);
+            return self.cluster.node_group_updates[usize::from(update)].set_phase(Phase::Ended);
         }
         let cause = self.cluster.node_group_updates[usize::from(update)].story;
-        self.cluster.node_groups[group.index()].gives_one_back(original_size, cause);
+        self.cluster.node_groups[group.index()].decrement_surge(original_size, cause);
         let state = &mut self.cluster.node_group_updates[usize::from(update)];
-        (state.surplus, state.left) = (surplus - 1, Some(self.cluster.node_groups[group.index()].wanted()));
+        (state.surplus, state.left) = (surplus - 1, Some(self.cluster.node_groups[group.index()].desired_size()));
         self.reconcile_node_group(now, group, calendar);
         self.schedule_group_update_poll(now, update, calendar);
     }
@@ -291,6 +291,6 @@ impl World {
 
     fn fail_node_group_update(&mut self, now: SimTime, update: u16, reason: &str) {
         self.record_group_update_progress(now, update, EventKind::UpdateFails, &format!("fails with {reason}"));
-        self.cluster.node_group_updates[usize::from(update)].turns(Phase::Ended);
+        self.cluster.node_group_updates[usize::from(update)].set_phase(Phase::Ended);
     }
 }

@@ -67,7 +67,7 @@ impl World {
 
     fn queue_replacement(&mut self, detected_at: SimTime, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.nodes[node.index()];
-        let (group, instance) = (state.group, UnhealthyInstance { node, generation: state.life(), detected_at });
+        let (group, instance) = (state.group, UnhealthyInstance { node, generation: state.generation(), detected_at });
         self.cluster.node_groups[group.index()].replacements.waiting.push(instance);
         calendar.schedule(detected_at, Event::ReplaceUnhealthy(group));
     }
@@ -77,12 +77,12 @@ impl World {
     pub(crate) fn replace_unhealthy_instances(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
         while let Some(position) = self.cluster.node_groups[group.index()].replacements.first_detected_index(now) {
             let state = &mut self.cluster.node_groups[group.index()];
-            let (desired, queue) = (state.wanted(), &mut state.replacements);
+            let (desired, queue) = (state.desired_size(), &mut state.replacements);
             let UnhealthyInstance { node, generation, .. } = queue.waiting[position];
             let host = &self.cluster.nodes[node.index()];
             let is_terminated = host.instance() == Instance::Terminated;
             // A scale-in can make the replacement of a terminated instance unnecessary.
-            if host.life() != generation || is_terminated && queue.terminated_count == 0 {
+            if host.generation() != generation || is_terminated && queue.terminated_count == 0 {
                 queue.waiting.remove(position);
                 continue;
             }
@@ -123,7 +123,7 @@ impl World {
         let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, message);
         let state = &mut self.cluster.node_groups[group.index()];
         state.replacements.terminated_count -= 1;
-        state.lost_one(event.or(cause));
+        state.record_instance_loss(event.or(cause));
         self.reconcile_node_group(now, group, calendar);
     }
 
@@ -136,7 +136,7 @@ impl World {
         self.cluster.nodes[node.index()].story = event.or(cause);
         if self.counts_toward_auto_scaling_group(node) {
             let group = self.cluster.nodes[node.index()].group;
-            self.cluster.node_groups[group.index()].lost_one(event.or(cause));
+            self.cluster.node_groups[group.index()].record_instance_loss(event.or(cause));
         }
         self.terminate_instance(now, node, calendar);
     }

@@ -39,7 +39,7 @@ impl World {
         step: InstanceStep,
         calendar: &mut Calendar,
     ) {
-        if self.cluster.nodes[node.index()].life() != generation {
+        if self.cluster.nodes[node.index()].generation() != generation {
             return;
         }
         match step {
@@ -52,7 +52,7 @@ impl World {
             InstanceStep::KubeletStarts if self.wait_for_ec2_in_bootstrap(now, node, calendar) => {}
             InstanceStep::KubeletStarts => {
                 let state = &mut self.cluster.nodes[node.index()];
-                state.kubelet_runs();
+                state.mark_kubelet_running();
                 let (is_registered, cause) = (state.ready().is_some(), state.story);
                 self.start_kubelet(now, node, cause, calendar);
                 if is_registered {
@@ -66,7 +66,7 @@ impl World {
             }
             InstanceStep::PowerReturns => {
                 if self.can_boot(node) {
-                    self.cluster.nodes[node.index()].wakes();
+                    self.cluster.nodes[node.index()].reboot();
                     self.boot_instance(now, node, calendar);
                 }
             }
@@ -84,10 +84,10 @@ impl World {
     fn boot_instance(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.start_instance_billing(now, node);
         self.expand_regional_nat(now, self.cluster.zone_of(node), calendar);
-        self.cluster.nodes[node.index()].boots();
+        self.cluster.nodes[node.index()].mark_booting();
         self.record_node_startup_step(now, node, EventKind::InstanceBoots, "instance boots");
         let state = &self.cluster.nodes[node.index()];
-        let (generation, group) = (state.life(), self.model.cluster.node_groups.get(state.group.index()));
+        let (generation, group) = (state.generation(), self.model.cluster.node_groups.get(state.group.index()));
         let has_windows =
             group.is_some_and(|group| group.labels.get("kubernetes.io/os").is_some_and(|os| os == "windows"));
         let ami =
@@ -119,7 +119,7 @@ impl World {
         step: InstanceStep,
         calendar: &mut Calendar,
     ) {
-        let generation = self.cluster.nodes[node.index()].life();
+        let generation = self.cluster.nodes[node.index()].generation();
         let time = distribution.duration(&mut self.key.draw(stream, u64::from(node.0), u64::from(generation)));
         calendar.schedule(now + time, Event::Instance(node, generation, step));
     }
@@ -144,23 +144,23 @@ impl World {
 
     /// Starts the CNI pod that provides a node's network.
     pub(crate) fn start_cni_pod(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
-        let generation = self.cluster.nodes[node.index()].life();
+        let generation = self.cluster.nodes[node.index()].generation();
         self.clear_pull_progress(pod);
         let state = &mut self.cluster.pods[pod.index()];
-        state.starts();
+        state.mark_containers_starting();
         let image = (self.cluster.images.own(state.deployment), state.revision);
-        self.cluster.nodes[node.index()].gains_image(image);
+        self.cluster.nodes[node.index()].add_image(image);
         let time = &self.model.parameters.node_group.cni_time;
         let started =
             now + time.duration(&mut self.key.draw(CNI_STARTUP_TIME_STREAM, u64::from(node.0), u64::from(generation)));
-        calendar.schedule(started, Event::Pod(pod, state.life(), PodStep::Ready));
+        calendar.schedule(started, Event::Pod(pod, state.generation(), PodStep::Ready));
     }
 
     /// Marks a node's network as ready if `pod` is the node's CNI pod. Call this when `pod` has started running.
     pub(crate) fn mark_network_ready_if_cni_pod(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let Some(node) = state.node.filter(|_| self.daemon_set_view().is_cni_pod(state)) else { return };
-        if self.cluster.nodes[node.index()].lives() && !self.cluster.nodes[node.index()].has_network() {
+        if self.cluster.nodes[node.index()].is_running() && !self.cluster.nodes[node.index()].has_network() {
             self.on_node_network_ready(now, node, calendar);
         }
     }
@@ -171,12 +171,12 @@ impl World {
         if state.ready().is_some() || state.is_deleted() {
             return;
         }
-        state.registers();
-        let is_running = state.lives();
+        state.register();
+        let is_running = state.is_running();
         self.cluster.metrics.on_node_registered();
         self.record_node_join_time(now, node);
-        self.cluster.node_lifecycle.condition(node, Some(Ready::False));
-        self.cluster.placement.exists(node, true);
+        self.cluster.node_lifecycle.record_ready_condition(node, Some(Ready::False));
+        self.cluster.placement.set_has_node_object(node, true);
         self.record_node_startup_step(now, node, EventKind::NodeJoined, "node joins the cluster");
         record_startup_latency(&mut self.cluster, now, node, StartupStage::Registered);
         self.start_node_repair_timer(now, node, calendar);
@@ -194,7 +194,7 @@ impl World {
         self.record_node_startup_step(now, node, EventKind::NodeInitialised, "node network becomes ready");
         record_startup_latency(&mut self.cluster, now, node, StartupStage::Initialised);
         let state = &mut self.cluster.nodes[node.index()];
-        state.network_comes_up();
+        state.mark_network_ready();
         let cause = state.story;
         self.start_vpc_cni(now, node, calendar);
         self.report_node_status(now, node, cause, calendar);
@@ -208,11 +208,11 @@ impl World {
     pub(crate) fn on_node_status_updated(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.sync_pressure_taints(now, node, calendar);
         let state = &mut self.cluster.nodes[node.index()];
-        let (Some(previous), Some(current)) = (state.reports(), state.ready()) else { return };
+        let (Some(previous), Some(current)) = (state.apply_status_update(), state.ready()) else { return };
         if previous == current {
             return;
         }
-        self.cluster.node_lifecycle.condition(node, Some(current));
+        self.cluster.node_lifecycle.record_ready_condition(node, Some(current));
         self.cluster.metrics.on_node_status(now, previous, current);
         if current == Ready::True {
             self.record_node_ready(now, node);
@@ -229,7 +229,7 @@ impl World {
         record_startup_latency(&mut self.cluster, now, node, StartupStage::Ready);
         let state = &mut self.cluster.nodes[node.index()];
         let (zone, cause) = (state.zone, state.story);
-        let (kind, subject, status) = match (state.is_ready_again(), state.replaces) {
+        let (kind, subject, status) = match (state.record_became_ready(), state.replaces) {
             (true, _) => (EventKind::NodeReadyAgain, "node", "is Ready again"),
             (false, _) if self.cluster.is_micro_vm(node) => (EventKind::NodeFargateReady, "Fargate node", "is Ready"),
             (false, true) => (EventKind::NodeReplacementReady, "replacement node", "is Ready"),
@@ -320,8 +320,8 @@ impl World {
 
     /// Abruptly stops an instance, including its kubelet and containers. The control plane is not notified.
     pub(crate) fn stop_instance(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
-        let was_running = self.cluster.nodes[node.index()].lives();
-        if !self.cluster.nodes[node.index()].goes_dark(cause) {
+        let was_running = self.cluster.nodes[node.index()].is_running();
+        if !self.cluster.nodes[node.index()].power_off(cause) {
             return;
         }
         self.cluster.metrics.on_node_stopped(node);
@@ -360,12 +360,12 @@ impl World {
         }
         for index in 0..self.cluster.nodes[node.index()].pods().len() {
             let pod = self.cluster.nodes[node.index()].pods()[index];
-            self.update_pod(now, pod, Pod::dies_with_its_node);
+            self.update_pod(now, pod, Pod::mark_containers_lost);
             self.on_stateful_pod_lost(now, pod, self.cluster.nodes[node.index()].story);
         }
         self.release_all_pod_addresses(now, node);
         self.cluster.volumes.on_kubelet_lost(node);
-        self.cluster.image_stores.stops(node);
+        self.cluster.image_stores.discard_pulls(node);
     }
 
     /// Records a startup step of an instance on the timeline, if the cluster has a node autoscaler.

@@ -28,7 +28,7 @@ impl World {
     }
 
     fn schedule_node_repair_check(&mut self, from: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let check = self.cluster.nodes[node.index()].awaits_repair();
+        let check = self.cluster.nodes[node.index()].start_repair_check();
         let distribution = &self.model.parameters.node_group.repair_look;
         let time =
             distribution.duration(&mut self.key.draw(REPAIR_CHECK_DELAY_STREAM, u64::from(node.0), u64::from(check)));
@@ -49,7 +49,7 @@ impl World {
             return;
         }
         let (group, zone, cause, has_joined) = (state.group, state.zone, state.story, state.ready().is_some());
-        let is_shifted = self.cluster.zonal_shift.away().is_some();
+        let is_shifted = self.cluster.zonal_shift.away_from().is_some();
         if is_shifted || has_too_many_unhealthy_nodes_to_repair(&self.model, &self.cluster, group) {
             let name = &self.model.cluster.node_groups[group.index()].name;
             let reason = if is_shifted { "a zonal shift is active" } else { "too many nodes are NotReady" };
@@ -63,7 +63,7 @@ impl World {
         let event = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::NodeRepaired, zone, message);
         self.cluster.metrics.on_node_repaired();
         self.cluster.nodes[node.index()].story = event.or(cause);
-        self.cluster.node_groups[group.index()].lost_one(event.or(cause));
+        self.cluster.node_groups[group.index()].record_instance_loss(event.or(cause));
         self.terminate_instance(now, node, calendar);
     }
 }

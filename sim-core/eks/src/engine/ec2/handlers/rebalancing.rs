@@ -42,24 +42,24 @@ impl World {
     /// Starts rebalancing a group, or finishes it once the new instances are in service.
     #[cold]
     pub(crate) fn handle_rebalance_event(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
-        self.cluster.node_groups[group.index()].looks_at_zones();
+        self.cluster.node_groups[group.index()].clear_scheduled_rebalance_check();
         let state = &self.cluster.node_groups[group.index()];
         let is_updating = |phase| !matches!(phase, Phase::SetUp | Phase::Ended);
         let is_suspended =
             self.cluster.node_group_updates.iter().any(|update| update.group == group && is_updating(update.phase()))
                 || self.ec2_capacity().zone_avoided_by_zonal_shift(group).is_some()
                 || state.replacements.terminated_count > 0;
-        match state.moving() {
+        match state.rebalancing_surge() {
             0 if is_suspended => self.schedule_rebalance_if_unbalanced(now, group, calendar),
-            0 => match state.moves(|zone| self.ec2_capacity().lacks_capacity(group, zone)) {
+            0 => match state.instances_to_rebalance(|zone| self.ec2_capacity().lacks_capacity(group, zone)) {
                 0 => self.schedule_rebalance_if_unbalanced(now, group, calendar),
                 moves => self.start_rebalancing(now, group, moves, calendar),
             },
-            _ if state.has() < state.size() => {
+            _ if state.instance_count() < state.size() => {
                 self.schedule_rebalance_check(now, group, RebalanceWait::UntilInService, calendar)
             }
             _ => {
-                self.cluster.node_groups[group.index()].has_moved();
+                self.cluster.node_groups[group.index()].finish_rebalancing();
                 self.reconcile_node_group(now, group, calendar);
             }
         }
@@ -77,7 +77,7 @@ impl World {
         let subject = InvolvedObjects::from(group).with_dedup_key(u64::from(moves));
         let event =
             self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::GroupRebalances, subject, message);
-        self.cluster.node_groups[group.index()].begins_to_move(moves, event.or(cause));
+        self.cluster.node_groups[group.index()].start_rebalancing(moves, event.or(cause));
         self.cluster.metrics.on_instances_moved(moves);
         self.schedule_rebalance_check(now, group, RebalanceWait::UntilInService, calendar);
         self.reconcile_node_group(now, group, calendar);
@@ -85,7 +85,7 @@ impl World {
 
     /// Schedules a rebalance check, unless one is pending.
     fn schedule_rebalance_check(&mut self, now: SimTime, group: GroupId, wait: RebalanceWait, calendar: &mut Calendar) {
-        let Some(check) = self.cluster.node_groups[group.index()].must_look() else { return };
+        let Some(check) = self.cluster.node_groups[group.index()].mark_rebalance_check_scheduled() else { return };
         let parameters = &self.model.parameters.node_group;
         let (distribution, stream) = match wait {
             RebalanceWait::UntilPeriodicCheck => (&parameters.rebalance_look, REBALANCE_CHECK_DELAY_STREAM),

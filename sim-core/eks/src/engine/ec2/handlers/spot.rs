@@ -45,7 +45,7 @@ impl World {
             let is_replaced = self.model.cluster.node_groups[group.index()].managed;
             self.cluster.at_risk_spot_instances.push(AtRiskInstance { step, node, is_replaced });
             if is_replaced {
-                self.cluster.node_groups[group.index()].surges(1, cause);
+                self.cluster.node_groups[group.index()].add_surge(1, cause);
                 self.reconcile_node_group(now, group, calendar);
             }
         }
@@ -110,12 +110,12 @@ impl World {
 
     fn on_interruption_notice(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.nodes[node.index()];
-        let (group, generation): (GroupId, u32) = (state.group, state.life());
+        let (group, generation): (GroupId, u32) = (state.group, state.generation());
         let notice = self.model.parameters.node_group.spot_notice;
         if self.model.cluster.node_groups[group.index()].managed {
             // EKS launches a replacement immediately.
             let cause = state.story;
-            self.cluster.node_groups[group.index()].lost_one(cause);
+            self.cluster.node_groups[group.index()].record_instance_loss(cause);
             self.schedule_instance_removal(now, node, notice, true, calendar);
             return self.reconcile_node_group(now, group, calendar);
         }

@@ -41,7 +41,7 @@ impl World {
         if self.cluster.nodes[node.index()].instance() == Instance::Dark && self.can_boot(node) {
             let state = &mut self.cluster.nodes[node.index()];
             state.returns_by = cause;
-            calendar.schedule(now, Event::Instance(node, state.life(), InstanceStep::PowerReturns));
+            calendar.schedule(now, Event::Instance(node, state.generation(), InstanceStep::PowerReturns));
         }
     }
 

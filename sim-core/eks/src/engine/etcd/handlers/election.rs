@@ -72,7 +72,7 @@ impl World {
         let mut effects = Vec::new();
         let mut cause = cause.or(self.etcd.connectivity_change_cause);
         let environment = etcd_environment!(self, (0, 0));
-        let version = self.etcd.raft.news();
+        let version = self.etcd.raft.state_version();
         step(&mut self.etcd.raft, &mut RaftContext { now, ground: &environment, effects: &mut effects });
         let mut notified = Vec::new();
         for effect in effects {
@@ -99,7 +99,7 @@ impl World {
                 }
             }
         }
-        if self.etcd.raft.news() == version {
+        if self.etcd.raft.state_version() == version {
             return; // Nothing that affects requests has changed, as after a heartbeat.
         }
         self.etcd_membership().update_leadership(now, cause);
@@ -108,8 +108,8 @@ impl World {
             self.etcd_failure_handler().on_leader_found(now, member, calendar);
         }
         // The Raft state change may have committed or lost the log entries of pending writes.
-        for request in self.etcd.raft.held() {
-            if self.requests.lives(request) {
+        for request in self.etcd.raft.take_pending_writes() {
+            if self.requests.is_current(request) {
                 self.resolve_pending_write(now, request.slot, calendar);
             }
         }
@@ -137,13 +137,13 @@ impl World {
         };
         let weight = if was_leader { Weight::Turn } else { Weight::Step };
         let kind = if was_leader { EventKind::EtcdLeaderLost } else { EventKind::EtcdFollowerLost };
-        let subject = u64::from(self.etcd.raft.life(member)) << 8 | u64::from(member.0);
+        let subject = u64::from(self.etcd.raft.generation(member)) << 8 | u64::from(member.0);
         let recorded = self
             .metrics
             .timeline
             .record(now, weight, cause, kind, subject, || format!("etcd {role} in {zone} is down"));
         let cause = recorded.or(cause);
-        self.step_raft(now, cause, calendar, |etcd, context| etcd.die(context, member, cause));
+        self.step_raft(now, cause, calendar, |etcd, context| etcd.crash(context, member, cause));
         self.etcd_membership().schedule_failure_detection(now, member, calendar);
         if failure == EtcdFailure::Killed {
             return self.etcd_links().close_from_member(now, member, calendar);
@@ -187,7 +187,9 @@ impl World {
         let pairs = self.etcd.raft.ids().flat_map(|a| self.etcd.raft.ids().map(move |b| (a, b)));
         let partitioned: Vec<(MemberId, MemberId)> = pairs.filter(|(a, b)| is_partitioned(a, b)).collect();
         self.etcd.connectivity_change_cause = cause;
-        self.step_raft(now, cause, calendar, |etcd, context| etcd.ways(context, |a, b| !partitioned.contains(&(a, b))));
+        self.step_raft(now, cause, calendar, |etcd, context| {
+            etcd.set_connectivity(context, |a, b| !partitioned.contains(&(a, b)))
+        });
         self.update_stale_api_servers(now, calendar);
     }
 }
@@ -195,7 +197,8 @@ impl World {
 impl EtcdMembership<'_> {
     /// Adds a timeline event for a leader that is blocked on an fsync for so long that it misses heartbeats.
     fn record_leader_blocked_on_fsync(&mut self, now: SimTime, leader: MemberId, until: SimTime) -> Cause {
-        let (zone, cause) = (self.model.zone_name(self.etcd.zone_of(leader)), self.etcd.wal_volumes.trouble(leader));
+        let (zone, cause) =
+            (self.model.zone_name(self.etcd.zone_of(leader)), self.etcd.wal_volumes.fault_cause(leader));
         let blocked = format_elapsed(until.saturating_since(now));
         self.timeline.record(now, Weight::Step, cause, EventKind::EtcdHangs, u64::from(leader.0), || {
             format!("etcd leader in {zone} blocks on fsync for {blocked} and sends no heartbeats")
@@ -222,7 +225,9 @@ impl EtcdMembership<'_> {
     }
 
     fn update_leadership(&mut self, now: SimTime, cause: Cause) {
-        let Some(LeadershipChange::Taken { by, again, since, cause }) = self.etcd.raft.leadership(now, cause) else {
+        let Some(LeadershipChange::Taken { by, again, since, cause }) =
+            self.etcd.raft.poll_leadership_change(now, cause)
+        else {
             return;
         };
         if self.etcd.uses_journal_backend() {

@@ -78,7 +78,7 @@ impl World {
         let request = self.requests.at(slot);
         if !self.api.has_server_run_since_send(&self.requests, slot) {
             self.requests.drop_from_server(slot);
-        } else if request.is_in_hand() && self.etcd.raft.life(request.member) != request.member_life {
+        } else if request.is_pending_on_server() && self.etcd.raft.generation(request.member) != request.member_life {
             self.etcd_failure_handler().fail_when_connection_closes(now, slot, calendar);
         }
         self.resolve_pending_write(now, slot, calendar);
@@ -87,7 +87,7 @@ impl World {
     /// Continues a write after a failure has invalidated the completion times that were computed in advance. The next
     /// step depends on whether the write's log entry is committed, lost or still pending.
     pub(super) fn resolve_pending_write(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let commit = match self.etcd.entry_status(now, self.requests.at(slot)) {
+        let commit = match self.etcd.poll_entry_status(now, self.requests.at(slot)) {
             EntryStatus::Lost => return self.etcd_failure_handler().on_log_entry_lost(now, slot, calendar),
             EntryStatus::Open => return self.etcd_failure_handler().wait_for_commit_or_loss(now, slot, calendar),
             EntryStatus::Committed => now,
@@ -96,7 +96,7 @@ impl World {
         let request = self.requests.at(slot);
         let leader = self.etcd.raft.leader().unwrap_or(request.leader);
         let return_delay = self.zones.present_mean(self.etcd.zone_of(leader), self.etcd.zone_of(request.member));
-        let known_at = self.etcd.raft.learns(request.member, now, request.index, return_delay);
+        let known_at = self.etcd.raft.commit_known_at(request.member, now, request.index, return_delay);
         let is_proposed = request.entry == LogEntryState::Proposed;
         match (self.etcd_failure_handler().is_call_pending(slot), known_at) {
             (true, Some(at)) => self.schedule_etcd_response(slot, at.max(commit), calendar),
@@ -112,7 +112,7 @@ impl World {
     /// another member. A write or a LIST is not retried, and fails.
     pub(crate) fn on_etcd_call_failed(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
-        if !request.is_in_hand() {
+        if !request.is_pending_on_server() {
             return;
         }
         let link = self.api.servers[request.server.index()].links[request.member.index()].state;
@@ -179,7 +179,7 @@ impl EtcdFailureHandler<'_> {
     /// Queues a request at a member that knows no leader. The request fails if no leader is found within etcd's request
     /// timeout.
     pub(super) fn wait_for_leader(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        self.etcd.raft.wait(self.requests.at(slot).member, self.requests.life(slot));
+        self.etcd.raft.wait_for_leader(self.requests.at(slot).member, self.requests.handle_of(slot));
         let failure_cause = self.etcd.failure_cause();
         self.start_request_timeout(now, slot, failure_cause, calendar);
     }
@@ -187,9 +187,9 @@ impl EtcdFailureHandler<'_> {
     /// Resumes the requests that were queued at a member, because the member has found a leader.
     pub(super) fn on_leader_found(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let distribution = &self.model.parameters.network.loopback;
-        for request in self.etcd.raft.found(member) {
-            let is_waiting = |entry: &Request| entry.is_in_hand() && entry.member == member;
-            if self.requests.lives(request) && is_waiting(self.requests.at(request.slot)) {
+        for request in self.etcd.raft.take_requests_awaiting_leader(member) {
+            let is_waiting = |entry: &Request| entry.is_pending_on_server() && entry.member == member;
+            if self.requests.is_current(request) && is_waiting(self.requests.at(request.slot)) {
                 let cause = self.etcd.connectivity_change_cause.or(self.requests.at(request.slot).trouble);
                 self.timeline.record(now, Weight::Step, cause, EventKind::EtcdWaited, (), || {
                     "etcd request resumes after waiting for a leader".to_owned()
@@ -214,7 +214,7 @@ impl EtcdFailureHandler<'_> {
         if request.asks != WorkKind::Write || closes_at <= now {
             return self.on_forwarded_request_lost(now, slot, calendar);
         }
-        if self.etcd.raft.keep_on_the_way(member, leader, self.requests.life(slot)) {
+        if self.etcd.raft.stall_forwarded_write(member, leader, self.requests.handle_of(slot)) {
             calendar.schedule(closes_at, Event::Etcd(EtcdStep::StreamClosed(member, leader)));
         }
         let failure_cause = self.etcd.failure_cause();
@@ -230,8 +230,8 @@ impl EtcdFailureHandler<'_> {
         calendar: &mut Calendar,
     ) {
         let distribution = &self.model.parameters.network.loopback;
-        for request in self.etcd.raft.were_on_the_way(a, b) {
-            if self.requests.lives(request) && self.requests.at(request.slot).is_in_hand() {
+        for request in self.etcd.raft.take_stalled_writes(a, b) {
+            if self.requests.is_current(request) && self.requests.at(request.slot).is_pending_on_server() {
                 // A random delay keeps the writes from arriving at the same instant.
                 let delay = distribution.duration(&mut rng_for_attempt(
                     self.key,
@@ -247,8 +247,8 @@ impl EtcdFailureHandler<'_> {
     /// connection.
     pub(super) fn drop_forwarded_writes(&mut self, now: SimTime, (a, b): (MemberId, MemberId)) {
         let failure_cause = self.etcd.failure_cause();
-        for request in self.etcd.raft.were_on_the_way(a, b) {
-            if self.requests.lives(request) {
+        for request in self.etcd.raft.take_stalled_writes(a, b) {
+            if self.requests.is_current(request) {
                 self.record_lost_write(now, failure_cause, WriteLossReason::InFlightDuringPartition);
             }
         }
@@ -299,7 +299,7 @@ impl EtcdFailureHandler<'_> {
                     .to_owned()
             });
         }
-        self.etcd.raft.hold(self.requests.life(slot));
+        self.etcd.raft.add_pending_write(self.requests.handle_of(slot));
         self.start_request_timeout(now, slot, cause, calendar);
     }
 
@@ -307,15 +307,15 @@ impl EtcdFailureHandler<'_> {
     /// the member has crashed since the call was sent.
     fn is_call_pending(&self, slot: u32) -> bool {
         let request = self.requests.at(slot);
-        request.is_in_hand()
-            && self.servers[request.server.index()].life() == request.server_life
-            && self.etcd.raft.life(request.member) == request.member_life
+        request.is_pending_on_server()
+            && self.servers[request.server.index()].generation() == request.server_life
+            && self.etcd.raft.generation(request.member) == request.member_life
     }
 
     /// Queues a write whose outcome is unknown. The write waits until the member that received it learns whether its
     /// log entry was committed or lost.
     fn wait_for_commit_or_loss(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        self.etcd.raft.hold(self.requests.life(slot));
+        self.etcd.raft.add_pending_write(self.requests.handle_of(slot));
         if self.is_call_pending(slot) {
             let failure_cause = self.etcd.failure_cause();
             self.start_request_timeout(now, slot, failure_cause, calendar);
@@ -329,7 +329,7 @@ impl EtcdFailureHandler<'_> {
         if std::mem::replace(&mut request.entry, LogEntryState::Absent) == LogEntryState::Proposed {
             self.record_lost_write(now, failure_cause, WriteLossReason::Unreplicated);
         }
-        match self.requests.at(slot).is_in_hand() {
+        match self.requests.at(slot).is_pending_on_server() {
             true => self.start_request_timeout(now, slot, failure_cause, calendar),
             false => self.requests.free_if_over(slot),
         }
@@ -404,11 +404,11 @@ impl EtcdFailureHandler<'_> {
         for slot in 0..self.requests.peak() as u32 {
             let request = self.requests.at_mut(slot);
             let MemberCall::Stalled(since) = request.call else { continue };
-            if !request.is_in_hand() || request.server != server || request.member != member {
+            if !request.is_pending_on_server() || request.server != server || request.member != member {
                 continue;
             }
-            request.next_try(); // Starting a new attempt cancels the timeout of the stalled one.
-            let at = self.zones.next_repeat(since, delay, now) + delay;
+            request.start_etcd_attempt(); // Starting a new attempt cancels the timeout of the stalled one.
+            let at = self.zones.next_retransmission_at(since, delay, now) + delay;
             calendar.schedule(at, attempt_event(self.requests, slot, RequestStep::AtMember));
         }
     }

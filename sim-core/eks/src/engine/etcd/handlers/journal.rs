@@ -41,13 +41,13 @@ impl World {
             (durable, self.etcd.journal.apply(partition, durable, self.model.parameters.etcd.apply_cpu))
         } else {
             let handled = self.etcd.cpus.handle(member, now, speed);
-            let position_known_at = self.etcd.cpus.ask_for_end(member, handled, latency);
+            let position_known_at = self.etcd.cpus.query_journal_position(member, handled, latency);
             (position_known_at, position_known_at)
         };
-        let invalidation_count = self.etcd.raft.breaks();
+        let invalidation_count = self.etcd.raft.invalidation_count();
         let request = self.requests.at_mut(slot);
         (request.leader, request.commit, request.breaks) = (member, decided_at, invalidation_count);
         request.entry = if is_write { LogEntryState::Proposed } else { LogEntryState::Absent };
-        self.schedule_etcd_response(slot, self.etcd.cpus.answers(member, response_ready_at), calendar);
+        self.schedule_etcd_response(slot, self.etcd.cpus.response_sent_at(member, response_ready_at), calendar);
     }
 }

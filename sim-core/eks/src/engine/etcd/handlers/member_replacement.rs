@@ -45,7 +45,7 @@ impl World {
         step: MemberStep,
         calendar: &mut Calendar,
     ) {
-        if self.etcd.raft.life(member) != generation {
+        if self.etcd.raft.generation(member) != generation {
             return;
         }
         match step {
@@ -70,7 +70,7 @@ impl World {
         if !is_stable || !are_all_up || !self.zones.has_power(target_zone) {
             return self.etcd_membership().schedule_return_to_original_zone(now, member, calendar);
         }
-        let generation = self.etcd.raft.life(member);
+        let generation = self.etcd.raft.generation(member);
         let (from, to) = (self.model.zone_name(self.etcd.zone_of(member)), self.model.zone_name(target_zone));
         let subject = u64::from(generation) << 8 | u64::from(member.0);
         self.metrics.timeline.record(
@@ -123,8 +123,8 @@ impl World {
             MemberReplacement::Learns => MemberChange::Promote(member),
         };
         let ready_fraction = self.model.parameters.etcd.learner_ready_share;
-        let (generation, mut next_check_at) = (self.etcd.raft.life(member), None);
-        match self.etcd.raft.change_under_way(now) {
+        let (generation, mut next_check_at) = (self.etcd.raft.generation(member), None);
+        match self.etcd.raft.poll_pending_change(now) {
             Some((committed_change, EntryStatus::Committed)) => {
                 self.apply_membership_change(now, committed_change, calendar);
                 if committed_change == change {
@@ -174,7 +174,7 @@ impl World {
         self.etcd.replacements[member.index()] = None;
         let name = self.model.zone_name(self.etcd.zone_of(member));
         let (voters, quorum) = self.etcd.raft.voters();
-        let subject = u64::from(self.etcd.raft.life(member)) << 8 | u64::from(member.0);
+        let subject = u64::from(self.etcd.raft.generation(member)) << 8 | u64::from(member.0);
         self.metrics.timeline.record(now, Weight::Turn, self.etcd.connectivity_change_cause, EventKind::EtcdPromoted, subject, || {
             format!(
                 "etcd learner in {name} has caught up and is promoted to a voting member (quorum: {quorum} of {voters})"
@@ -189,7 +189,7 @@ impl World {
         let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
         let (from, to) = (self.model.zone_name(self.etcd.zone_of(member)), self.model.zone_name(zone));
         let (voters, quorum) = self.etcd.raft.voters();
-        let subject = u64::from(self.etcd.raft.life(member)) << 8 | u64::from(member.0);
+        let subject = u64::from(self.etcd.raft.generation(member)) << 8 | u64::from(member.0);
         let recorded = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::EtcdLeft, subject, || {
             format!(
                 "etcd member in {from} is removed (quorum: {quorum} of {voters}), and its replacement in \
@@ -212,7 +212,7 @@ impl EtcdMembership<'_> {
         if !self.model.parameters.control_plane.repair {
             return;
         }
-        let generation = self.etcd.raft.life(member);
+        let generation = self.etcd.raft.generation(member);
         let draw = &mut self.key.draw(FAILURE_DETECTION_TIME_STREAM, u64::from(member.0), u64::from(generation));
         let detected_at = now + self.model.parameters.etcd.detection.duration(draw);
         calendar.schedule(detected_at, Event::Member(member, generation, MemberStep::FoundDead));
@@ -222,18 +222,18 @@ impl EtcdMembership<'_> {
     fn schedule_return_to_original_zone(&self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         if self.etcd.zone_of(member) != original_zone(member) {
             let at = now + self.model.parameters.etcd.home_after;
-            calendar.schedule(at, Event::Member(member, self.etcd.raft.life(member), MemberStep::GoesHome));
+            calendar.schedule(at, Event::Member(member, self.etcd.raft.generation(member), MemberStep::GoesHome));
         }
     }
 
     fn schedule_step_retry(&self, now: SimTime, member: MemberId, step: MemberStep, calendar: &mut Calendar) {
         let retry_at = now + self.model.parameters.etcd.member_change_retry;
-        calendar.schedule(retry_at, Event::Member(member, self.etcd.raft.life(member), step));
+        calendar.schedule(retry_at, Event::Member(member, self.etcd.raft.generation(member), step));
     }
 
     /// Launches a replacement for a failed instance.
     fn launch_replacement(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
-        let (old_zone, generation) = (self.etcd.zone_of(member), self.etcd.raft.life(member));
+        let (old_zone, generation) = (self.etcd.zone_of(member), self.etcd.raft.generation(member));
         let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
         let from = self.model.zone_name(old_zone);
         let draw_for = |stream| self.key.draw(stream, u64::from(member.0), u64::from(generation));

@@ -44,7 +44,7 @@ impl World {
     /// the current revision. The LIST then waits until the cache has reached that revision.
     pub(crate) fn send_etcd_attempt(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
-        request.next_try();
+        request.start_etcd_attempt();
         let (server, work) = (request.server.index(), request.asks);
         let mut draw = rng_for_attempt(self.key, self.requests.at(slot), MEMBER_CALL_STREAM);
         let api_server = &self.api.servers[server];
@@ -56,7 +56,7 @@ impl World {
         if work == WorkKind::List && parameters.api_server.lists_from_cache {
             let interval = parameters.api_server.list_progress.duration(&mut draw);
             let (resource, server) = (self.requests.at(slot).aim.resource(), self.requests.at(slot).server);
-            if let Some(requested) = self.etcd.watch_cache_lag.asks(now, server, resource, interval) {
+            if let Some(requested) = self.etcd.watch_cache_lag.request_watch_progress(now, server, resource, interval) {
                 delay += requested.saturating_since(now) + delay * 2;
             }
             let deadline = now + parameters.api_server.list_freshness_wait;
@@ -75,8 +75,8 @@ impl World {
     /// the leader. A member without a leader queues the request until an election ends.
     pub(crate) fn on_request_at_member(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let member = self.requests.at(slot).member;
-        self.requests.at_mut(slot).member_life = self.etcd.raft.life(member);
-        let role = self.etcd.raft.view(member);
+        self.requests.at_mut(slot).member_life = self.etcd.raft.generation(member);
+        let role = self.etcd.raft.role(member);
         if role != MemberRole::Down
             && let Some(rejection) = self.etcd.write_rejection(self.requests.at(slot), &self.model.parameters)
         {
@@ -94,9 +94,9 @@ impl World {
             MemberRole::Follows(leader) => {
                 self.requests.at_mut(slot).leader = leader;
                 let forwarded_at = self.queue_request_for_forwarding(now, slot);
-                let sent_at = self.etcd.raft.sends(member, forwarded_at);
+                let sent_at = self.etcd.raft.earliest_send_time(member, forwarded_at);
                 if self.etcd.times_out(self.requests.at(slot), now, sent_at, &self.model.parameters.etcd) {
-                    let failure = self.etcd.wal_volumes.trouble(member);
+                    let failure = self.etcd.wal_volumes.fault_cause(member);
                     self.etcd_failure_handler().start_request_timeout(now, slot, failure, calendar);
                 }
                 // The network delay is random, so requests that were queued together reach the leader at different
@@ -117,7 +117,10 @@ impl World {
         let bytes =
             self.request_costs().bytes_listed_from_etcd(slot).unwrap_or_else(|| self.requests.at(slot).body_bytes);
         let copy_time = SimDuration::from_secs_f64(bytes as f64 * 1e-6 / rate);
-        self.etcd.cpus.pace(&mut rng_for_attempt(self.key, self.requests.at(slot), PROCESSING_SPEED_STREAM), copy_time)
+        self.etcd.cpus.draw_request_speed(
+            &mut rng_for_attempt(self.key, self.requests.at(slot), PROCESSING_SPEED_STREAM),
+            copy_time,
+        )
     }
 
     /// Queues a request on a follower's CPU, and returns the time at which the follower forwards the request to the
@@ -131,7 +134,7 @@ impl World {
         }
         let environment = ClusterEnvironment { overhead: speed.overhead, ..etcd_environment!(self, (0, 0)) };
         let confirm = |requested_at| self.etcd.raft.confirm(requested_at, leader, &environment);
-        self.etcd.cpus.ask(member, leader, (now, speed), |a, b| environment.delay(a, b), confirm)
+        self.etcd.cpus.request_read_index(member, leader, (now, speed), |a, b| environment.delay(a, b), confirm)
     }
 
     /// Handles a request that arrives at the presumed leader. That member may have lost its leadership while the
@@ -142,7 +145,7 @@ impl World {
         if !self.etcd.raft.is_linked(member, leader) {
             return self.etcd_failure_handler().on_request_forwarded_into_partition(now, slot, calendar);
         }
-        match self.etcd.raft.view(leader) {
+        match self.etcd.raft.role(leader) {
             MemberRole::Down | MemberRole::Leaderless => {
                 self.etcd_failure_handler().on_forwarded_request_lost(now, slot, calendar)
             }
@@ -186,7 +189,7 @@ impl World {
         if let Some(at) = entry.hangs {
             calendar.schedule(at, Event::Etcd(EtcdStep::Hangs(leader)));
         }
-        let invalidation_count = self.etcd.raft.breaks();
+        let invalidation_count = self.etcd.raft.invalidation_count();
         let request = self.requests.at_mut(slot);
         (request.entry, request.term, request.index) = (LogEntryState::Proposed, entry.term, entry.index);
         request.breaks = invalidation_count;
@@ -198,7 +201,7 @@ impl World {
             return self.schedule_etcd_response(slot, completion.answered, calendar);
         }
         let return_delay = self.zones.present_mean(self.etcd.zone_of(leader), self.etcd.zone_of(member));
-        match self.etcd.raft.learns(member, now, entry.index, return_delay) {
+        match self.etcd.raft.commit_known_at(member, now, entry.index, return_delay) {
             Some(at) => self.schedule_etcd_response(slot, at.max(completion.answered), calendar),
             None => {
                 // The time at which the follower learns of the commit is not known yet. Store an outdated invalidation
@@ -220,11 +223,11 @@ impl World {
         let completion = self.etcd.cpus.read(member, leader, (now, speed), |a, b| environment.delay(a, b), confirm);
         let (index, return_delay) = (self.etcd.raft.read_index(leader, now), environment.delay(leader, member));
         let commit_known_at =
-            if member == leader { Some(now) } else { self.etcd.raft.learns(member, now, index, return_delay) };
+            if member == leader { Some(now) } else { self.etcd.raft.commit_known_at(member, now, index, return_delay) };
         let (Some(completion), Some(commit_known_at)) = (completion, commit_known_at) else {
             return self.etcd_failure_handler().retry_read_index(now, slot, calendar);
         };
-        let invalidation_count = self.etcd.raft.breaks();
+        let invalidation_count = self.etcd.raft.invalidation_count();
         let request = self.requests.at_mut(slot);
         (request.commit, request.breaks) = (completion.decided, invalidation_count);
         self.schedule_etcd_response(slot, commit_known_at.max(completion.answered), calendar);
@@ -242,7 +245,7 @@ impl World {
         );
         if self.etcd.times_out(request, request.at_member, responded_at, &self.model.parameters.etcd) {
             let defragmentation = self.etcd.defragmentations.cause_of_blocking(request.member);
-            let failure = defragmentation.or(self.etcd.wal_volumes.trouble(request.leader));
+            let failure = defragmentation.or(self.etcd.wal_volumes.fault_cause(request.leader));
             self.etcd_failure_handler().start_request_timeout(calendar.now(), slot, failure, calendar);
         }
         let step =
@@ -261,7 +264,7 @@ impl World {
     pub(crate) fn on_etcd_commit_due(&mut self, now: SimTime, slot: u32, attempt: u8, calendar: &mut Calendar) {
         let is_precomputed = self.etcd.is_precomputed_response_valid(self.requests.at(slot));
         if self.requests.at(slot).entry == LogEntryState::Proposed {
-            if !is_precomputed && self.etcd.entry_status(now, self.requests.at(slot)) != EntryStatus::Committed {
+            if !is_precomputed && self.etcd.poll_entry_status(now, self.requests.at(slot)) != EntryStatus::Committed {
                 return self.on_expected_commit_missed(now, slot, calendar);
             }
             self.apply_committed_write(now, slot, is_precomputed, calendar);
@@ -269,7 +272,7 @@ impl World {
         let request = self.requests.at(slot);
         if !self.api.has_server_run_since_send(&self.requests, slot) {
             self.requests.drop_from_server(slot);
-        } else if request.is_in_hand() && request.etcd_try == attempt {
+        } else if request.is_pending_on_server() && request.etcd_try == attempt {
             self.on_etcd_response(now, slot, is_precomputed, calendar);
         } else {
             self.requests.free_if_over(slot);
@@ -295,7 +298,7 @@ impl World {
     /// the call waits, is retried or fails.
     fn on_etcd_response(&mut self, now: SimTime, slot: u32, is_precomputed: bool, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
-        if self.etcd.raft.life(request.member) != request.member_life {
+        if self.etcd.raft.generation(request.member) != request.member_life {
             // The member has failed since it received the request.
             self.etcd_failure_handler().fail_when_connection_closes(now, slot, calendar);
         } else if is_precomputed || self.etcd.can_respond(now, request, &self.zones) {
@@ -328,7 +331,8 @@ impl EtcdCluster {
     /// for a defragmentation does not count.
     #[inline]
     fn times_out(&self, request: &Request, arrived: SimTime, ready: SimTime, parameters: &EtcdParameters) -> bool {
-        let since = if request.asks == WorkKind::Write { arrived } else { self.cpus.answers(request.member, arrived) };
+        let since =
+            if request.asks == WorkKind::Write { arrived } else { self.cpus.response_sent_at(request.member, arrived) };
         ready > since + request_timeout(parameters)
     }
 }
@@ -343,7 +347,7 @@ pub(super) fn rng_for_attempt(key: RunKey, request: &Request, stream: StreamId) 
 /// the time it fires.
 #[inline]
 pub(super) fn attempt_event(requests: &Requests, slot: u32, step: fn(u8) -> RequestStep) -> Event {
-    Event::Request(requests.life(slot), step(requests.at(slot).etcd_try))
+    Event::Request(requests.handle_of(slot), step(requests.at(slot).etcd_try))
 }
 
 /// Returns how long a member waits for a request to complete (etcd's `ReqTimeout`).

@@ -281,7 +281,7 @@ impl EtcdFailureHandler<'_> {
         let recorded = self.timeline.record(now, Weight::Turn, cause, EventKind::EtcdAlarm, u64::from(alarm), || {
             format!("etcd raises the NOSPACE alarm at {size:.2} GB and rejects all writes except deletes")
         });
-        self.etcd.database.blame(recorded);
+        self.etcd.database.set_alarm_cause(recorded);
         let delay = self.model.parameters.etcd.repair_delay.duration(&mut self.key.draw(
             REPAIR_DELAY_STREAM,
             0,

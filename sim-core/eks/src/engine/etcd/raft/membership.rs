@@ -60,12 +60,9 @@ impl Raft {
     }
 
     /// Returns the pending change and the status of its entry.
-    pub(in crate::engine::etcd) fn pending_change_status(
-        &mut self,
-        now: SimTime,
-    ) -> Option<(MemberChange, EntryStatus)> {
+    pub(in crate::engine::etcd) fn poll_pending_change(&mut self, now: SimTime) -> Option<(MemberChange, EntryStatus)> {
         let PendingChange { change, term, index } = self.pending_change?;
-        Some((change, self.entry_status(now, term, index)))
+        Some((change, self.poll_entry_status(now, term, index)))
     }
 
     /// Applies the pending membership change if its log entry is committed, or discards the change if the entry is
@@ -74,7 +71,7 @@ impl Raft {
         &mut self,
         context: &mut RaftContext<'_, G>,
     ) -> Option<MemberChange> {
-        let (change, status) = self.pending_change_status(context.now)?;
+        let (change, status) = self.poll_pending_change(context.now)?;
         match status {
             EntryStatus::Committed => {}
             EntryStatus::Lost => {

@@ -215,7 +215,7 @@ impl Trial {
         if is_resolved {
             return Ok(());
         }
-        match self.raft.entry_status(self.now, term, index) {
+        match self.raft.poll_entry_status(self.now, term, index) {
             EntryStatus::Open => return Ok(()),
             EntryStatus::Due(at) => {
                 self.schedule(at, TrialEvent::WriteResponse(write));

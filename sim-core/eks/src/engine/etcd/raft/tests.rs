@@ -177,7 +177,7 @@ fn sent_entry_survives_leader_crash_and_unreplicated_entry_is_lost() {
     cluster.run_until(at_ms(8_000));
     assert_eq!(cluster.raft.leader(), Some(B), "C lacks the entry, so it gets no vote");
     assert_eq!(
-        cluster.raft.entry_status(at_ms(8_000), surviving_write.term, surviving_write.index),
+        cluster.raft.poll_entry_status(at_ms(8_000), surviving_write.term, surviving_write.index),
         EntryStatus::Committed
     );
 
@@ -187,13 +187,13 @@ fn sent_entry_survives_leader_crash_and_unreplicated_entry_is_lost() {
     assert_eq!(lost.commit, None);
     cluster.run_until(at_ms(5_500));
     assert_eq!(
-        cluster.raft.entry_status(at_ms(5_500), lost.term, lost.index),
+        cluster.raft.poll_entry_status(at_ms(5_500), lost.term, lost.index),
         EntryStatus::Open,
         "the isolated leader still has the entry"
     );
     cluster.run_until(at_ms(9_000));
     assert_eq!(
-        cluster.raft.entry_status(at_ms(9_000), lost.term, lost.index),
+        cluster.raft.poll_entry_status(at_ms(9_000), lost.term, lost.index),
         EntryStatus::Lost,
         "a new leader has committed its no-op entry"
     );
@@ -214,7 +214,10 @@ fn partition_drops_in_flight_entries() {
     let proposed = cluster.propose(now, A);
     assert_eq!(proposed.commit, Some(now + MS * 3));
     cluster.isolate(now + MS / 2, &[B]);
-    assert_eq!(cluster.raft.entry_status(now + MS / 2, proposed.term, proposed.index), EntryStatus::Due(now + MS * 41));
+    assert_eq!(
+        cluster.raft.poll_entry_status(now + MS / 2, proposed.term, proposed.index),
+        EntryStatus::Due(now + MS * 41)
+    );
     cluster.isolate(now + MS, &[]);
     cluster.run_until(now + MS * 200);
     let match_index_of_b = |member| {
@@ -447,7 +450,7 @@ fn leader_blocked_past_the_election_timeout_is_replaced_but_its_entry_commits() 
             cluster.environment = HEALTHY_ENVIRONMENT;
             cluster.run_until(at_ms(20_000));
             assert_eq!(
-                cluster.raft.entry_status(at_ms(20_000), written.term, written.index),
+                cluster.raft.poll_entry_status(at_ms(20_000), written.term, written.index),
                 EntryStatus::Committed,
                 "it had been sent"
             );
@@ -469,8 +472,9 @@ fn leader_makes_progress_between_long_fsyncs() {
     let entries: Vec<Proposal> = (0..4).map(|count| cluster.propose(at_ms(10_000 + 10 * count), A)).collect();
     cluster.run_until(at_ms(10_950));
     let committed = |cluster: &mut TestCluster, ms| {
-        let is_committed =
-            |entry: &Proposal| cluster.raft.entry_status(at_ms(ms), entry.term, entry.index) == EntryStatus::Committed;
+        let is_committed = |entry: &Proposal| {
+            cluster.raft.poll_entry_status(at_ms(ms), entry.term, entry.index) == EntryStatus::Committed
+        };
         entries.iter().map(is_committed).collect::<Vec<bool>>()
     };
     assert_eq!(committed(&mut cluster, 10_950), [true, false, false, false], "the first fsync is over");

@@ -45,7 +45,7 @@ impl World {
         if self.model.cluster.fargate_profiles.is_empty() {
             return;
         }
-        self.cluster.fargate.forgets();
+        self.cluster.fargate.reset_for_new_leader();
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             let state = &self.cluster.pods[pod.index()];
             if state.object() != PodObjectState::Pending || !self.cluster.pods[pod.index()].has_fargate_profile() {
@@ -62,7 +62,7 @@ impl World {
     /// Delivers the watch event for a new Fargate pod to the Fargate scheduler.
     pub(crate) fn on_fargate_pod_created(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if let Some((_, generation)) = self.leader(CLOUD_CONTROLLER_MANAGER) {
-            let observed_at = now + self.watch_delay(WatchedObject::Pod(pod));
+            let observed_at = now + self.draw_watch_delay(WatchedObject::Pod(pod));
             calendar.schedule(observed_at, Event::Fargate(generation, FargateStep::Hears(pod)));
         }
     }
@@ -83,7 +83,7 @@ impl World {
             FargateStep::NodeReady(node) => return self.request_micro_vm_binding(now, node, calendar),
             FargateStep::Turn if self.cluster.fargate.alarm == Some(now) => self.cluster.fargate.alarm = None,
             FargateStep::Turn => return,
-            FargateStep::TriesAgain => self.cluster.fargate.tries_again(now),
+            FargateStep::TriesAgain => self.cluster.fargate.requeue_failed_launches(now),
         }
         self.launch_queued_micro_vms(now, calendar);
     }
@@ -103,7 +103,7 @@ impl World {
             let name = self.model.workload_name(workload.index());
             let message = || format!("{name} pod is Pending, because Fargate does not support {}", need.describe());
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::FargateNoSize, workload, message);
-        } else if self.cluster.fargate.asks(now, pod) {
+        } else if self.cluster.fargate.queue_launch(now, pod) {
             let fargate = &self.model.parameters.fargate;
             let message = || {
                 let (burst, rate, parameter) = match fargate.cluster_rate < fargate.launch_rate {
@@ -154,7 +154,7 @@ impl World {
         };
         let Some(zone) = fargate.draw_zone(profile, &mut zone_draw, has_capacity).filter(|_| has_quota) else {
             self.record_failed_fargate_launch(now, profile, has_quota, cause);
-            if self.cluster.fargate.refuses(pod) {
+            if self.cluster.fargate.queue_launch_retry(pod) {
                 let retry_at = now + self.model.parameters.fargate.launch_retry;
                 calendar.schedule(retry_at, Event::Fargate(generation, FargateStep::TriesAgain));
             }
@@ -166,7 +166,7 @@ impl World {
         self.cluster.metrics.on_instance_launched(false);
         let launch = Launch { group, offering: self.model.cluster.first_offering(group.index()), zone };
         let node = self.cluster.add_micro_vm(Node::ordered(launch, event.or(cause), false), pod, workload);
-        self.cluster.nodes[node.index()].boots();
+        self.cluster.nodes[node.index()].mark_booting();
         let mib_per_second = f64::from(self.model.objects.instances.fargate_unpack_rate) * size.milli_cpu as f64 / 1e3;
         self.cluster.image_stores.limit_unpacking(node, mib_per_second * crate::quantity::BYTES_PER_MIB);
         self.allocate_node_address(node);
@@ -175,13 +175,14 @@ impl World {
         let parameters = &self.model.parameters.fargate;
         let mut draw = self.key.draw(BOOT_TIME_STREAM, u64::from(node.0), 0);
         let boot_time = parameters.placement_time.duration(&mut draw) + parameters.boot_time.duration(&mut draw);
-        let node_generation = self.cluster.nodes[node.index()].life();
+        let node_generation = self.cluster.nodes[node.index()].generation();
         calendar.schedule(now + boot_time, Event::Instance(node, node_generation, InstanceStep::KubeletStarts));
     }
 
     fn record_failed_fargate_launch(&mut self, now: SimTime, profile: usize, has_quota: bool, cause: Cause) {
         let config = &self.model.cluster.fargate_profiles[profile];
-        let power_loss = config.zones.iter().find_map(|zone| self.zones.dark_since(*zone)).and_then(|(_, cause)| cause);
+        let power_loss =
+            config.zones.iter().find_map(|zone| self.zones.power_off_since(*zone)).and_then(|(_, cause)| cause);
         let (kind, reason, cause) = if !has_quota {
             let reason = format!("the quota of {} concurrent vCPUs is reached", self.cluster.fargate.quota());
             (EventKind::FargateQuota, reason, cause)
@@ -199,7 +200,7 @@ impl World {
     pub(crate) fn on_micro_vm_ready(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(CLOUD_CONTROLLER_MANAGER) else { return };
         if let Some(pod) = self.cluster.fargate.pod_of(node) {
-            let observed_at = now + self.watch_delay(WatchedObject::Pod(pod));
+            let observed_at = now + self.draw_watch_delay(WatchedObject::Pod(pod));
             calendar.schedule(observed_at, Event::Fargate(generation, FargateStep::NodeReady(node)));
         }
     }
@@ -220,7 +221,7 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         let duplicate_vm = state.node.filter(|other| *other != node && state.object() == PodObjectState::Pending);
         if state.object() == PodObjectState::Pending {
-            self.cluster.fargate.places(now.saturating_since(state.created));
+            self.cluster.fargate.record_time_to_binding(now.saturating_since(state.created));
         }
         self.on_pod_bound(now, pod, node, calendar);
         if let Some(duplicate_vm) = duplicate_vm {
@@ -231,8 +232,8 @@ impl World {
     /// Schedules the termination of a deleted pod's micro-VM, if it has one.
     pub(crate) fn schedule_micro_vm_termination(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let Some(node) = self.cluster.pods[pod.index()].node.filter(|node| self.is_micro_vm(*node)) else { return };
-        let observed_at = now + self.watch_delay(WatchedObject::Pod(pod));
-        let generation = self.cluster.nodes[node.index()].life();
+        let observed_at = now + self.draw_watch_delay(WatchedObject::Pod(pod));
+        let generation = self.cluster.nodes[node.index()].generation();
         calendar.schedule(observed_at, Event::Instance(node, generation, InstanceStep::Drained));
     }
 
@@ -249,10 +250,10 @@ impl World {
 
     /// Handles a terminated micro-VM. If its pod was not bound yet, queues the pod again.
     pub(crate) fn on_micro_vm_terminated(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        if self.cluster.fargate_patching.is_gone(node) {
+        if self.cluster.fargate_patching.forget_micro_vm(node) {
             schedule_next_zone_patch(&self.model, self.key, now, node, calendar);
         }
-        let Some(pod) = self.cluster.fargate.ends(node) else { return };
+        let Some(pod) = self.cluster.fargate.record_termination(node) else { return };
         let state = &self.cluster.pods[pod.index()];
         if state.object() == PodObjectState::Pending && state.node == Some(node) {
             self.forget_assumed_pod(now, pod);
@@ -272,7 +273,7 @@ impl World {
         let fargate = &mut self.cluster.fargate;
         fargate.waiting -= 1;
         if is_ready && is_after_warm_up {
-            fargate.pod_is_ready(elapsed);
+            fargate.record_time_to_ready(elapsed);
         }
         if fargate.waiting == 0 {
             let message = || "all pods that waited for Fargate are Ready or deleted".to_owned();
@@ -284,8 +285,8 @@ impl World {
     pub(crate) fn start_micro_vm_billing(&mut self, now: SimTime, workload: WorkloadId, node: NodeId) {
         let Some(size) = self.cluster.fargate.size_of(workload).filter(|_| self.is_micro_vm(node)) else { return };
         let state = &self.cluster.nodes[node.index()];
-        self.bill.rents(now, node, state.offering, state.zone, false);
-        self.bill.takes(now, node, size.milli_cpu, size.memory_mib);
+        self.bill.start_instance_billing(now, node, state.offering, state.zone, false);
+        self.bill.add_pod_requests(now, node, size.milli_cpu, size.memory_mib);
         self.update_instance_nat_billing(now, node);
     }
 }

@@ -38,7 +38,7 @@ impl World {
         let message = || format!("Fargate OS patching begins: EKS evicts {}, one zone at a time", counted(pods, "pod"));
         let cause =
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::FargatePatch, u64::from(index), message);
-        self.cluster.fargate_patching.begins(zones.into_values().collect(), cause);
+        self.cluster.fargate_patching.start(zones.into_values().collect(), cause);
         self.patch_next_zone(now, calendar);
     }
 
@@ -71,7 +71,7 @@ impl World {
 
     /// Schedules the deletion of the pods that were not evicted in time, and moves on to the next zone.
     fn on_patch_eviction_timeout(&mut self, now: SimTime, zone_number: u32, calendar: &mut Calendar) {
-        let remaining = self.cluster.fargate_patching.gives_up(zone_number);
+        let remaining = self.cluster.fargate_patching.abandon_evictions(zone_number);
         let Some(&last_node) = remaining.last() else { return };
         let (notice, cause) = (self.model.parameters.fargate.patch_notice, self.cluster.fargate_patching.story);
         let count = counted(remaining.len(), "pod");

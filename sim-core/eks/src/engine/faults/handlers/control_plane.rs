@@ -107,8 +107,8 @@ impl World {
             return;
         }
         self.stop_components_on_instance(now, server, cause);
-        self.api.token_caches[server.index()].forgets_all();
-        let in_flight = self.api.servers[server.index()].die(now, cause);
+        self.api.token_caches[server.index()].clear();
+        let in_flight = self.api.servers[server.index()].fail_machine(now, cause);
         self.requests.drop_all_from_server(in_flight);
         self.mark_connections_on_failed_paths(now, cause, calendar);
         self.sync_api_server_enis(now, cause, calendar);
@@ -128,18 +128,18 @@ impl World {
             return;
         }
         let zone = self.api.servers[server.index()].zone;
-        let (name, generation) = (self.model.zone_name(zone), self.api.servers[server.index()].life());
+        let (name, generation) = (self.model.zone_name(zone), self.api.servers[server.index()].generation());
         let cause = self
             .record_zone_event(now, cause, EventKind::ServerCrash, generation, zone, || {
                 format!("API server in {name} crashes")
             })
             .or(cause);
-        self.api.token_caches[server.index()].forgets_all();
+        self.api.token_caches[server.index()].clear();
         let in_flight = self.api.servers[server.index()].crash(now, cause);
         self.requests.drop_all_from_server(in_flight);
         self.reset_server_connections(now, server, cause, calendar);
         self.sync_api_server_enis(now, cause, calendar);
-        let generation = self.api.servers[server.index()].life();
+        let generation = self.api.servers[server.index()].generation();
         let draw = &mut self.key.draw(RESTART_DELAY_STREAM, u64::from(server.0), u64::from(generation));
         let time = self.model.parameters.api_server.restart_time.duration(draw);
         calendar.schedule(now + time, Event::Start(ControlPlaneProcess::ApiServer(server), generation));
@@ -155,16 +155,16 @@ impl World {
         let parameters = &self.model.parameters;
         let (distribution, entity, generation) = match process_id {
             ControlPlaneProcess::ApiServer(server) => {
-                let generation = self.api.servers[server.index()].life();
+                let generation = self.api.servers[server.index()].generation();
                 (&parameters.api_server.start_time, u64::from(server.0) << 1, generation)
             }
             ControlPlaneProcess::EtcdMember(member)
                 if self.etcd.failures[member.index()] == Some(EtcdFailure::Frozen) =>
             {
-                return calendar.schedule(now, Event::Start(process_id, self.etcd.raft.life(member)));
+                return calendar.schedule(now, Event::Start(process_id, self.etcd.raft.generation(member)));
             }
             ControlPlaneProcess::EtcdMember(member) => {
-                (&parameters.etcd.member_start_time, u64::from(member.0) << 1 | 1, self.etcd.raft.life(member))
+                (&parameters.etcd.member_start_time, u64::from(member.0) << 1 | 1, self.etcd.raft.generation(member))
             }
         };
         let time = distribution.duration(&mut self.key.draw(START_DELAY_STREAM, entity, u64::from(generation)));
@@ -186,7 +186,7 @@ impl World {
             ControlPlaneProcess::ApiServer(server) => {
                 let process = &self.api.servers[server.index()];
                 let is_stale = self.api.fleet.at(server).role == ServerInstanceState::Gone
-                    || process.life() != generation
+                    || process.generation() != generation
                     || process.is_up();
                 match self.zones.has_power(process.zone) {
                     _ if is_stale => {}
@@ -199,7 +199,7 @@ impl World {
                 let is_replaced = self.etcd.replacements[member.index()].is_some();
                 if has_power
                     && !is_replaced
-                    && self.etcd.raft.life(member) == generation
+                    && self.etcd.raft.generation(member) == generation
                     && !self.etcd.raft.is_up(member)
                 {
                     self.restart_etcd_member(now, member, calendar);
@@ -222,7 +222,7 @@ impl World {
         let (etcd, zones, member_zones) = (&self.etcd.raft, &self.zones, &self.etcd.member_zones);
         let is_serving = |member: MemberId| etcd.serves(member) && zones.reaches(zone, member_zones[member.index()]);
         self.api.servers[server.index()].start(is_serving);
-        self.api.servers[server.index()].watch_cache.starts(now);
+        self.api.servers[server.index()].watch_cache.reset(now);
         if self.etcd.is_load_balanced() {
             self.etcd_links().dial_load_balancer(now, server, calendar);
         }
@@ -247,6 +247,6 @@ impl World {
         let process = &self.api.servers[server.index()];
         let open = ConnectionState::Open { through: Address::balancer(process.zone), server, silent: None };
         let state = if process.is_up() { open } else { ConnectionState::Closed };
-        self.connections.turn(slot, state);
+        self.connections.transition(slot, state);
     }
 }

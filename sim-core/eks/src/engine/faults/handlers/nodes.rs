@@ -72,7 +72,7 @@ impl World {
         self.handle_instance_event(
             now,
             node,
-            self.cluster.nodes[node.index()].life(),
+            self.cluster.nodes[node.index()].generation(),
             InstanceStep::PowerReturns,
             calendar,
         );
@@ -83,7 +83,10 @@ impl World {
     fn restart_stopped_kubelets(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, calendar: &mut Calendar) {
         for (&node, &generation) in &fault.nodes {
             let state = &self.cluster.nodes[node.index()];
-            if state.lives() && state.life() == generation && !self.faults.is_kubelet_held_down(node, generation) {
+            if state.is_running()
+                && state.generation() == generation
+                && !self.faults.is_kubelet_held_down(node, generation)
+            {
                 self.start_kubelet(now, node, cause, calendar);
                 self.start_in_cluster_clients_on_node(now, node, calendar);
             }

@@ -54,7 +54,7 @@ impl World {
             }
             _ => return false,
         };
-        calendar.schedule(now + retry_after, Event::Pod(pod, state.life(), PodStep::Ready));
+        calendar.schedule(now + retry_after, Event::Pod(pod, state.generation(), PodStep::Ready));
         true
     }
 

@@ -26,13 +26,13 @@ impl World {
             Target::Nodes(choice) | Target::Kubelets(choice) => {
                 let nodes =
                     selector.draw_targets(fault, selector.candidate_nodes(fault, choice), choice.share, choice.count);
-                fault.nodes.extend(nodes.iter().map(|node| (*node, self.cluster.nodes[node.index()].life())));
+                fault.nodes.extend(nodes.iter().map(|node| (*node, self.cluster.nodes[node.index()].generation())));
                 (!nodes.is_empty(), NO_RUNNING_TARGET_MESSAGE)
             }
             Target::Pods(choice) => {
                 let pods = selector.draw_targets(fault, selector.candidate_pods(choice), choice.share, choice.count);
                 let states = pods.iter().map(|pod| &self.cluster.pods[pod.index()]);
-                fault.pods.extend(states.map(|pod| (pod.entity(), pod.life())));
+                fault.pods.extend(states.map(|pod| (pod.entity(), pod.generation())));
                 (!pods.is_empty(), NO_RUNNING_TARGET_MESSAGE)
             }
             Target::Volumes(choice) => {

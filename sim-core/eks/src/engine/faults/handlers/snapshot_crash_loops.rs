@@ -42,7 +42,7 @@ impl World {
             let choice = PodChoice { deployment: workload, zone: None, share: 1.0, count: Some(1) };
             let planned = Fault { target: Target::Pods(choice), effect: Effect::CrashLoop, duration: None };
             let mut fault = ActiveFault { cause, ..ActiveFault::new(SNAPSHOT_FAULT_STEP_INDEX, &planned, now, None) };
-            fault.pods.insert(state.entity(), state.life());
+            fault.pods.insert(state.entity(), state.generation());
             self.faults.activate(fault);
             self.cluster.pods[pod.index()].story = cause;
             self.restart_container(now, pod, calendar);

@@ -51,8 +51,11 @@ impl CpuModel {
     ) {
         let host = &view.cluster.nodes[id.index()];
         let pods: Vec<PodId> = host.pods().iter().copied().filter(|pod| view.uses_cpu(self, *pod)).collect();
-        let stress =
-            if host.lives() && !view.cluster.is_micro_vm(id) { view.faults.node_cpu_stress_fraction(id) } else { 0.0 };
+        let stress = if host.is_running() && !view.cluster.is_micro_vm(id) {
+            view.faults.node_cpu_stress_fraction(id)
+        } else {
+            0.0
+        };
         let existing = self.nodes.remove(id);
         if existing.is_some() || !pods.is_empty() || stress > 0.0 {
             let new = || Box::new(NodeCpu::new(now, view.node_capacity(now, id, pods.first().copied())));

@@ -95,7 +95,7 @@ impl World {
             if skips_calm_nodes && node.is_calm {
                 continue;
             }
-            let is_running = self.cluster.nodes[id.index()].lives();
+            let is_running = self.cluster.nodes[id.index()].is_running();
             if node.is_dormant && is_running {
                 continue;
             }

@@ -68,12 +68,12 @@ impl World {
         let periodic = self.kubelet_view().next_eviction_check_time(node, SimTime::from_nanos(now.as_nanos() + 1));
         let monitor = self.cluster.root_volumes.monitor(node);
         let check = monitor.cleaned_up.filter(|at| *at > now).unwrap_or(periodic);
-        calendar.schedule(check, Event::Disk(node, monitor.awaits(Some(check))));
+        calendar.schedule(check, Event::Disk(node, monitor.set_next_check(Some(check))));
     }
 
     #[cold]
     pub(crate) fn handle_disk_event(&mut self, now: SimTime, node: NodeId, generation: u32, calendar: &mut Calendar) {
-        if !self.cluster.root_volumes.monitor(node).rings(generation)
+        if !self.cluster.root_volumes.monitor(node).is_timer_current(generation)
             || self.cluster.nodes[node.index()].instance() == Instance::Terminated
         {
             return;
@@ -86,7 +86,7 @@ impl World {
         if fault.is_some() || has_pressure || self.needs_disk_checks(now, node) {
             self.schedule_disk_pressure_check(now, node, calendar);
         } else {
-            self.cluster.root_volumes.monitor(node).awaits(None);
+            self.cluster.root_volumes.monitor(node).set_next_check(None);
         }
     }
 
@@ -98,7 +98,7 @@ impl World {
         self.delete_images(now, node, &collected.unwrap_or_default());
         let is_low = self.is_disk_low(now, node, fault);
         let transition = self.model.parameters.eviction.transition;
-        if let Some(has_pressure) = self.cluster.root_volumes.monitor(node).looks(now, is_low, transition) {
+        if let Some(has_pressure) = self.cluster.root_volumes.monitor(node).update_condition(now, is_low, transition) {
             self.on_disk_pressure_changed(now, node, has_pressure, fault, calendar);
         }
         let over_limit = self.kubelet_view().disk(now, node).map(|disk| disk.pods_over_limit()).unwrap_or_default();

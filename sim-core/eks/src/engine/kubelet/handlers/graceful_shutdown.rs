@@ -36,7 +36,7 @@ impl World {
         let name = self.model.zone_name(zone);
         let text = || format!("node in {name} begins a graceful shutdown");
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::NodeShutsDown, zone, text);
-        self.cluster.nodes[node.index()].shuts_down(event.or(cause));
+        self.cluster.nodes[node.index()].start_graceful_shutdown(event.or(cause));
         self.report_node_status(now, node, event.or(cause), calendar);
         let parameters = &self.model.parameters.node_group;
         let (total_grace, critical_grace, power_off_time) =
@@ -49,7 +49,7 @@ impl World {
         let stopped =
             self.terminate_pods_for_shutdown(now, SimDuration::ZERO, (node, &regular), regular_grace, calendar);
         let stopped = self.terminate_pods_for_shutdown(now, stopped, (node, &critical), critical_grace, calendar);
-        let generation = self.cluster.nodes[node.index()].life();
+        let generation = self.cluster.nodes[node.index()].generation();
         calendar.schedule(now + stopped + power_off_time, Event::Instance(node, generation, InstanceStep::Drained));
         true
     }
@@ -61,7 +61,7 @@ impl World {
         let min_version =
             if group.ami == AmiFamily::AmazonLinux2023 { GRACEFUL_SHUTDOWN_MIN_VERSION } else { u32::MAX };
         let is_enabled = self.model.parameters.node_group.graceful_shutdown.holds(kubelet, min_version);
-        is_enabled && state.lives() && self.is_kubelet_running(node) && !state.is_shutting_down()
+        is_enabled && state.is_running() && self.is_kubelet_running(node) && !state.is_shutting_down()
     }
 
     /// Starts terminating `pods` at `now + offset`. Each pod has at most `grace` to stop. The pods are marked as
@@ -85,9 +85,9 @@ impl World {
             let stopped = signal_offset + stop.takes(self.model.parameters.pod.termination_grace).min(grace);
             let closed =
                 time_until_port_closes(&self.model, &self.traffic, state.deployment).map(|time| signal_offset + time);
-            self.update_pod(now, pod, Pod::stops);
+            self.update_pod(now, pod, Pod::stop_containers);
             self.run_pre_stop_hook(now + signal_offset, pod, calendar);
-            let generation = self.cluster.pods[pod.index()].life();
+            let generation = self.cluster.pods[pod.index()].generation();
             if let Some(closed) = closed.filter(|closed| *closed < stopped) {
                 calendar.schedule(now + closed, Event::PortClosed(pod, generation));
             }

@@ -37,7 +37,7 @@ impl World {
             let origin = self.network_origin_of(node);
             let connection = self.open_initial_connection(ConnectionOwner::Kubelet(node), origin, calendar);
             self.clients.kubelets.push(Kubelet::new(connection));
-            self.clients.kubelets[node.index()].runs_from_the_start();
+            self.clients.kubelets[node.index()].initialize_as_running();
             self.start_kubelet_watches(node, calendar);
             let phase = |stream, period: SimDuration| period.scaled(self.key.draw(stream, u64::from(id), 0).uniform());
             let first_renewal =
@@ -59,7 +59,7 @@ impl World {
         }
         let parameters = &self.model.parameters.kubelet;
         let kubelet = &mut self.clients.kubelets[node.index()];
-        let generation = kubelet.starts();
+        let generation = kubelet.start();
         self.connections.at_mut(kubelet.connection).origin = origin;
         let first_report = now + parameters.status_report_interval;
         calendar.schedule(first_report, Event::Kubelet(node, generation, KubeletTimer::ReportStatus));
@@ -75,7 +75,7 @@ impl World {
     /// Stops a kubelet and abandons its requests and connection.
     pub(crate) fn stop_kubelet(&mut self, now: SimTime, node: NodeId) {
         let Some(kubelet) = self.clients.kubelets.get_mut(node.index()) else { return };
-        kubelet.dies(now);
+        kubelet.stop(now);
         let connection = kubelet.connection;
         self.abandon_connection(now, connection);
         self.stop_kubelet_watches(node, None);
@@ -121,7 +121,7 @@ impl World {
         let Some(leader) = self.etcd.raft.leader().filter(|_| self.etcd.raft.vacant_since().is_none()) else {
             return true;
         };
-        let follows_leader = |member: MemberId| match self.etcd.raft.view(member) {
+        let follows_leader = |member: MemberId| match self.etcd.raft.role(member) {
             MemberRole::Leads => member == leader,
             MemberRole::Follows(followed) => followed == leader && self.etcd.raft.is_linked(member, leader),
             MemberRole::Down | MemberRole::Leaderless => false,
@@ -156,7 +156,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let Some(kubelet) = self.clients.kubelets.get_mut(node.index()) else { return };
-        if !kubelet.disagrees(cause) {
+        if !kubelet.mark_status_outdated(cause) {
             return;
         }
         let next = self.kubelet_view().next_status_check_time(now, node);
@@ -176,9 +176,9 @@ impl World {
     pub(crate) fn prefetch_kubelet_state(&self, node: NodeId) {
         let connection = self.connections.at(self.clients.kubelets[node.index()].connection);
         black_box((connection.last_sent, connection.last));
-        black_box(self.cluster.node_lifecycle.is_listed(node));
+        black_box(self.cluster.node_lifecycle.expects_heartbeats(node));
         if let ConnectionState::Open { server, .. } = connection.state {
-            black_box(self.api.token_caches[server.index()].knows(node, SimTime::ZERO));
+            black_box(self.api.token_caches[server.index()].contains(node, SimTime::ZERO));
         }
     }
 
@@ -207,10 +207,10 @@ impl World {
                 }
             }
             KubeletTimer::CompareStatus => {
-                if !self.clients.kubelets[node.index()].looks() {
+                if !self.clients.kubelets[node.index()].run_status_check() {
                     return;
                 }
-                let cause = self.clients.kubelets[node.index()].disagreement();
+                let cause = self.clients.kubelets[node.index()].outdated_status_cause();
                 if self.is_kubelet_watching(node) {
                     self.send_api_request(now, caller, ApiOp::ReportStatus(node), cause, calendar);
                 } else {
@@ -234,7 +234,7 @@ impl World {
         let parameters = &self.model.parameters.kubelet;
         match (op, outcome) {
             (ApiOp::RenewLease(_), Outcome::Succeeded) => {
-                self.clients.kubelets[node.index()].renewed();
+                self.clients.kubelets[node.index()].reset_lease_backoff();
                 let next = now + parameters.lease_renew_interval;
                 calendar.schedule(next, Event::Kubelet(node, generation, KubeletTimer::RenewLease));
             }
@@ -250,7 +250,9 @@ impl World {
                 let delay = parameters.lease_retry_backoff_max;
                 calendar.schedule(now + delay, Event::Kubelet(node, generation, KubeletTimer::Register));
             }
-            (ApiOp::ReportStatus(_), Outcome::Succeeded) => self.clients.kubelets[node.index()].agrees(),
+            (ApiOp::ReportStatus(_), Outcome::Succeeded) => {
+                self.clients.kubelets[node.index()].mark_status_up_to_date()
+            }
             _ => self.on_node_status_outdated(now, node, cause, calendar),
         }
     }
@@ -258,7 +260,7 @@ impl World {
     /// Retries a failed lease renewal: immediately at first, then with exponential backoff.
     fn retry_node_lease(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let kubelet = &mut self.clients.kubelets[node.index()];
-        match kubelet.renewal_failed(&self.model.parameters.kubelet) {
+        match kubelet.record_lease_renewal_failure(&self.model.parameters.kubelet) {
             LeaseRetry::AtOnce => {
                 self.send_api_request(now, Caller::Kubelet(node), ApiOp::RenewLease(node), cause, calendar)
             }

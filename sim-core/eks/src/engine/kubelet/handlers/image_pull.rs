@@ -58,7 +58,7 @@ impl World {
         for (id, pod) in (0..).map(PodId).zip(self.cluster.pods.iter()) {
             if pod.node.is_some() && pod.is_pending() && !pod.lacks_address {
                 sync_at += self.model.parameters.kubelet.pod_pace;
-                calendar.schedule(sync_at, Event::Pod(id, pod.life(), PodStep::Seen));
+                calendar.schedule(sync_at, Event::Pod(id, pod.generation(), PodStep::Seen));
             }
         }
     }
@@ -72,7 +72,7 @@ impl World {
     /// pulling or has queued that image, the pod waits for the existing pull.
     pub(super) fn ensure_image(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
-        let (Some(node), generation) = (state.node, state.life()) else { return };
+        let (Some(node), generation) = (state.node, state.generation()) else { return };
         let (image, always_pulls) = self.kubelet_view().next_required_image(pod);
         let is_cached = self.cluster.nodes[node.index()].has_image(image);
         if is_cached && !always_pulls {
@@ -81,10 +81,10 @@ impl World {
         let progress = self.cluster.image_stores.progress(pod);
         if progress.waits_since.is_none() {
             progress.waits_since = Some(now);
-            self.metrics.images.pod_waits();
+            self.metrics.images.on_wait_started();
         }
         let size = if is_cached { PullSize::default() } else { self.image_puller().draw_pull_size(image.0, pod) };
-        self.cluster.image_stores.of(node).wants(image, size, (pod, generation));
+        self.cluster.image_stores.of(node).request_pull(image, size, (pod, generation));
         self.start_queued_pulls(now, node, calendar);
         self.on_disk_usage_raised(now, node, calendar);
     }
@@ -92,12 +92,12 @@ impl World {
     /// Starts as many of a node's queued pulls as its limit on parallel pulls allows. Then schedules an event for the
     /// next time that a pull changes phase.
     fn start_queued_pulls(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        while let Some((image, first_waiter)) = self.cluster.image_stores.of(node).next_turn() {
+        while let Some((image, first_waiter)) = self.cluster.image_stores.of(node).next_queued_pull() {
             match self.start_pull(now, node, image, first_waiter) {
-                Ok(until) => self.cluster.image_stores.of(node).begins(now, image, until),
+                Ok(until) => self.cluster.image_stores.of(node).start_pull(now, image, until),
                 Err(error) => {
                     let registry = self.kubelet_view().registry_for(first_waiter.0, image);
-                    for waiter @ (pod, generation) in self.cluster.image_stores.of(node).fails(image) {
+                    for waiter @ (pod, generation) in self.cluster.image_stores.of(node).remove_failed_pull(image) {
                         if self.kubelet_view().registry_for(pod, image) == registry {
                             self.on_pull_failed(now, node, waiter, error, calendar);
                         } else {
@@ -108,8 +108,8 @@ impl World {
                 }
             }
         }
-        let node_generation = self.cluster.nodes[node.index()].life();
-        if let Some((at, generation)) = self.cluster.image_stores.of(node).foresees() {
+        let node_generation = self.cluster.nodes[node.index()].generation();
+        if let Some((at, generation)) = self.cluster.image_stores.of(node).reset_timer() {
             calendar.schedule(at, Event::ImagePullProgress(node, node_generation, generation));
         }
     }
@@ -122,8 +122,8 @@ impl World {
         image: ImageKey,
         (pod, _): Waiter,
     ) -> Result<SimTime, PullError> {
-        if !self.cluster.image_stores.of(node).may_begin(now) {
-            self.metrics.images.kubelet_refuses();
+        if !self.cluster.image_stores.of(node).try_take_pull_token(now) {
+            self.metrics.images.on_pull_rate_limited();
             return Err(PullError::PullQpsExceeded);
         }
         let registry = self.kubelet_view().registry_for(pod, image);
@@ -151,7 +151,7 @@ impl World {
         let parameters = &self.model.parameters.image;
         let store = self.cluster.image_stores.of(node);
         let calls = EcrCalls { token: store.token_until <= now, layers: if is_cached { 0 } else { parameters.layers } };
-        if !self.network.registry_rate_limiters.ask_ecr(now, calls) {
+        if !self.network.registry_rate_limiters.try_admit_ecr_pull(now, calls) {
             return Err(PullError::TooManyRequests(Registry::Ecr));
         }
         if calls.token {
@@ -164,7 +164,7 @@ impl World {
     /// the node cannot reach them.
     fn check_route_to_internet_registries(&self, node: NodeId) -> Result<Option<u8>, PullError> {
         let site = self.network_origin_of(node).site;
-        let routes = self.vpc.ways(site);
+        let routes = self.vpc.access_of(site);
         let has_internet_route = routes.internet && self.network_view().has_egress(site, routes.nat);
         if has_internet_route && self.faults.registry_outage().is_none() {
             Ok(routes.nat)
@@ -177,7 +177,7 @@ impl World {
     fn request_from_public_registry(&mut self, now: SimTime, node: NodeId, is_cached: bool) -> Result<(), PullError> {
         let nat = self.check_route_to_internet_registries(node)?;
         let source = nat.map_or(PullSource::Node(node.0), PullSource::Nat);
-        if is_cached || self.network.registry_rate_limiters.ask_public(now, source) {
+        if is_cached || self.network.registry_rate_limiters.try_admit_public_pull(now, source) {
             return Ok(());
         }
         Err(PullError::TooManyRequests(Registry::Public))
@@ -192,7 +192,7 @@ impl World {
         error: PullError,
         calendar: &mut Calendar,
     ) {
-        if self.cluster.pods[pod.index()].life() != generation {
+        if self.cluster.pods[pod.index()].generation() != generation {
             return;
         }
         self.record_pull_error(now, pod, node, error);
@@ -211,12 +211,12 @@ impl World {
         timer_generation: u32,
         calendar: &mut Calendar,
     ) {
-        if self.cluster.nodes[node.index()].life() != node_generation
+        if self.cluster.nodes[node.index()].generation() != node_generation
             || !self.cluster.image_stores.of(node).is_current(timer_generation)
         {
             return;
         }
-        while let Some((image, waiters)) = self.cluster.image_stores.of(node).arrived(now) {
+        while let Some((image, waiters)) = self.cluster.image_stores.of(node).pop_completed_pull(now) {
             if self.kubelet_view().disk(now, node).is_some_and(|disk| !disk.has_space_for(image)) {
                 for waiter in waiters {
                     self.on_pull_failed(now, node, waiter, PullError::NoSpace, calendar);
@@ -226,9 +226,9 @@ impl World {
             if !self.cluster.nodes[node.index()].has_image(image) {
                 self.cluster.root_volumes.on_image_pulled(now, node, image);
             }
-            self.cluster.nodes[node.index()].gains_image(image);
+            self.cluster.nodes[node.index()].add_image(image);
             for (pod, pod_generation) in waiters {
-                if self.cluster.pods[pod.index()].life() == pod_generation {
+                if self.cluster.pods[pod.index()].generation() == pod_generation {
                     self.on_image_pulled(now, pod, calendar);
                 }
             }
@@ -240,8 +240,8 @@ impl World {
         let progress = self.cluster.image_stores.progress(pod);
         progress.failures = 0;
         let waited = progress.waits_since.take().map_or(SimDuration::ZERO, |since| now.saturating_since(since));
-        self.metrics.images.pod_waits_no_more();
-        self.metrics.images.pod_has_waited(now, waited);
+        self.metrics.images.on_wait_ended();
+        self.metrics.images.record_wait_time(now, waited);
         self.cluster.pods[pod.index()].pulled += waited;
         self.start_next_container(now, pod, calendar);
     }
@@ -255,7 +255,7 @@ impl World {
             return self.start_main_container(now, pod, calendar);
         };
         let state = &mut self.cluster.pods[pod.index()];
-        let (entity, ordinal, generation) = (state.entity(), state.next_draw(), state.life());
+        let (entity, ordinal, generation) = (state.entity(), state.next_draw(), state.generation());
         let start = self.model.parameters.pod.start_time.duration(&mut self.key.draw(
             INIT_CONTAINER_START_TIME_STREAM,
             entity,
@@ -270,7 +270,7 @@ impl World {
     /// registry for the image (upstream: `EnsureImageExists` in `startContainer`). Init containers do not run again.
     pub(super) fn restart_main_container(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
-        let (start, generation) = (self.model.pod_start(state.deployment), state.life());
+        let (start, generation) = (self.model.pod_start(state.deployment), state.generation());
         let (always_pulls, init_count) = (start.image.always, start.init_containers.len() as u32);
         if !always_pulls {
             return self.start_main_container(from, pod, calendar);
@@ -285,7 +285,7 @@ impl World {
     pub(crate) fn clear_pull_progress(&mut self, pod: PodId) {
         let progress = self.cluster.image_stores.forget(pod);
         if progress.is_some_and(|progress| progress.waits_since.is_some()) {
-            self.metrics.images.pod_waits_no_more();
+            self.metrics.images.on_wait_ended();
         }
     }
 
@@ -331,7 +331,7 @@ impl World {
                 (2, "ECR throttles the account's image pulls (429)".to_owned())
             }
             PullError::TooManyRequests(_) => {
-                let nat = self.vpc.ways(self.network_origin_of(node).site).nat;
+                let nat = self.vpc.access_of(self.network_origin_of(node).site).nat;
                 let owner = nat.map_or("a node", |_| "the shared NAT gateway");
                 let (pulls, period) = (parameters.public_pulls, parameters.public_period);
                 let text = format!(

@@ -46,7 +46,7 @@ impl World {
         }
         for node in (0..self.cluster.node_count()).map(NodeId) {
             let check = self.kubelet_view().next_eviction_check_time(node, SimTime::ZERO);
-            let generation = self.memory_monitor(node).awaits(Some(check));
+            let generation = self.memory_monitor(node).set_next_check(Some(check));
             calendar.schedule(check, Event::Memory(node, generation));
         }
     }
@@ -71,7 +71,7 @@ impl World {
         let running: Vec<PodId> =
             members.iter().filter(|(_, pod)| has_running_containers(pod)).map(|(id, _)| *id).collect();
         let (per_second, max_bytes) = (mib_to_bytes(per_minute_mib) / 60, up_to_mib.map_or(u64::MAX, mib_to_bytes));
-        self.cluster.pod_memory.leaks(workload, Leak { per_second, most: max_bytes, revision, story: cause });
+        self.cluster.pod_memory.start_leak(workload, Leak { per_second, most: max_bytes, revision, story: cause });
         running.iter().for_each(|pod| self.set_memory_usage(now, *pod));
         let nodes = running.iter().filter_map(|pod| self.cluster.pods[pod.index()].node);
         for node in nodes.collect::<BTreeSet<NodeId>>() {
@@ -83,7 +83,7 @@ impl World {
     pub(crate) fn on_memory_stress_changed(&mut self, now: SimTime, nodes: &BTreeSet<NodeId>, calendar: &mut Calendar) {
         self.cluster.pod_memory.is_watched = true;
         for &node in nodes {
-            if self.cluster.nodes[node.index()].lives() {
+            if self.cluster.nodes[node.index()].is_running() {
                 self.schedule_memory_event(now, node, calendar);
             }
         }
@@ -96,9 +96,9 @@ impl World {
             return;
         }
         let state = &self.cluster.pods[pod.index()];
-        let (generation, node) = (state.life(), state.node);
-        if !self.cluster.pod_memory.knows(pod, generation) {
-            self.cluster.pod_memory.forgets_usage(pod);
+        let (generation, node) = (state.generation(), state.node);
+        if !self.cluster.pod_memory.has_usage(pod, generation) {
+            self.cluster.pod_memory.clear_usage(pod);
             self.set_memory_usage(now, pod);
         }
         if let Some(node) = node {
@@ -110,7 +110,7 @@ impl World {
     /// container leaks at a slightly different, random rate.
     fn set_memory_usage(&mut self, now: SimTime, pod: PodId) {
         let state = &self.cluster.pods[pod.index()];
-        let (workload, generation) = (state.deployment, state.life());
+        let (workload, generation) = (state.deployment, state.generation());
         let Some(spec) = self.model.deployments.get(workload.index()) else { return };
         let leak = self.cluster.pod_memory.leak_of(workload).filter(|leak| state.revision <= leak.revision);
         let used = spec.control.memory.used_mib;
@@ -123,16 +123,16 @@ impl World {
             let jitter =
                 2.0 * self.key.draw(LEAK_RATE_JITTER_STREAM, state.entity(), u64::from(generation)).uniform() - 1.0;
             let rate_factor = 1.0 + self.model.parameters.eviction.growth_spread * jitter;
-            usage.grows(now, (leak.per_second as f64 * rate_factor) as u64, leak.most)
+            usage.with_growth(now, (leak.per_second as f64 * rate_factor) as u64, leak.most)
         });
-        self.cluster.pod_memory.uses(pod, generation, usage);
+        self.cluster.pod_memory.set_usage(pod, generation, usage);
     }
 
     /// Handles a node's memory event: runs any OOM kills and the eviction check that are due.
     #[cold]
     pub(crate) fn handle_memory_event(&mut self, now: SimTime, node: NodeId, generation: u32, calendar: &mut Calendar) {
         let monitor = *self.memory_monitor(node);
-        if !monitor.rings(generation) || !self.cluster.nodes[node.index()].lives() {
+        if !monitor.is_timer_current(generation) || !self.cluster.nodes[node.index()].is_running() {
             return;
         }
         while let Some(pod) = self.kubelet_view().oom_victim(now, node) {
@@ -181,7 +181,7 @@ impl World {
             .min()
             .map(|from| self.kubelet_view().next_eviction_check_time(node, from));
         let check = monitor.cleaned_up.or(periodic);
-        let generation = self.memory_monitor(node).awaits(check);
+        let generation = self.memory_monitor(node).set_next_check(check);
         if let Some(at) = [oom_kill_at, reach_limit(&consumers, now), check].into_iter().flatten().min() {
             calendar.schedule(at, Event::Memory(node, generation));
         }
@@ -194,7 +194,7 @@ impl World {
         let workload = state.deployment;
         let view = self.kubelet_view();
         let limit = view.memory_limit(workload).filter(|limit| view.memory_usage(pod).at(now) > *limit);
-        let cause = self.memory_shortage_cause(node, pod);
+        let cause = self.find_memory_shortage_cause(node, pod);
         let (kind, reason) = match limit {
             Some(limit) => (EventKind::MemoryLimit, format!("it exceeded its memory limit of {} MiB", limit / MIB)),
             None => (EventKind::MemoryNoneLeft, "its node ran out of memory".to_owned()),
@@ -224,10 +224,10 @@ impl World {
     /// Kills a pod's container and restarts it with exponential backoff.
     pub(crate) fn restart_container(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         self.cluster.pod_counts.on_restart(self.cluster.pods[pod.index()].entity());
-        self.update_pod(now, pod, Pod::crashes);
+        self.update_pod(now, pod, Pod::mark_containers_crashed);
         let parameters = &self.model.parameters.pod;
         let (base, max) = (parameters.restart_backoff_base, parameters.restart_backoff_max);
-        let backoff = self.cluster.pod_memory.pause(now, pod, base, max);
+        let backoff = self.cluster.pod_memory.next_restart_backoff(now, pod, base, max);
         self.restart_main_container(now + backoff, pod, calendar);
         self.sync_pod(now, pod, calendar);
     }
@@ -239,13 +239,13 @@ impl World {
         let has_pressure = used(&consumers, now) > allocatable;
         let victim = has_pressure.then(|| to_evict(&view.evictable_pods(node), now)).flatten();
         let transition = self.model.parameters.eviction.transition;
-        if let Some(has_pressure) = self.memory_monitor(node).looks(now, has_pressure, transition) {
+        if let Some(has_pressure) = self.memory_monitor(node).update_condition(now, has_pressure, transition) {
             let (zone, monitor) = (self.cluster.zone_of(node), *self.memory_monitor(node));
             // The timeline blames the pod whose usage is furthest above its request. The kubelet may evict a different
             // pod, because it also considers priority.
             let most_over_request = to_kill(&consumers, now, has_pressure);
             let cause = most_over_request
-                .map_or(monitor.story, |most_over_request| self.memory_shortage_cause(node, most_over_request))
+                .map_or(monitor.story, |most_over_request| self.find_memory_shortage_cause(node, most_over_request))
                 .max(self.faults.memory_stress_cause(node));
             let (kind, description) = match has_pressure {
                 true => (EventKind::MemoryPressure, "reports MemoryPressure"),
@@ -283,10 +283,10 @@ impl World {
         calendar: &mut Calendar,
     ) -> SimTime {
         self.on_stateful_pod_lost(now, pod, cause);
-        self.update_pod(now, pod, Pod::stops);
+        self.update_pod(now, pod, Pod::stop_containers);
         let state = &mut self.cluster.pods[pod.index()];
         (state.story, state.has_failed) = (cause, true);
-        let (generation, entity) = (state.life(), state.entity());
+        let (generation, entity) = (state.generation(), state.entity());
         let stopped = now + self.model.parameters.eviction.grace;
         calendar.schedule(stopped, Event::Pod(pod, generation, PodStep::Stopped));
         let cleanup = self.model.parameters.eviction.cleanup_time.duration(&mut self.key.draw(
@@ -304,9 +304,9 @@ impl World {
         if !self.cluster.pod_memory.is_watched {
             return;
         }
-        let Some(has_pressure) = self.memory_monitor(node).tells() else { return };
-        self.cluster.placement.set_short_of_memory(node, has_pressure);
-        if !has_pressure && self.cluster.placement.is_open(node) {
+        let Some(has_pressure) = self.memory_monitor(node).apply_status_update() else { return };
+        self.cluster.placement.set_memory_pressure_taint(node, has_pressure);
+        if !has_pressure && self.cluster.placement.is_schedulable(node) {
             self.on_node_schedulable(now, calendar);
         }
     }
@@ -316,13 +316,13 @@ impl World {
     /// The result is the latest of three events: the cause stored on the pod, the start of the workload's memory leak,
     /// and the start of memory stress on the node. If none exists, the result is the last change of the node's
     /// MemoryPressure condition.
-    fn memory_shortage_cause(&mut self, node: NodeId, pod: PodId) -> Cause {
+    fn find_memory_shortage_cause(&mut self, node: NodeId, pod: PodId) -> Cause {
         let state = &self.cluster.pods[pod.index()];
         let leak = self.cluster.pod_memory.leak_of(state.deployment).and_then(|leak| leak.story);
         state.story.max(leak).max(self.faults.memory_stress_cause(node)).or(self.memory_monitor(node).story)
     }
 
     fn memory_monitor(&mut self, node: NodeId) -> &mut PressureMonitor {
-        self.cluster.pod_memory.node(node, self.cluster.nodes[node.index()].life())
+        self.cluster.pod_memory.node(node, self.cluster.nodes[node.index()].generation())
     }
 }

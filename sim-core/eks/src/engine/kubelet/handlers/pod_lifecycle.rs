@@ -32,7 +32,7 @@ impl World {
         step: PodStep,
         calendar: &mut Calendar,
     ) {
-        let is_stale = self.cluster.pods[pod.index()].life() != generation;
+        let is_stale = self.cluster.pods[pod.index()].generation() != generation;
         match step {
             PodStep::Seen | PodStep::DeletionSeen => self.sync_pod(now, pod, calendar),
             PodStep::NeedsImage | PodStep::Started | PodStep::Ready | PodStep::Stopped if is_stale => {}
@@ -60,7 +60,7 @@ impl World {
             let state = &self.cluster.pods[pod.index()];
             if !state.is_at_rest() {
                 sync_at += self.model.parameters.kubelet.pod_pace;
-                calendar.schedule(sync_at, Event::Pod(pod, state.life(), PodStep::Seen));
+                calendar.schedule(sync_at, Event::Pod(pod, state.generation(), PodStep::Seen));
             }
         }
     }
@@ -71,7 +71,7 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         let Some(node) = state.node else { return };
         let host = &self.cluster.nodes[node.index()];
-        let has_network = host.has_network() || host.lives() && self.cluster.uses_host_network(state);
+        let has_network = host.has_network() || host.is_running() && self.cluster.uses_host_network(state);
         if state.reports || !has_network || !self.is_kubelet_watching(node) {
             return;
         }
@@ -84,7 +84,7 @@ impl World {
             {
                 self.report_pod_status(now, pod, node, ApiOp::ReportPodReady(pod), calendar);
             }
-            (PodObjectState::Bound, Containers::Started) if !state.start_is_told() => {
+            (PodObjectState::Bound, Containers::Started) if !state.is_start_reported() => {
                 self.report_pod_status(now, pod, node, ApiOp::ReportPodStarted(pod), calendar);
             }
             (PodObjectState::Bound, Containers::Stopped) => {
@@ -101,18 +101,18 @@ impl World {
                 self.report_pod_status(now, pod, node, ApiOp::ReportPodUnready(pod), calendar);
             }
             (PodObjectState::Terminating, Containers::Starting | Containers::Started | Containers::Running) => {
-                self.update_pod(now, pod, Pod::stops);
+                self.update_pod(now, pod, Pod::stop_containers);
                 self.run_pre_stop_hook(now, pod, calendar);
                 let state = &self.cluster.pods[pod.index()];
-                let generation = state.life();
+                let generation = state.generation();
                 let mut stop = self.model.pod_start(state.deployment).stop;
                 stop.grace = state.deletion_grace_period.or(stop.grace);
                 let stop_time = stop.takes(self.model.parameters.pod.termination_grace);
                 calendar.schedule(now + stop_time, Event::Pod(pod, generation, PodStep::Stopped));
             }
             (PodObjectState::Terminating, Containers::Restarting) => {
-                self.update_pod(now, pod, Pod::stops);
-                let generation = self.cluster.pods[pod.index()].life();
+                self.update_pod(now, pod, Pod::stop_containers);
+                let generation = self.cluster.pods[pod.index()].generation();
                 calendar.schedule(now, Event::Pod(pod, generation, PodStep::Stopped));
             }
             (PodObjectState::Terminating, Containers::Absent | Containers::Stopped) => {
@@ -141,12 +141,12 @@ impl World {
         }
         let state = &mut self.cluster.pods[pod.index()];
         let workload = state.deployment;
-        state.starts();
+        state.mark_containers_starting();
         self.start_micro_vm_billing(now, workload, node);
         let state = &mut self.cluster.pods[pod.index()];
         state.pulled = SimDuration::ZERO;
         state.way.starts = now;
-        let generation = state.life();
+        let generation = state.generation();
         self.clear_pull_progress(pod);
         let sandbox_time = self.kubelet_view().pod_startup(pod).draw_durations().sandbox_creation;
         let sandbox_ready_at = (now + sandbox_time).max(self.reserve_cpu_for_pod_start(now, node));
@@ -171,7 +171,7 @@ impl World {
         let state = &mut self.cluster.nodes[node.index()];
         let milli_cpu =
             runtime_milli_cpu.min(self.model.cluster.offering(state.offering).allocatable.milli_cpu as f64).max(1.0);
-        state.starts_pod(now, work.scaled(1000.0 / milli_cpu))
+        state.queue_pod_start_work(now, work.scaled(1000.0 / milli_cpu))
     }
 
     /// Starts a pod's main container at time `from`.
@@ -180,8 +180,8 @@ impl World {
         let startup = self.kubelet_view().pod_startup(pod);
         let times = startup.draw_durations();
         let state = &self.cluster.pods[pod.index()];
-        let (generation, started) = (state.life(), from + times.container_start);
-        let probe_delay = if state.is_served() {
+        let (generation, started) = (state.generation(), from + times.container_start);
+        let probe_delay = if state.is_service_endpoint() {
             startup.time_until_ready_or_killed(times.time_to_ready, SimDuration::ZERO)
         } else if state.is_daemon() && self.model.pod_start(state.deployment).readiness.is_some() {
             times.time_to_ready
@@ -213,7 +213,7 @@ impl World {
     ) {
         let state = &mut self.cluster.pods[pod.index()];
         state.reports = false;
-        let generation = state.life();
+        let generation = state.generation();
         match outcome {
             Outcome::Abandoned => {}
             Outcome::Succeeded => self.sync_pod(now, pod, calendar),
@@ -232,12 +232,12 @@ impl World {
     /// pod would measure it, excluding image pulls and init containers.
     pub(crate) fn on_pod_start_reported(&mut self, now: SimTime, pod: PodId) {
         let mut is_new = false;
-        self.update_pod(now, pod, |pod| is_new = pod.tells_start());
+        self.update_pod(now, pod, |pod| is_new = pod.record_start_report());
         let state = &self.cluster.pods[pod.index()];
         let is_counted = state.object() == PodObjectState::Bound && !state.is_unschedulable && !state.is_daemon();
         if is_new && is_counted {
             let (created, pulled) = (state.created, state.pulled);
-            let observed_at = now + self.watch_delay(WatchedObject::Pod(pod));
+            let observed_at = now + self.draw_watch_delay(WatchedObject::Pod(pod));
             let latency = SimDuration::from_nanos(observed_at.saturating_since(created + pulled).as_nanos());
             self.cluster.pod_latency.on_pod_started(now, latency);
         }
@@ -277,7 +277,7 @@ impl World {
         let previous = self.cluster.pods[pod.index()].object();
         if previous != PodObjectState::Gone {
             self.on_pod_changed(now, pod, PodChange::Gone(previous), cause, calendar);
-            self.cluster.pods.free_if_over(pod);
+            self.cluster.pods.free_if_removed(pod);
         }
     }
 }

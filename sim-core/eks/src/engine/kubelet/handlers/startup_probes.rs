@@ -27,7 +27,7 @@ impl World {
         let Some(readiness) = startup.readiness_settings_with_delay(delay) else { return false };
         let due = started_at + startup.time_until_ready_or_killed(readiness.passes_after(), delay);
         if due > now {
-            calendar.schedule(due, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Ready));
+            calendar.schedule(due, Event::Pod(pod, self.cluster.pods[pod.index()].generation(), PodStep::Ready));
         }
         due > now
     }
@@ -37,7 +37,7 @@ impl World {
     pub(super) fn restart_if_probe_fails(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
         let state = &self.cluster.pods[pod.index()];
         let workload = state.deployment;
-        if !state.is_served() || self.model.pod_start(workload).readiness.is_none() {
+        if !state.is_service_endpoint() || self.model.pod_start(workload).readiness.is_none() {
             return false;
         }
         let startup_delay = self.cpu.as_ref().and_then(|cpu| cpu.app_start_time_and_delay(now, pod, state.node?));

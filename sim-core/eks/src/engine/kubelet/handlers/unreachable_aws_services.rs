@@ -36,7 +36,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         self.record_unreachable_aws_service(now, node, service);
-        let generation = self.cluster.pods[pod.index()].life();
+        let generation = self.cluster.pods[pod.index()].generation();
         let backoff = self.image_puller().count_failure_and_draw_backoff(pod);
         calendar.schedule(now + backoff, Event::Pod(pod, generation, PodStep::Seen));
     }

@@ -13,7 +13,7 @@ impl World {
         let now = SimTime::ZERO;
         self.update_control_plane_price(now);
         self.start_volume_billing();
-        self.bill.gateways.add(now, self.vpc.nats_there());
+        self.bill.gateways.add(now, self.vpc.provisioned_nat_count());
         for node in (0..self.cluster.node_count()).map(NodeId) {
             match self.cluster.fargate.pod_of(node) {
                 // Fargate billing starts with the image pull, and this pod has not begun its pull yet.
@@ -27,7 +27,7 @@ impl World {
             let is_billed = |node: &NodeId| state.object() != PodObjectState::Gone && !self.is_micro_vm(*node);
             if let Some(node) = state.node.filter(is_billed) {
                 let (milli_cpu, memory_mib) = self.cpu_and_memory_requests(state.deployment);
-                self.bill.takes(now, node, milli_cpu, memory_mib);
+                self.bill.add_pod_requests(now, node, milli_cpu, memory_mib);
             }
         }
     }
@@ -36,14 +36,14 @@ impl World {
     /// fault, a change or a traffic surge begins.
     pub(crate) fn freeze_baseline_bill(&mut self, now: SimTime) {
         if self.baseline_usage.is_none() {
-            self.baseline_usage = Some(Box::new(self.bill.standing(now)));
+            self.baseline_usage = Some(Box::new(self.bill.baseline(now)));
         }
     }
 
     /// Updates the control plane's hourly price. The price depends on the tier, and on whether the Kubernetes version
     /// is in extended support.
     pub(crate) fn update_control_plane_price(&mut self, now: SimTime) {
-        let kind = self.api.fleet.kind();
+        let kind = self.api.fleet.spec();
         let parameters = self.parameters_for_server_spec(kind);
         let version = KubernetesVersion { minor: kind.minor, ..self.model.cluster.version };
         let is_extended = Support::of(version, parameters.cost.date).is_extended();
@@ -62,7 +62,7 @@ impl World {
         let subnet_index =
             spec.zones.iter().position(|group_zone| *group_zone == zone).and_then(|at| spec.subnets.get(at));
         let is_public = subnet_index.is_some_and(|subnet| self.model.cluster.network.subnets[*subnet].public);
-        self.bill.rents(now, node, offering, zone, is_public);
+        self.bill.start_instance_billing(now, node, offering, zone, is_public);
         self.update_instance_nat_billing(now, node);
     }
 
@@ -78,7 +78,7 @@ impl World {
         }
         let image = self.cluster.images.image(image);
         let uses_endpoint = image.registry == Registry::Ecr && self.vpc.has_endpoint(AwsService::S3);
-        if let Some(nat) = self.vpc.ways(self.network_origin_of(node).site).nat.filter(|_| !uses_endpoint) {
+        if let Some(nat) = self.vpc.access_of(self.network_origin_of(node).site).nat.filter(|_| !uses_endpoint) {
             let crosses_zones = self.vpc.zone_of_nat(nat) != self.cluster.zone_of(node);
             self.bill.add_image_pull(
                 now,
@@ -90,8 +90,8 @@ impl World {
 
     /// Updates the bill with whether an instance's NAT gateway is in another zone, which incurs cross-zone charges.
     pub(crate) fn update_instance_nat_billing(&mut self, now: SimTime, node: NodeId) {
-        let (zone, nat) = (self.cluster.zone_of(node), self.vpc.ways(self.network_origin_of(node).site).nat);
-        self.bill.gets_out(now, node, nat.map(|nat| self.vpc.zone_of_nat(nat) != zone));
+        let (zone, nat) = (self.cluster.zone_of(node), self.vpc.access_of(self.network_origin_of(node).site).nat);
+        self.bill.set_instance_nat(now, node, nat.map(|nat| self.vpc.zone_of_nat(nat) != zone));
     }
 
     /// Reserves a pod's requested resources on a node, for the scheduler and the bill.
@@ -100,7 +100,7 @@ impl World {
         self.cluster.placement.bind(pod, node);
         if !self.is_micro_vm(node) {
             let (milli_cpu, memory_mib) = self.cpu_and_memory_requests(pod.workload);
-            self.bill.takes(now, node, milli_cpu, memory_mib);
+            self.bill.add_pod_requests(now, node, milli_cpu, memory_mib);
         }
     }
 
@@ -110,12 +110,12 @@ impl World {
         self.cluster.placement.remove_terminating_pod(pod, node);
         if !self.is_micro_vm(node) {
             let (milli_cpu, memory_mib) = self.cpu_and_memory_requests(pod.workload);
-            self.bill.frees(now, node, milli_cpu, memory_mib);
+            self.bill.remove_pod_requests(now, node, milli_cpu, memory_mib);
         }
     }
 
     fn cpu_and_memory_requests(&self, workload: WorkloadId) -> (u64, u64) {
-        let [milli_cpu, memory_mib, ..] = self.cluster.placement.needs_of(workload);
+        let [milli_cpu, memory_mib, ..] = self.cluster.placement.requests_of(workload);
         (milli_cpu.unsigned_abs(), memory_mib.unsigned_abs())
     }
 }

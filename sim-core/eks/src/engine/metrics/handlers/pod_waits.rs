@@ -30,7 +30,7 @@ impl World {
     }
 
     pub(crate) fn track_desired_replicas(&mut self, now: SimTime, workload: WorkloadId, cause: Cause) {
-        let desired = self.cluster.deployments[workload.index()].wanted();
+        let desired = self.cluster.deployments[workload.index()].desired_replicas();
         self.cluster.pod_wait_reasons.set_desired_replicas(now, workload, desired, cause.map(TimelineEventId::index));
     }
 
@@ -74,7 +74,7 @@ impl World {
             self.cluster.pod_wait_reasons.cache_scheduling_failure(now, &waiting, failure.clone());
             failure
         });
-        failure.groups = self.node_groups_usable_by(&waiting);
+        failure.groups = self.find_usable_node_groups(&waiting);
         let autoscaled =
             || failure.groups.iter().copied().filter(|group| self.has_autoscaler_for(*group, waiting.workload));
         let first = autoscaled().next();
@@ -146,7 +146,7 @@ impl World {
         if node.is_deleted() {
             return WaitPhase::Orphaned;
         }
-        if is_unknown || !node.lives() || awaits_detection {
+        if is_unknown || !node.is_running() || awaits_detection {
             return match (node.is_tainted_no_execute(), is_unknown) {
                 (true, _) => WaitPhase::Toleration,
                 (false, true) => WaitPhase::TaintQueue,
@@ -168,7 +168,7 @@ impl World {
     }
 
     /// Returns the node groups that could launch a suitable node for `pod`. Only healthy zones are considered.
-    fn node_groups_usable_by(&mut self, pod: &WaitingPod) -> Vec<usize> {
+    fn find_usable_node_groups(&mut self, pod: &WaitingPod) -> Vec<usize> {
         let cached = self.cluster.pod_wait_reasons.fitting_node_groups_cache_mut(pod.workload).take();
         let fitting = cached.unwrap_or_else(|| self.node_groups_fitting_workload(pod.workload));
         let is_usable = |zone: ZoneId| {
@@ -216,7 +216,7 @@ impl World {
                     .map(|settings| settings.memory_limit_mib.or(settings.node_limit).or(settings.gpu_limit));
                 pool.cpu_limit.or(others.flatten()).is_some() || self.model.static_pool_size(id).is_some()
             }
-            None => self.cluster.node_groups[group].has() >= max_size(self.cluster_view(), group),
+            None => self.cluster.node_groups[group].instance_count() >= max_size(self.cluster_view(), group),
         }
     }
 }
@@ -224,8 +224,8 @@ impl World {
 /// Returns whether a pod is available. A pod behind a Service must be serving requests. Any other pod only needs to
 /// have started.
 fn is_available(pod: &Pod) -> bool {
-    match pod.is_served() {
-        true => pod.standing().serving,
+    match pod.is_service_endpoint() {
+        true => pod.endpoint_status().serving,
         false => matches!(pod.containers(), Containers::Running | Containers::Stopping | Containers::Stopped),
     }
 }

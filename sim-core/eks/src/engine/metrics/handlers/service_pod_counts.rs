@@ -44,7 +44,8 @@ impl World {
             }
         }
         let state_of = |backends: &Vec<usize>| {
-            let desired = |backend: &usize| self.cluster.deployments[traffic.servers[*backend].deployment].wanted();
+            let desired =
+                |backend: &usize| self.cluster.deployments[traffic.servers[*backend].deployment].desired_replicas();
             ServerState {
                 desired: backends.iter().map(desired).sum(),
                 ready: backends.iter().map(|backend| counts[*backend].ready).sum(),

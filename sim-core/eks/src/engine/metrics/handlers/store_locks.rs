@@ -19,7 +19,7 @@ impl World {
         let commits = self.etcd.uses_journal_backend() || raft.leader().is_some() && raft.vacant_since().is_none();
         let can_write = |server: ApiServerId| commits && !self.api.servers_with_stale_cache.contains(&server);
         let pods = with_lock.iter().flat_map(|workload| stores.pods_of(*workload, &self.cluster.pods));
-        let running = pods.filter(|pod| self.cluster.pods[pod.index()].standing().answers);
+        let running = pods.filter(|pod| self.cluster.pods[pod.index()].endpoint_status().answers);
         let without_lock: Vec<PodId> = running.filter(|pod| !self.pod_reaches_api_server(*pod, &can_write)).collect();
         let (collector, workloads) = self.cluster.service_graph_and_workloads();
         collector.on_locks_checked(now, &without_lock, workloads);

@@ -119,10 +119,10 @@ impl World {
             return can_scale;
         }
         let rebalances = self.model.parameters.node_group.rebalance && !planned.stays_uneven && state.is_uneven();
-        state.has() != state.size() || rebalances || can_scale && planned.zones.len() == 1
+        state.instance_count() != state.size() || rebalances || can_scale && planned.zones.len() == 1
     }
 }
 
 fn is_in_service(node: &Node) -> bool {
-    node.lives() && node.is_schedulable()
+    node.is_running() && node.is_schedulable()
 }

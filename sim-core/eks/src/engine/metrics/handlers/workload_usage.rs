@@ -38,7 +38,7 @@ pub struct WorkloadUsage {
 
 impl World {
     /// Returns the usage by full workload name. Workloads without CPU usage or requests have no entry.
-    pub(crate) fn workload_usage(&mut self, now: SimTime) -> BTreeMap<String, WorkloadUsage> {
+    pub(crate) fn collect_workload_usage(&mut self, now: SimTime) -> BTreeMap<String, WorkloadUsage> {
         let mut usage: BTreeMap<usize, WorkloadUsage> = BTreeMap::new();
         for (workload, counts) in requests_by_workload(&self.model, self.traffic.stated.as_deref_mut(), now) {
             usage.insert(workload, usage_from_request_counts(&self.zones, &counts));

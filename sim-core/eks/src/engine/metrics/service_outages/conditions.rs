@@ -112,7 +112,8 @@ impl Conditions {
     fn record(&mut self, now: SimTime, workload: usize, workloads: Workloads<'_>, is_handover: bool) {
         let previous = self.condition_at(now, workload);
         let is_cluster_dns = self.cluster_dns == Some(workload);
-        let is_idle = workloads.deployments[workload].wanted() == 0 && !(is_cluster_dns && previous != Condition::Idle);
+        let is_idle =
+            workloads.deployments[workload].desired_replicas() == 0 && !(is_cluster_dns && previous != Condition::Idle);
         let is_starting = is_handover || matches!(previous, Condition::Idle | Condition::Starting(_));
         let status = self.stores.status_of(workload);
         let failure = match status {

@@ -68,7 +68,7 @@ impl ServiceGraphMetrics {
         let workload = workloads.pods[pod.index()].deployment;
         self.conditions.on_serving_changed(pod, workload, loss);
         self.conditions.update(now, workload.index(), workloads, loss);
-        let is_lost = loss.is_some_and(|loss| !workloads.nodes[loss.node.index()].is_emptied_by_will())
+        let is_lost = loss.is_some_and(|loss| !workloads.nodes[loss.node.index()].is_voluntarily_disrupted())
             && !workloads.pods[pod.index()].is_preempted_without_fault;
         self.update_recovery_with_related_workloads(now, workload.index(), workloads, is_lost);
     }

@@ -56,7 +56,8 @@ pub(super) struct RecoveryResults {
 
 impl ReplicaRecovery {
     pub fn new(workloads: Workloads<'_>) -> ReplicaRecovery {
-        let missing: Vec<u32> = workloads.deployments.iter().map(|it| it.wanted().saturating_sub(it.serving)).collect();
+        let missing: Vec<u32> =
+            workloads.deployments.iter().map(|it| it.desired_replicas().saturating_sub(it.serving)).collect();
         let total_missing = missing.iter().copied().map(u64::from).sum();
         let missing_since = vec![SimTime::ZERO; missing.len()];
         let mut recovery = ReplicaRecovery { missing, missing_since, total_missing, ..ReplicaRecovery::default() };
@@ -77,7 +78,7 @@ impl ReplicaRecovery {
     ) {
         let Some(deployment) = workloads.deployments.get(workload) else { return };
         let (waited, waits) = (self.replace_waiting(now, workload, waiting), waiting.map_or(0, |it| it.count));
-        let missing = deployment.wanted().saturating_sub(deployment.serving + waits);
+        let missing = deployment.desired_replicas().saturating_sub(deployment.serving + waits);
         let before = std::mem::replace(&mut self.missing[workload], missing);
         self.total_missing = self.total_missing + u64::from(missing) - u64::from(before);
         match (before, missing) {
@@ -158,7 +159,7 @@ impl WaitingReplicas {
     /// counts the later replicas, which are created only after such a replica is Ready.
     pub fn of(workload: usize, workloads: Workloads<'_>) -> Option<WaitingReplicas> {
         let deployment = workloads.deployments.get(workload).filter(|_| !workloads.failed_zones.is_empty())?;
-        let desired = deployment.wanted();
+        let desired = deployment.desired_replicas();
         let failed_zone = |ordinal: Option<u32>| {
             let zone = workloads.volumes.known_zone_for_new_pod(WorkloadId(workload as u32), ordinal);
             zone.filter(|zone| workloads.failed_zones.contains(*zone))
@@ -169,7 +170,7 @@ impl WaitingReplicas {
         };
         let needs_new_pod = |pod: PodId| {
             let pod = &workloads.pods[pod.index()];
-            !pod.is_active() || pod.node.is_some_and(|node| !workloads.nodes[node.index()].lives())
+            !pod.is_active() || pod.node.is_some_and(|node| !workloads.nodes[node.index()].is_running())
         };
         let (mut count, mut zone) = (0, None);
         for ordinal in (0..desired).filter(|ordinal| !set.pod_at(*ordinal).is_some_and(|pod| workloads.is_serving(pod)))

@@ -58,7 +58,7 @@ impl Stores {
     /// Starts the stores from the pods at time zero. The input does not say which pod is the primary, so one is drawn.
     pub fn new(model: &Model, workloads: Workloads<'_>, key: RunKey) -> Stores {
         let mut stores = Stores { layout: Arc::new(Layout::of(model)), ..Stores::default() };
-        for (id, pod) in (0..).map(PodId).zip(workloads.pods.iter()).filter(|(_, pod)| pod.standing().serving) {
+        for (id, pod) in (0..).map(PodId).zip(workloads.pods.iter()).filter(|(_, pod)| pod.endpoint_status().serving) {
             stores.track_pod(pod.deployment.index(), id);
         }
         for (index, (spec, _)) in Arc::clone(&stores.layout).stores.iter().enumerate() {
@@ -125,7 +125,7 @@ impl Stores {
         let tracked = self.pods.range((workload, PodId(0))..(workload + 1, PodId(0))).map(|(_, pod)| *pod);
         tracked.filter(move |id| {
             let pod = &pods[id.index()];
-            pod.deployment.index() == workload && (pod.is_active() || pod.standing().serving)
+            pod.deployment.index() == workload && (pod.is_active() || pod.endpoint_status().serving)
         })
     }
 
@@ -151,14 +151,14 @@ impl Stores {
             let seems_healthy = match spec.trigger() {
                 FailoverTrigger::Peers => false,
                 FailoverTrigger::PodReadiness => pod.is_ready() && !pod.is_unresponsive,
-                FailoverTrigger::ApiLock => pod.is_cut_off && pod.standing().answers,
+                FailoverTrigger::ApiLock => pod.is_cut_off && pod.endpoint_status().answers,
             };
             let failing_since = self.without_lock.get(&id).copied();
             StoreMember {
                 workload,
                 ordinal,
                 zone: pod.node.map(|node| workloads.nodes[node.index()].zone),
-                is_up: pod.standing().serving && !is_closed,
+                is_up: pod.endpoint_status().serving && !is_closed,
                 seems_healthy: seems_healthy && pod.is_active() && !is_closed,
                 lock_lost_since: failing_since.filter(|since| now >= *since + Failover::LOCK_RETRY_TIME),
                 sequence: pod.number(),
@@ -166,7 +166,7 @@ impl Stores {
         };
         let mut members = Vec::new();
         for &workload in member_workloads {
-            let desired = workloads.deployments[workload].wanted();
+            let desired = workloads.deployments[workload].desired_replicas();
             if let Some(set) = workloads.stateful_set(workload) {
                 members.extend((0..desired).map(|ordinal| member(workload, ordinal, set.pod_at(ordinal))));
                 continue;

@@ -60,6 +60,6 @@ impl<'a> Workloads<'a> {
     }
 
     pub(super) fn is_serving(self, pod: PodId) -> bool {
-        self.pods[pod.index()].standing().serving
+        self.pods[pod.index()].endpoint_status().serving
     }
 }

@@ -51,7 +51,7 @@ impl World {
         let Some(deployment) = self.network.coredns.deployment() else { return };
         for (pod, state) in (0..).map(PodId).zip(self.cluster.pods.iter()) {
             if state.deployment == deployment && state.is_listed() {
-                self.network.coredns.lists(deployment, pod, true);
+                self.network.coredns.update_endpoint(deployment, pod, true);
             }
         }
     }
@@ -74,10 +74,10 @@ impl World {
             let nodes = self.cluster.nodes.iter().filter(|node| node.has_network()).count().max(1) as u32;
             return (0..nodes).map(|node| Replica { node: NodeId(node), answers: true }).collect();
         }
-        let replicas = self.network.coredns.listed().iter().filter_map(|pod| {
+        let replicas = self.network.coredns.endpoints().iter().filter_map(|pod| {
             let state = &self.cluster.pods[pod.index()];
             let node = state.node?;
-            Some(Replica { node, answers: state.standing().answers && self.acl_of_node(node).is_none() })
+            Some(Replica { node, answers: state.endpoint_status().answers && self.acl_of_node(node).is_none() })
         });
         replicas.collect()
     }
@@ -112,8 +112,12 @@ impl World {
         if !self.faults.can_affect_pods() && self.faults.with_target(Target::ClusterDns).next().is_none() {
             return PodLink::default();
         }
-        let replicas =
-            self.network.coredns.listed().iter().filter(|pod| self.cluster.pods[pod.index()].standing().answers);
+        let replicas = self
+            .network
+            .coredns
+            .endpoints()
+            .iter()
+            .filter(|pod| self.cluster.pods[pod.index()].endpoint_status().answers);
         let links: Vec<PodLink> =
             replicas.map(|pod| self.apply_dns_faults_to_link(self.pod_link_with_faults(*pod))).collect();
         if links.is_empty() {
@@ -154,7 +158,7 @@ impl World {
 
     /// Returns the network fault that drops DNS queries, if any.
     fn fault_dropping_dns_queries(&self) -> Option<&ActiveFault> {
-        let listed = self.network.coredns.listed();
+        let listed = self.network.coredns.endpoints();
         let on_replicas = listed.iter().flat_map(|pod| self.faults_on_pod(*pod));
         let mut network_fault = self.faults.with_target(Target::ClusterDns).chain(on_replicas);
         let has_loss = || {
@@ -219,7 +223,7 @@ impl World {
         let is_overloaded = (outcome.dropped > 0.0 || outcome.utilization > 1.0)
             && self.faults.find(Target::UpstreamDns, Effect::Stop).is_none()
             && self.fault_dropping_dns_queries().is_none();
-        if self.metrics.coredns.has_new_lasting_overload(now, is_overloaded) {
+        if self.metrics.coredns.detect_lasting_overload(now, is_overloaded) {
             let limit = match outcome.dropped > 0.0 {
                 true => "exceeds the VPC resolver's packet limit per network interface",
                 false => "gets more queries than its replicas can answer",
@@ -227,7 +231,7 @@ impl World {
             let text = || format!("DNS lookups fail, because CoreDNS {limit}");
             self.metrics.timeline.record(now, Weight::Step, None, EventKind::DnsOverloaded, (), text);
         }
-        let Some(is_losing) = self.metrics.coredns.look(now, lookups, outcome, delay, errors) else { return };
+        let Some(is_losing) = self.metrics.coredns.sample(now, lookups, outcome, delay, errors) else { return };
         let running = replicas.iter().filter(|replica| replica.answers).count();
         let upstream = self.faults.find(Target::UpstreamDns, Effect::Stop).map(|fault| fault.cause);
         let network_fault = self.fault_dropping_dns_queries().map(|fault| fault.cause);

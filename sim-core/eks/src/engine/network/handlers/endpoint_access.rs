@@ -42,7 +42,7 @@ impl World {
             self.api.fleet.draw_update_duration(&self.model.parameters, self.key, RollingUpdateReason::Access);
         let fraction = self.key.draw(DNS_SWITCH_TIME_STREAM, u64::from(self.api.fleet.rolls()), 0).uniform();
         if self.model.parameters.endpoint.update_replaces_servers {
-            self.start_server_rolling_update(now, RollingUpdateReason::Access, self.api.fleet.kind(), cause, calendar);
+            self.start_server_rolling_update(now, RollingUpdateReason::Access, self.api.fleet.spec(), cause, calendar);
         }
         // The DNS records and the access rules must change before the first API server is removed, so that the clients
         // of that server reconnect through the new endpoint. They are assumed to change as early if no server is replaced.
@@ -73,12 +73,12 @@ impl World {
         let access = self.vpc.network().access.clone();
         match step {
             AccessStep::Named => {
-                self.vpc.moves_name();
+                self.vpc.switch_endpoint_dns();
                 let text = "the cluster endpoint's DNS records change (the old ones are cached until the TTL expires)";
                 self.record_vpc_change(now, cause, EventKind::EndpointNamed, u64::from(update), text.to_owned());
             }
             AccessStep::Closed => {
-                if self.vpc.closes_old_ways() {
+                if self.vpc.revoke_previous_access() {
                     let text = "the previous endpoint addresses stop accepting new connections";
                     self.record_vpc_change(
                         now,
@@ -95,7 +95,7 @@ impl World {
                 }
             }
             AccessStep::Ended => {
-                self.vpc.ends_update();
+                self.vpc.finish_update();
                 self.cluster.metrics.on_control_plane_updated(now.saturating_since(started_at));
                 let elapsed = format_elapsed(now.saturating_since(started_at));
                 self.metrics.timeline.record(
@@ -144,7 +144,7 @@ fn reset_locked_out_kubelets(world: &mut World, now: SimTime, first: usize, cale
             (lockout, connection.owner, &connection.state)
         {
             (connection.cause, connection.is_forgotten) = (*cause, true);
-            calendar.schedule(now, Event::Connection(world.connections.life(slot), ConnectionStep::Reset));
+            calendar.schedule(now, Event::Connection(world.connections.handle_of(slot), ConnectionStep::Reset));
         }
     }
 }

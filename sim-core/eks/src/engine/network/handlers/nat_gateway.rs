@@ -34,13 +34,13 @@ impl World {
             .filter(|(_, interface)| interface.exists)
             .map(|(_, interface)| interface.zone);
         let zones: Vec<ZoneId> = node_zones.chain(interface_zones).collect();
-        self.vpc.nat_begins_in(&zones);
+        self.vpc.initialize_regional_nat(&zones);
     }
 
     /// Starts to expand a regional NAT gateway to the zone of a new instance. Does nothing if the gateway already
     /// covers that zone.
     pub(crate) fn expand_regional_nat(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
-        let Some(nat) = self.vpc.nat_sets_out(zone) else { return };
+        let Some(nat) = self.vpc.start_nat_expansion(zone) else { return };
         let time = self.model.parameters.nat.expansion_time.duration(&mut self.key.draw(
             EXPANSION_TIME_STREAM,
             u64::from(nat),
@@ -77,7 +77,7 @@ impl World {
     /// Handles the completion of a regional gateway's expansion or reroute.
     pub(crate) fn handle_nat_event(&mut self, now: SimTime, nat: u8, step: NatStep, calendar: &mut Calendar) {
         if step == NatStep::Arrives {
-            self.vpc.nat_arrives(nat);
+            self.vpc.finish_nat_expansion(nat);
             self.bill.gateways.add(now, 1);
         }
         let (zone, before, after) =
@@ -110,7 +110,7 @@ impl World {
             let ConnectionState::Open { through, .. } = connection.state else { continue };
             let is_public = matches!(through.of(), AddressOwner::Balancer(_));
             if is_public && self.vpc.zone_of(connection.origin.site) == Some(zone) {
-                calendar.schedule(now, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
+                calendar.schedule(now, Event::Connection(self.connections.handle_of(slot), ConnectionStep::Reset));
             }
         }
     }

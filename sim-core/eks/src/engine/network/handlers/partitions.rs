@@ -44,7 +44,7 @@ impl World {
     }
 
     fn links_cut_by_partition(&self, zone: ZoneId, includes_internet: bool) -> Vec<NetworkLink> {
-        let mut links = self.zones.ways_out(zone);
+        let mut links = self.zones.links_from(zone);
         if includes_internet {
             links.push(NetworkLink::Internet(zone));
         }
@@ -87,21 +87,22 @@ impl World {
             return;
         }
         let timers = &self.model.parameters.connection;
-        let closes_at = connection.given_up_at(since, timers.read_idle, timers.ping_timeout);
+        let closes_at = connection.health_check_deadline(since, timers.read_idle, timers.ping_timeout);
         let ping = Some(closes_at - timers.ping_timeout).filter(|ping| *ping <= now);
         let sent = connection.unanswered.into_iter().chain(ping).min();
-        let resumes_at = sent.map_or(now, |sent| self.zones.next_repeat(sent, self.mean_connection_delay(slot), now));
+        let resumes_at =
+            sent.map_or(now, |sent| self.zones.next_retransmission_at(sent, self.mean_connection_delay(slot), now));
         let is_known = self.connections.is_known(slot, self.network_view().remote_restart_counts(through, server));
         if resumes_at >= closes_at {
             return;
         }
         match (is_known, sent) {
-            (false, _) => {
-                calendar.schedule(resumes_at, Event::Connection(self.connections.life(slot), ConnectionStep::Reset))
-            }
+            (false, _) => calendar
+                .schedule(resumes_at, Event::Connection(self.connections.handle_of(slot), ConnectionStep::Reset)),
             (true, None) => self.resume_connection(now, slot, false, calendar),
             (true, Some(_)) => {
-                calendar.schedule(resumes_at, Event::Connection(self.connections.life(slot), ConnectionStep::Resumed));
+                calendar
+                    .schedule(resumes_at, Event::Connection(self.connections.handle_of(slot), ConnectionStep::Resumed));
             }
         }
     }
@@ -125,9 +126,10 @@ impl World {
             return; // The path has been partitioned again.
         }
         let (owner, origin) = (connection.owner, connection.origin);
-        let retransmit_at =
-            connection.unheard.map(|since| self.zones.next_repeat(since, self.mean_connection_delay(slot), now));
-        let handle = self.connections.turn(slot, ConnectionState::Open { through, server, silent: None });
+        let retransmit_at = connection
+            .unheard
+            .map(|since| self.zones.next_retransmission_at(since, self.mean_connection_delay(slot), now));
+        let handle = self.connections.transition(slot, ConnectionState::Open { through, server, silent: None });
         let connection = self.connections.at_mut(slot);
         (connection.cause, connection.unanswered, connection.unheard) = (None, None, None);
         if receives_data {

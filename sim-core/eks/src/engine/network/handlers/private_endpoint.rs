@@ -105,7 +105,7 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        self.network.interfaces.strike(zone, fails, now, cause);
+        self.network.interfaces.update_zone_fault_count(zone, fails, now, cause);
         self.sync_api_server_enis(now, cause, calendar);
     }
 
@@ -218,7 +218,7 @@ impl World {
     }
 
     fn publish_private_dns(&mut self, now: SimTime, slot: usize) {
-        let (removed, added) = self.network.dns.publish(DnsView::Private, self.network.interfaces.named());
+        let (removed, added) = self.network.dns.publish(DnsView::Private, self.network.interfaces.dns_addresses());
         if !self.vpc.network().access.private || removed.is_empty() && added.is_empty() {
             return; // no client can see a change
         }

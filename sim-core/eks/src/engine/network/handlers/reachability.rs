@@ -46,7 +46,7 @@ impl World {
         self.metrics.ways.client_locations.resize_with(sites.len(), LocationReachability::default);
         for (index, site) in sites.into_iter().enumerate() {
             let place = self.network_view().representative_origin(site).place;
-            let signature = (place, self.vpc.subnet_of(site), self.vpc.ways(site), self.vpc.view(site));
+            let signature = (place, self.vpc.subnet_of(site), self.vpc.access_of(site), self.vpc.view(site));
             let cached = cache.iter().find(|(other, _)| *other == signature).map(|(_, is_reachable)| *is_reachable);
             let is_reachable = cached.unwrap_or_else(|| self.network_view().can_reach_endpoint(site));
             if cached.is_none() {

@@ -52,7 +52,7 @@ impl World {
         self.vpc.add_acl(&self.model.cluster, step, disruption, cause);
         self.network.vpc_change_cause = cause;
         for node in connected {
-            if self.acl_of_node(node).is_some() && self.cluster.nodes[node.index()].lives() {
+            if self.acl_of_node(node).is_some() && self.cluster.nodes[node.index()].is_running() {
                 self.cluster.nodes[node.index()].story = cause;
             }
         }

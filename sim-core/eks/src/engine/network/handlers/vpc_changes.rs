@@ -51,7 +51,7 @@ impl World {
             Target::ControlPlaneInterfaces(zone) => {
                 self.update_interface_fault_count(now, zone, fails, cause, calendar)
             }
-            Target::VpcEndpoint(service) => self.vpc.endpoint_fails(service, fails),
+            Target::VpcEndpoint(service) => self.vpc.update_endpoint_fault_count(service, fails),
             _ => unreachable!("no other target is a part of the VPC"),
         }
     }
@@ -95,7 +95,7 @@ impl World {
         for nat in 0..self.vpc.network().nat_gateways.len() {
             let gateway_zone = self.vpc.network().nat_gateways[nat].zone;
             if zone.is_none_or(|zone| zone == gateway_zone) {
-                self.vpc.nat_fails(nat, fails);
+                self.vpc.update_nat_fault_count(nat, fails);
             }
         }
     }

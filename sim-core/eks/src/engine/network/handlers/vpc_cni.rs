@@ -110,9 +110,9 @@ impl World {
         let settings = self.ipam().pool_settings_of(node);
         let pool = &mut self.cluster.ip_address_pools[node.index()];
         if let Some(pending) = pool.coming.take() {
-            pool.gains(now, pending, &settings);
+            pool.increase_pool(now, pending, &settings);
         }
-        for pod in pool.loses_all_pods() {
+        for pod in pool.unassign_all() {
             self.ipam().clear_pod_waiting_for_address(pod);
         }
     }
@@ -123,10 +123,10 @@ impl World {
             return;
         }
         let settings = self.ipam().pool_settings_of(node);
-        if let Some(change) = self.cluster.ip_address_pools[node.index()].wants(now, &settings) {
+        if let Some(change) = self.cluster.ip_address_pools[node.index()].plan_pool_change(now, &settings) {
             let granted = self.request_pool_change(now, node, change);
             if let Some(granted) = granted {
-                self.cluster.ip_address_pools[node.index()].gains(now, granted, &settings);
+                self.cluster.ip_address_pools[node.index()].increase_pool(now, granted, &settings);
             }
         }
         self.ipam().schedule_pool_reconcile(now, node, calendar);
@@ -150,7 +150,7 @@ impl World {
         state.eni = eni;
         match (eni.is_some(), state.lacks_address) {
             (true, true) => {
-                self.cluster.ip_address_pools[node.index()].waits_no_more(pod);
+                self.cluster.ip_address_pools[node.index()].remove_waiting_pod(pod);
                 self.ipam().clear_pod_waiting_for_address(pod);
             }
             (false, false) => self.ipam().start_sandbox_retries(now, pod, node),
@@ -166,7 +166,7 @@ impl World {
         let is_deleted = state.object() == PodObjectState::Gone;
         let is_stopped = matches!(state.containers(), Containers::Absent | Containers::Stopped);
         if let Some(node) = state.node.filter(|_| is_deleted && state.lacks_address) {
-            self.cluster.ip_address_pools[node.index()].waits_no_more(pod);
+            self.cluster.ip_address_pools[node.index()].remove_waiting_pod(pod);
             self.ipam().clear_pod_waiting_for_address(pod);
         }
         let state = &mut self.cluster.pods[pod.index()];
@@ -186,7 +186,7 @@ impl World {
         step: PoolStep,
         calendar: &mut Calendar,
     ) {
-        if self.cluster.nodes[node.index()].life() != generation {
+        if self.cluster.nodes[node.index()].generation() != generation {
             return;
         }
         let settings = self.ipam().pool_settings_of(node);
@@ -194,17 +194,17 @@ impl World {
         match step {
             PoolStep::Gains => {
                 if let Some(pending) = pool.coming.take() {
-                    pool.gains(now, pending, &settings);
+                    pool.increase_pool(now, pending, &settings);
                 }
             }
             PoolStep::Turn => {
-                let Some(pod) = pool.takes_turn(now) else { return };
+                let Some(pod) = pool.take_due_sandbox_retry(now) else { return };
                 self.sync_pod(now, pod, calendar);
             }
             PoolStep::Looks if pool.alarm != Some(now) => return,
             PoolStep::Looks => {
                 pool.alarm = None;
-                if let Some(change) = pool.wants(now, &settings) {
+                if let Some(change) = pool.plan_pool_change(now, &settings) {
                     let granted = self.request_pool_change(now, node, change);
                     self.ipam().schedule_allocation_completion(now, node, granted, calendar);
                 }
@@ -233,7 +233,7 @@ impl World {
             return None;
         }
         if matches!(change, PoolChange::Release { .. } | PoolChange::Detach { .. }) {
-            let released = self.cluster.ip_address_pools[node.index()].gives(now, change, &settings);
+            let released = self.cluster.ip_address_pools[node.index()].decrease_pool(now, change, &settings);
             self.network.interfaces.give_back(subnet, released);
             return None;
         }
@@ -282,13 +282,13 @@ impl Ipam<'_> {
     }
 
     fn record_subnet_usage(&mut self, subnet: usize) {
-        self.address_metrics.subnet_has(self.network.interfaces.free_in(subnet));
+        self.address_metrics.record_free_addresses(self.network.interfaces.free_in(subnet));
     }
 
     /// Marks a pod as waiting for an address. Its kubelet retries the sandbox periodically.
     fn start_sandbox_retries(&mut self, now: SimTime, pod: PodId, node: NodeId) {
         let blocking_event = self.record_missing_address(now, node);
-        self.address_metrics.pod_waits();
+        self.address_metrics.on_wait_started();
         let state = &mut self.cluster.pods[pod.index()];
         state.lacks_address = true;
         state.way.kept_by = blocking_event;
@@ -298,7 +298,7 @@ impl Ipam<'_> {
             entity,
             ordinal,
         ));
-        self.cluster.ip_address_pools[node.index()].waits(now, pod, delay);
+        self.cluster.ip_address_pools[node.index()].add_waiting_pod(now, pod, delay);
     }
 
     /// Records in the timeline that a pod gets no IP address on `node`. The message distinguishes two cases: the node's
@@ -326,7 +326,7 @@ impl Ipam<'_> {
 
     fn clear_pod_waiting_for_address(&mut self, pod: PodId) {
         self.cluster.pods[pod.index()].lacks_address = false;
-        self.address_metrics.pod_waits_no_more();
+        self.address_metrics.on_wait_ended();
     }
 
     /// Schedules the next reconcile that will change a node's address pool. Also schedules the next sandbox retry that
@@ -334,11 +334,11 @@ impl Ipam<'_> {
     fn schedule_pool_reconcile(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.schedule_sandbox_retry(now, node, calendar);
         let state = &self.cluster.nodes[node.index()];
-        let (generation, has_network) = (state.life(), state.has_network());
+        let (generation, has_network) = (state.generation(), state.has_network());
         let settings = self.pool_settings_of(node);
         let pool = &mut self.cluster.ip_address_pools[node.index()];
-        self.address_metrics.node_holds(pool.addresses_of_subnet(&settings));
-        let Some(due) = pool.due(now, &settings).filter(|_| has_network) else { return };
+        self.address_metrics.record_node_addresses(pool.addresses_of_subnet(&settings));
+        let Some(due) = pool.plan_next_reconcile(now, &settings).filter(|_| has_network) else { return };
         if pool.alarm.is_some_and(|reconcile_at| reconcile_at > now && reconcile_at <= due) {
             return;
         }
@@ -351,9 +351,9 @@ impl Ipam<'_> {
     }
 
     fn schedule_sandbox_retry(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let (generation, settings) = (self.cluster.nodes[node.index()].life(), self.pool_settings_of(node));
+        let (generation, settings) = (self.cluster.nodes[node.index()].generation(), self.pool_settings_of(node));
         let pool = &mut self.cluster.ip_address_pools[node.index()];
-        let retry = pool.next_turn(now, &settings);
+        let retry = pool.plan_sandbox_retry(now, &settings);
         if let Some((at, _)) = retry.filter(|_| retry != pool.turn) {
             calendar.schedule(at, Event::AddressPool(node, generation, PoolStep::Turn));
         }
@@ -408,7 +408,7 @@ impl Ipam<'_> {
             PoolChange::Interface { .. } => &parameters.attach_time,
             _ => &parameters.assign_time,
         };
-        let generation = self.cluster.nodes[node.index()].life();
+        let generation = self.cluster.nodes[node.index()].generation();
         let pool = &mut self.cluster.ip_address_pools[node.index()];
         pool.draws += 1;
         let latency =
@@ -422,16 +422,16 @@ impl Ipam<'_> {
         let parameters = &self.model.parameters.vpc_cni;
         let pool = &mut self.cluster.ip_address_pools[node.index()];
         pool.draws += 1;
-        let doublings = f64::from(1u32 << (pool.fails() - 1).min(20));
+        let doublings = f64::from(1u32 << (pool.record_ec2_failure() - 1).min(20));
         let mut draw = self.key.draw(EC2_BACKOFF_STREAM, u64::from(node.0), u64::from(pool.draws));
         let delay = parameters.retry_base.duration(&mut draw).scaled(doublings).min(parameters.retry_max);
-        pool.waits_until(now + delay);
+        pool.block_allocations_until(now + delay);
     }
 
     /// Pauses a node's allocations because its subnet has too few free addresses.
     fn on_subnet_exhausted(&mut self, now: SimTime, node: NodeId, subnet: usize) {
         let delay = self.model.parameters.vpc_cni.subnet_pause;
-        self.cluster.ip_address_pools[node.index()].waits_until(now + delay);
+        self.cluster.ip_address_pools[node.index()].block_allocations_until(now + delay);
         let (name, free) = (&self.model.cluster.network.subnets[subnet].name, self.network.interfaces.free_in(subnet));
         let shortage =
             if free == 0 { "no free IP addresses" } else { "too few free IP addresses for a network interface" };

@@ -42,7 +42,7 @@ impl NatGateways {
 
     /// Sets the zones in which a regional gateway is present at the start of the run. `is_present` takes the index of a
     /// zone's gateway. Nothing changes if `is_present` is false for all zones.
-    pub fn begins_in(&mut self, is_present: impl Fn(usize) -> bool) {
+    pub fn initialize_presence(&mut self, is_present: impl Fn(usize) -> bool) {
         let Some(first) = (0..self.0.len()).find(|nat| is_present(*nat)) else { return };
         for nat in (0..self.0.len()).filter(|nat| !is_present(*nat)) {
             self.0[nat] = Gateway { expansion_state: ExpansionState::Absent, serving_gateway: first, ..self.0[nat] };
@@ -50,7 +50,7 @@ impl NatGateways {
     }
 
     /// Starts a fault on a gateway if `fails` is true, or ends one if it is false.
-    pub fn fails(&mut self, nat: usize, fails: bool) {
+    pub fn update_fault_count(&mut self, nat: usize, fails: bool) {
         let faults = &mut self.0[nat].active_faults;
         *faults = if fails { *faults + 1 } else { faults.saturating_sub(1) };
     }
@@ -72,7 +72,7 @@ impl NatGateways {
 
     /// Starts to expand a regional gateway to the zone of `nat`. Returns false if the gateway is already present in
     /// that zone or is expanding to it.
-    pub fn sets_out(&mut self, nat: usize) -> bool {
+    pub fn start_expansion(&mut self, nat: usize) -> bool {
         let is_absent = self.0[nat].expansion_state == ExpansionState::Absent;
         if is_absent {
             self.0[nat].expansion_state = ExpansionState::Expanding;
@@ -81,7 +81,7 @@ impl NatGateways {
     }
 
     /// Completes a regional gateway's expansion to the zone of `nat`.
-    pub fn arrives(&mut self, nat: usize) {
+    pub fn finish_expansion(&mut self, nat: usize) {
         self.0[nat].expansion_state = ExpansionState::Present;
     }
 
@@ -94,7 +94,7 @@ impl NatGateways {
     }
 
     /// Redirects the traffic routed to `nat` to the gateway `to`.
-    pub fn reroutes(&mut self, nat: usize, to: usize) {
+    pub fn reroute(&mut self, nat: usize, to: usize) {
         self.0[nat].serving_gateway = to;
     }
 }
@@ -106,23 +106,23 @@ mod tests {
     #[test]
     fn regional_gateway_serves_a_new_zone_from_another_until_it_has_expanded() {
         let mut nats = NatGateways::new(3);
-        nats.begins_in(|nat| nat < 2);
+        nats.initialize_presence(|nat| nat < 2);
         assert_eq!([nats.serving(0), nats.serving(1), nats.serving(2)], [0, 1, 0]);
-        assert!(nats.sets_out(2) && !nats.sets_out(2) && !nats.sets_out(0));
+        assert!(nats.start_expansion(2) && !nats.start_expansion(2) && !nats.start_expansion(0));
         assert_eq!(nats.wanted(2, |_| true), 0, "the expansion is still in progress");
         assert_eq!(nats.wanted(2, |nat| nat != 0), 1, "the serving zone has failed");
-        nats.arrives(2);
+        nats.finish_expansion(2);
         assert_eq!((nats.wanted(2, |_| true), nats.wanted(2, |_| false)), (2, 0));
     }
 
     #[test]
     fn gateway_recovers_only_after_all_its_faults_have_ended() {
         let mut nats = NatGateways::new(1);
-        nats.fails(0, true);
-        nats.fails(0, true);
-        nats.fails(0, false);
+        nats.update_fault_count(0, true);
+        nats.update_fault_count(0, true);
+        nats.update_fault_count(0, false);
         assert!(!nats.is_up(0));
-        nats.fails(0, false);
+        nats.update_fault_count(0, false);
         assert!(nats.is_up(0));
     }
 }

@@ -108,7 +108,7 @@ impl Vpc {
     pub(crate) fn acl_denying_service(&self, site: SiteId, service: AwsService) -> Option<&NetworkAcl> {
         let hosts = Some(self.subnet_of_hosts(site).filter(|_| self.has_acls())?);
         if !self.has_endpoint(service) {
-            return self.acl_denying_egress(site, self.ways(site).nat);
+            return self.acl_denying_egress(site, self.access_of(site).nat);
         }
         if service == AwsService::S3 {
             return self.acl_between(hosts, None);

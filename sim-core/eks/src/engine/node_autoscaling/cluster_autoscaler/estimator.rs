@@ -59,7 +59,7 @@ pub(super) fn estimate_scale_up(
     let placement = snapshot.placement_mut();
     // Sort the pods by size, largest first, like upstream's `DecreasingPodOrderer`.
     let size = |pods: &EquivalentPods| {
-        let [milli_cpu, memory_mib, ..] = placement.needs_of(pods.key.workload);
+        let [milli_cpu, memory_mib, ..] = placement.requests_of(pods.key.workload);
         milli_cpu as f64 / allocatable.milli_cpu.max(1) as f64
             + memory_mib as f64 / allocatable.memory_mib.max(1) as f64
     };

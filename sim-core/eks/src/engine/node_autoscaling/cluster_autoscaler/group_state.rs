@@ -62,7 +62,7 @@ pub struct GroupGrowth {
 
 impl GroupGrowth {
     /// Records a request to add `nodes` nodes.
-    pub fn grows(&mut self, now: SimTime, nodes: u32) {
+    pub fn register_scale_up(&mut self, now: SimTime, nodes: u32) {
         let pending = self.pending_scale_up.map_or(0, |(_, nodes)| nodes);
         (self.pending_scale_up, self.last_resized_at) = (Some((now, pending + nodes)), Some(now));
     }
@@ -75,7 +75,7 @@ impl GroupGrowth {
     /// its number of instances, and `failed_launch` is the time of the last failed launch.
     ///
     /// Returns whether the pending scale-up failed. A failure starts a backoff.
-    pub fn is_refreshed(
+    pub fn update_from_scaling_activities(
         &mut self,
         now: SimTime,
         missing: u32,
@@ -93,18 +93,18 @@ impl GroupGrowth {
     }
 
     /// Returns the number of failed launches when the autoscaler last refreshed its cache of Auto Scaling groups.
-    pub fn refused(&self) -> u32 {
+    pub fn failed_launches(&self) -> u32 {
         self.failed_launches
     }
 
     /// Records that the desired size was decreased to the number of existing instances.
-    pub fn is_lowered(&mut self, now: SimTime) {
+    pub fn record_desired_size_decrease(&mut self, now: SimTime) {
         (self.failed_launches, self.last_resized_at) = (0, Some(now));
     }
 
     /// Updates the pending scale-up from a scan's node counts. Returns whether the scale-up timed out. A timeout starts
     /// a backoff.
-    pub fn awaits(
+    pub fn update_scale_up_request(
         &mut self,
         now: SimTime,
         readiness: &Readiness,
@@ -124,7 +124,7 @@ impl GroupGrowth {
     }
 
     /// Records the termination of an instance that never registered, and starts a backoff.
-    pub fn loses_unregistered(&mut self, now: SimTime, parameters: &ClusterAutoscalerParameters) {
+    pub fn record_unregistered_instance_removal(&mut self, now: SimTime, parameters: &ClusterAutoscalerParameters) {
         self.pending_scale_up =
             self.pending_scale_up.filter(|(_, nodes)| *nodes > 1).map(|(since, nodes)| (since, nodes - 1));
         self.start_backoff(now, parameters);
@@ -202,17 +202,20 @@ mod tests {
         let parameters = Parameters::default().cluster_autoscaler;
         let (mut group, readiness, mut now) = (GroupGrowth::default(), ready(3), 0);
         for backoff in [300, 600, 1200, 1800, 1800] {
-            group.grows(at(now), 5);
-            assert!(!group.is_refreshed(at(now + 20), 5, None, &parameters), "no launch has failed yet");
-            assert!(group.is_refreshed(at(now + 40), 5, Some(at(now + 1)), &parameters));
-            group.is_lowered(at(now + 40));
+            group.register_scale_up(at(now), 5);
+            assert!(
+                !group.update_from_scaling_activities(at(now + 20), 5, None, &parameters),
+                "no launch has failed yet"
+            );
+            assert!(group.update_from_scaling_activities(at(now + 40), 5, Some(at(now + 1)), &parameters));
+            group.record_desired_size_decrease(at(now + 40));
             now += 40 + backoff;
             assert!(!group.may_grow(at(now - 1), &readiness, 3, &parameters));
             assert!(group.may_grow(at(now), &readiness, 3, &parameters));
         }
         now += 3 * 3600 + 1;
-        group.grows(at(now), 5);
-        assert!(group.is_refreshed(at(now), 5, Some(at(now)), &parameters));
+        group.register_scale_up(at(now), 5);
+        assert!(group.update_from_scaling_activities(at(now), 5, Some(at(now)), &parameters));
         assert!(group.may_grow(at(now + 300), &readiness, 3, &parameters), "the backoff resets after three hours");
     }
 
@@ -220,9 +223,9 @@ mod tests {
     fn launch_failure_before_the_scale_up_is_ignored() {
         let parameters = Parameters::default().cluster_autoscaler;
         let mut group = GroupGrowth::default();
-        group.grows(at(100), 2);
-        assert!(!group.is_refreshed(at(120), 2, Some(at(99)), &parameters));
-        assert_eq!(group.refused(), 0);
+        group.register_scale_up(at(100), 2);
+        assert!(!group.update_from_scaling_activities(at(120), 2, Some(at(99)), &parameters));
+        assert_eq!(group.failed_launches(), 0);
     }
 
     #[test]
@@ -230,20 +233,20 @@ mod tests {
         let parameters = Parameters::default().cluster_autoscaler;
         let booting = Readiness { unregistered: 1, ..ready(3) };
         let mut group = GroupGrowth::default();
-        group.grows(at(0), 1);
-        assert!(!group.awaits(at(899), &booting, 4, &parameters));
-        assert!(group.awaits(at(900), &booting, 4, &parameters));
+        group.register_scale_up(at(0), 1);
+        assert!(!group.update_scale_up_request(at(899), &booting, 4, &parameters));
+        assert!(group.update_scale_up_request(at(900), &booting, 4, &parameters));
         assert!(!group.may_grow(at(1199), &ready(3), 3, &parameters));
-        group.grows(at(1200), 1);
-        assert!(!group.awaits(at(1260), &ready(4), 4, &parameters), "the node has registered");
-        assert!(!group.awaits(at(3000), &ready(4), 5, &parameters), "the node is no longer awaited");
+        group.register_scale_up(at(1200), 1);
+        assert!(!group.update_scale_up_request(at(1260), &ready(4), 4, &parameters), "the node has registered");
+        assert!(!group.update_scale_up_request(at(3000), &ready(4), 5, &parameters), "the node is no longer awaited");
     }
 
     #[test]
     fn failed_launches_below_minimum_size_count_as_upcoming_before_1_36() {
         let parameters = Parameters::default().cluster_autoscaler;
         let (mut group, readiness) = (GroupGrowth::default(), ready(1));
-        group.is_refreshed(at(60), 3, Some(at(30)), &parameters);
+        group.update_from_scaling_activities(at(60), 3, Some(at(30)), &parameters);
         assert_eq!(group.upcoming(at(60), &readiness, 4, false), Upcoming { nodes: 0, phantoms: 3 });
         assert_eq!(group.upcoming(at(60), &readiness, 4, true), Upcoming::default());
         let booting = Readiness { unregistered: 2, ..readiness };

@@ -54,11 +54,11 @@ impl ClusterAutoscaler {
         });
         for &(group, nodes) in scale_up.iter().flatten() {
             let state = &mut cluster.node_groups[group.index()];
-            state.want(state.wanted() + nodes);
+            state.set_desired_size(state.desired_size() + nodes);
             cluster.fill_initial_node_group(model, group, can_join);
             // The autoscaler cancels its request for the nodes that got no IP address.
             let state = &mut cluster.node_groups[group.index()];
-            state.want(state.has());
+            state.set_desired_size(state.instance_count());
         }
         scale_up.is_some()
     }

@@ -11,14 +11,16 @@ const MIB_PER_GIB: u64 = 1024;
 /// Returns how many more nodes of the given size fit within the cluster-wide limits.
 pub(super) fn max_new_nodes_within_limits(view: ClusterView<'_>, size: InstanceSize) -> u32 {
     let flags = &view.model.objects.node_autoscaling.cluster_autoscaler;
-    let nodes: u32 = view.cluster.node_groups.iter().map(|group| group.wanted().max(group.has())).sum();
+    let nodes: u32 =
+        view.cluster.node_groups.iter().map(|group| group.desired_size().max(group.instance_count())).sum();
     let by_count = flags.max_nodes_total.map_or(u32::MAX, |limit| limit.saturating_sub(nodes));
     if flags.cores_total.is_none() && flags.memory_total_gib.is_none() {
         return by_count;
     }
     let mut total = total_instance_capacity(view, |_| true);
     for (group, config) in view.cluster.node_groups.iter().zip(&view.model.cluster.node_groups) {
-        (group.has()..group.wanted()).for_each(|_| total = total + InstanceSize::of(config.preferred()));
+        (group.instance_count()..group.desired_size())
+            .for_each(|_| total = total + InstanceSize::of(config.preferred()));
     }
     let fitting = |max: u64, used: u64, each: u64| max.saturating_sub(used) / each.max(1);
     let by_cores = flags.cores_total.map(|[_, max]| fitting(max, total.vcpus, size.vcpus));

@@ -44,13 +44,13 @@ impl ClusterAutoscaler {
         now: SimTime,
     ) -> Vec<GroupId> {
         let parameters = &view.model.parameters.cluster_autoscaler;
-        if !self.refreshes(now, parameters.refresh_interval) {
+        if !self.start_cache_refresh_if_due(now, parameters.refresh_interval) {
             return Vec::new();
         }
         let mut failed = autoscaled_groups(view);
         failed.retain(|group| {
             let state = &view.cluster.node_groups[group.index()];
-            let missing = state.wanted().saturating_sub(state.has());
+            let missing = state.desired_size().saturating_sub(state.instance_count());
             let growth = &mut self.groups[group.index()];
             // The refresh that follows a canceled launch comes too early for the next group, which then takes an interval.
             let is_listed = growth.last_resized_at().is_none_or(|resized| {
@@ -58,7 +58,7 @@ impl ClusterAutoscaler {
                 let mut draw = key.draw(ACTIVITY_DELAY_STREAM, group.0.into(), resized.as_nanos());
                 now >= resized + shortest + draw.part_of(longest - shortest)
             });
-            growth.is_refreshed(now, missing, state.failed_launch().filter(|_| is_listed), parameters)
+            growth.update_from_scaling_activities(now, missing, state.failed_launch().filter(|_| is_listed), parameters)
         });
         failed
     }
@@ -73,8 +73,8 @@ impl ClusterAutoscaler {
         let parameters = &view.model.parameters.cluster_autoscaler;
         let mut timed_out = autoscaled_groups(view);
         timed_out.retain(|group| {
-            let desired = view.cluster.node_groups[group.index()].wanted();
-            self.groups[group.index()].awaits(now, &readiness[group.index()], desired, parameters)
+            let desired = view.cluster.node_groups[group.index()].desired_size();
+            self.groups[group.index()].update_scale_up_request(now, &readiness[group.index()], desired, parameters)
         });
         timed_out
     }
@@ -85,11 +85,11 @@ impl ClusterAutoscaler {
         for group in autoscaled_groups(ClusterView::new(model, cluster)) {
             let min = min_size(ClusterView::new(model, cluster), group.index());
             let state = &mut cluster.node_groups[group.index()];
-            let has_failed_launches = self.groups[group.index()].refused() > 0;
-            if has_failed_launches && min <= state.has() && state.has() < state.wanted() {
-                state.want(state.has());
-                self.groups[group.index()].is_lowered(now);
-                self.must_refresh();
+            let has_failed_launches = self.groups[group.index()].failed_launches() > 0;
+            if has_failed_launches && min <= state.instance_count() && state.instance_count() < state.desired_size() {
+                state.set_desired_size(state.instance_count());
+                self.groups[group.index()].record_desired_size_decrease(now);
+                self.invalidate_group_cache();
             }
         }
     }
@@ -144,7 +144,8 @@ impl ClusterAutoscaler {
         group: usize,
         workload: WorkloadId,
     ) -> bool {
-        let has_seen_node = self.template_nodes_by_group[group].is_some() || view.cluster.node_groups[group].has() > 0;
+        let has_seen_node =
+            self.template_nodes_by_group[group].is_some() || view.cluster.node_groups[group].instance_count() > 0;
         let is_rejected = || view.cluster.placement.is_rejected_by_tag_template(&view.model.cluster, group, workload);
         view.model.is_group_discovered(group) && (has_seen_node || !is_rejected())
     }
@@ -157,7 +158,7 @@ impl ClusterAutoscaler {
         group: usize,
         readiness: &[Readiness],
     ) -> Upcoming {
-        let (minor, desired) = (view.model.cluster.version.minor, view.cluster.node_groups[group].wanted());
+        let (minor, desired) = (view.model.cluster.version.minor, view.cluster.node_groups[group].desired_size());
         let skips =
             view.model.parameters.cluster_autoscaler.skips_refused.holds(minor, FIRST_MINOR_IGNORING_FAILED_LAUNCHES);
         self.groups[group].upcoming(now, &readiness[group], desired, skips)

@@ -64,20 +64,20 @@ pub struct ScaleDown {
 
 impl ScaleDown {
     /// Resets the state for a new leader, and returns the removals that the previous leader had started.
-    pub fn begins(&mut self) -> Vec<Removal> {
+    pub fn reset_for_new_leader(&mut self) -> Vec<Removal> {
         let abandoned = std::mem::take(&mut self.removals);
         *self = ScaleDown { story: self.story, ..ScaleDown::default() };
         abandoned
     }
 
     /// Records a scale-up, which starts the cooldown `--scale-down-delay-after-add`.
-    pub fn grows(&mut self, now: SimTime) {
+    pub fn record_scale_up(&mut self, now: SimTime) {
         self.last_scale_up = Some(now);
     }
 
     /// Replaces the set of unneeded nodes with `unneeded`. A node that was already in the set keeps the time at which
     /// it became unneeded.
-    pub fn sees(&mut self, now: SimTime, unneeded: &[NodeId]) {
+    pub fn update_unneeded_nodes(&mut self, now: SimTime, unneeded: &[NodeId]) {
         let before = std::mem::take(&mut self.node_states);
         let nodes = unneeded.iter().map(|node| node.index() + 1).max().unwrap_or(0).max(before.len());
         let unremovable_until =
@@ -98,12 +98,12 @@ impl ScaleDown {
 
     /// Returns whether a scan may consider a node for scale-down. A node is skipped for a while after it was found to
     /// be unremovable.
-    pub fn may_look(&self, now: SimTime, node: NodeId) -> bool {
+    pub fn is_due_for_recheck(&self, now: SimTime, node: NodeId) -> bool {
         self.node_states.get(node.index()).and_then(|state| state.unremovable_until).is_none_or(|until| until <= now)
     }
 
     /// Marks a node as unremovable until `until`.
-    pub fn hold(&mut self, node: NodeId, until: SimTime) {
+    pub fn mark_unremovable(&mut self, node: NodeId, until: SimTime) {
         if self.node_states.len() <= node.index() {
             self.node_states.resize(node.index() + 1, NodeScaleDownState::default());
         }
@@ -125,7 +125,7 @@ impl ScaleDown {
     }
 
     /// Returns whether a node is being removed.
-    pub fn removes(&self, node: NodeId) -> bool {
+    pub fn is_being_removed(&self, node: NodeId) -> bool {
         self.removals.iter().any(|removal| removal.node == node)
     }
 
@@ -135,27 +135,27 @@ impl ScaleDown {
     }
 
     /// Returns the number of a group's nodes that are being removed.
-    pub fn leaving(&self, group: GroupId) -> u32 {
+    pub fn removal_count(&self, group: GroupId) -> u32 {
         self.removals.iter().filter(|removal| removal.group == group).count() as u32
     }
 
     /// Starts the removal of a node.
-    pub fn starts(&mut self, now: SimTime, node: NodeId, group: GroupId, is_empty: bool) {
+    pub fn start_removal(&mut self, now: SimTime, node: NodeId, group: GroupId, is_empty: bool) {
         let (phase, drains_since) = (Phase::Tainted, now);
         self.removals.push(Removal { node, group, is_empty, phase, drains_since });
     }
 
     /// Ends the removal of a node after its instance was terminated, whether by the autoscaler or by something else.
-    pub fn ends(&mut self, now: SimTime, node: NodeId) {
+    pub fn finish_removal(&mut self, now: SimTime, node: NodeId) {
         self.removals.retain(|removal| removal.node != node);
         self.last_removal = Some(now);
     }
 
     /// Cancels a failed removal, and marks the node as unremovable until `recheck_at`.
-    pub fn fails(&mut self, now: SimTime, node: NodeId, recheck_at: SimTime) {
+    pub fn fail_removal(&mut self, now: SimTime, node: NodeId, recheck_at: SimTime) {
         self.removals.retain(|removal| removal.node != node);
         self.last_failure = Some(now);
-        self.hold(node, recheck_at);
+        self.mark_unremovable(node, recheck_at);
     }
 }
 
@@ -177,11 +177,11 @@ mod tests {
     #[test]
     fn unneeded_since_time_is_reset_when_the_node_is_needed_again() {
         let (mut scale_down, node) = (ScaleDown::default(), NodeId(4));
-        scale_down.sees(at(10), &[node]);
-        scale_down.sees(at(20), &[node, NodeId(7)]);
+        scale_down.update_unneeded_nodes(at(10), &[node]);
+        scale_down.update_unneeded_nodes(at(20), &[node, NodeId(7)]);
         assert_eq!([node, NodeId(7)].map(|node| scale_down.unneeded_since(node)), [Some(at(10)), Some(at(20))]);
-        scale_down.sees(at(30), &[]);
-        scale_down.sees(at(40), &[node]);
+        scale_down.update_unneeded_nodes(at(30), &[]);
+        scale_down.update_unneeded_nodes(at(40), &[node]);
         assert_eq!(scale_down.unneeded_since(node), Some(at(40)));
     }
 
@@ -190,22 +190,24 @@ mod tests {
         let parameters = Parameters::default().cluster_autoscaler;
         let mut scale_down = ScaleDown::default();
         assert!(scale_down.may_remove(at(0), &parameters), "nothing has happened yet");
-        scale_down.grows(at(0));
+        scale_down.record_scale_up(at(0));
         assert!(!scale_down.may_remove(at(599), &parameters) && scale_down.may_remove(at(600), &parameters));
-        scale_down.ends(at(700), NodeId(0));
+        scale_down.finish_removal(at(700), NodeId(0));
         assert!(scale_down.may_remove(at(700), &parameters));
-        scale_down.fails(at(800), NodeId(1), at(1100));
+        scale_down.fail_removal(at(800), NodeId(1), at(1100));
         assert!(!scale_down.may_remove(at(979), &parameters) && scale_down.may_remove(at(980), &parameters));
-        assert!(!scale_down.may_look(at(1099), NodeId(1)) && scale_down.may_look(at(1100), NodeId(1)));
+        assert!(
+            !scale_down.is_due_for_recheck(at(1099), NodeId(1)) && scale_down.is_due_for_recheck(at(1100), NodeId(1))
+        );
     }
 
     #[test]
     fn new_leader_starts_with_empty_state() {
         let mut scale_down = ScaleDown::default();
-        scale_down.sees(at(10), &[NodeId(2)]);
-        scale_down.starts(at(20), NodeId(2), GroupId(0), true);
-        assert_eq!((scale_down.leaving(GroupId(0)), scale_down.leaving(GroupId(1))), (1, 0));
-        assert_eq!(scale_down.begins().len(), 1);
-        assert_eq!((scale_down.unneeded_since(NodeId(2)), scale_down.leaving(GroupId(0))), (None, 0));
+        scale_down.update_unneeded_nodes(at(10), &[NodeId(2)]);
+        scale_down.start_removal(at(20), NodeId(2), GroupId(0), true);
+        assert_eq!((scale_down.removal_count(GroupId(0)), scale_down.removal_count(GroupId(1))), (1, 0));
+        assert_eq!(scale_down.reset_for_new_leader().len(), 1);
+        assert_eq!((scale_down.unneeded_since(NodeId(2)), scale_down.removal_count(GroupId(0))), (None, 0));
     }
 }

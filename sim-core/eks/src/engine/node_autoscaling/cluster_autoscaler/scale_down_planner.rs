@@ -45,7 +45,7 @@ impl ClusterAutoscaler {
     ) -> Option<ScaleDownPlan> {
         let mut unneeded = self.find_unneeded_nodes(snapshot, controllers, now);
         let nodes: Vec<NodeId> = unneeded.iter().map(|unneeded| unneeded.node).collect();
-        self.scale_in.sees(now, &nodes);
+        self.scale_in.update_unneeded_nodes(now, &nodes);
         let view = snapshot.view();
         let parameters = &view.model.parameters.cluster_autoscaler;
         if !self.scale_in.may_remove(now, parameters) {
@@ -69,7 +69,7 @@ impl ClusterAutoscaler {
         cluster: &mut ClusterState,
         controllers: &Controllers,
     ) -> Vec<u32> {
-        let mut sizes: Vec<u32> = cluster.node_groups.iter().map(|group| group.wanted()).collect();
+        let mut sizes: Vec<u32> = cluster.node_groups.iter().map(|group| group.desired_size()).collect();
         let mut snapshot = ClusterSnapshot::new(model, cluster);
         let mut autoscaler = ClusterAutoscaler::new(sizes.len());
         let mut removed = Vec::new();
@@ -110,7 +110,7 @@ impl ClusterAutoscaler {
                 }
                 match simulator.try_remove_node(node) {
                     true => unneeded.push(UnneededNode { node, is_empty: rank == 0 }),
-                    false => self.scale_in.hold(node, now + parameters.unremovable_node_recheck),
+                    false => self.scale_in.mark_unremovable(node, now + parameters.unremovable_node_recheck),
                 }
             }
             unneeded
@@ -125,7 +125,9 @@ impl ClusterAutoscaler {
         let scale_in = &self.scale_in;
         let mut eligible: Vec<(u8, NodeId)> = view
             .nodes()
-            .filter(|(id, node)| self.is_eligible_for_scale_down(view, *id, node) && scale_in.may_look(now, *id))
+            .filter(|(id, node)| {
+                self.is_eligible_for_scale_down(view, *id, node) && scale_in.is_due_for_recheck(now, *id)
+            })
             .filter(|(id, _)| node_utilization(view, now, *id) <= threshold)
             .map(|(id, _)| match (is_node_empty(view, now, id), scale_in.unneeded_since(id)) {
                 (true, _) => (0, id),
@@ -142,12 +144,13 @@ impl ClusterAutoscaler {
     fn is_eligible_for_scale_down(&self, view: ClusterView<'_>, id: NodeId, node: &Node) -> bool {
         let has_started = node.has_been_ready() && node.ready().is_some();
         let has_startup_taint = node.ready() == Some(Ready::True) && node.is_tainted();
-        let is_being_replaced = view.cluster.node_group_updates.iter().any(|update| update.replaces(id));
-        let is_being_removed = self.scale_in.removes(id) || is_being_replaced;
+        let is_being_replaced = view.cluster.node_group_updates.iter().any(|update| update.is_replacing(id));
+        let is_being_removed = self.scale_in.is_being_removed(id) || is_being_replaced;
         let is_going_away = node.is_cordoned() || node.instance() == Instance::Terminated || is_being_removed;
         let is_protected = view.node_from_dump(id).is_some_and(|observed| observed.scale_down_disabled);
         let group = node.group.index();
-        let can_shrink = is_autoscaled(view, group) && view.cluster.node_groups[group].wanted() > min_size(view, group);
+        let can_shrink =
+            is_autoscaled(view, group) && view.cluster.node_groups[group].desired_size() > min_size(view, group);
         can_shrink && has_started && !has_startup_taint && !is_going_away && !is_protected
     }
 
@@ -165,8 +168,8 @@ impl ClusterAutoscaler {
     pub(super) fn can_remove_within_minimums(&self, view: ClusterView<'_>, node: NodeId) -> bool {
         let group = view.cluster.nodes[node.index()].group;
         let state = &view.cluster.node_groups[group.index()];
-        state.wanted() > min_size(view, group.index()) + self.scale_in.leaving(group)
-            && meets_cluster_minimums(view, |other| other != node && !self.scale_in.removes(other))
+        state.desired_size() > min_size(view, group.index()) + self.scale_in.removal_count(group)
+            && meets_cluster_minimums(view, |other| other != node && !self.scale_in.is_being_removed(other))
     }
 }
 
@@ -178,7 +181,7 @@ fn node_utilization(view: ClusterView<'_>, now: SimTime, node: NodeId) -> f64 {
     let pods = if state.ready() == Some(Ready::True) { &[] } else { state.pods() };
     for pod in pods.iter().map(|pod| &view.cluster.pods[pod.index()]).filter(|pod| is_long_terminating(view, now, pod))
     {
-        free.iter_mut().zip(placement.needs_of(pod.deployment)).for_each(|(free, request)| *free += request);
+        free.iter_mut().zip(placement.requests_of(pod.deployment)).for_each(|(free, request)| *free += request);
     }
     let mut capacity = placement.capacity_of(node);
     if view.model.objects.node_autoscaling.cluster_autoscaler.ignores_daemon_set_utilization {
@@ -186,7 +189,10 @@ fn node_utilization(view: ClusterView<'_>, now: SimTime, node: NodeId) -> f64 {
         // allocatable resources too.
         let pods = state.pods().iter().map(|pod| &view.cluster.pods[pod.index()]);
         for pod in pods.filter(|pod| pod.is_daemon() && !is_expendable(view, pod.deployment)) {
-            capacity.iter_mut().zip(placement.needs_of(pod.deployment)).for_each(|(total, request)| *total -= request);
+            capacity
+                .iter_mut()
+                .zip(placement.requests_of(pod.deployment))
+                .for_each(|(total, request)| *total -= request);
         }
     }
     utilisation(capacity, free)

@@ -20,7 +20,7 @@ pub struct ScanLoop {
 
 impl ScanLoop {
     /// Sets the time at which the first scan ends.
-    pub fn begins(&mut self, next: SimTime) {
+    pub fn set_first_scan_end(&mut self, next: SimTime) {
         self.next_scan_end = next;
     }
 
@@ -32,13 +32,19 @@ impl ScanLoop {
 
     /// Records that a scan has scaled up or down, and that its AWS call blocks the main loop until `busy_until`. If
     /// frequent loops are enabled, the next scan starts as soon as that call returns.
-    pub fn acts(&mut self, busy_until: SimTime) {
+    pub fn record_scaling_action(&mut self, busy_until: SimTime) {
         (self.skips_next_interval, self.busy_until) = (true, self.busy_until.max(busy_until));
     }
 
     /// Schedules the next scan and returns the time at which it ends. `time` is the duration of the scan, and
     /// `is_frequent` says whether frequent loops are enabled.
-    pub fn rests(&mut self, now: SimTime, interval: SimDuration, time: SimDuration, is_frequent: bool) -> SimTime {
+    pub fn schedule_next_scan(
+        &mut self,
+        now: SimTime,
+        interval: SimDuration,
+        time: SimDuration,
+        is_frequent: bool,
+    ) -> SimTime {
         let is_triggered = std::mem::take(&mut self.skips_next_interval) && is_frequent;
         let delay = if is_triggered { SimDuration::ZERO } else { interval };
         (self.next_scan_end, self.scan_duration) = (self.busy_until.max(now) + delay + time, time);
@@ -48,7 +54,7 @@ impl ScanLoop {
     /// Starts the next scan early because a pod is unschedulable. Returns the scan's new end time, or `None` if the
     /// scan cannot end any earlier. A scan that is already running does not see the pod, so another scan follows
     /// immediately.
-    pub fn hears(&mut self, now: SimTime) -> Option<SimTime> {
+    pub fn trigger_scan(&mut self, now: SimTime) -> Option<SimTime> {
         let earliest = self.busy_until.max(now) + self.scan_duration;
         if earliest >= self.next_scan_end {
             self.skips_next_interval = true;
@@ -73,20 +79,20 @@ mod tests {
     #[test]
     fn unschedulable_pod_triggers_a_scan_or_queues_one_during_a_scan() {
         let mut scans = ScanLoop::default();
-        scans.begins(at(0));
-        assert_eq!(scans.rests(at(0), INTERVAL, SCAN_DURATION, true), at(10_050));
-        assert_eq!(scans.hears(at(1_000)), Some(at(1_050)));
-        assert_eq!(scans.hears(at(1_020)), None, "a scan is in progress");
+        scans.set_first_scan_end(at(0));
+        assert_eq!(scans.schedule_next_scan(at(0), INTERVAL, SCAN_DURATION, true), at(10_050));
+        assert_eq!(scans.trigger_scan(at(1_000)), Some(at(1_050)));
+        assert_eq!(scans.trigger_scan(at(1_020)), None, "a scan is in progress");
         assert!(scans.is_due(at(1_050)) && !scans.is_due(at(10_050)));
-        assert_eq!(scans.rests(at(1_050), INTERVAL, SCAN_DURATION, true), at(1_100));
-        assert_eq!(scans.rests(at(1_100), INTERVAL, SCAN_DURATION, true), at(11_150));
+        assert_eq!(scans.schedule_next_scan(at(1_050), INTERVAL, SCAN_DURATION, true), at(1_100));
+        assert_eq!(scans.schedule_next_scan(at(1_100), INTERVAL, SCAN_DURATION, true), at(11_150));
     }
 
     #[test]
     fn scan_that_scales_is_followed_by_another_when_the_aws_call_returns() {
         let mut scans = ScanLoop::default();
-        scans.acts(at(400));
-        assert_eq!(scans.clone().rests(at(100), INTERVAL, SCAN_DURATION, true), at(450));
-        assert_eq!(scans.rests(at(100), INTERVAL, SCAN_DURATION, false), at(10_450));
+        scans.record_scaling_action(at(400));
+        assert_eq!(scans.clone().schedule_next_scan(at(100), INTERVAL, SCAN_DURATION, true), at(450));
+        assert_eq!(scans.schedule_next_scan(at(100), INTERVAL, SCAN_DURATION, false), at(10_450));
     }
 }

@@ -44,20 +44,20 @@ impl ClusterAutoscaler {
     }
 
     /// Increments the scan counter, and returns the number of the new scan.
-    pub fn scans(&mut self) -> u64 {
+    pub fn next_scan_number(&mut self) -> u64 {
         self.scan_count += 1;
         self.scan_count
     }
 
     /// Resets the group states for a new leader.
-    pub fn begins(&mut self) {
+    pub fn reset_for_new_leader(&mut self) {
         self.groups.fill(GroupGrowth::default());
         self.template_nodes_by_group.fill(None);
         self.groups_refreshed_at = None;
     }
 
     /// Returns whether this scan refreshes the cached Auto Scaling groups, and records the refresh if so.
-    pub fn refreshes(&mut self, now: SimTime, interval: SimDuration) -> bool {
+    pub fn start_cache_refresh_if_due(&mut self, now: SimTime, interval: SimDuration) -> bool {
         let is_due = self.groups_refreshed_at.is_none_or(|last| now >= last + interval);
         if is_due {
             self.groups_refreshed_at = Some(now);
@@ -67,27 +67,27 @@ impl ClusterAutoscaler {
 
     /// Makes the next scan refresh the cached Auto Scaling groups. This is needed after a group's desired size was
     /// decreased.
-    pub fn must_refresh(&mut self) {
+    pub fn invalidate_group_cache(&mut self) {
         self.groups_refreshed_at = None;
     }
 
     /// Records a request to add `nodes` nodes to a group.
-    pub fn grows(&mut self, now: SimTime, group: GroupId, nodes: u32) {
-        self.groups[group.index()].grows(now, nodes);
-        self.scale_in.grows(now);
+    pub fn register_scale_up(&mut self, now: SimTime, group: GroupId, nodes: u32) {
+        self.groups[group.index()].register_scale_up(now, nodes);
+        self.scale_in.record_scale_up(now);
     }
 
     /// Schedules the next scan after a scan has ended. Returns the time at which the next scan ends.
     pub(super) fn plan_next_scan(&mut self, view: ClusterView<'_>, now: SimTime) -> SimTime {
         let parameters = &view.model.parameters.cluster_autoscaler;
         let time = parameters.scan_time_per_node * view.cluster.node_objects().max(1);
-        self.scan_loop.rests(now, parameters.scan_interval, time, has_frequent_loops(view.model))
+        self.scan_loop.schedule_next_scan(now, parameters.scan_interval, time, has_frequent_loops(view.model))
     }
 
     /// Starts the next scan early because a pod is unschedulable, if frequent loops are enabled. Returns the scan's new
     /// end time, or `None` if the time is unchanged.
     pub(in crate::engine::node_autoscaling) fn trigger_scan(&mut self, model: &Model, now: SimTime) -> Option<SimTime> {
-        if has_frequent_loops(model) { self.scan_loop.hears(now) } else { None }
+        if has_frequent_loops(model) { self.scan_loop.trigger_scan(now) } else { None }
     }
 
     /// Returns whether the Cluster Autoscaler is draining a node.
@@ -118,14 +118,14 @@ impl ClusterAutoscaler {
 
     /// Returns whether a group's pending scale-up has timed out, and starts the group's backoff if so. `upcoming` is
     /// the number of requested nodes that have not arrived.
-    pub fn awaits(
+    pub fn update_scale_up_request(
         &mut self,
         now: SimTime,
         group: GroupId,
         upcoming: u32,
         parameters: &ClusterAutoscalerParameters,
     ) -> bool {
-        self.groups[group.index()].awaits(now, &Readiness::default(), upcoming, parameters)
+        self.groups[group.index()].update_scale_up_request(now, &Readiness::default(), upcoming, parameters)
     }
 }
 
@@ -145,9 +145,11 @@ mod tests {
     fn groups_are_refreshed_every_minute_and_after_a_size_decrease() {
         let (mut scaler, interval) = (ClusterAutoscaler::new(1), SimDuration::from_mins(1));
         let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
-        assert!(scaler.refreshes(at(0), interval) && !scaler.refreshes(at(59), interval));
-        assert!(scaler.refreshes(at(60), interval));
-        scaler.must_refresh();
-        assert!(scaler.refreshes(at(61), interval));
+        assert!(
+            scaler.start_cache_refresh_if_due(at(0), interval) && !scaler.start_cache_refresh_if_due(at(59), interval)
+        );
+        assert!(scaler.start_cache_refresh_if_due(at(60), interval));
+        scaler.invalidate_group_cache();
+        assert!(scaler.start_cache_refresh_if_due(at(61), interval));
     }
 }

@@ -48,7 +48,7 @@ impl World {
                 true => ElectionRole::Leader { deadline: None },
                 false => ElectionRole::Standby { seen: None, since: SimTime::ZERO },
             };
-            let generation = self.cluster.pods[pod.index()].life();
+            let generation = self.cluster.pods[pod.index()].generation();
             let candidate = LeaderCandidate::new(owner, client, (pod, generation), node, connection);
             self.cluster.node_autoscaler.add_leader_candidate(LeaderCandidate { role, ..candidate });
             let first = SimTime::ZERO + owner.lease_timing(&self.model).retry_period.scaled(draw.uniform());
@@ -80,7 +80,7 @@ impl World {
         let (Some(owner), Some(node)) = (LeaseOwner::of_workload(&self.model, state.deployment), state.node) else {
             return;
         };
-        let (client, generation) = (owner.lease_client(&self.model, state), state.life());
+        let (client, generation) = (owner.lease_client(&self.model, state), state.generation());
         let (connection, requests) = match self.cluster.node_autoscaler.leader_candidate_of_pod(pod) {
             Some(previous) if previous.container_generation == generation => return,
             Some(previous) => (previous.connection, previous.request_count),
@@ -103,7 +103,7 @@ impl World {
 
     fn is_candidate_container_running(&self, candidate: LeaderCandidate) -> bool {
         let pod = &self.cluster.pods[candidate.pod.index()];
-        pod.life() == candidate.container_generation && pod.containers() == Containers::Running
+        pod.generation() == candidate.container_generation && pod.containers() == Containers::Running
     }
 
     /// Sends a pod's next request to renew or read the Lease. Ignores a timer that was set before the pod's container
@@ -206,7 +206,7 @@ impl World {
             let is_deleted = self.cluster.pods[candidate.pod.index()].object() != PodObjectState::Bound;
             if candidate.owner == LeaseOwner::Autoscaler(Scaler::Karpenter)
                 && is_deleted
-                && self.cluster.nodes[candidate.node.index()].lives()
+                && self.cluster.nodes[candidate.node.index()].is_running()
             {
                 self.cluster.node_autoscaler.lease_mut(candidate.owner).release(candidate.pod);
             }
@@ -253,9 +253,9 @@ impl World {
         self.cluster.node_autoscaler.lease_mut(owner).acquire(now, pod);
         self.cluster.node_autoscaler.leader_candidate_mut(client).role = ElectionRole::Leader { deadline: None };
         if owner == LeaseOwner::Autoscaler(Scaler::ClusterAutoscaler) {
-            self.cluster_autoscaler.begins();
+            self.cluster_autoscaler.reset_for_new_leader();
             // The new leader removes the taints that the previous one left behind.
-            for removal in self.cluster_autoscaler.scale_in.begins() {
+            for removal in self.cluster_autoscaler.scale_in.reset_for_new_leader() {
                 let cause = self.cluster.nodes[removal.node.index()].story;
                 self.queue_controller_request(now, ApiOp::UncordonNode(removal.node), cause, calendar);
             }

@@ -22,7 +22,7 @@ impl Karpenter {
         {
             Some(_) => 0,
             None => buffer.pods(
-                view.cluster.deployments[buffer.deployment].wanted(),
+                view.cluster.deployments[buffer.deployment].desired_replicas(),
                 view.model.deployments[buffer.deployment].requests,
             ),
         };

@@ -130,7 +130,7 @@ pub struct RejectedConsolidations {
 
 impl RejectedConsolidations {
     /// Records that the consolidation of a node was rejected. Returns whether this is the node's first rejection.
-    pub fn keeps(&mut self, node: NodeId) -> bool {
+    pub fn record_rejection(&mut self, node: NodeId) -> bool {
         let position = self.nodes.binary_search(&node);
         if let Err(at) = position {
             self.nodes.insert(at, node);
@@ -140,7 +140,7 @@ impl RejectedConsolidations {
 
     /// Adds the savings missed since the previous call to the total. Then sets the rate at which savings are missed
     /// from `now` on, in US dollars per hour. Time before `counted_from` is not counted.
-    pub fn would_save(&mut self, now: SimTime, usd_per_hour: f64, counted_from: SimTime) {
+    pub fn set_missed_savings_rate(&mut self, now: SimTime, usd_per_hour: f64, counted_from: SimTime) {
         let (rate, since) = self.missed_savings_rate;
         self.missed_savings_usd += rate * now.saturating_since(since.max(counted_from)).as_secs_f64() / 3600.0;
         self.missed_savings_rate = (usd_per_hour, now);
@@ -148,8 +148,8 @@ impl RejectedConsolidations {
 
     /// Returns the number of rejected nodes and the missed savings until `end`, in the order of
     /// [`crate::record::BALANCED_MEASURES`].
-    pub fn measures(&mut self, end: SimTime, counted_from: SimTime) -> [Metric; 2] {
-        self.would_save(end, 0.0, counted_from);
+    pub fn collect_final_metrics(&mut self, end: SimTime, counted_from: SimTime) -> [Metric; 2] {
+        self.set_missed_savings_rate(end, 0.0, counted_from);
         [
             count_metric("consolidation.refused", self.nodes.len() as u64),
             build_metric("consolidation.unsaved", Some(self.missed_savings_usd)),
@@ -190,7 +190,13 @@ struct PodSetObservation {
 
 impl PodEventTracker {
     /// Records a node's current pods, and returns whether they have been unchanged for `time`.
-    pub fn is_quiet(&mut self, now: SimTime, node: NodeId, pods: PodFingerprint, time: SimDuration) -> bool {
+    pub fn observe_and_check_unchanged(
+        &mut self,
+        now: SimTime,
+        node: NodeId,
+        pods: PodFingerprint,
+        time: SimDuration,
+    ) -> bool {
         if self.observations.len() <= node.index() {
             self.observations.resize(node.index() + 1, None);
         }
@@ -204,7 +210,7 @@ impl PodEventTracker {
 
     /// Marks the first pass over the nodes as complete. From then on, a node that the tracker sees for the first time
     /// counts as having just had a pod event.
-    pub fn has_looked(&mut self) {
+    pub fn finish_first_pass(&mut self) {
         self.is_first_pass_done = true;
     }
 }
@@ -265,11 +271,15 @@ mod tests {
     fn forgone_savings_accumulate_after_warm_up() {
         let hour = |hours: u64| SimTime::ZERO + SimDuration::from_mins(60 * hours);
         let mut rejected = RejectedConsolidations::default();
-        assert!(rejected.keeps(NodeId(3)) && !rejected.keeps(NodeId(3)) && rejected.keeps(NodeId(1)));
+        assert!(
+            rejected.record_rejection(NodeId(3))
+                && !rejected.record_rejection(NodeId(3))
+                && rejected.record_rejection(NodeId(1))
+        );
         for (now, rate) in [(1, 2.0), (3, 0.5), (4, 0.0)] {
-            rejected.would_save(hour(now), rate, hour(2));
+            rejected.set_missed_savings_rate(hour(now), rate, hour(2));
         }
-        let values = rejected.measures(hour(4), hour(2)).map(|measure| measure.value);
+        let values = rejected.collect_final_metrics(hour(4), hour(2)).map(|measure| measure.value);
         assert_eq!(values, [Some(2.0), Some(2.5)], "an hour at 2 USD, and one at 0.50");
     }
 
@@ -278,8 +288,13 @@ mod tests {
         let mut tracker = PodEventTracker::default();
         let mut is_quiet = |seconds, pods, last| {
             let now = SimTime::ZERO + SimDuration::from_secs(seconds);
-            let is_quiet = tracker.is_quiet(now, NodeId(4), (pods, Some(PodId(last))), SimDuration::from_secs(30));
-            tracker.has_looked();
+            let is_quiet = tracker.observe_and_check_unchanged(
+                now,
+                NodeId(4),
+                (pods, Some(PodId(last))),
+                SimDuration::from_secs(30),
+            );
+            tracker.finish_first_pass();
             is_quiet
         };
         assert!(is_quiet(0, 3, 7), "the initial state counts as stable");

@@ -55,7 +55,7 @@ impl Karpenter {
     /// changed.
     pub(super) fn cluster_fingerprint(&self, view: ClusterView<'_>) -> ConsolidationState {
         ConsolidationState {
-            turns: view.cluster.placement.turns(),
+            turns: view.cluster.placement.change_counters(),
             budgets: self.remaining_disruption_budgets(view, DisruptionReason::Underutilized),
             restless: self.restless.len(),
         }
@@ -85,13 +85,15 @@ impl Karpenter {
             let pods = || {
                 node.pods().iter().copied().filter(is_counted).fold((0, None), |(count, _), pod| (count + 1, Some(pod)))
             };
-            if consolidate_after > SimDuration::ZERO && !self.quiet.is_quiet(now, id, pods(), consolidate_after) {
+            if consolidate_after > SimDuration::ZERO
+                && !self.quiet.observe_and_check_unchanged(now, id, pods(), consolidate_after)
+            {
                 recently_changed.push(id);
             }
         }
-        self.quiet.has_looked();
+        self.quiet.finish_first_pass();
         self.recently_changed_nodes = recently_changed;
-        let nominated = match self.going().is_empty() {
+        let nominated = match self.disrupting_nodes().is_empty() {
             true => Vec::new(),
             false => self.simulate_removals(snapshot, controllers, now, |simulator| simulator.nominated_nodes()),
         };
@@ -141,7 +143,7 @@ impl Karpenter {
                 || (pdbs.is_never_evictable(pod.deployment) || pdbs.budget_holding_primary(id).is_some())
                     && !view.tolerates_disrupted_taint(pod);
             let ends = || crate::spec::Spec::of(view.model).workload(pod.deployment.index()).runs_to_completion();
-            let name = (pod.is_served() && !pod.is_daemon() && pod.is_active() && blocks && !ends())
+            let name = (pod.is_service_endpoint() && !pod.is_daemon() && pod.is_active() && blocks && !ends())
                 .then(|| view.model.workload_full_name(pod.deployment.index()));
             blockers.extend(name.filter(|name| !blockers.contains(name)));
         }
@@ -316,7 +318,8 @@ impl Karpenter {
     /// cordoned or NotReady node qualifies.
     fn is_disruptable(&self, view: ClusterView<'_>, id: NodeId) -> bool {
         let node = &view.cluster.nodes[id.index()];
-        let is_unaffected = !self.replaces(id) && !self.is_leaving(id) && self.avoided_zone(view) != Some(node.zone);
+        let is_unaffected =
+            !self.is_part_of_replacement(id) && !self.is_draining(id) && self.avoided_zone(view) != Some(node.zone);
         let is_protected = || {
             view.node_from_dump(id).is_some_and(|observed| observed.do_not_disrupt)
                 || view.model.pool_settings(node.group).is_some_and(|settings| settings.do_not_disrupt)
@@ -389,7 +392,7 @@ impl Karpenter {
                 node.ready() == Some(Ready::True) && view.node_from_dump(id).is_none_or(|observed| !observed.not_ready);
             let (initialized, unavailable) = &mut counts[node.group.index()];
             *initialized += 1;
-            *unavailable += usize::from(!is_ready || self.is_leaving(id) || self.gives_way(id));
+            *unavailable += usize::from(!is_ready || self.is_draining(id) || self.is_awaiting_replacement(id));
         }
         let remaining = |(group, (initialized, unavailable))| {
             self.disruption_budget(view, GroupId(group), initialized, reason).saturating_sub(unavailable)

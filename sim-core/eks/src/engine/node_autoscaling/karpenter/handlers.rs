@@ -38,7 +38,7 @@ impl World {
     #[cold]
     pub(crate) fn handle_karpenter_event(&mut self, now: SimTime, step: KarpenterStep, calendar: &mut Calendar) {
         match step {
-            KarpenterStep::Batched => match self.karpenter.batch_ends(&self.model.parameters.karpenter) {
+            KarpenterStep::Batched => match self.karpenter.batch_end(&self.model.parameters.karpenter) {
                 Some(at) if at > now => calendar.schedule(at, Event::Karpenter(step)),
                 Some(_) => self.run_provisioning(now, calendar),
                 None => {}
@@ -72,7 +72,7 @@ impl World {
             KarpenterStep::Validates => self.validate_and_disrupt(now, calendar),
             KarpenterStep::FindsAmi => self.on_new_ami(now, None, self.karpenter.newest_ami.1),
             KarpenterStep::ChecksInstances => self.poll_instance_status(now, calendar),
-            KarpenterStep::HearsOfShift => self.karpenter.shifted = self.cluster.zonal_shift.away(),
+            KarpenterStep::HearsOfShift => self.karpenter.shifted = self.cluster.zonal_shift.away_from(),
             KarpenterStep::SizesBuffers => {
                 calendar.schedule(now + self.model.parameters.karpenter.buffer_interval, Event::Karpenter(step));
                 if self.check_autoscaler_can_scale(now, Scaler::Karpenter) {

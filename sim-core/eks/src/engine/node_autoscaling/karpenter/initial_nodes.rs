@@ -31,7 +31,7 @@ impl Karpenter {
     pub(crate) fn load_node_pools(&mut self, model: &Model, cluster: &mut ClusterState, can_join: &impl CanJoinFn) {
         self.pools = NodePools::of(ClusterView::new(model, cluster));
         for group in self.pools.iter().map(|pool| pool.group) {
-            for _ in cluster.node_groups[group.index()].has()..model.static_pool_size(group).unwrap_or(0) {
+            for _ in cluster.node_groups[group.index()].instance_count()..model.static_pool_size(group).unwrap_or(0) {
                 self.add_initial_node(model, cluster, self.claim_for_static_pool(group), can_join);
             }
         }

@@ -28,16 +28,16 @@ impl Karpenter {
             view.node_pool_nodes().filter_map(|(id, node)| Some((id, view.node_pool(node.group)?.expire_after)));
         let expirations: Vec<(NodeId, SimTime)> =
             nodes.map(|(id, lifetime)| (id, expiration_of(id, lifetime))).collect();
-        expirations.into_iter().for_each(|(node, at)| self.expires(node, at));
+        expirations.into_iter().for_each(|(node, at)| self.set_expiration(node, at));
     }
 
     /// Draws the time when the EC2 status checks of a stopped instance fail.
     pub(crate) fn on_instance_stopped(&mut self, view: ClusterView<'_>, key: RunKey, now: SimTime, node: NodeId) {
-        let generation = view.cluster.nodes[node.index()].life();
+        let generation = view.cluster.nodes[node.index()].generation();
         let distribution = &view.model.parameters.karpenter.status_check_failure;
         let time =
             distribution.duration(&mut key.draw(STATUS_CHECK_FAILURE_STREAM, u64::from(node.0), u64::from(generation)));
-        self.will_fail_checks(node, generation, now + time);
+        self.record_impaired_instance(node, generation, now + time);
     }
 
     /// Returns the launched nodes that did not register in time. Stops tracking the nodes that have registered or were

@@ -100,7 +100,7 @@ impl Karpenter {
         let pending = view.pending_pods(now, SimDuration::ZERO);
         let mut pods: Vec<_> =
             pending.into_iter().map(|pods| PodGroupAssignment::new(PodSource::Pending, pods)).collect();
-        pods.extend(reschedulable_pods(view, controllers, now, &self.going(), PodSource::DeletingNode));
+        pods.extend(reschedulable_pods(view, controllers, now, &self.disrupting_nodes(), PodSource::DeletingNode));
         let avoided_zone = self.avoided_zone(view);
         self.plan_nodes_for(snapshot, pods, self.domain_tie_breaker(now), &|pool| {
             self.available_options(pool, avoided_zone, now)
@@ -132,7 +132,7 @@ impl Karpenter {
         find_available_options: &'a AvailableOptionsFn<'a>,
     ) -> SchedulingCapacity<'a> {
         let mut is_deleting = vec![false; snapshot.view().cluster.nodes.len()];
-        for node in self.going() {
+        for node in self.disrupting_nodes() {
             is_deleting[node.index()] = true;
             snapshot.placement_mut().simulate_node_deletion(node);
         }
@@ -144,7 +144,7 @@ impl Karpenter {
         for (id, node) in view.node_pool_nodes().filter(|(id, _)| !is_deleting[id.index()]) {
             let pool = self.pools.index_of(node.group);
             usage[pool] = usage[pool] + view.instance_size_of(node);
-            if !is_initialized(node) && !node.takes_no_pods() && !node.is_deleted() {
+            if !is_initialized(node) && !node.is_cordoned_or_out_of_service() && !node.is_deleted() {
                 states[id.index()] = NodeState::InFlight;
                 in_flight.push((id, node.pods().iter().map(|pod| view.cluster.pods[pod.index()].deployment).collect()));
             }

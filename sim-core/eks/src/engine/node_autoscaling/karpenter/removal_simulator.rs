@@ -40,7 +40,8 @@ impl Karpenter {
         now: SimTime,
         simulate: impl FnOnce(&mut RemovalSimulator<'_, 'c>) -> T,
     ) -> T {
-        let mut moved = reschedulable_pods(snapshot.view(), controllers, now, &self.going(), PodSource::DeletingNode);
+        let mut moved =
+            reschedulable_pods(snapshot.view(), controllers, now, &self.disrupting_nodes(), PodSource::DeletingNode);
         let avoided_zone = self.avoided_zone(snapshot.view());
         let available_options = |pool: &_| self.available_options(pool, avoided_zone, now);
         snapshot.simulate_and_revert(|snapshot| {

@@ -157,7 +157,7 @@ impl<'a> Scheduler<'a> {
     /// as soon as more than `max_claims` NodeClaims are needed.
     pub(super) fn solve(mut self, pods: &mut [PodGroupAssignment], max_claims: usize) -> Option<Vec<NodeClaim>> {
         pods.sort_by_key(|pods| {
-            let [milli_cpu, memory_mib, ..] = self.placement.needs_of(pods.unscheduled.key.workload);
+            let [milli_cpu, memory_mib, ..] = self.placement.requests_of(pods.unscheduled.key.workload);
             Reverse((milli_cpu, memory_mib))
         });
         // Retry the unplaced pods as long as other pods are being placed. An unplaced pod may have affinity to a pod

@@ -127,7 +127,7 @@ impl Karpenter {
 
     /// Records that an unschedulable pod joined the provisioning batch at `now`. Returns whether this starts a new
     /// batch.
-    pub fn hears(&mut self, now: SimTime) -> bool {
+    pub fn start_or_extend_batch(&mut self, now: SimTime) -> bool {
         let is_new_batch = self.batch_times.is_none();
         let (first, _) = self.batch_times.unwrap_or((now, now));
         self.batch_times = Some((first, now));
@@ -135,7 +135,7 @@ impl Karpenter {
     }
 
     /// Returns the time at which the current batch ends if no more pods arrive, or `None` if there is no batch.
-    pub fn batch_ends(&self, parameters: &KarpenterParameters) -> Option<SimTime> {
+    pub fn batch_end(&self, parameters: &KarpenterParameters) -> Option<SimTime> {
         let (first, last) = self.batch_times?;
         let [first, last] = [first, last].map(|at| at.max(self.busy_until));
         Some((last + parameters.batch_idle).min(first + parameters.batch_max))
@@ -153,7 +153,7 @@ impl Karpenter {
     }
 
     /// Closes the batch and returns the sequence number of the provisioning run that handles it.
-    pub fn provisions(&mut self) -> u64 {
+    pub fn close_batch(&mut self) -> u64 {
         self.batch_times = None;
         self.provisioning_runs += 1;
         self.provisioning_runs
@@ -161,7 +161,12 @@ impl Karpenter {
 
     /// Records that exactly the nodes in `not_ready` are NotReady. Returns the nodes that have been NotReady for at
     /// least `threshold`.
-    pub fn ill_for(&mut self, now: SimTime, threshold: SimDuration, not_ready: &[NodeId]) -> Vec<NodeId> {
+    pub fn update_and_find_unhealthy_nodes(
+        &mut self,
+        now: SimTime,
+        threshold: SimDuration,
+        not_ready: &[NodeId],
+    ) -> Vec<NodeId> {
         self.not_ready_since.retain(|(node, _)| not_ready.contains(node));
         let new = not_ready.iter().filter(|node| self.not_ready_since.iter().all(|(known, _)| known != *node));
         let new: Vec<_> = new.map(|node| (*node, now)).collect();
@@ -178,13 +183,13 @@ impl Karpenter {
 
     /// Records that a node's instance has stopped, and that the instance's EC2 status checks start to fail at time
     /// `from`. `generation` is the node's generation when the instance stopped.
-    pub fn will_fail_checks(&mut self, node: NodeId, generation: u32, from: SimTime) {
+    pub fn record_impaired_instance(&mut self, node: NodeId, generation: u32, from: SimTime) {
         self.impaired_instances.push((node, generation, from));
     }
 
     /// Returns the nodes whose EC2 status checks have failed for at least `threshold`, and stops tracking them.
     /// `is_stopped` takes a node and its generation, and returns whether the instance is still stopped.
-    pub fn failed_for(
+    pub fn take_impaired_nodes(
         &mut self,
         now: SimTime,
         threshold: SimDuration,
@@ -199,7 +204,7 @@ impl Karpenter {
     }
 
     /// Records a forceful termination that completes at `ends_at`.
-    pub fn forces(&mut self, node: NodeId, ends_at: SimTime) {
+    pub fn record_forced_termination(&mut self, node: NodeId, ends_at: SimTime) {
         self.forced_terminations.push((node, ends_at));
     }
 
@@ -230,34 +235,34 @@ impl Karpenter {
     }
 
     /// Sets the expiration time of a node.
-    pub fn expires(&mut self, node: NodeId, at: SimTime) {
+    pub fn set_expiration(&mut self, node: NodeId, at: SimTime) {
         self.expirations.push((node, at));
     }
 
     /// Returns the expired nodes that are not being drained yet.
     pub fn expired(&self, now: SimTime) -> Vec<NodeId> {
-        let old = self.expirations.iter().filter(|(node, at)| now >= *at && !self.is_leaving(*node));
+        let old = self.expirations.iter().filter(|(node, at)| now >= *at && !self.is_draining(*node));
         old.map(|(node, _)| *node).collect()
     }
 
     /// Returns the time until a node expires.
-    pub fn rest_of(&self, now: SimTime, node: NodeId) -> SimDuration {
+    pub fn time_until_expiration(&self, now: SimTime, node: NodeId) -> SimDuration {
         let end = self.expirations.iter().find(|(known, _)| *known == node).map(|(_, at)| *at);
         end.map_or(SimDuration::ZERO, |end| end.saturating_since(now))
     }
 
     /// Returns whether Karpenter is draining a node.
-    pub fn is_leaving(&self, node: NodeId) -> bool {
+    pub fn is_draining(&self, node: NodeId) -> bool {
         self.leaving.iter().any(|(leaving, _)| *leaving == node)
     }
 
     /// Returns whether Karpenter is evicting a node's pods. Eviction continues after the node's instance has stopped.
     pub(crate) fn is_evicting_from(&self, node: NodeId) -> bool {
-        self.is_leaving(node) || self.stopped_nodes.contains(&node)
+        self.is_draining(node) || self.stopped_nodes.contains(&node)
     }
 
     /// Stops tracking a terminated node.
-    pub fn loses(&mut self, node: NodeId) {
+    pub fn forget_node(&mut self, node: NodeId) {
         self.leaving.retain(|(leaving, _)| *leaving != node);
         self.expirations.retain(|(known, _)| *known != node);
         self.drifted.retain(|drifted| *drifted != node);
@@ -265,23 +270,24 @@ impl Karpenter {
     }
 
     /// Returns the nodes that are being drained or are waiting for their replacements.
-    pub fn going(&self) -> Vec<NodeId> {
+    pub fn disrupting_nodes(&self) -> Vec<NodeId> {
         let leaving = self.leaving.iter().map(|(node, _)| *node);
         leaving.chain(self.replacements.iter().flat_map(|replacement| replacement.old.iter().copied())).collect()
     }
 
     /// Returns whether a node is waiting for its replacements.
-    pub fn gives_way(&self, node: NodeId) -> bool {
+    pub fn is_awaiting_replacement(&self, node: NodeId) -> bool {
         self.replacements.iter().any(|replacement| replacement.old.contains(&node))
     }
 
     /// Returns whether a node is an old or a new node of a replacement in progress.
-    pub fn replaces(&self, node: NodeId) -> bool {
-        self.gives_way(node) || self.replacements.iter().any(|replacement| replacement.new.contains(&node))
+    pub fn is_part_of_replacement(&self, node: NodeId) -> bool {
+        self.is_awaiting_replacement(node)
+            || self.replacements.iter().any(|replacement| replacement.new.contains(&node))
     }
 
     /// Drops the expired entries of the unavailable offerings cache.
-    pub fn forgets(&mut self, now: SimTime) {
+    pub fn drop_expired_unavailable_offerings(&mut self, now: SimTime) {
         self.unavailable_options.drop_expired(now);
         self.refused_offerings.retain(|(.., until)| now < *until);
     }
@@ -296,8 +302,8 @@ mod tests {
         let (mut karpenter, at) = (Karpenter::default(), |second| SimTime::ZERO + SimDuration::from_secs(second));
         let created = karpenter.simulate_scheduling(at(10), SimDuration::from_secs(100), 4);
         assert_eq!(created, [at(70), at(70), at(110), at(110)]);
-        karpenter.hears(at(20));
-        assert_eq!(karpenter.batch_ends(&crate::Parameters::default().karpenter), Some(at(111)));
+        karpenter.start_or_extend_batch(at(20));
+        assert_eq!(karpenter.batch_end(&crate::Parameters::default().karpenter), Some(at(111)));
     }
     use crate::parameters::Parameters;
 
@@ -306,36 +312,37 @@ mod tests {
         let parameters = Parameters::default().karpenter;
         let at = |millis| SimTime::ZERO + SimDuration::from_millis(millis);
         let mut karpenter = Karpenter::default();
-        assert!(karpenter.hears(at(0)) && !karpenter.hears(at(700)));
-        assert_eq!(karpenter.batch_ends(&parameters), Some(at(1700)));
-        assert!((1..20).all(|step| !karpenter.hears(at(700 * step))));
-        assert_eq!(karpenter.batch_ends(&parameters), Some(at(10_000)));
-        karpenter.provisions();
-        assert!(karpenter.hears(at(20_000)));
+        assert!(karpenter.start_or_extend_batch(at(0)) && !karpenter.start_or_extend_batch(at(700)));
+        assert_eq!(karpenter.batch_end(&parameters), Some(at(1700)));
+        assert!((1..20).all(|step| !karpenter.start_or_extend_batch(at(700 * step))));
+        assert_eq!(karpenter.batch_end(&parameters), Some(at(10_000)));
+        karpenter.close_batch();
+        assert!(karpenter.start_or_extend_batch(at(20_000)));
     }
 
     #[test]
     fn node_is_reported_as_expired_until_its_drain_starts() {
         let at = |minutes| SimTime::ZERO + SimDuration::from_mins(minutes);
         let mut karpenter = Karpenter::default();
-        karpenter.expires(NodeId(3), at(10));
-        karpenter.expires(NodeId(4), at(60));
+        karpenter.set_expiration(NodeId(3), at(10));
+        karpenter.set_expiration(NodeId(4), at(60));
         assert_eq!((karpenter.expired(at(9)), karpenter.expired(at(10))), (vec![], vec![NodeId(3)]));
-        assert_eq!(karpenter.rest_of(at(50), NodeId(4)), SimDuration::from_mins(10));
+        assert_eq!(karpenter.time_until_expiration(at(50), NodeId(4)), SimDuration::from_mins(10));
         karpenter.leaving.push((NodeId(3), at(10)));
-        assert!(karpenter.expired(at(11)).is_empty() && karpenter.is_leaving(NodeId(3)));
-        karpenter.loses(NodeId(3));
-        assert!(!karpenter.is_leaving(NodeId(3)) && karpenter.expired(at(11)).is_empty());
+        assert!(karpenter.expired(at(11)).is_empty() && karpenter.is_draining(NodeId(3)));
+        karpenter.forget_node(NodeId(3));
+        assert!(!karpenter.is_draining(NodeId(3)) && karpenter.expired(at(11)).is_empty());
     }
 
     #[test]
     fn failed_status_check_is_reported_once_after_two_minutes_unless_the_instance_restarts() {
         let at = |seconds| SimTime::ZERO + SimDuration::from_secs(seconds);
         let mut karpenter = Karpenter::default();
-        (3..5).for_each(|node| karpenter.will_fail_checks(NodeId(node), 1, at(60)));
+        (3..5).for_each(|node| karpenter.record_impaired_instance(NodeId(node), 1, at(60)));
         let threshold = SimDuration::from_secs(120);
-        let mut failed =
-            |now| karpenter.failed_for(at(now), threshold, |node, generation| (node, generation) == (NodeId(3), 1));
+        let mut failed = |now| {
+            karpenter.take_impaired_nodes(at(now), threshold, |node, generation| (node, generation) == (NodeId(3), 1))
+        };
         assert_eq!([failed(179), failed(180), failed(240)], [vec![], vec![NodeId(3)], vec![]]);
     }
 

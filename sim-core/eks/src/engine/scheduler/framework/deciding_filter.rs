@@ -22,7 +22,7 @@ impl Placement {
         let (mut constraint, mut constraint_despite_capacity, mut has_schedulable_node) = (None, None, false);
         for index in (0..self.nodes.len()).filter(|index| self.nodes[*index].has_node_object) {
             let node = self.candidate_node(index);
-            has_schedulable_node |= self.is_open(NodeId(index as u32));
+            has_schedulable_node |= self.is_schedulable(NodeId(index as u32));
             let emptied = CandidateNode { free: &[i64::MAX; 4], free_extras: &unlimited_extras, ..node };
             match filters.check(&emptied).map_err(topology_filter_of) {
                 Ok(()) => {

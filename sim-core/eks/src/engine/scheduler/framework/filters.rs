@@ -303,7 +303,7 @@ impl<'a> Filters<'a> {
 
 impl Placement {
     /// Returns whether a workload's pod passes all filters on a node.
-    pub fn is_fit(&self, workload: WorkloadId, node: NodeId) -> bool {
+    pub fn fits_on(&self, workload: WorkloadId, node: NodeId) -> bool {
         self.passes_filters(self.newest_pod_key(workload), None, node)
     }
 
@@ -319,14 +319,14 @@ impl Placement {
     }
 
     /// Returns whether a node's labels and taints allow a workload's pods, regardless of the node's condition.
-    pub fn is_possible(&self, workload: WorkloadId, node: NodeId) -> bool {
+    pub fn matches_labels_and_taints(&self, workload: WorkloadId, node: NodeId) -> bool {
         let template = &self.templates[workload.index()];
         self.class_allows(template, self.nodes[node.index()].class)
             && !self.has_untolerated_taint(template, node.index())
     }
 
     /// Returns whether the labels and taints of an offering's new nodes in a zone allow a workload's pods.
-    pub fn is_possible_on_new(&self, workload: WorkloadId, offering: OfferingId, zone: ZoneId) -> bool {
+    pub fn matches_new_node_labels_and_taints(&self, workload: WorkloadId, offering: OfferingId, zone: ZoneId) -> bool {
         self.class_allows(&self.templates[workload.index()], self.classes.class_of_new_node(offering, zone))
     }
 

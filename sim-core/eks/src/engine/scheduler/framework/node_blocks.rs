@@ -22,7 +22,7 @@ impl NodeBlocks {
 
     /// Returns whether any node in the block that contains `position` may fit the requests. `free` yields the free
     /// resources of each node in that block.
-    pub(super) fn may_fit(
+    pub(super) fn check_may_fit(
         &mut self,
         position: usize,
         requests: ResourceAmounts,

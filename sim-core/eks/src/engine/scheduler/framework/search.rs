@@ -106,7 +106,7 @@ impl SearchState {
                 // Stop at the end of the block, and early enough not to find more nodes than are needed.
                 let to =
                     end.min((at / NODES_PER_BLOCK + 1) * NODES_PER_BLOCK).min(at + max_feasible - self.feasible.len());
-                if !self.is_block_full(at, placement, template.requests) {
+                if !self.check_block_full(at, placement, template.requests) {
                     self.filter_range(at..to, placement, filters);
                 }
                 evaluated += to - at;
@@ -120,13 +120,13 @@ impl SearchState {
     /// Returns whether the block that contains position `at` is known to have no node with enough resources. Finding
     /// this out can cost as much as filtering the block. The function therefore checks only if the node just before
     /// `at` was full, and otherwise returns false.
-    fn is_block_full(&mut self, at: usize, placement: &Placement, requests: ResourceAmounts) -> bool {
+    fn check_block_full(&mut self, at: usize, placement: &Placement, requests: ResourceAmounts) -> bool {
         let before = at.checked_sub(1).map(|before| self.cached_results[before].result);
         let free = self.node_order[at / NODES_PER_BLOCK * NODES_PER_BLOCK..]
             .iter()
             .take(NODES_PER_BLOCK)
             .map(|node| placement.nodes[*node as usize].free);
-        matches!(before, Some(Err(Rejection::Resources))) && !self.blocks.may_fit(at, requests, free)
+        matches!(before, Some(Err(Rejection::Resources))) && !self.blocks.check_may_fit(at, requests, free)
     }
 
     fn filter_range(&mut self, range: Range<usize>, placement: &Placement, filters: &Filters<'_>) {
@@ -212,7 +212,7 @@ impl Placement {
             self.search.next_start_position = self.search.next_start_position % nodes.max(1) + nodes;
             return SearchResult { node: None, filtered: nodes as u32, scored: 0 };
         }
-        let template = self.template_index(pod);
+        let template = self.get_or_create_template(pod);
         let mut search = std::mem::take(&mut self.search);
         if search.node_order.is_empty() {
             search.build_order(&self.nodes, self.classes.zone_count);

@@ -63,8 +63,8 @@ impl SystemTaints {
 
 impl Placement {
     /// Marks a node as schedulable or unschedulable for ordinary pods. Returns whether its state changed.
-    pub fn set_open(&mut self, node: NodeId, is_schedulable: bool) -> bool {
-        let was_schedulable = self.is_open(node);
+    pub fn set_schedulable(&mut self, node: NodeId, is_schedulable: bool) -> bool {
+        let was_schedulable = self.is_schedulable(node);
         self.search.invalidate_node(node.index());
         let taints = &mut self.nodes[node.index()].taints;
         *taints = taints.without(SystemTaints::UNSCHEDULABLE);
@@ -76,7 +76,7 @@ impl Placement {
     }
 
     /// Returns whether a node is Ready and not cordoned.
-    pub fn is_open(&self, node: NodeId) -> bool {
+    pub fn is_schedulable(&self, node: NodeId) -> bool {
         !self.nodes[node.index()].taints.intersects(SystemTaints::UNSCHEDULABLE)
     }
 
@@ -84,11 +84,11 @@ impl Placement {
     /// last call. The difference matters because a pod may tolerate some of these taints.
     pub(crate) fn refresh_system_taints(&mut self, nodes: &[Node]) {
         while let Some(node) = self.nodes_with_stale_taints.pop() {
-            if self.is_open(node) || !self.nodes[node.index()].has_node_object {
+            if self.is_schedulable(node) || !self.nodes[node.index()].has_node_object {
                 continue;
             }
             let reason = match &nodes[node.index()] {
-                node if node.takes_no_pods() => SystemTaints::CORDONED,
+                node if node.is_cordoned_or_out_of_service() => SystemTaints::CORDONED,
                 node if node.ready() == Some(Ready::Unknown) => SystemTaints::UNREACHABLE,
                 _ => SystemTaints::NOT_READY,
             };
@@ -99,7 +99,7 @@ impl Placement {
     }
 
     /// Adds or removes the memory pressure taint.
-    pub fn set_short_of_memory(&mut self, node: NodeId, has_pressure: bool) {
+    pub fn set_memory_pressure_taint(&mut self, node: NodeId, has_pressure: bool) {
         let taints = &mut self.nodes[node.index()].taints;
         let pressure = SystemTaints::MEMORY_PRESSURE;
         *taints = if has_pressure { taints.with(pressure) } else { taints.without(pressure) };
@@ -131,7 +131,7 @@ impl Placement {
 
     /// Returns whether a `NoExecute` taint added during the run will evict a workload's pods, immediately or after a
     /// timeout.
-    pub fn expels(&self, workload: WorkloadId, node: NodeId) -> bool {
+    pub fn has_evicting_taint(&self, workload: WorkloadId, node: NodeId) -> bool {
         let template = &self.templates[workload.index()];
         let tolerations = &self.classes.constraint_results[template.constraints_index].tolerations
             [..template.permanent_toleration_count];

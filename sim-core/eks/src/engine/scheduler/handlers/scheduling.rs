@@ -33,7 +33,7 @@ impl World {
         let phase =
             LeaderTimer::SchedulerQueueFlush.first_tick_time(&self.model, self.key, now, flush_period, generation);
         let pops_backoff = self.model.parameters.scheduler.pops_backoff.holds(self.api.fleet.at(server).kind.minor, 33);
-        self.cluster.scheduling_queue.begins(phase, pops_backoff);
+        self.cluster.scheduling_queue.reset_for_new_leader(phase, pops_backoff);
         for index in 0..self.cluster.pods.len() {
             let pod = PodId(index as u32);
             if self.cluster.pods[index].object() == PodObjectState::Pending
@@ -53,7 +53,7 @@ impl World {
             return self.on_fargate_pod_created(now, pod, calendar);
         }
         if let Some((_, generation)) = self.leader(SCHEDULER) {
-            let observed_at = now + self.watch_delay(WatchedObject::Pod(pod));
+            let observed_at = now + self.draw_watch_delay(WatchedObject::Pod(pod));
             calendar.schedule(observed_at, Event::UnscheduledPodObserved(pod, generation));
         }
     }
@@ -95,7 +95,7 @@ impl World {
         let spec = self.model.deployments.get(state.deployment.index());
         let Some(time) = spec.and_then(|spec| spec.control.placing.gated_for) else { return };
         state.is_gated = true;
-        calendar.schedule(now + time, Event::Pod(pod, state.life(), PodStep::Ungated));
+        calendar.schedule(now + time, Event::Pod(pod, state.generation(), PodStep::Ungated));
     }
 
     /// Gates the initial Pending pods of workloads with a scheduling gate, and schedules the removal of the gates.
@@ -143,7 +143,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         if self.leader(SCHEDULER).is_some() {
-            let flush_at = self.cluster.scheduling_queue.may_help(now, change);
+            let flush_at = self.cluster.scheduling_queue.move_all_to_active_or_backoff(now, change);
             self.schedule_queue_flush(flush_at, calendar);
             self.schedule_next_pod(now, calendar);
         }
@@ -168,7 +168,7 @@ impl World {
         }
         // Flush the queues whichever timer has fired. If both timers are due at the same instant, the result then does
         // not depend on their order.
-        let flush_at = self.cluster.scheduling_queue.rings(now);
+        let flush_at = self.cluster.scheduling_queue.flush_if_due(now);
         self.schedule_queue_flush(flush_at, calendar);
         if timer == SchedulerTimer::Next {
             self.finish_scheduling_cycle(now, calendar);
@@ -179,20 +179,20 @@ impl World {
     /// Starts the next pod's cycle, unless one is in progress.
     fn schedule_next_pod(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(SCHEDULER) else { return };
-        while let Some(queued) = self.cluster.scheduling_queue.serve(now) {
+        while let Some(queued) = self.cluster.scheduling_queue.pop(now) {
             let state = &self.cluster.pods[queued.pod.index()];
             if state.object() != PodObjectState::Pending || state.node.is_some() {
-                self.cluster.scheduling_queue.served(); // The pod was deleted while it was queued.
+                self.cluster.scheduling_queue.finish_cycle(); // The pod was deleted while it was queued.
                 continue;
             }
             let time = self.scheduler_context().run_cycle(queued.pod);
-            self.cluster.scheduling_queue.takes(time);
+            self.cluster.scheduling_queue.add_busy_time(time);
             calendar.schedule(now + time, Event::Scheduler(generation, SchedulerTimer::Next));
         }
     }
 
     fn finish_scheduling_cycle(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let queued = self.cluster.scheduling_queue.served().expect("a cycle is in progress");
+        let queued = self.cluster.scheduling_queue.finish_cycle().expect("a cycle is in progress");
         let pod = queued.pod;
         let state = &self.cluster.pods[pod.index()];
         let workload = state.deployment;
@@ -200,8 +200,8 @@ impl World {
             return; // The pod was deleted during its cycle.
         }
         let Some(node) = self.cluster.scheduling_cycle_result.node else {
-            let reasons = self.cluster.placement.keeps_away(workload);
-            let flush_at = self.cluster.scheduling_queue.park(now, queued, reasons);
+            let reasons = self.cluster.placement.requeue_events(workload);
+            let flush_at = self.cluster.scheduling_queue.add_unschedulable(now, queued, reasons);
             self.schedule_queue_flush(flush_at, calendar);
             self.on_scheduling_failed(now, pod, workload, calendar);
             self.track_scheduling_failure(now, pod);
@@ -218,7 +218,7 @@ impl World {
         if !self.wait_for_volume_provisioning(now, pod, node, calendar) {
             self.queue_controller_request(now, ApiOp::BindPod(pod, node), cause, calendar);
         }
-        let flush_at = self.cluster.scheduling_queue.may_help(now, UnschedulableReasons::PODS);
+        let flush_at = self.cluster.scheduling_queue.move_all_to_active_or_backoff(now, UnschedulableReasons::PODS);
         self.schedule_queue_flush(flush_at, calendar);
     }
 

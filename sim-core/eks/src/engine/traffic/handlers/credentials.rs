@@ -25,7 +25,7 @@ impl World {
             return false;
         };
         let (kind, model) = (traffic.kind, traffic.model.clone());
-        let (generation, config) = (state.life(), &model.traffic.servers[server]);
+        let (generation, config) = (state.generation(), &model.traffic.servers[server]);
         let service = match config.credentials {
             Some(_) if self.traffic[kind].pending_credentials.remove(&(pod, generation)) => return false,
             Some(Credentials::Irsa) => AwsService::Sts,
@@ -35,7 +35,7 @@ impl World {
         let (parameters, draw) =
             (&self.model.parameters, &mut self.key.draw(STS_LATENCY_STREAM, state.entity(), u64::from(generation)));
         let (timeout, retry_delay) = (parameters.server.credentials_timeout, parameters.server.credentials_retry);
-        let review = self.api.sts.ask(parameters.authentication.sts_latency.duration(draw), timeout);
+        let review = self.api.sts.review_token(parameters.authentication.sts_latency.duration(draw), timeout);
         let (delay, failure) =
             match self.network_view().first_unreachable_service(self.network_origin_of(node).site, &[service]) {
                 Some(_) => (

@@ -39,7 +39,7 @@ impl World {
         let state = sim_traffic::Node {
             zone: sim_traffic::ZoneId(host.zone.0),
             reachable: host.has_network() && !self.is_node_isolated(node),
-            watching: host.lives() && self.is_kube_proxy_connected(node),
+            watching: host.is_running() && self.is_kube_proxy_connected(node),
             eligible: is_healthy
                 && !host.is_excluded_from_load_balancers()
                 && !self.is_micro_vm(node)
@@ -76,7 +76,7 @@ impl World {
             states.push(link_state_within_zone(&self.faults, zone));
             states.extend((0..zone.0).map(|other| link_state_between_zones(&self.zones, Some(ZoneId(other)), zone)));
         }
-        let away = self.cluster.zonal_shift.away().filter(|_| self.model.parameters.elb.zonal_shift);
+        let away = self.cluster.zonal_shift.away_from().filter(|_| self.model.parameters.elb.zonal_shift);
         states.push(Change::ZonalShift(away.map(|zone| sim_traffic::ZoneId(zone.0))));
         let time = self.zones.mean(ZoneId(0), ZoneId(1)) * 2 + self.dns_delay_and_loss().delay;
         states.push(Change::Dns { loss: self.current_dns_query_outcome().lost_by_replicas, time });

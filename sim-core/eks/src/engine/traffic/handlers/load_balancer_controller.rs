@@ -72,7 +72,7 @@ impl World {
         let nodes = (0..self.cluster.node_count()).map(NodeId);
         nodes.filter(|node| !self.is_micro_vm(*node) && self.can_host_lb_leader(kind, *node)).min_by_key(|node| {
             let rank = self.key.draw(ASSUMED_LEADER_STREAM, u64::from(node.0), ordinal).next_u64();
-            (self.cluster.nodes[node.index()].takes_no_pods(), rank)
+            (self.cluster.nodes[node.index()].is_cordoned_or_out_of_service(), rank)
         })
     }
 
@@ -86,7 +86,7 @@ impl World {
             }),
             None => !self.is_being_drained(node),
         };
-        has_pod && state.lives() && !state.is_shutting_down() && self.is_kubelet_watching(node)
+        has_pod && state.is_running() && !state.is_shutting_down() && self.is_kubelet_watching(node)
     }
 
     fn can_reach_elb_api(&self, node: NodeId) -> bool {

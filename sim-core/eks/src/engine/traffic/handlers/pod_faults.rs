@@ -59,7 +59,7 @@ impl World {
         };
         for (workload, in_flight, cause) in self.faults.active().filter_map(limit).collect::<Vec<_>>() {
             let Some(traffic) = &mut self.traffic.stated else { return };
-            for pod in traffic.overloaded_pods(now, &self.cluster, workload, in_flight) {
+            for pod in traffic.find_overloaded_pods(now, &self.cluster, workload, in_flight) {
                 let reason = "too many requests are in flight";
                 self.oom_kill_container(now, pod, cause, (EventKind::MemoryLimit, reason), calendar);
             }

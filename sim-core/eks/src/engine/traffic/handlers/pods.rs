@@ -55,7 +55,7 @@ impl World {
                 Process::Down
             }
             // A failed node cannot reset connections, so its clients notice no change.
-            _ if before == Process::Gone || !self.cluster.nodes[node.index()].lives() => before,
+            _ if before == Process::Gone || !self.cluster.nodes[node.index()].is_running() => before,
             _ => Process::Down,
         };
         if before == Process::Gone && process != Process::Gone {
@@ -89,7 +89,7 @@ impl World {
     fn pod_exit_cause(&self, pod: PodId, node: NodeId) -> Cause {
         let (state, host) = (&self.cluster.pods[pod.index()], &self.cluster.nodes[node.index()]);
         match state.containers() {
-            _ if !host.lives() || !host.is_schedulable() => host.story,
+            _ if !host.is_running() || !host.is_schedulable() => host.story,
             Containers::Restarting => state.story,
             _ => self.cluster.deployments[state.deployment.index()].story,
         }
@@ -161,7 +161,7 @@ impl World {
                 call.to == *frontend && call.client.connections == Reuse::Multiplexed && !is_balanced
             })
         };
-        if !self.cluster.nodes[node.index()].lives() && traffic.frontends[server].iter().any(is_multiplexed) {
+        if !self.cluster.nodes[node.index()].is_running() && traffic.frontends[server].iter().any(is_multiplexed) {
             let limit = show_duration(self.model.parameters.app_client.dead_after);
             let action = format!("is down, but gRPC clients keep their connections to it open for {limit}");
             self.record_serving_pod_event(
@@ -180,7 +180,7 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         let sigterm = from + self.model.pod_start(state.deployment).stop.pre_stop;
         if self.traffic.kinds_with(pod).next().is_some() {
-            calendar.schedule(sigterm + delay, Event::Traffic(TrafficStep::Sigterm(pod, state.life())));
+            calendar.schedule(sigterm + delay, Event::Traffic(TrafficStep::Sigterm(pod, state.generation())));
         }
         for kind in self.traffic.kinds_with(pod) {
             let traffic = &mut self.traffic[kind];
@@ -193,7 +193,7 @@ impl World {
     }
 
     pub(super) fn on_serving_pod_sigterm(&mut self, now: SimTime, pod: PodId, generation: u32) {
-        let is_current = self.cluster.pods[pod.index()].life() == generation;
+        let is_current = self.cluster.pods[pod.index()].generation() == generation;
         for kind in self.traffic.kinds_with(pod).filter(|_| is_current) {
             let traffic = &mut self.traffic[kind];
             let ServingPod { server_index: server, process, .. } = traffic.pods[&pod];

@@ -35,7 +35,8 @@ impl World {
         {
             Some(ProxyContainerKind::Gateway { shutdown_delay }) => return shutdown_delay,
             Some(ProxyContainerKind::ClassicSidecar { exits_after }) => {
-                calendar.schedule(from + exits_after, Event::SidecarExit(pod, self.cluster.pods[pod.index()].life()));
+                calendar
+                    .schedule(from + exits_after, Event::SidecarExit(pod, self.cluster.pods[pod.index()].generation()));
             }
             Some(ProxyContainerKind::NativeSidecar) | None => {}
         }
@@ -44,7 +45,7 @@ impl World {
 
     /// Stops a sidecar that has finished draining. This applies only to sidecars that run as ordinary containers.
     pub(crate) fn on_sidecar_exit(&mut self, now: SimTime, pod: PodId, generation: u32) {
-        let is_current = self.cluster.pods[pod.index()].life() == generation;
+        let is_current = self.cluster.pods[pod.index()].generation() == generation;
         for kind in self.traffic.kinds_with(pod).filter(|_| is_current) {
             let traffic = &mut self.traffic[kind];
             let ServingPod { server_index: server, process, .. } = traffic.pods[&pod];
@@ -88,20 +89,20 @@ impl World {
             let traffic = &mut self.traffic[kind];
             traffic.pods.entry(pod).and_modify(|entry| entry.endpoints_frozen = frozen);
             traffic.simulation.freeze_endpoints(now, sim_traffic::PodId(pod.0), frozen);
-            if frozen && self.cluster.nodes[node.index()].lives() {
+            if frozen && self.cluster.nodes[node.index()].is_running() {
                 self.record_frozen_endpoints(now, control_plane);
             }
         }
     }
 
     fn can_node_watch_api(&self, node: NodeId) -> bool {
-        self.cluster.nodes[node.index()].lives() && self.is_kubelet_watching(node)
+        self.cluster.nodes[node.index()].is_running() && self.is_kubelet_watching(node)
     }
 
     /// Returns the nodes that run a pod of the service mesh's control plane, such as istiod, and can watch the API
     /// server.
     fn mesh_control_plane_nodes(&self, workload: WorkloadId) -> Vec<NodeId> {
-        let sets = self.cluster.deployments[workload.index()].sets().iter();
+        let sets = self.cluster.deployments[workload.index()].replica_sets().iter();
         let pods = sets.flat_map(|set| self.cluster.replica_sets[set.index()].pods());
         let running = pods.filter(|pod| {
             self.cluster.pods[pod.index()].containers() == Containers::Running && !self.is_pod_blocked_on_volume(**pod)

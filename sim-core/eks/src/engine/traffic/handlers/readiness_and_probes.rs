@@ -144,7 +144,7 @@ impl World {
             latest = latest.max(self.cluster.cpu_loads[workload].story).max(slowdowns.filter_map(|it| it.cause).max());
             for (pod, entry) in traffic.pods.iter().filter(|(_, entry)| entry.server_index == backend) {
                 let host = &self.cluster.nodes[entry.node.index()];
-                if !host.lives() {
+                if !host.is_running() {
                     latest = latest.max(host.story);
                 } else if entry.process != Process::Serving && entry.ejected_by.is_none() {
                     latest = latest.max(self.cluster.pods[pod.index()].story);

@@ -49,7 +49,7 @@ impl World {
         let failure = self.request_failure_cause(config.server, node);
         let is_busy = event == TargetEvent::Unhealthy
             && self.traffic[TrafficKind::Stated].simulation.at(now).has_busy_target(group)
-            && node.is_none_or(|node| self.cluster.nodes[node.index()].lives());
+            && node.is_none_or(|node| self.cluster.nodes[node.index()].is_running());
         let (kind, weight, cause, action) = match event {
             TargetEvent::Unhealthy if is_busy => {
                 let cause = self.overload_cause(TrafficKind::Stated, config.server);
@@ -180,7 +180,7 @@ impl World {
     /// third is the latest fault.
     pub(super) fn request_failure_cause(&self, server: usize, node: Option<NodeId>) -> Cause {
         let host = node.map(|node| &self.cluster.nodes[node.index()]);
-        let node_cause = host.filter(|host| !host.lives() || !host.is_schedulable()).and_then(|host| host.story);
+        let node_cause = host.filter(|host| !host.is_running() || !host.is_schedulable()).and_then(|host| host.story);
         let traffic = self.traffic.stated.as_ref()?;
         let pod_cause =
             traffic.backends[server].iter().filter_map(|backend| traffic.last_pod_exit_causes[*backend]).max();

@@ -61,8 +61,8 @@ impl World {
         if !self.cluster_autoscaler.can_remove_within_minimums(self.cluster_view(), node) {
             return false;
         }
-        self.cluster_autoscaler.scale_in.starts(now, node, group, unneeded.is_empty);
-        self.cluster_autoscaler.scan_loop.acts(now);
+        self.cluster_autoscaler.scale_in.start_removal(now, node, group, unneeded.is_empty);
+        self.cluster_autoscaler.scan_loop.record_scaling_action(now);
         let zone = self.model.zone_name(self.cluster.zone_of(node));
         let name = &self.model.cluster.node_groups[group.index()].name;
         let (kind, description) = if unneeded.is_empty {
@@ -93,7 +93,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         if self.cluster.nodes[node.index()].instance() == Instance::Terminated {
-            return self.cluster_autoscaler.scale_in.ends(now, node);
+            return self.cluster_autoscaler.scale_in.finish_removal(now, node);
         }
         if self.cluster_autoscaler.scale_in.removal(node).is_none() {
             return;
@@ -179,7 +179,7 @@ impl World {
 
     fn cancel_node_removal(&mut self, now: SimTime, node: NodeId, reason: &str, calendar: &mut Calendar) {
         let recheck_at = now + self.model.parameters.cluster_autoscaler.unremovable_node_recheck;
-        self.cluster_autoscaler.scale_in.fails(now, node, recheck_at);
+        self.cluster_autoscaler.scale_in.fail_removal(now, node, recheck_at);
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster.nodes[node.index()].story);
         let name = self.model.zone_name(zone);
         let message = || format!("Cluster Autoscaler cancels the removal of a node in {name}: {reason}");
@@ -191,7 +191,7 @@ impl World {
     /// size in the meantime.
     fn complete_node_removal(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (group, zone) = (self.cluster.nodes[node.index()].group, self.cluster.zone_of(node));
-        let desired = self.cluster.node_groups[group.index()].wanted();
+        let desired = self.cluster.node_groups[group.index()].desired_size();
         if desired <= min_size(self.cluster_view(), group.index()) {
             return self.cancel_node_removal(now, node, "its node group is at its minimum size", calendar);
         }
@@ -201,7 +201,7 @@ impl World {
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::InstanceUnneeded, zone, message);
         self.cluster.nodes[node.index()].story = event.or(cause);
         self.cluster.node_scaling_metrics.on_node_removed();
-        self.cluster_autoscaler.scale_in.ends(now, node);
+        self.cluster_autoscaler.scale_in.finish_removal(now, node);
         self.terminate_and_decrement_desired_size(now, node, calendar);
     }
 
@@ -209,7 +209,7 @@ impl World {
     /// replacement.
     pub(super) fn terminate_and_decrement_desired_size(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let state = &mut self.cluster.node_groups[self.cluster.nodes[node.index()].group.index()];
-        state.want(state.wanted() - 1);
+        state.set_desired_size(state.desired_size() - 1);
         self.cluster.stop_counting_instance(node);
         self.cluster.nodes[node.index()].cordon();
         self.terminate_instance(now, node, calendar);

@@ -62,7 +62,7 @@ impl World {
 
     /// Runs one iteration of the main loop, like upstream's `RunOnce`.
     fn run_autoscaler_scan(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let scan = self.cluster_autoscaler.scans();
+        let scan = self.cluster_autoscaler.next_scan_number();
         self.cluster.node_autoscaler.prune_unschedulable_pods(&self.cluster.pods);
         if !self.check_autoscaler_can_scale(now, Scaler::ClusterAutoscaler) {
             return;
@@ -78,7 +78,7 @@ impl World {
         if !is_healthy(&self.model.parameters.cluster_autoscaler, registered, unready) {
             let message = || format!("Cluster Autoscaler stops scaling: {unready} of {registered} nodes are NotReady");
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::AutoscalerUnhealthy, (), message);
-            return self.cluster_autoscaler.scale_in.sees(now, &[]);
+            return self.cluster_autoscaler.scale_in.update_unneeded_nodes(now, &[]);
         }
         self.cluster_autoscaler.cancel_failed_launches(&self.model, &mut self.cluster, now);
         let pending = pods_to_scale_up_for(self.cluster_view(), now);
@@ -98,7 +98,7 @@ impl World {
             let state = &self.cluster.node_groups[group.index()];
             // An earlier termination may have made the group scale in, and remove this instance itself.
             let is_counted = self.cluster.nodes[node.index()].counts_toward_group();
-            if is_counted && state.wanted() > min_size(self.cluster_view(), group.index()) {
+            if is_counted && state.desired_size() > min_size(self.cluster_view(), group.index()) {
                 let (cause, name) = (state.story, &self.model.cluster.node_groups[group.index()].name);
                 let message = || {
                     format!(
@@ -115,7 +115,7 @@ impl World {
                     message,
                 );
                 let parameters = &self.model.parameters.cluster_autoscaler;
-                self.cluster_autoscaler.groups[group.index()].loses_unregistered(now, parameters);
+                self.cluster_autoscaler.groups[group.index()].record_unregistered_instance_removal(now, parameters);
                 self.terminate_and_decrement_desired_size(now, node, calendar);
             }
         }
@@ -213,7 +213,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let state = &self.cluster.node_groups[group.index()];
-        let (from, size) = (state.wanted(), state.wanted() + added);
+        let (from, size) = (state.desired_size(), state.desired_size() + added);
         let name = &self.model.cluster.node_groups[group.index()].name;
         let subject = InvolvedObjects::from(group).with_dedup_key(scan);
         let (nodes, pods) = (counted(size as usize, "node"), counted(pod_count as usize, "pod"));
@@ -221,11 +221,11 @@ impl World {
         let event =
             self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::AutoscalerDecides, subject, message);
         self.cluster.node_groups[group.index()].story = event.or(cause);
-        self.cluster_autoscaler.grows(now, group, added);
+        self.cluster_autoscaler.register_scale_up(now, group, added);
         let distribution = &self.model.parameters.cluster_autoscaler.cloud_call_time;
         let response_at =
             now + distribution.duration(&mut self.key.draw(AWS_CALL_LATENCY_STREAM, u64::from(group.0), scan));
-        self.cluster_autoscaler.scan_loop.acts(response_at);
+        self.cluster_autoscaler.scan_loop.record_scaling_action(response_at);
         calendar.schedule(response_at, Event::ClusterAutoscaler(ClusterAutoscalerStep::SizeSet(group, size)));
     }
 }

@@ -68,7 +68,11 @@ impl World {
             None => {
                 let forgone_savings =
                     plan.rejections.iter().fold(0.0, |best, rejection| rejection.savings_usd_per_hour.max(best));
-                self.karpenter.refused.would_save(now, forgone_savings, SimTime::ZERO + self.model.warm_up);
+                self.karpenter.refused.set_missed_savings_rate(
+                    now,
+                    forgone_savings,
+                    SimTime::ZERO + self.model.warm_up,
+                );
                 self.karpenter.settled = Some((state, now));
             }
         }
@@ -82,7 +86,7 @@ impl World {
     /// Records the first rejected consolidation of each node on the timeline.
     fn record_rejected_consolidation(&mut self, now: SimTime, rejection: &RejectedConsolidation) {
         let &RejectedConsolidation { node, savings_usd_per_hour: savings, score } = rejection;
-        if !self.karpenter.refused.keeps(node) {
+        if !self.karpenter.refused.record_rejection(node) {
             return;
         }
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster_autoscaler.scale_in.story);

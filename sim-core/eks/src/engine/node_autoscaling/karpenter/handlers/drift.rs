@@ -41,7 +41,7 @@ impl World {
         let old =
             self.cluster_view().node_pool_nodes().filter(|(id, node)| is_affected(node.group) && !drifted.contains(id));
         let old: Vec<NodeId> = old.map(|(id, _)| id).collect();
-        let (count, minor) = (old.len(), self.api.fleet.kind().minor);
+        let (count, minor) = (old.len(), self.api.fleet.spec().minor);
         let message = || format!("Karpenter detects a new AMI and marks {} as Drifted", counted(count, "node"));
         let event = self.metrics.timeline.record(
             now,

@@ -35,9 +35,9 @@ impl World {
         }
         let nodes = &self.cluster.nodes;
         let is_still_down = |node: NodeId, generation: u32| {
-            nodes[node.index()].life() == generation && nodes[node.index()].instance() == Instance::Dark
+            nodes[node.index()].generation() == generation && nodes[node.index()].instance() == Instance::Dark
         };
-        for node in self.karpenter.failed_for(now, threshold, is_still_down) {
+        for node in self.karpenter.take_impaired_nodes(now, threshold, is_still_down) {
             self.force_terminate_impaired_node(now, node, calendar);
         }
     }
@@ -53,7 +53,7 @@ impl World {
         );
         let cause = self.cluster.nodes[node.index()].story;
         self.queue_controller_request(now, ApiOp::CordonNode(node), cause, calendar);
-        if !self.karpenter.is_leaving(node) {
+        if !self.karpenter.is_draining(node) {
             self.karpenter.leaving.push((node, now));
         }
         let is_empty = self.cluster_view().is_node_empty(&self.cluster.nodes[node.index()]);
@@ -68,7 +68,8 @@ impl World {
             if is_empty { parameters.karpenter.drain_time_min } else { parameters.karpenter.stuck_pod_time };
         let distribution = &parameters.node_group.terminate_time;
         let termination_time = distribution.duration(&mut self.key.draw(TERMINATION_TIME_STREAM, u64::from(node.0), 0));
-        self.karpenter.forces(node, now + drain_time + termination_time + self.termination_delay_of(node));
+        self.karpenter
+            .record_forced_termination(node, now + drain_time + termination_time + self.termination_delay_of(node));
         self.trigger_provisioning(now, calendar);
     }
 }

@@ -20,7 +20,7 @@ use sim_kernel::SimTime;
 impl World {
     /// Handles the Spot interruption notice for a node of a NodePool.
     pub(crate) fn on_spot_interruption_message(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        if !self.can_karpenter_handle_interruption(now) {
+        if !self.check_karpenter_can_handle_interruption(now) {
             return;
         }
         let state = &self.cluster.nodes[node.index()];
@@ -36,7 +36,7 @@ impl World {
     pub(super) fn handle_instance_state_changes(&mut self, now: SimTime, calendar: &mut Calendar) {
         let nodes = &self.cluster.nodes;
         self.karpenter.stopped_nodes.retain(|node| !nodes[node.index()].is_deleted());
-        if self.karpenter.pending_ec2_state_changes.is_empty() || !self.can_karpenter_handle_interruption(now) {
+        if self.karpenter.pending_ec2_state_changes.is_empty() || !self.check_karpenter_can_handle_interruption(now) {
             return;
         }
         for node in std::mem::take(&mut self.karpenter.pending_ec2_state_changes) {

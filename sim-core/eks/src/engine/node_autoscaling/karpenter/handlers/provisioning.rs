@@ -41,8 +41,8 @@ pub(super) enum CreateFleetResult {
 impl World {
     /// Starts a batching window for provisioning, or extends the current window.
     pub(crate) fn trigger_provisioning(&mut self, now: SimTime, calendar: &mut Calendar) {
-        if self.karpenter.hears(now)
-            && let Some(at) = self.karpenter.batch_ends(&self.model.parameters.karpenter)
+        if self.karpenter.start_or_extend_batch(now)
+            && let Some(at) = self.karpenter.batch_end(&self.model.parameters.karpenter)
         {
             calendar.schedule(at, Event::Karpenter(KarpenterStep::Batched));
         }
@@ -50,8 +50,8 @@ impl World {
 
     /// Ends the batching window and provisions nodes for the pending pods.
     pub(super) fn run_provisioning(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let run_number = self.karpenter.provisions();
-        self.karpenter.forgets(now);
+        let run_number = self.karpenter.close_batch();
+        self.karpenter.drop_expired_unavailable_offerings(now);
         self.cluster.node_autoscaler.prune_unschedulable_pods(&self.cluster.pods);
         let is_idle = self.cluster.node_autoscaler.unschedulable.is_empty() && self.karpenter.leaving.is_empty();
         if is_idle && self.model.capacity_buffers.is_empty() {
@@ -188,7 +188,7 @@ impl World {
         startup_taints::add_to_node(&self.model, &mut self.cluster, node);
         self.karpenter.launched.push((now, node));
         if let Some(lifetime) = self.cluster_view().node_pool(launch.group).map(|pool| pool.expire_after) {
-            self.karpenter.expires(node, now + lifetime);
+            self.karpenter.set_expiration(node, now + lifetime);
         }
         let distribution = self.model.parameters.karpenter.launch_time.clone();
         self.schedule_instance_step(created, node, &distribution, LAUNCH_TIME_STREAM, InstanceStep::Launched, calendar);
@@ -200,7 +200,7 @@ impl World {
     pub(super) fn reconcile_static_pools(&mut self, now: SimTime, calendar: &mut Calendar) {
         for group in (0..self.cluster.node_groups.len() as u16).map(GroupId) {
             let Some(size) = self.model.static_pool_size(group) else { continue };
-            let disrupting = self.karpenter.going();
+            let disrupting = self.karpenter.disrupting_nodes();
             let nodes = self
                 .cluster_view()
                 .node_pool_nodes()

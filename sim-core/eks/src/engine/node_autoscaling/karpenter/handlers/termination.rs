@@ -38,7 +38,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let is_gone = self.cluster.nodes[node.index()].instance() == Instance::Terminated;
-        if is_gone || self.karpenter.is_leaving(node) {
+        if is_gone || self.karpenter.is_draining(node) {
             return;
         }
         let reason = match kind {
@@ -78,7 +78,7 @@ impl World {
     pub(crate) fn terminate_karpenter_node_if_drained(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let is_empty = || is_drained(self.cluster_view(), now, node);
         let can_terminate = self.karpenter.avoided_zone(self.cluster_view()) != Some(self.cluster.zone_of(node));
-        if self.karpenter.is_leaving(node) && can_terminate && is_empty() {
+        if self.karpenter.is_draining(node) && can_terminate && is_empty() {
             self.cluster.node_scaling_metrics.on_node_removed();
             self.terminate_karpenter_node(now, node, calendar);
         }
@@ -98,7 +98,7 @@ impl World {
                 continue;
             }
             self.terminate_karpenter_node_if_drained(now, node, calendar);
-            if !self.karpenter.is_leaving(node) {
+            if !self.karpenter.is_draining(node) {
                 continue;
             }
             let state = &self.cluster.nodes[node.index()];
@@ -160,11 +160,11 @@ impl World {
             .filter(|(_, node)| is_unhealthy(node))
             .map(|(id, _)| id)
             .collect::<Vec<_>>();
-        for node in self.karpenter.ill_for(now, toleration, &unhealthy) {
+        for node in self.karpenter.update_and_find_unhealthy_nodes(now, toleration, &unhealthy) {
             let group = self.cluster.nodes[node.index()].group;
             let is_in_pool = |id: &&NodeId| self.cluster.nodes[id.index()].group == group;
             let (unhealthy, pool_size) =
-                (unhealthy.iter().filter(is_in_pool).count(), self.cluster.node_groups[group.index()].has());
+                (unhealthy.iter().filter(is_in_pool).count(), self.cluster.node_groups[group.index()].instance_count());
             if unhealthy as f64 <= (max_fraction * f64::from(pool_size)).ceil() {
                 self.record_karpenter_removal(
                     now,
@@ -198,7 +198,7 @@ impl World {
     /// all drifted nodes have been replaced.
     pub(crate) fn on_karpenter_instance_terminated(&mut self, now: SimTime, node: NodeId) {
         let had_drifted = self.karpenter.drifted.contains(&node);
-        self.karpenter.loses(node);
+        self.karpenter.forget_node(node);
         if had_drifted {
             self.karpenter.update_kubelet_versions(&self.model, &mut self.cluster);
             if self.karpenter.drifted.is_empty() {
