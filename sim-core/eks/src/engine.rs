@@ -30,10 +30,12 @@
 //! - `network`: zones, routes, security groups, NAT, DNS, CoreDNS, the VPC CNI and zonal shift.
 //! - `traffic`, `dependencies`: the link to `sim-traffic`; databases and other services outside the cluster.
 //! - `faults`, `creation`: the schedule of faults and changes; `eksctl create cluster`.
-//! - `cluster`: the nodes and pods that the other components share, and their initial state.
+//! - `cluster`: the nodes, pods and workloads that the other components share, and the builder of the initial state.
 //! - `metrics`: collectors, the timeline and the bill.
 //!
-//! What a state machine needs of other components comes as arguments, or as a small struct of borrows.
+//! What a state machine needs of other components comes as arguments, or as a small struct of borrows. `cluster` holds
+//! only what the Kubernetes API would store. A component keeps its queues and caches to itself: others read them
+//! through getters, and change them through the component's methods.
 //!
 //! Both node autoscalers, the starting fleet and `size` ask the same question: where would these pods go?
 //! `scheduler/framework/simulation.rs` answers it. It places pods one by one on a copy of the cluster with hypothetical

@@ -19,7 +19,7 @@ use crate::control_plane_placement::Placement;
 use crate::engine::Engine;
 use crate::engine::api_server::fleet::RollingUpdateReason;
 use crate::engine::api_server::memory::watch_cache_memory;
-use crate::engine::cluster::client_qps_and_burst;
+use crate::engine::controllers::state::client_qps_and_burst;
 use crate::engine::event::Calendar;
 use crate::engine::metrics::bottlenecks::{Resource, ResourceDemand};
 use crate::engine::metrics::costs::RunCost;
@@ -248,9 +248,10 @@ impl Run {
         let mut balances = world.control_plane_conservation_checks();
         let roll = world.api.fleet.roll().filter(|roll| roll.reason != RollingUpdateReason::Access);
         let update_start_time = world.vpc.update().map(|(began, _)| began).or(roll.map(|roll| roll.began));
-        let (more_metrics, more_series, more_balances) =
-            world.cluster.collect_final_metrics(&world.model, now, update_start_time);
+        let (more_metrics, more_series) =
+            world.metrics.finish_cluster_metrics(&world.model, &world.cluster, now, update_start_time);
         metrics.extend(more_metrics);
+        balances.extend(cluster_conservation_checks(&world));
         let model = Arc::clone(&world.model);
         let mut measured = RequestMeasurements::new(&model, &metrics, now);
         let mut series = world.metrics.requests.finish(&model, now, &mut measured);
@@ -258,7 +259,6 @@ impl Run {
         world.metrics.struck_zone.finish(&mut measured);
         series.push(world.finish_etcd_database_size_series(now));
         series.extend(more_series);
-        balances.extend(more_balances);
         let mut cost = RunCost::of(&world.bill, world.baseline_usage.as_deref(), &world.model, now);
         if !model.objects.daily_load.rates.is_empty() {
             cost.follow_daily_load(whole_day::WholeDay::of(&model).as_ref().and_then(|day| day.lines.as_deref()));
@@ -271,11 +271,11 @@ impl Run {
         let requests: Vec<_> =
             simulations.kinds().zip(&flows).map(|(kind, flows)| simulations[kind].finished_requests(flows)).collect();
         metrics.extend(cost.measures(&world.model));
-        let outages = world.cluster.service_outages.results(&world.model, now);
+        let outages = world.metrics.service_outages().results(&world.model, now);
         metrics.extend(outages.totals);
         let dependencies = world.dependency_results(now);
-        let unschedulable = world.cluster.metrics.oldest_unschedulable_pod_times(&world.cluster.pods);
-        let (collector, workloads) = world.cluster.service_graph_and_workloads();
+        let unschedulable = world.metrics.cluster().oldest_unschedulable_pod_times(&world.cluster.pods);
+        let (collector, workloads) = world.metrics.service_graph_and_workloads(&world.cluster, &world.zones);
         let graph = collector.results(
             &world.model,
             (workloads, &unschedulable),
@@ -284,23 +284,23 @@ impl Run {
             &mut measured,
         );
         metrics.extend(graph.totals);
-        metrics.extend(world.cluster.pod_counts.cluster_wide_metrics());
+        metrics.extend(world.metrics.pod_counts().cluster_wide_metrics());
         metrics.extend(world.metrics.clients.measures(&world.model));
         if !world.model.cluster.fargate_profiles.is_empty() {
-            metrics.extend(world.cluster.fargate.metrics());
+            metrics.extend(world.fargate.launcher().metrics());
         }
         metrics.extend(cost.further_measures(&world.model));
-        metrics.extend(world.cluster.pod_memory.metrics());
+        metrics.extend(world.kubelets.pod_memory().metrics());
         if world.model.weighs_consolidation() {
             let counted_from = SimTime::ZERO + world.model.warm_up;
             metrics.extend(world.karpenter.refused.collect_final_metrics(now, counted_from));
         }
-        metrics.extend(world.cluster.metrics.finish_per_workload_metrics(now, &world.cluster.pods));
+        metrics.extend(world.metrics.cluster_mut().finish_per_workload_metrics(now, &world.cluster.pods));
         metrics.extend(outages.per_service);
         metrics.extend(graph.per_service);
-        metrics.extend(world.cluster.pod_counts.replica_metrics(&world.model, &world.cluster.deployments));
+        metrics.extend(world.metrics.pod_counts().replica_metrics(&world.model, &world.cluster.deployments));
         let mut unfinished_wait_metrics = world.correct_metrics_for_unfinished_waits(now, &mut metrics);
-        let mut last_pods = last_available_pods_by_metric(&world.model, &world.cluster, now);
+        let mut last_pods = last_available_pods_by_metric(&world.model, &world.cluster, &world.metrics, now);
         metrics.extend(traffic.metrics);
         world.cpu.iter_mut().for_each(|cpu| cpu.catch_up_dormant_nodes());
         let (cpu, cpu_metrics) =
@@ -384,7 +384,7 @@ impl Run {
             last_pod: last_pods.remove("workload.recovery"),
             last_pods,
             unfinished: [
-                world.cluster.metrics.unfinished_metrics(),
+                world.metrics.cluster().unfinished_metrics(),
                 &unfinished_wait_metrics,
                 &traffic.unfinished_metrics,
                 &dependencies.unfinished_metrics,
@@ -529,7 +529,7 @@ impl World {
         for (total, cores) in self.etcd.cpus.cpu_demand_and_capacity() {
             add(Resource::EtcdCpu, total, cores);
         }
-        add(Resource::Scheduler, self.cluster.scheduling_queue.busy_time().as_secs_f64(), 1.0);
+        add(Resource::Scheduler, self.scheduler.queue().busy_time().as_secs_f64(), 1.0);
         let leader_parameters = [Component::Scheduler, Component::ControllerManager]
             .map(|component| self.leader_tier_parameters(component));
         for controller in Controller::ALL {
@@ -540,7 +540,7 @@ impl World {
             };
             let parameters = leader_parameters[usize::from(controller != Controller::Scheduler)].as_deref();
             let (rate, _) = client_qps_and_burst(parameters.unwrap_or(&self.model.parameters), controller);
-            add(resource, self.cluster.controller_clients[controller.index()].queued_total() as f64, rate);
+            add(resource, self.controllers.client(controller).queued_total() as f64, rate);
         }
         let cache = watch_cache_memory(&self.model, &self.cluster);
         let running = self.api.servers.iter_mut().filter(|server| server.is_up());
@@ -607,7 +607,7 @@ impl World {
             duration_metric("controllers.failover", failover),
             build_metric("etcd.database_gb", Some(self.etcd.database.largest_seen() as f64 / BYTES_PER_GB)),
             duration_metric("etcd.alarm", self.etcd.database.total_alarm_duration(end).or(Some(SimDuration::ZERO))),
-            count_metric("nodes.versions_behind", u64::from(self.api.fleet.kubelet_version_skew(&self.cluster))),
+            count_metric("nodes.versions_behind", u64::from(self.api.fleet.kubelet_version_skew(&self.ec2))),
             count_metric("ci.jobs.failed", jobs_failed),
         ]
         .into_iter()
@@ -634,4 +634,18 @@ impl World {
         }
         balances
     }
+}
+
+/// Returns the conservation checks of all queues and tables. A check verifies that no item has vanished: every item
+/// that entered a queue must have left, been dropped, or still be queued.
+fn cluster_conservation_checks(world: &World) -> Vec<Balance> {
+    let World { model, cluster, .. } = world;
+    let mut balances = world.metrics.cluster().conservation_checks(&cluster.nodes, &cluster.pods);
+    if !model.cluster.fargate_profiles.is_empty() {
+        balances.push(world.fargate.launcher().balance());
+    }
+    balances.extend(world.ec2.conservation_checks(model));
+    balances.extend(world.scheduler.conservation_checks(&cluster.pods));
+    balances.extend(world.controllers.conservation_checks(model, cluster));
+    balances
 }

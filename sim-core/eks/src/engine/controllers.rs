@@ -19,7 +19,7 @@
 //! | `endpoint_slice`, `volumes` | EndpointSlices; the attach-detach controller |
 //! | `node_lifecycle`, `taint_queue`, `taint_eviction`, `cloud_node`, `pod_gc` | the response to failed nodes |
 //! | `budgets`, `budget_view`, `budget_arithmetic`, `drain`, `quotas` | evictions and ResourceQuota admission |
-//! | `state`, `timeline_events` | policies compiled from the model; timeline events |
+//! | `state`, `timeline_events` | the controllers' state, and policies compiled from the model; timeline events |
 //! | `handlers` | the event handlers of each controller, and the control loop that they share |
 //!
 //! Entry points:

@@ -12,6 +12,7 @@
 //!
 //! | Files | Contents |
 //! | --- | --- |
+//! | `state` | all groups and their updates, the launch rate limit and the Spot Instances at risk |
 //! | `auto_scaling_group` | a group's sizes, zone balance and pending retries |
 //! | `health_check` | a group's unhealthy instances, and the pace of their replacement |
 //! | `capacity` | whether a launch would succeed, and why not |
@@ -48,3 +49,4 @@ mod group_members;
 pub(crate) mod group_update;
 mod handlers;
 mod health_check;
+pub(crate) mod state;

@@ -9,9 +9,10 @@
 //!
 //! | Files | Contents |
 //! | --- | --- |
+//! | `state` | the launcher and the patching of a run |
 //! | `launcher` | profiles, the launch queue, the quota and the running micro-VMs |
 //! | `patching` | the state of OS patching |
-//! | `micro_vm` | adding a micro-VM to the cluster state |
+//! | `micro_vm` | the micro-VMs at the start of a run |
 //!
 //! Entry points: `start_fargate_scheduler`, `handle_fargate_event`, `on_fargate_pod_created`, `on_micro_vm_ready`,
 //! `on_micro_vm_terminated` and `start_fargate_patching`.
@@ -20,3 +21,4 @@ mod handlers;
 pub(crate) mod launcher;
 mod micro_vm;
 pub(crate) mod patching;
+pub(crate) mod state;

@@ -17,6 +17,7 @@
 //!
 //! | file | contents |
 //! | --- | --- |
+//! | `state` | the images, memory, root volumes and CPU loads of all nodes |
 //! | `client` | the API client state: lease backoff and pending status updates |
 //! | `view` | read-only access to the pods, nodes and faults that decisions need |
 //! | `pod_startup`, `startup_probes` | a pod's startup time, and the probes that can kill a starting container |
@@ -54,4 +55,5 @@ pub(crate) mod pod_startup;
 pub(crate) mod registry_rate_limits;
 pub(crate) mod root_volume;
 mod startup_probes;
+pub(crate) mod state;
 mod view;

@@ -15,6 +15,7 @@
 //! | `api_failure_causes`, `affected_zone_latency` | the effect of faults on API requests |
 //! | `bottlenecks`, `control_plane_latency` | control plane bottlenecks, etcd latency and watch lag |
 //! | `cluster`, `pod_counts`, `pod_latency`, `node_scaling`, `image_pulls`, `cpu`, `cluster_creation` | nodes and pods |
+//! | `cluster_events` | the methods through which components reach the collectors of nodes, pods and Services |
 //! | `recovery`, `last_available_pod`, `pod_waits`, `service_outages`, `replica_loss`, `refused_changes` | recovery time and downtime |
 //! | `traffic`, `failure_episodes`, `failure_bursts`, `proxied_calls`, `dependencies` | application requests |
 //! | `api_reachability`, `service_connections`, `ip_addresses`, `coredns` | the network |
@@ -35,6 +36,7 @@ pub(crate) mod bill;
 pub(crate) mod bottlenecks;
 pub(crate) mod cluster;
 pub(crate) mod cluster_creation;
+mod cluster_events;
 pub(crate) mod control_plane_latency;
 pub(crate) mod coredns;
 pub(crate) mod costs;
@@ -56,7 +58,7 @@ pub(crate) mod pod_waits;
 pub(crate) mod proxied_calls;
 pub(crate) mod recovery;
 mod refused_changes;
-pub(crate) mod replica_loss;
+mod replica_loss;
 pub(crate) mod requests;
 mod service_connections;
 pub(crate) mod service_outages;
@@ -67,12 +69,14 @@ pub(crate) mod traffic;
 use crate::metric_collection::Collection;
 use crate::model::Model;
 use crate::plan::Plan;
+use crate::record::LastPod;
 use crate::spec::Spec;
 use affected_zone_latency::AffectedZoneLatency;
 use api_clients::ClientMetrics;
 use api_reachability::ReachabilityMetrics;
 use api_requests::ApiRequestMetrics;
 use bottlenecks::BottleneckMetrics;
+use cluster::ClusterMetrics;
 use cluster_creation::CreationMetrics;
 use control_plane_latency::ControlPlaneLatency;
 use coredns::CoreDnsMetrics;
@@ -80,8 +84,15 @@ use coredns::DnsRetries;
 use flow_control::FlowControlMetrics;
 use image_pulls::ImagePullMetrics;
 use ip_addresses::AddressMetrics;
+use node_scaling::ScalingMetrics;
+use pod_counts::PodCountMetrics;
+use pod_latency::PodLatency;
+use pod_waits::PodWaitTracker;
+use recovery::AvailabilityWait;
+use service_outages::{ServiceGraphMetrics, ServiceOutageMetrics};
 use sim_kernel::SimTime;
 use slo::SloMetrics;
+use std::collections::BTreeMap;
 use timeline::Timeline;
 
 /// The metrics collectors of a run.
@@ -120,6 +131,18 @@ pub struct Metrics {
     pub images: ImagePullMetrics,
     /// The etcd request latency and the watch lag.
     pub inner: ControlPlaneLatency,
+    cluster: ClusterMetrics,
+    /// The time during which each Service was down or degraded.
+    service_outages: ServiceOutageMetrics,
+    service_graph: ServiceGraphMetrics,
+    pod_counts: PodCountMetrics,
+    /// The startup timestamps of the pod that ended the longest recovery, and of the pod that ended the longest
+    /// scale-up. A recovery or scale-up ends when its last pod becomes available.
+    last_pod_of_longest_wait: BTreeMap<AvailabilityWait, LastPod>,
+    /// The reasons why replicas are not serving.
+    pod_wait_reasons: PodWaitTracker,
+    pod_latency: PodLatency,
+    node_scaling: ScalingMetrics,
 }
 
 impl Metrics {
@@ -166,6 +189,14 @@ impl Metrics {
             coredns: CoreDnsMetrics::new(counted_from, DnsRetries::of(&plan.parameters.coredns)),
             inner: ControlPlaneLatency::new(counted_from, !has_latency),
             images: ImagePullMetrics::new(counted_from, off),
+            cluster: ClusterMetrics::new(plan),
+            service_outages: ServiceOutageMetrics::default(),
+            service_graph: ServiceGraphMetrics::default(),
+            pod_counts: PodCountMetrics::default(),
+            last_pod_of_longest_wait: BTreeMap::new(),
+            pod_wait_reasons: PodWaitTracker::new(plan),
+            pod_latency: PodLatency::new(plan),
+            node_scaling: ScalingMetrics::new(plan),
         }
     }
 }

@@ -13,6 +13,7 @@
 //!
 //! | file | contents |
 //! | --- | --- |
+//! | `state` | the cache, the queue, the current cycle's result and the nominations |
 //! | `queue` | the active, backoff, unschedulable and gated pods |
 //! | `framework` | the cache of nodes and pods, and the filter and score plugins |
 //! | `cycle` | one scheduling cycle, with its preemption dry runs and nominations |
@@ -34,4 +35,5 @@ pub(crate) mod framework;
 mod handlers;
 pub(crate) mod preemption;
 pub(crate) mod queue;
+pub(crate) mod state;
 pub(crate) mod unschedulable;

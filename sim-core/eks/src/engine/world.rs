@@ -9,22 +9,27 @@ use crate::engine::api_server::state::ApiLayer;
 use crate::engine::clients::connections::Connections;
 use crate::engine::clients::state::Clients;
 use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::initial_state::InitialState;
 use crate::engine::controllers::state::Controllers;
 use crate::engine::creation::tasks::Creation;
 use crate::engine::dependencies::state::TrackedDependency;
+use crate::engine::ec2::state::Ec2;
 use crate::engine::etcd::state::EtcdCluster;
 use crate::engine::event::{Calendar, Event};
+use crate::engine::fargate::state::FargateState;
 use crate::engine::faults::state::Faults;
 use crate::engine::kubelet::cpu::CpuModel;
+use crate::engine::kubelet::state::Kubelets;
 use crate::engine::metrics::Metrics;
 use crate::engine::metrics::bill::{BaselineBill, Bill};
-use crate::engine::metrics::replica_loss;
 use crate::engine::network::api_endpoint_dns::Addresses;
 use crate::engine::network::state::Network;
 use crate::engine::network::vpc::Vpc;
 use crate::engine::network::zones::Zones;
+use crate::engine::node_autoscaling::autoscaler::NodeAutoscaler;
 use crate::engine::node_autoscaling::cluster_autoscaler::state::ClusterAutoscaler;
 use crate::engine::node_autoscaling::karpenter::state::Karpenter;
+use crate::engine::scheduler::state::Scheduler;
 use crate::engine::traffic::simulations::TrafficSimulations;
 use crate::engine::{clients, dependencies, network};
 use crate::ids::{ApiServerId, Component};
@@ -47,7 +52,7 @@ pub struct World {
     pub(crate) zones: Zones,
     /// The VPC: subnets, routes, security groups and endpoint access.
     pub(crate) vpc: Vpc,
-    /// Network interfaces, IP addresses, DNS and image registries.
+    /// Network interfaces, IP addresses, DNS, image registries and zonal shift.
     pub(crate) network: Network,
     /// The connections of all API clients.
     pub(crate) connections: Connections,
@@ -62,10 +67,20 @@ pub struct World {
     pub(crate) etcd: EtcdCluster,
     /// The clients of the Kubernetes API: kubelets, administrators, CI systems, and in-cluster agents and operators.
     pub(crate) clients: Clients,
-    /// Nodes, pods, workloads, node groups and their controllers.
+    /// Nodes, pods, workloads and volumes.
     pub(crate) cluster: ClusterState,
-    /// The controllers' state for PodDisruptionBudgets, ResourceQuotas, tolerations, update strategies and CronJobs.
+    /// kube-scheduler's cache, queue and nominations.
+    pub(crate) scheduler: Scheduler,
+    /// The controllers' policies, state, work queues and API clients.
     pub(crate) controllers: Controllers,
+    /// The images, memory, root volumes and CPU loads that the kubelets manage.
+    pub(crate) kubelets: Kubelets,
+    /// Node groups, their updates and EC2's launch rate limit.
+    pub(crate) ec2: Ec2,
+    /// Fargate's launches and OS patching.
+    pub(crate) fargate: FargateState,
+    /// The state that Karpenter and the Cluster Autoscaler have in common.
+    pub(crate) node_autoscaler: NodeAutoscaler,
     /// The Cluster Autoscaler's state.
     pub(crate) cluster_autoscaler: ClusterAutoscaler,
     /// Karpenter's state.
@@ -100,28 +115,31 @@ impl World {
         let distances = network::state::measured_zone_latencies(&model, key);
         let api = ApiLayer::new(&model, placement);
         let addresses = Addresses::of(api.nlb.zones());
-        let mut karpenter = Karpenter::new(key);
         let mut network = Network::new(&model, &vpc, &placement.api_servers, addresses, &externals, key);
+        let zones = Zones::new(model.cluster.zones.len(), &client_latencies, &distances, &parameters.network, key);
+        let can_join = |group, zone| vpc.can_nodes_join(&model, group, zone);
+        let mut initial = InitialState::new(&model, key, &vpc, &mut network.interfaces, can_join);
+        network.set_initial_address_pools(initial.ip_address_pools);
+        let mut metrics = Metrics::of_model(&model);
+        metrics.observe_initial_state(&model, key, &mut initial.cluster, &zones);
         let mut world = World {
-            zones: Zones::new(model.cluster.zones.len(), &client_latencies, &distances, &parameters.network, key),
+            zones,
             connections: Connections::default(),
             requests: Requests::default(),
             api_fast_path: FastPathState::default(),
             api,
             etcd: EtcdCluster::new(&model, placement, runaways, key),
             clients: Clients::new(&model, externals, |timeout| calendar.lane(timeout)),
-            cluster: ClusterState::from_model(
-                &model,
-                key,
-                &mut karpenter,
-                &vpc,
-                &mut network.interfaces,
-                |group, zone| vpc.can_nodes_join(&model, group, zone),
-            ),
             network,
-            controllers: Controllers::new(&model),
+            cluster: initial.cluster,
+            scheduler: initial.scheduler,
+            controllers: initial.controllers,
+            kubelets: initial.kubelets,
+            ec2: initial.ec2,
+            fargate: initial.fargate,
+            node_autoscaler: initial.node_autoscaler,
             cluster_autoscaler: ClusterAutoscaler::new(model.cluster.node_groups.len()),
-            karpenter,
+            karpenter: initial.karpenter,
             traffic: TrafficSimulations::default(),
             cpu: None,
             dependencies: dependencies::state::create_dependencies(&model, key),
@@ -129,7 +147,7 @@ impl World {
             faults: Faults::new(&model),
             bill: Bill::of_run(&model),
             baseline_usage: None,
-            metrics: Metrics::of_model(&model),
+            metrics,
             vpc,
             model,
             key,
@@ -384,14 +402,16 @@ impl World {
             Event::Creation(task, step) => self.handle_creation_event(now, task, step, calendar),
             Event::Fargate(generation, step) => self.handle_fargate_event(now, generation, step, calendar),
             Event::Cpu(step) => self.handle_cpu_event(now, step, calendar),
-            Event::PortClosed(pod, generation) => replica_loss::on_port_closed(&mut self.cluster, now, pod, generation),
+            Event::PortClosed(pod, generation) => {
+                self.metrics.on_port_closed(&self.cluster, &self.zones, now, pod, generation)
+            }
             Event::SidecarExit(pod, generation) => self.on_sidecar_exit(now, pod, generation),
             Event::Traffic(step) => self.handle_traffic_event(now, step, calendar),
             Event::StoreFailoverEnds => self.sync_outages_to_traffic(now, calendar),
             Event::DependencyTimer(index) => self.advance_dependency(now, index as usize, calendar),
             Event::FargatePatch(step) => self.handle_fargate_patch_event(now, step, calendar),
         }
-        if self.cluster.service_graph.take_change() {
+        if self.metrics.take_service_graph_change() {
             self.sync_outages_to_traffic(now, calendar);
         }
         self.update_fast_path_after_event(now, may_change, calendar);

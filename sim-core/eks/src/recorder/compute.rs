@@ -119,13 +119,13 @@ fn build_replay_node(world: &World, id: NodeId, groups: &[NodeGroup]) -> Node {
     let node = &world.cluster.nodes[id.index()];
     let (group, zone) = (node.group.index(), node.zone.index());
     let (instance_type, is_spot) = if groups[group].kind == NodeGroupKind::Fargate {
-        let size = world.cluster.fargate.size_on(id).unwrap_or_default();
+        let size = world.fargate.launcher().size_on(id).unwrap_or_default();
         (format!("{} vCPU, {} GB", size.milli_cpu as f64 / 1000.0, size.memory_mib as f64 / 1024.0), false)
     } else {
         let offering = world.model.cluster.offering(node.offering);
         (offering.instance_type.clone(), offering.spot)
     };
-    let observed = world.cluster.index_in_cluster_dump(id).map(|index| world.model.objects.nodes[index].name.clone());
+    let observed = world.scheduler.index_in_cluster_dump(id).map(|index| world.model.objects.nodes[index].name.clone());
     let name = observed.unwrap_or_else(|| format!("{}-{}", groups[group].name, id.0));
     Node { name, group, zone, instance_type, is_spot, states: Track::default() }
 }
@@ -139,7 +139,7 @@ fn node_state(world: &World, id: NodeId) -> NodeState {
         NodeStatus::Terminating
     } else if is_ready {
         let is_reachable = node.is_running()
-            && !world.cluster.partitioned_zones.contains(node.zone)
+            && !world.zones.partitioned_zones().contains(node.zone)
             && !world.is_node_isolated(id)
             && world.acl_of_node(id).is_none();
         if is_reachable { NodeStatus::Ready } else { NodeStatus::Failed }

@@ -75,7 +75,8 @@ impl NetworkRecorder {
 /// Samples the zones, load balancers and databases.
 pub(super) fn sample(world: &World, ms: u64, replay: &mut Replay) {
     for (id, zone) in (0..).map(ZoneId).zip(&mut replay.zones) {
-        let is_shifted_away = world.cluster.zonal_shift.away_from() == Some(id) || world.api.nlb.shifted() == Some(id);
+        let is_shifted_away =
+            world.network.zonal_shift().away_from() == Some(id) || world.api.nlb.shifted() == Some(id);
         zone.states.set(ms, ZoneState { status: zone_status(world, id), is_shifted_away });
     }
     sample_load_balancer_targets(world, ms, &mut replay.load_balancers);

@@ -211,7 +211,7 @@ impl SchedulerMessages {
                 // previous message instead.
                 (None, Some((_, index))) => index,
                 (None, None) => {
-                    self.intern(&world.cluster.placement.failed_scheduling_message(PodKey::of(pod), volume_zone))
+                    self.intern(&world.scheduler.cache().failed_scheduling_message(PodKey::of(pod), volume_zone))
                 }
             },
         };

@@ -32,7 +32,7 @@ pub(super) fn baseline_snapshot_time_of(model: &Model) -> Option<SimTime> {
 /// Summarizes the Ready nodes of each node group: their instance types, zones, and allocatable and requested resources.
 /// Fargate micro-VMs are in no node group and are skipped.
 fn node_group_usage(world: &World) -> Vec<NodeGroupUse> {
-    let (cluster, placement) = (&world.model.cluster, &world.cluster.placement);
+    let (cluster, placement) = (&world.model.cluster, world.scheduler.cache());
     let names = cluster.node_groups.iter().map(|group| group.name.clone());
     let mut groups: Vec<NodeGroupUse> = names.map(|name| NodeGroupUse { name, ..NodeGroupUse::default() }).collect();
     for (id, node) in (0..).map(NodeId).zip(&world.cluster.nodes) {
@@ -74,7 +74,7 @@ impl PodSnapshot {
     /// reached in the finished run.
     pub(super) fn to_baseline(&self, world: &World, timeline: &[TimelineEvent], events: &[EventDetails]) -> Baseline {
         let plan = &world.model;
-        let groups = self.node_groups.iter().zip(&world.cluster.node_groups);
+        let groups = self.node_groups.iter().zip(world.ec2.node_groups());
         let zones = plan.cluster.zones.iter().zip(&self.pods_by_zone).filter(|(zone, _)| zone.in_cluster);
         let unschedulable = self.unschedulable_by_workload.iter().map(|(workload, pods)| {
             let workload = plan.workload_full_name(workload.index());

@@ -57,8 +57,8 @@ impl World {
         if scales || is_changed || is_named("cost.month.end") {
             metrics.push(RunCost::monthly_cost_at_end(&self.bill, &self.model, end));
         }
-        if self.cluster.root_volumes.is_watched() || is_named("disk.evicted") {
-            metrics.push(count_metric("disk.evicted", self.cluster.root_volumes.evicted));
+        if self.kubelets.root_volumes().is_watched() || is_named("disk.evicted") {
+            metrics.push(count_metric("disk.evicted", self.kubelets.root_volumes().evicted));
         }
         if is_named("pods.over_quota") {
             metrics.push(count_metric("pods.over_quota", pods_over_quota(&self.model)));

@@ -29,7 +29,7 @@ impl Run {
         let cluster = &world.cluster;
         let count_pods =
             |object: &[PodObjectState]| cluster.pods.iter().filter(|pod| object.contains(&pod.object())).count();
-        let groups = cluster.node_groups.iter();
+        let groups = world.ec2.node_groups().iter();
         ObjectCounts {
             groups: groups
                 .map(|group| [group.min(), group.desired_size(), group.max(), group.instance_count()])
@@ -59,7 +59,7 @@ fn exceeds_node_capacity(world: &World, node: NodeId) -> bool {
     let mut used = [0; 4];
     for pod in state.pods().iter().map(|pod| &world.cluster.pods[pod.index()]) {
         if !matches!(pod.object(), PodObjectState::Finished | PodObjectState::Gone) {
-            let requests = world.cluster.placement.requests_of(pod.deployment);
+            let requests = world.scheduler.cache().requests_of(pod.deployment);
             used.iter_mut().zip(requests).for_each(|(used, request)| *used += request);
         }
     }

@@ -1,8 +1,10 @@
 //! Finds the sizes at which the Cluster Autoscaler would have left the node groups before a run.
 
 use super::Run;
+use crate::engine::controllers::budget_view::BudgetView;
 use crate::engine::node_autoscaling::autoscaler::Scaler;
 use crate::engine::node_autoscaling::cluster_autoscaler::state::ClusterAutoscaler;
+use crate::engine::node_autoscaling::simulation::ClusterSnapshot;
 use crate::model::Model;
 use std::sync::Arc;
 
@@ -24,7 +26,15 @@ pub fn settled_sizes(model: &Model, may_shrink: &dyn Fn(usize) -> bool) -> Vec<u
         smaller.cluster.node_groups.iter_mut().zip(&sizes).for_each(|(group, size)| group.desired = *size);
         let mut run = Run::of_model(&Arc::new(smaller), 0, 0);
         let world = &mut run.simulation.model.0;
-        let after = ClusterAutoscaler::sizes_after_scale_down(&world.model, &mut world.cluster, &world.controllers);
+        let mut snapshot = ClusterSnapshot::new(
+            &world.model,
+            &world.cluster,
+            &mut world.scheduler,
+            &world.ec2,
+            &world.node_autoscaler,
+        );
+        let pdbs = BudgetView::new(&world.model, &world.cluster, &world.controllers, &world.metrics);
+        let after = ClusterAutoscaler::sizes_after_scale_down(&mut snapshot, pdbs);
         let size_of = |index: usize| if may_shrink(index) { after[index].min(sizes[index]) } else { sizes[index] };
         let next: Vec<u32> = (0..groups.len()).map(size_of).collect();
         if next == std::mem::replace(&mut sizes, next.clone()) {

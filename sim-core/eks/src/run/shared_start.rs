@@ -29,7 +29,7 @@ impl ModelRun {
         let world = &mut run.simulation.model.0;
         world.model = model_to_simulate(model);
         world.faults.replace_planned_steps(&world.model);
-        world.cluster.metrics.reload_fault_times(&world.model, &world.model.objects);
+        world.metrics.cluster_mut().reload_fault_times(&world.model, &world.model.objects);
         world.metrics.struck_zone.set_affected_zones(Spec::of(&world.model));
         run.case = run.placement.case(&world.model);
     }

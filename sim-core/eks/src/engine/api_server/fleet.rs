@@ -5,7 +5,7 @@
 //! update is rolled back.
 
 use crate::cause::Cause;
-use crate::engine::cluster::ClusterState;
+use crate::engine::ec2::state::Ec2;
 use crate::ids::ApiServerId;
 use crate::parameters::Parameters;
 use crate::quantity::Tier;
@@ -242,8 +242,8 @@ impl Fleet {
     }
 
     /// Returns the number of minor versions by which the oldest kubelet lags the API servers.
-    pub(crate) fn kubelet_version_skew(&self, cluster: &ClusterState) -> u32 {
-        let groups = cluster.node_groups.iter().filter(|group| group.instance_count() > 0);
+    pub(crate) fn kubelet_version_skew(&self, ec2: &Ec2) -> u32 {
+        let groups = ec2.node_groups().iter().filter(|group| group.instance_count() > 0);
         groups.map(|group| self.spec().minor - group.kubelet).max().unwrap_or(0)
     }
 }

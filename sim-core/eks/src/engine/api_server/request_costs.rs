@@ -7,6 +7,7 @@ use crate::engine::api_server::requests::{Request, Requests};
 use crate::engine::api_server::state::ApiLayer;
 use crate::engine::clients::state::Clients;
 use crate::engine::cluster::ClusterState;
+use crate::engine::ec2::state::Ec2;
 use crate::engine::etcd::state::EtcdCluster;
 use crate::ids::ApiServerId;
 use crate::model::Model;
@@ -25,6 +26,7 @@ pub(crate) struct RequestCosts<'a> {
     pub(super) etcd: &'a EtcdCluster,
     pub(super) clients: &'a Clients,
     pub(super) cluster: &'a ClusterState,
+    pub(super) ec2: &'a Ec2,
 }
 
 impl<'a> RequestCosts<'a> {
@@ -157,7 +159,7 @@ impl<'a> RequestCosts<'a> {
     pub(super) fn uses_watch_list(&self, op: ApiOp, server: ApiServerId) -> bool {
         let client_minor_version = match op {
             ApiOp::ListWatched(node) => {
-                let group = self.cluster.node_groups.get(self.cluster.nodes[node.index()].group.index());
+                let group = self.ec2.node_groups().get(self.cluster.nodes[node.index()].group.index());
                 // A Fargate node has no node group. Its kubelet has the same version as the API server.
                 group.map_or(self.api.fleet.at(server).kind.minor, |group| group.kubelet)
             }

@@ -9,8 +9,8 @@ use crate::engine::cluster::WatchedObject;
 use crate::engine::cluster::pod::{Owner, Pod, PodChange, PodObjectState};
 use crate::engine::event::steps::PodStep;
 use crate::engine::event::{Calendar, Event};
+use crate::engine::metrics::last_available_pod;
 use crate::engine::metrics::recovery::AvailabilityWait;
-use crate::engine::metrics::{last_available_pod, replica_loss};
 use crate::engine::network::pod_link_quality::PodLink;
 use crate::engine::scheduler::framework::PodKey;
 use crate::engine::scheduler::queue::UnschedulableReasons;
@@ -86,7 +86,7 @@ impl World {
         let is_behind_acl = self.cluster.pods[pod.index()].node.is_some_and(|node| self.acl_of_node(node).is_some());
         let state = &mut self.cluster.pods[pod.index()];
         let zone = state.node.map_or(ZoneId(0), |node| self.cluster.nodes[node.index()].zone);
-        state.is_cut_off = self.cluster.partitioned_zones.contains(zone) || is_behind_acl;
+        state.is_cut_off = self.zones.partitioned_zones().contains(zone) || is_behind_acl;
         state.is_unresponsive = is_unresponsive;
         let after = state.endpoint_status();
         self.update_pod_wait_phase(now, pod);
@@ -95,11 +95,11 @@ impl World {
         let link = if is_behind_acl { link.with_added_loss(1.0) } else { link };
         let is_agent = state.is_daemon() && !state.is_service_endpoint();
         let failing_fraction = if is_agent { 0.0 } else { link.connection_failure_rate(timeouts) };
-        self.cluster.metrics.set_connection_loss(now, pod, (zone, after), failing_fraction);
+        self.metrics.cluster_mut().set_connection_loss(now, pod, (zone, after), failing_fraction);
         let (deployment, cause, node) = (state.deployment, state.story, state.node);
         let has_changed = before != after || was_healthy != (state.is_ready() && state.is_active());
         if has_changed && !before.serving && !after.serving {
-            replica_loss::on_idle_pod_changed(&mut self.cluster, now, deployment);
+            self.metrics.on_idle_pod_changed(&self.cluster, &self.zones, now, deployment);
         }
         if before == after {
             return;
@@ -109,7 +109,7 @@ impl World {
             self.network.coredns.update_endpoint(deployment, pod, after.listed);
         }
         if is_agent {
-            return self.cluster.metrics.on_pending_changed(now, before, after);
+            return self.metrics.cluster_mut().on_pending_changed(now, before, after);
         }
         let is_voluntary_disruption = node
             .is_some_and(|node| self.cluster.nodes[node.index()].is_voluntarily_disrupted())
@@ -117,13 +117,13 @@ impl World {
         let workload = &mut self.cluster.deployments[deployment.index()];
         workload.serving = workload.serving + u32::from(after.serving) - u32::from(before.serving);
         workload.listed = workload.listed + u32::from(after.listed) - u32::from(before.listed);
-        let (deployments, metrics) = (&self.cluster.deployments, &mut self.cluster.metrics);
+        let (deployments, metrics) = (&self.cluster.deployments, self.metrics.cluster_mut());
         metrics.on_endpoint_changed(zone, before, after);
         if metrics.on_pod_status_changed(now, deployment, deployments, before, after, is_voluntary_disruption) {
             self.record_workloads_recovered(now, cause);
         }
         if after.serving != before.serving {
-            replica_loss::on_pod_serving_changed(&mut self.cluster, now, pod, after.serving);
+            self.metrics.on_pod_serving_changed(&self.cluster, &self.zones, now, pod, after.serving);
         }
         if after.serving && !before.serving {
             self.finish_scale_up_during_zonal_shift(now, deployment);
@@ -133,7 +133,7 @@ impl World {
 
     /// Records that all workloads have their desired replicas available again.
     pub(crate) fn record_workloads_recovered(&mut self, now: SimTime, cause: Cause) {
-        let text = match self.cluster.metrics.replica_availability().is_some_and(|share| share < 1.0) {
+        let text = match self.metrics.cluster().replica_availability().is_some_and(|share| share < 1.0) {
             true => "the replicas that the fault took down are available again",
             false => "all workloads have their desired replicas available again",
         };
@@ -147,10 +147,10 @@ impl World {
         for wait in
             [AvailabilityWait::Recovery, AvailabilityWait::ScaleUp, AvailabilityWait::WorkloadRecovery(workload)]
         {
-            if let Some(since) = self.cluster.metrics.start_of_longest_wait_ending_at(wait, now) {
+            if let Some(since) = self.metrics.cluster().start_of_longest_wait_ending_at(wait, now) {
                 let startup =
                     last_available_pod::pod_startup_progress(&self.model, &self.cluster.pods[pod.index()], since);
-                self.cluster.last_pod_of_longest_wait.insert(wait, LastPod { serves: Some(now), ..startup });
+                self.metrics.set_last_pod_of_longest_wait(wait, LastPod { serves: Some(now), ..startup });
             }
         }
     }
@@ -176,16 +176,16 @@ impl World {
             PodChange::Bound(_) => {
                 state.way.bound = now;
                 let was_schedulable = !state.is_unschedulable;
-                self.cluster.metrics.on_pod_bound();
-                self.cluster.pod_latency.on_pod_bound(now, created, was_schedulable);
+                self.metrics.on_pod_bound(now, created, was_schedulable);
             }
             PodChange::Finished => {
-                self.cluster.pod_latency.on_pod_finished(now);
-                self.cluster.pod_gc.record_terminated_pod(pod, created);
+                self.metrics.on_pod_finished(now);
+                self.controllers.on_pod_finished(pod, created);
             }
             PodChange::Gone(previous) => {
-                self.cluster.pod_gc.forget_pod(pod, created);
-                self.cluster.record_pod_removal(workload, previous == PodObjectState::Pending);
+                self.controllers.on_pod_removed(pod, created);
+                self.cluster.record_pod_removal(workload);
+                self.metrics.cluster_mut().on_pod_removed(previous == PodObjectState::Pending);
             }
             _ => {}
         }
@@ -199,9 +199,9 @@ impl World {
             (PodChange::Bound(node), _) => self.add_pod_to_node(now, pod, node, calendar),
             (PodChange::Runs, _) => self.join_autoscaler_election(now, pod, calendar),
             (PodChange::Readiness(true), _) => self.on_unschedulable_pod_resolved(now, pod, true),
-            (PodChange::Deleted, Some(node)) => self.cluster.placement.mark_terminating(key, node),
+            (PodChange::Deleted, Some(node)) => self.scheduler.cache_mut().mark_terminating(key, node),
             (PodChange::Finished, Some(node)) => {
-                self.cluster.placement.mark_terminating(key, node);
+                self.scheduler.cache_mut().mark_terminating(key, node);
                 self.release_pod_resources(now, pod, node);
                 self.continue_node_drain(now, node, calendar);
             }
@@ -214,7 +214,7 @@ impl World {
         self.cluster.nodes[node.index()].add_pod(pod);
         self.update_taint_evictions(now, node, calendar);
         if self.cluster.nodes[node.index()].is_deleted() {
-            self.cluster.pod_gc.record_node_deletion(node);
+            self.controllers.record_orphaned_pods(node);
         }
     }
 
@@ -228,7 +228,7 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         let (Some(node), key) = (state.node, PodKey::of(state)) else { return };
         if previous == PodObjectState::Bound {
-            self.cluster.placement.mark_terminating(key, node);
+            self.scheduler.cache_mut().mark_terminating(key, node);
         }
         if previous != PodObjectState::Finished {
             self.release_pod_resources(now, pod, node);
@@ -260,8 +260,7 @@ impl World {
             PodChange::Gone(_) => {
                 self.release_pod_address(now, pod, calendar);
                 self.clear_pull_progress(pod);
-                self.cluster.pod_memory.forget_pod(pod);
-                self.cluster.root_volumes.forget(pod);
+                self.kubelets.forget_pod(pod);
             }
             _ => {}
         }
@@ -334,7 +333,7 @@ impl World {
         };
         let node = self.cluster.pods[pod.index()].node.filter(|_| frees_resources);
         match node {
-            Some(node) if self.cluster.placement.is_schedulable(node) => {
+            Some(node) if self.scheduler.cache().is_schedulable(node) => {
                 self.requeue_unschedulable_pods(now, UnschedulableReasons::ROOM, calendar)
             }
             Some(_) => self.requeue_unschedulable_pods(now, UnschedulableReasons::PODS, calendar),

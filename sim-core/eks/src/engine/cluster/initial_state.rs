@@ -31,16 +31,21 @@ use super::ClusterState;
 use crate::engine::cluster::node::{Launch, Node};
 use crate::engine::cluster::pod::Pod;
 use crate::engine::controllers::daemon_set::DaemonSet;
-use crate::engine::controllers::volumes::Volumes;
+use crate::engine::controllers::state::Controllers;
+use crate::engine::ec2::state::Ec2;
+use crate::engine::fargate::state::FargateState;
 use crate::engine::kubelet::initial_images::workloads_needing_internet;
+use crate::engine::kubelet::state::Kubelets;
+use crate::engine::network::initial_addresses::initial_node_limits_by_subnet;
 use crate::engine::network::interfaces::Interfaces;
 use crate::engine::network::vpc::Vpc;
-use crate::engine::node_autoscaling::autoscaler::Scaler;
-use crate::engine::node_autoscaling::cluster_autoscaler::state::ClusterAutoscaler;
+use crate::engine::network::vpc_cni::AddressPool;
+use crate::engine::node_autoscaling::autoscaler::{NodeAutoscaler, Scaler};
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::node_autoscaling::karpenter::state::Karpenter;
 use crate::engine::node_autoscaling::requirements::AutoscalerRequirements;
 use crate::engine::scheduler::preemption::{ResourceAmounts, covers};
+use crate::engine::scheduler::state::Scheduler;
 use crate::ids::{GroupId, NodeId, PodId, WorkloadId};
 use crate::model::Model;
 use crate::objects;
@@ -69,18 +74,65 @@ struct PendingPods {
     tie_breaker: Draw,
 }
 
-impl ClusterState {
+/// The builder of the state at time 0. It holds the cluster, and the components that know of its nodes and pods.
+pub(crate) struct InitialState {
+    pub(crate) cluster: ClusterState,
+    pub(crate) scheduler: Scheduler,
+    pub(crate) controllers: Controllers,
+    pub(crate) kubelets: Kubelets,
+    pub(crate) ec2: Ec2,
+    pub(crate) fargate: FargateState,
+    pub(crate) node_autoscaler: NodeAutoscaler,
+    pub(crate) karpenter: Karpenter,
+    /// The VPC CNI's IP address pool on each node. The list is empty until all nodes are added.
+    pub(crate) ip_address_pools: Vec<AddressPool>,
+    /// The number of nodes that each subnet still has IP addresses for.
+    pub(crate) node_addresses_left: Vec<u32>,
+}
+
+impl InitialState {
+    /// Creates the steady state of one replication of a model. IP addresses are allocated from `subnets`. See
+    /// [`ClusterState::new`].
+    pub(crate) fn new(
+        model: &Model,
+        key: RunKey,
+        vpc: &Vpc,
+        subnets: &mut Interfaces,
+        can_join: impl CanJoinFn,
+    ) -> Self {
+        let cluster = ClusterState::without_nodes(model);
+        let mut state = InitialState {
+            scheduler: Scheduler::new(model, &cluster.daemon_set_ids),
+            controllers: Controllers::new(model),
+            kubelets: Kubelets::new(model),
+            ec2: Ec2::new(model),
+            fargate: FargateState::new(model),
+            node_autoscaler: NodeAutoscaler::default(),
+            karpenter: Karpenter::new(key),
+            ip_address_pools: Vec::new(),
+            node_addresses_left: initial_node_limits_by_subnet(model, subnets),
+            cluster,
+        };
+        state.create_initial_nodes_and_pods(model, key, vpc, subnets, can_join);
+        state
+    }
+
+    /// Creates one possible steady state of a model, for use by lint rules. The seed is fixed, and all nodes are
+    /// assumed to reach the API server.
+    pub(crate) fn example_steady_state(model: &Model) -> Self {
+        let (key, subnets) = (RunKey::new(1, 0), &mut Interfaces::new(&model.cluster.network));
+        InitialState::new(model, key, &Vpc::of(model), subnets, |_, _| true)
+    }
+
     /// Creates the initial nodes and pods. A node that cannot reach the API server starts unregistered.
-    pub(super) fn create_initial_nodes_and_pods(
+    fn create_initial_nodes_and_pods(
         &mut self,
         model: &Model,
         key: RunKey,
-        karpenter: &mut Karpenter,
         vpc: &Vpc,
         subnets: &mut Interfaces,
         can_join: impl CanJoinFn,
     ) {
-        self.volumes = Volumes::from_model(model);
         let needs_internet = workloads_needing_internet(model);
         let requirements = AutoscalerRequirements { model, vpc, needs_internet: &needs_internet };
 
@@ -89,25 +141,23 @@ impl ClusterState {
             let observed = self.add_pods_from_dump(model, &nodes);
             let is_karpenter_functional = requirements.are_met(Scaler::Karpenter, self);
             let can_launch = |group: usize, zone: ZoneId| is_karpenter_functional && can_join(group, zone);
-            karpenter.load_node_pools(model, self, &can_launch);
+            self.load_node_pools(model, &can_launch);
             let pending = self.add_pods_not_in_dump(model, key, &observed, &can_join);
-            self.scale_up_for_pending_pods(&requirements, key, karpenter, pending, &can_join);
-            karpenter.add_initial_buffer_nodes(model, self, &can_launch);
+            self.scale_up_for_pending_pods(&requirements, key, pending, &can_join);
+            self.add_initial_buffer_nodes(model, &can_launch);
         } else {
-            karpenter.load_node_pools(model, self, &can_join);
-            karpenter.add_initial_buffer_nodes(model, self, &can_join);
+            self.load_node_pools(model, &can_join);
+            self.add_initial_buffer_nodes(model, &can_join);
         }
-        self.placement.refresh_system_taints(&self.nodes);
+        self.scheduler.cache_mut().refresh_system_taints(&self.cluster.nodes);
         self.assign_initial_addresses(model, subnets);
         self.pull_initial_images(model, vpc, &needs_internet);
         self.sync_initial_workload_statuses();
         self.require_serving_daemon_pods(model);
-        self.metrics.initialize(&self.nodes, &self.pods, &mut self.deployments);
     }
 
-    /// Returns the index in `objects.nodes` of a node that comes from a cluster dump.
-    pub(crate) fn index_in_cluster_dump(&self, node: NodeId) -> Option<usize> {
-        self.placement.observed_node_index(node)
+    pub(crate) fn cluster_view<'a>(&'a self, model: &'a Model) -> ClusterView<'a> {
+        ClusterView::new(model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler)
     }
 
     /// Creates the nodes of all node groups. Returns a map from name to id of the Ready nodes that come from a cluster
@@ -121,7 +171,7 @@ impl ClusterState {
         }
         let mut by_name = BTreeMap::new();
         for (group, observed) in observed.into_iter().enumerate() {
-            let desired = self.node_groups[group].desired_size() as usize;
+            let desired = self.ec2.node_groups()[group].desired_size() as usize;
             let is_pool = model.cluster.node_groups[group].pool.is_some();
             let kept_count = if is_pool { observed.len() } else { observed.len().min(desired) };
             for &(index, launch) in &observed[..kept_count] {
@@ -137,9 +187,11 @@ impl ClusterState {
     /// Adds nodes until a node group has its desired size. Each node goes to the zone where the group has the fewest
     /// nodes. A zone whose subnet is full is skipped, and the group stays smaller if all its subnets are full.
     pub(crate) fn fill_initial_node_group(&mut self, model: &Model, group: GroupId, can_join: &impl CanJoinFn) {
-        for number in self.node_groups[group.index()].instance_count()..self.node_groups[group.index()].desired_size() {
+        for number in
+            self.ec2.node_groups()[group.index()].instance_count()..self.ec2.node_groups()[group.index()].desired_size()
+        {
             let is_full = |zone| !self.has_address_for_initial_node(model, group.index(), zone);
-            let Some(zone) = self.node_groups[group.index()].zone_to_grow(is_full) else { return };
+            let Some(zone) = self.ec2.node_groups()[group.index()].zone_to_grow(is_full) else { return };
             let offering = model.cluster.offering_of_instance(group.index(), number);
             self.add_initial_node(model, Launch { group, offering, zone }, None, can_join);
         }
@@ -153,43 +205,56 @@ impl ClusterState {
         observed: Option<usize>,
         can_join: &impl CanJoinFn,
     ) -> Option<NodeId> {
-        self.node_groups[launch.group.index()].record_launch(launch.zone);
+        self.ec2.record_launch(launch.group, launch.zone);
         self.reserve_address_for_initial_node(model, launch.group.index(), launch.zone);
         if !can_join(launch.group.index(), launch.zone) {
-            self.add_node(model, Node::joining(launch));
+            self.add_instance(model, Node::joining(launch));
             return None;
         }
-        self.add_node(model, Node::running(launch));
-        let id = NodeId(self.node_count() - 1);
+        let id = self.add_instance(model, Node::running(launch));
         if let Some(index) = observed {
             let node = &model.objects.nodes[index];
-            self.placement.initialize_last_node_from_dump(index, node.allocatable);
+            self.scheduler.cache_mut().initialize_last_node_from_dump(index, node.allocatable);
             // The input does not say when a NotReady node recovers, so such a node stays unschedulable for the whole
             // run.
             if node.unschedulable || node.not_ready {
-                self.nodes[id.index()].set_spec_unschedulable();
+                self.cluster.nodes[id.index()].set_spec_unschedulable();
             }
         }
         self.register_initial_node(id);
         Some(id)
     }
 
+    /// Adds the node of an EC2 instance to the cluster and its components.
+    fn add_instance(&mut self, model: &Model, node: Node) -> NodeId {
+        let group = node.group;
+        self.scheduler.cache_mut().add(node.zone, node.offering, model.cluster.offering(node.offering));
+        self.controllers.on_node_added(node.zone);
+        let id = self.cluster.add_node(node);
+        self.kubelets.on_instance_added(model, id, group);
+        id
+    }
+
     /// Registers a node with the scheduler and the node lifecycle controller, and starts its DaemonSet pods.
     fn register_initial_node(&mut self, node: NodeId) {
-        self.placement.set_has_node_object(node, true);
-        self.placement.set_schedulable(node, self.nodes[node.index()].is_schedulable());
-        self.node_lifecycle.record_ready_condition(node, self.nodes[node.index()].ready());
-        for index in 0..self.daemon_sets.len() {
-            let id = self.daemon_set_id(index);
-            let set = &mut self.daemon_sets[index];
-            if !set.exists || !self.placement.matches_labels_and_taints(id, node) {
+        self.scheduler.cache_mut().set_has_node_object(node, true);
+        self.scheduler.cache_mut().set_schedulable(node, self.cluster.nodes[node.index()].is_schedulable());
+        self.controllers.record_ready_condition(node, self.cluster.nodes[node.index()].ready());
+        for index in 0..self.cluster.daemon_sets.len() {
+            let id = self.cluster.daemon_set_id(index);
+            let set = &mut self.cluster.daemon_sets[index];
+            if !set.exists || !self.scheduler.cache().matches_labels_and_taints(id, node) {
                 continue;
             }
-            let pod = PodId(self.pods.len() as u32);
+            let pod = PodId(self.cluster.pods.len() as u32);
             set.add_pod(node, pod);
             set.record_readiness_change(true);
             let new = Pod::of_daemon_set(id, set.next_pod_number(), node, None).running_on(node);
-            self.pods.push(if id.index() < self.deployments.len() { new.behind_service() } else { new });
+            self.cluster.pods.push(if id.index() < self.cluster.deployments.len() {
+                new.behind_service()
+            } else {
+                new
+            });
             self.bind_initial_pod(pod, id, node);
         }
     }
@@ -204,9 +269,10 @@ impl ClusterState {
         let index = model.label_index();
         // The resource requests of DaemonSets may be estimates. A wrong estimate must not displace a pod that the dump
         // shows on a node, so these requests are ignored when checking that such a pod fits.
-        let daemon_requests: Vec<ResourceAmounts> = (0..self.node_count())
+        let daemon_requests: Vec<ResourceAmounts> = (0..self.cluster.node_count())
             .map(|node| {
-                let (capacity, free) = (self.placement.capacity_of(NodeId(node)), self.placement.free_on(NodeId(node)));
+                let (capacity, free) =
+                    (self.scheduler.cache().capacity_of(NodeId(node)), self.scheduler.cache().free_on(NodeId(node)));
                 std::array::from_fn(|kind| capacity[kind] - free[kind])
             })
             .collect();
@@ -215,11 +281,14 @@ impl ClusterState {
             let node = observed.node.as_deref().and_then(|name| nodes.get(name).copied());
             let (Some(workload), Some(node)) = (workload, node) else { continue };
             let id = WorkloadId(workload as u32);
-            let free = self.placement.free_on(node);
+            let free = self.scheduler.cache().free_on(node);
             let free = std::array::from_fn(|kind| free[kind] + daemon_requests[node.index()][kind]);
-            let is_desired = placed[workload] < self.deployments[workload].desired_replicas()
+            let is_desired = placed[workload] < self.cluster.deployments[workload].desired_replicas()
                 && self.is_ordinal_available(id, observed);
-            if is_desired && self.fargate.profile_of(id).is_none() && covers(free, self.placement.requests_of(id)) {
+            if is_desired
+                && self.fargate.launcher().profile_of(id).is_none()
+                && covers(free, self.scheduler.cache().requests_of(id))
+            {
                 let (pod, number) = self.register_initial_pod(model, id, observed.ordinal);
                 self.add_initial_pod(pod, id, number, Some(node));
                 placed[workload] += 1;
@@ -229,9 +298,11 @@ impl ClusterState {
     }
 
     fn is_ordinal_available(&self, workload: WorkloadId, observed: &objects::Pod) -> bool {
-        let (Some(set), Some(ordinal)) = (self.stateful_set_index(workload), observed.ordinal) else { return true };
-        let set = &self.stateful_sets[set];
-        ordinal < self.deployments[workload.index()].desired_replicas()
+        let (Some(set), Some(ordinal)) = (self.cluster.stateful_set_index(workload), observed.ordinal) else {
+            return true;
+        };
+        let set = &self.cluster.stateful_sets[set];
+        ordinal < self.cluster.deployments[workload.index()].desired_replicas()
             && set.pods().all(|pod| set.ordinal_of(pod) != Some(ordinal))
     }
 
@@ -248,8 +319,8 @@ impl ClusterState {
             // A workload with required pod affinity is postponed until matching pods are placed. If all remaining
             // workloads would be postponed, place the next one anyway.
             let is_blocked = |state: &mut Self, workload| {
-                state.placement.has_affinity_to_other_workloads(workload)
-                    && state.placement.search(workload).node.is_none()
+                state.scheduler.cache().has_affinity_to_other_workloads(workload)
+                    && state.scheduler.cache_mut().search(workload).node.is_none()
             };
             let next = waiting.iter().rposition(|(workload, ..)| !is_blocked(self, *workload));
             let (workload, uncreated, tie_breaker) = waiting.remove(next.unwrap_or(waiting.len() - 1));
@@ -267,7 +338,6 @@ impl ClusterState {
         &mut self,
         requirements: &AutoscalerRequirements<'_>,
         key: RunKey,
-        karpenter: &Karpenter,
         mut pending: Vec<PendingPods>,
         can_join: &impl CanJoinFn,
     ) {
@@ -275,16 +345,16 @@ impl ClusterState {
         // nodes that Karpenter has just added, Karpenter is not asked again.
         let (model, mut should_ask_karpenter) = (requirements.model, true);
         while !pending.is_empty() {
-            let pods = ClusterView::new(model, self).group_equivalent_pods(
+            let pods = self.cluster_view(model).group_equivalent_pods(
                 pending.iter().flat_map(|workload_pods| &workload_pods.pods).map(|(pod, _)| *pod),
             );
             if should_ask_karpenter
                 && requirements.are_met(Scaler::Karpenter, self)
-                && karpenter.add_initial_nodes(model, self, pods.clone(), can_join)
+                && self.add_karpenter_nodes(model, pods.clone(), can_join)
             {
                 should_ask_karpenter = self.schedule_initial_pending_pods(model, &mut pending, can_join);
             } else if requirements.are_met(Scaler::ClusterAutoscaler, self)
-                && ClusterAutoscaler::add_initial_nodes(model, self, key, pods, can_join)
+                && self.add_cluster_autoscaler_nodes(model, key, pods, can_join)
             {
                 self.schedule_initial_pending_pods(model, &mut pending, can_join);
             } else {
@@ -315,7 +385,7 @@ impl ClusterState {
                         Some(node) => self.make_initial_pod_ready(pod, *workload, number, node),
                         // The pods of a workload differ only in their volumes. If this pod has a volume, that volume
                         // may be the reason why it does not fit, so the next pod may still fit.
-                        None if self.volumes.of(pod).is_some() => unplaced.push_back((pod, number)),
+                        None if self.cluster.volumes.of(pod).is_some() => unplaced.push_back((pod, number)),
                         None => {
                             pods.push_front((pod, number));
                             break;
@@ -345,22 +415,22 @@ impl ClusterState {
         key: RunKey,
         observed: &[u32],
     ) -> Vec<(WorkloadId, u32, Draw)> {
-        let capacities = (0..self.node_count()).map(|node| self.placement.capacity_of(NodeId(node)));
+        let capacities = (0..self.cluster.node_count()).map(|node| self.scheduler.cache().capacity_of(NodeId(node)));
         let largest = capacities.fold([0; 2], |max, node| [max[0].max(node[0]), max[1].max(node[1])]);
         let (mut order, replicas) = (Vec::new(), model.replicas_within_quotas());
         for (index, observed) in observed.iter().enumerate() {
             let workload = WorkloadId(index as u32);
             let pods = replicas[index].saturating_sub(*observed);
-            if pods == 0 || self.find_daemon_set(workload).is_some() {
+            if pods == 0 || self.cluster.find_daemon_set(workload).is_some() {
                 continue;
             }
             let name = model.workload_full_name(index);
             let mut draw = key.draw(StreamId::new(&format!("placement/{name}")), 0, 0);
-            let requests = self.placement.requests_of(workload);
+            let requests = self.scheduler.cache().requests_of(workload);
             let pods_per_node =
                 (0..2).map(|kind| largest[kind] / requests[kind].max(1)).fold(MIN_SMALL_PODS_PER_NODE, i64::min);
-            let is_pinned = self.volumes.has_known_zone(workload);
-            let nodes = self.placement.eligible_node_count(workload);
+            let is_pinned = self.cluster.volumes.has_known_zone(workload);
+            let nodes = self.scheduler.cache().eligible_node_count(workload);
             let tie = (model.objects.placed_last.contains(&name), draw.next_u64());
             let rank = (Reverse(model.priority(index)), !is_pinned, nodes, pods_per_node.max(1).ilog2(), tie);
             order.push((Reverse(rank), (workload, pods, draw)));
@@ -373,13 +443,16 @@ impl ClusterState {
     /// autoscaler could add a node for it.
     fn create_initial_pods(&mut self, model: &Model, pending: &mut PendingPods, can_join: &impl CanJoinFn) {
         let workload = pending.workload;
-        let is_on_fargate = self.fargate.profile_of(workload).is_some();
+        let is_on_fargate = self.fargate.launcher().profile_of(workload).is_some();
         let is_gated = Spec::of(model).workload(workload.index()).has_scheduling_gate();
         // Karpenter must see all pods at once. Otherwise it would add a small node for each pod, and then consolidate
         // those nodes during the run.
         let has_node_pools = model.cluster.node_groups.iter().any(|group| group.pool.is_some());
         let is_ordered = !has_node_pools
-            && self.stateful_set_index(workload).is_some_and(|set| self.stateful_sets[set].is_ordered_ready());
+            && self
+                .cluster
+                .stateful_set_index(workload)
+                .is_some_and(|set| self.cluster.stateful_sets[set].is_ordered_ready());
         while pending.uncreated > 0 {
             pending.uncreated -= 1;
             let (pod, number) = self.register_initial_pod(model, workload, None);
@@ -406,12 +479,12 @@ impl ClusterState {
         workload: WorkloadId,
         tie_breaker: &mut Draw,
     ) -> Option<NodeId> {
-        let key = self.placement.newest_pod_key(workload);
-        let volume = self.volumes.of(pod).map(|id| self.volumes.at(id));
+        let key = self.scheduler.cache().newest_pod_key(workload);
+        let volume = self.cluster.volumes.of(pod).map(|id| self.cluster.volumes.at(id));
         // Pods that share a ReadWriteOnce volume can only run on the node where the volume is mounted.
         match volume.and_then(|volume| volume.kubelet) {
-            Some(node) => self.placement.passes_filters(key, None, node).then_some(node),
-            None => self.placement.select_node_for_initial_pod(
+            Some(node) => self.scheduler.cache().passes_filters(key, None, node).then_some(node),
+            None => self.scheduler.cache_mut().select_node_for_initial_pod(
                 key,
                 volume.and_then(|volume| volume.zone),
                 tie_breaker.next_u64(),
@@ -422,25 +495,27 @@ impl ClusterState {
     /// Registers a workload's next pod with its controller. Returns the pod's id and its sequence number within the
     /// workload.
     fn register_initial_pod(&mut self, model: &Model, workload: WorkloadId, ordinal: Option<u32>) -> (PodId, u32) {
-        let pod = PodId(self.pods.len() as u32);
-        let set = self.deployments[workload.index()].replica_set_of(0);
-        self.replica_sets[set.index()].increment_replicas();
-        self.replica_sets[set.index()].track_pod(pod);
-        if let Some(at) = self.stateful_set_index(workload) {
-            let set = &mut self.stateful_sets[at];
+        let pod = PodId(self.cluster.pods.len() as u32);
+        let set = self.cluster.deployments[workload.index()].replica_set_of(0);
+        self.cluster.replica_sets[set.index()].increment_replicas();
+        self.cluster.replica_sets[set.index()].track_pod(pod);
+        if let Some(at) = self.cluster.stateful_set_index(workload) {
+            let set = &mut self.cluster.stateful_sets[at];
             let ordinal = ordinal.or_else(|| set.first_missing_ordinal()).expect("there are as many ordinals as pods");
             set.add_pod(ordinal, pod);
             if Spec::of(model).workload(workload.index()).volume_claim_template_gib().is_some() {
-                self.volumes.claim_for_ordinal(workload, ordinal, pod);
+                self.cluster.volumes.claim_for_ordinal(workload, ordinal, pod);
             }
         }
-        self.volumes.claim_shared_volume(workload, pod);
-        (pod, self.deployments[workload.index()].next_pod_number())
+        self.cluster.volumes.claim_shared_volume(workload, pod);
+        (pod, self.cluster.deployments[workload.index()].next_pod_number())
     }
 
     /// Adds a pod to the pod table. The pod is Ready on `node`, or Pending if `node` is `None`.
     fn add_initial_pod(&mut self, pod: PodId, workload: WorkloadId, number: u32, node: Option<NodeId>) {
-        self.pods.push(Pod::new(workload, number, None).on_fargate(self.fargate.profile_of(workload)));
+        self.cluster
+            .pods
+            .push(Pod::new(workload, number, None).on_fargate(self.fargate.launcher().profile_of(workload)));
         if let Some(node) = node {
             self.make_initial_pod_ready(pod, workload, number, node);
         }
@@ -448,36 +523,39 @@ impl ClusterState {
 
     /// Makes a Pending pod Ready on a node.
     fn make_initial_pod_ready(&mut self, pod: PodId, workload: WorkloadId, number: u32, node: NodeId) {
-        self.pods[pod.index()] = Pod::running(workload, number, node).on_fargate(self.fargate.profile_of(workload));
+        self.cluster.pods[pod.index()] =
+            Pod::running(workload, number, node).on_fargate(self.fargate.launcher().profile_of(workload));
         self.bind_initial_pod(pod, workload, node);
-        let set = self.deployments[workload.index()].replica_set_of(0);
-        self.replica_sets[set.index()].record_readiness_change(true);
-        if let Some(volume) = self.volumes.of(pod).filter(|volume| self.volumes.at(*volume).kubelet.is_none()) {
-            self.volumes.at_mut(volume).initialize_as_mounted(node, self.nodes[node.index()].zone);
+        let set = self.cluster.deployments[workload.index()].replica_set_of(0);
+        self.cluster.replica_sets[set.index()].record_readiness_change(true);
+        if let Some(volume) =
+            self.cluster.volumes.of(pod).filter(|volume| self.cluster.volumes.at(*volume).kubelet.is_none())
+        {
+            self.cluster.volumes.at_mut(volume).initialize_as_mounted(node, self.cluster.nodes[node.index()].zone);
         }
     }
 
     fn bind_initial_pod(&mut self, pod: PodId, workload: WorkloadId, node: NodeId) {
-        self.placement.bind_workload_pod(workload, node);
-        self.nodes[node.index()].add_pod(pod);
+        self.scheduler.cache_mut().bind_workload_pod(workload, node);
+        self.cluster.nodes[node.index()].add_pod(pod);
     }
 
     /// Makes each DaemonSet behind a Service desire one replica. It has no replica count, and works while any of its
     /// pods serves. One that runs on no node is idle, unless it has clients.
     fn require_serving_daemon_pods(&mut self, model: &Model) {
-        for &id in &self.daemon_set_ids {
-            let Some(workload) = self.deployments.get_mut(id.index()) else { continue };
+        for &id in &self.cluster.daemon_set_ids {
+            let Some(workload) = self.cluster.deployments.get_mut(id.index()) else { continue };
             let has_clients = model.creation.is_none() && Spec::of(model).workload(id.index()).has_clients();
-            workload.set_desired_replicas(u32::from(has_clients || self.pods.objects_of(id) > 0));
+            workload.set_desired_replicas(u32::from(has_clients || self.cluster.pods.objects_of(id) > 0));
         }
     }
 
     /// Brings the status of ReplicaSets, DaemonSets and Deployments up to date.
     fn sync_initial_workload_statuses(&mut self) {
-        self.daemon_sets.iter_mut().for_each(DaemonSet::initialize_status);
-        for set in &mut self.replica_sets {
+        self.cluster.daemon_sets.iter_mut().for_each(DaemonSet::initialize_status);
+        for set in &mut self.cluster.replica_sets {
             set.initialize_status();
-            let deployment = &mut self.deployments[set.deployment.index()];
+            let deployment = &mut self.cluster.deployments[set.deployment.index()];
             deployment.start_sync(set.status());
             deployment.apply_status_update();
         }

@@ -4,6 +4,8 @@ use crate::api_op::ApiOp;
 use crate::engine::cluster::ClusterState;
 use crate::engine::controllers::budgets::{BudgetId, ControllerScale, EvictionRefusal, WorkloadPodCounts};
 use crate::engine::controllers::state::Controllers;
+use crate::engine::metrics::Metrics;
+use crate::engine::metrics::service_outages::ServiceGraphMetrics;
 use crate::ids::{PodId, WorkloadId};
 use crate::model::Model;
 use crate::objects::DrainSignal;
@@ -11,12 +13,23 @@ use crate::objects::DrainSignal;
 /// A read-only view of the PodDisruptionBudgets and of the cluster state that determines their status.
 #[derive(Clone, Copy)]
 pub(crate) struct BudgetView<'a> {
-    pub(crate) model: &'a Model,
-    pub(crate) cluster: &'a ClusterState,
-    pub(crate) controllers: &'a Controllers,
+    model: &'a Model,
+    cluster: &'a ClusterState,
+    controllers: &'a Controllers,
+    /// The collector that follows each store's primary.
+    service_graph: &'a ServiceGraphMetrics,
 }
 
 impl<'a> BudgetView<'a> {
+    pub(crate) fn new(
+        model: &'a Model,
+        cluster: &'a ClusterState,
+        controllers: &'a Controllers,
+        metrics: &'a Metrics,
+    ) -> Self {
+        BudgetView { model, cluster, controllers, service_graph: metrics.service_graph() }
+    }
+
     /// Returns the budgets that select a workload's pods.
     pub(crate) fn budgets_selecting(&self, workload: WorkloadId) -> &'a [BudgetId] {
         self.controllers.budgets.for_workload(workload)
@@ -49,7 +62,13 @@ impl<'a> BudgetView<'a> {
         let is_only_tainted = is_in_pool && node.is_excluded_from_load_balancers();
         let is_moved = node.is_cordoned_or_out_of_service() && !(signal == DrainSignal::Cordon && is_only_tainted)
             || self.cluster.is_micro_vm(state.node?);
-        (!is_moved && state.is_ready() && self.cluster.is_store_primary(pod)).then_some(budget)
+        (!is_moved && state.is_ready() && self.is_store_primary(pod)).then_some(budget)
+    }
+
+    /// Returns whether a pod is the primary of a store, or is about to become it.
+    fn is_store_primary(&self, pod: PodId) -> bool {
+        let workload = self.cluster.pods[pod.index()].deployment.index();
+        self.cluster.ordinal_of(pod).is_some_and(|ordinal| self.service_graph.stores().is_primary((workload, ordinal)))
     }
 
     /// Returns whether a request is an eviction that the API server refuses.

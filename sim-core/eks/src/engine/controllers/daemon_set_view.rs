@@ -4,6 +4,7 @@
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Node, Ready};
 use crate::engine::cluster::pod::Pod;
+use crate::engine::scheduler::state::Scheduler;
 use crate::ids::{NodeId, WorkloadId};
 use crate::model::Model;
 use crate::plan::DaemonSet;
@@ -13,6 +14,7 @@ use crate::plan::DaemonSet;
 pub(crate) struct DaemonSetView<'a> {
     pub(crate) model: &'a Model,
     pub(crate) cluster: &'a ClusterState,
+    pub(crate) scheduler: &'a Scheduler,
 }
 
 impl DaemonSetView<'_> {
@@ -26,7 +28,7 @@ impl DaemonSetView<'_> {
     /// A cordon is always tolerated.
     pub(crate) fn should_run_on_node(&self, id: WorkloadId, node: NodeId) -> bool {
         let state = &self.cluster.nodes[node.index()];
-        tolerates_ready_condition(self.spec(id), state) && self.cluster.placement.matches_labels_and_taints(id, node)
+        tolerates_ready_condition(self.spec(id), state) && self.scheduler.cache().matches_labels_and_taints(id, node)
     }
 
     /// Returns whether a pod provides its node's pod network, as aws-node does.
@@ -40,7 +42,7 @@ impl DaemonSetView<'_> {
         let sets = self.model.cluster.daemon_sets.iter().enumerate();
         let mut providers = sets.filter(|(_, spec)| spec.brings_network);
         providers
-            .any(|(index, _)| self.cluster.placement.matches_labels_and_taints(self.cluster.daemon_set_id(index), node))
+            .any(|(index, _)| self.scheduler.cache().matches_labels_and_taints(self.cluster.daemon_set_id(index), node))
     }
 
     fn spec(&self, id: WorkloadId) -> &DaemonSet {

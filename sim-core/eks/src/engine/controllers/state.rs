@@ -1,21 +1,36 @@
-//! The policies and state of the workload controllers.
+//! The policies and state of the controllers, with their work queues and API clients.
 
-use crate::engine::cluster::pod::Pod;
+use crate::api_op::ApiOp;
+use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::node::Ready;
+use crate::engine::cluster::pod::{Pod, ZoneSet};
 use crate::engine::controllers::argo_rollout::RolloutProgress;
 use crate::engine::controllers::budgets::Budgets;
+use crate::engine::controllers::client::ControllerClient;
+use crate::engine::controllers::cloud_node::CloudNodes;
 use crate::engine::controllers::cron_job::CronJobs;
+use crate::engine::controllers::drain::Drain;
+use crate::engine::controllers::node_lifecycle::{MonitorPass, NodeLifecycle};
+use crate::engine::controllers::pod_autoscaler::Autoscaler;
+use crate::engine::controllers::pod_gc::PodGc;
 use crate::engine::controllers::quotas::Quotas;
 use crate::engine::controllers::taint_eviction::TaintEviction;
-use crate::ids::WorkloadId;
+use crate::engine::controllers::work_queue::WorkQueue;
+use crate::ids::{Controller, NodeId, PodId, WorkloadId};
 use crate::model::Model;
 use crate::objects::{Rollout, UpdateStrategy};
+use crate::parameters::Parameters;
+use crate::plan::{Plan, ZoneId};
+use crate::record::Balance;
 use crate::spec::Spec;
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The settings and state of the workload controllers: PodDisruptionBudgets, ResourceQuotas, tolerations, update
-/// strategies and CronJobs. Built from the model at the start of each run.
+/// The settings and state of the controllers: PodDisruptionBudgets, ResourceQuotas, tolerations, update strategies,
+/// CronJobs, autoscalers, the response to failed nodes, and each controller's queues. Built from the model at the start
+/// of each run.
 #[derive(Clone)]
 pub(crate) struct Controllers {
     pub(super) budgets: Arc<Budgets>,
@@ -31,6 +46,26 @@ pub(crate) struct Controllers {
     /// The syncs that are scheduled for later, by controller index and work queue key. Each value holds the time of the
     /// sync and the generation of the controller manager leader that scheduled it.
     pub(super) delayed_syncs: BTreeMap<(usize, u32), (SimTime, u32)>,
+    /// The HorizontalPodAutoscaler of each workload. The entry is unused for a workload without one.
+    pub(super) pod_autoscalers: Vec<Autoscaler>,
+    pub(super) node_lifecycle: NodeLifecycle,
+    /// The results of the node lifecycle controller's last check of all nodes. They are kept so that the next check can
+    /// reuse the allocated memory.
+    pub(super) last_node_health_check: MonitorPass,
+    /// The pods that the node lifecycle controller still has to mark unready, by node.
+    pub(super) pods_to_mark_unready: Vec<(NodeId, Vec<PodId>)>,
+    /// The next time at which the node lifecycle controller polls its queues of nodes to taint.
+    pub(super) next_taint_poll: Option<SimTime>,
+    pub(super) cloud_node_controller: CloudNodes,
+    pub(super) pod_gc: PodGc,
+    pub(super) kubectl_drain: Drain,
+    /// The API client of each controller, with its queued requests.
+    pub(super) clients: [ControllerClient<(ApiOp, Cause)>; Controller::COUNT],
+    /// The controllers' work queues.
+    pub(super) work_queues: [WorkQueue; Controller::COUNT],
+    /// The pods whose latest endpoint change has not reached all kube-proxies. Each pod is paired with the zones that
+    /// missed the change.
+    pub(super) unpropagated_endpoint_changes: Vec<(ZoneSet, PodId)>,
 }
 
 impl Controllers {
@@ -44,7 +79,90 @@ impl Controllers {
             argo_rollout_progress: BTreeMap::new(),
             stable_revisions: BTreeMap::new(),
             delayed_syncs: BTreeMap::new(),
+            pod_autoscalers: vec![Autoscaler::default(); model.deployments.len()],
+            node_lifecycle: NodeLifecycle::new(&model.parameters.node_lifecycle, model.cluster.zones.len()),
+            last_node_health_check: MonitorPass::default(),
+            pods_to_mark_unready: Vec::new(),
+            next_taint_poll: None,
+            cloud_node_controller: CloudNodes::default(),
+            pod_gc: PodGc::new(model.parameters.controllers.pod_gc_quarantine),
+            kubectl_drain: Drain::default(),
+            clients: Controller::ALL.map(|controller| new_controller_client(model, controller)),
+            work_queues: Controller::ALL.map(|controller| new_work_queue(model, controller)),
+            unpropagated_endpoint_changes: Vec::new(),
         }
+    }
+
+    pub(crate) fn node_lifecycle(&self) -> &NodeLifecycle {
+        &self.node_lifecycle
+    }
+
+    pub(crate) fn client(&self, controller: Controller) -> &ControllerClient<(ApiOp, Cause)> {
+        &self.clients[controller.index()]
+    }
+
+    /// Counts a request that bypasses the queue of a controller's client against the client's rate limit.
+    pub(crate) fn count_unqueued_request(&mut self, controller: Controller, now: SimTime) {
+        self.clients[controller.index()].count_unqueued_request(now);
+    }
+
+    /// Returns the ordinal that seeds the delay of the next watch event for a key of a controller's work queue.
+    pub(crate) fn take_watch_event_number(&mut self, controller: Controller, key: u32) -> u64 {
+        self.work_queues[controller.index()].next_draw(key)
+    }
+
+    /// Returns the ordinal that seeds the delay of the watch event for a node's next heartbeat.
+    pub(crate) fn take_heartbeat_number(&mut self, node: NodeId) -> u64 {
+        self.node_lifecycle.next_heartbeat_number(node)
+    }
+
+    pub(crate) fn on_node_added(&mut self, zone: ZoneId) {
+        self.node_lifecycle.add(zone);
+    }
+
+    pub(crate) fn record_heartbeat(&mut self, node: NodeId, committed_at: SimTime, observed_at: SimTime) {
+        self.node_lifecycle.record_heartbeat(node, committed_at, observed_at);
+    }
+
+    pub(crate) fn record_ready_condition(&mut self, node: NodeId, ready: Option<Ready>) {
+        self.node_lifecycle.record_ready_condition(node, ready);
+    }
+
+    /// Queues the Node object of a terminated instance for deletion by the cloud node lifecycle controller.
+    pub(crate) fn queue_node_deletion(&mut self, node: NodeId) {
+        self.cloud_node_controller.queue_deletion(node);
+    }
+
+    /// Tells the pod garbage collector that pods are bound to a node whose Node object was deleted.
+    pub(crate) fn record_orphaned_pods(&mut self, node: NodeId) {
+        self.pod_gc.record_node_deletion(node);
+    }
+
+    pub(crate) fn on_pod_finished(&mut self, pod: PodId, created: SimTime) {
+        self.pod_gc.record_terminated_pod(pod, created);
+    }
+
+    pub(crate) fn on_pod_removed(&mut self, pod: PodId, created: SimTime) {
+        self.pod_gc.forget_pod(pod, created);
+    }
+
+    pub(crate) fn conservation_checks(&self, plan: &Plan, cluster: &ClusterState) -> Vec<Balance> {
+        let mut balances = Vec::new();
+        for (zone, planned) in (0..).zip(&plan.cluster.zones) {
+            balances
+                .push(self.node_lifecycle.taint_balance(ZoneId(zone), format!("nodes to taint in {}", planned.name)));
+        }
+        let is_reported = |controller: &Controller| match controller {
+            Controller::StatefulSet | Controller::AttachDetach => !cluster.stateful_sets.is_empty(),
+            Controller::Job => !cluster.jobs.is_empty(),
+            _ => true,
+        };
+        for controller in Controller::ALL.into_iter().filter(is_reported) {
+            let name = controller.name();
+            balances.push(self.clients[controller.index()].balance(format!("requests of the {name}")));
+            balances.push(self.work_queues[controller.index()].balance(format!("work queue of the {name}")));
+        }
+        balances
     }
 
     pub(super) fn stable_revision(&self, workload: WorkloadId) -> u32 {
@@ -80,5 +198,37 @@ impl Controllers {
     pub(super) fn pod_available_at(&self, now: SimTime, pod: &Pod) -> Option<SimTime> {
         let since = pod.ready_since.filter(|_| pod.is_ready())?;
         Some(since + self.rollout_settings_of(pod.deployment).min_ready).filter(|at| *at > now)
+    }
+}
+
+fn new_controller_client(plan: &Plan, controller: Controller) -> ControllerClient<(ApiOp, Cause)> {
+    let (rate, burst) = client_qps_and_burst(&plan.parameters, controller);
+    let controllers = &plan.parameters.controllers;
+    let client = ControllerClient::new(rate, burst, controllers.retry_backoff, controllers.pace);
+    match controller {
+        Controller::TaintEviction => client.with_workers(controllers.node_workers as u32),
+        Controller::PodGc | Controller::CloudNode => client.with_workers(1),
+        _ => client,
+    }
+}
+
+fn new_work_queue(plan: &Plan, controller: Controller) -> WorkQueue {
+    let controllers = &plan.parameters.controllers;
+    let (base, max) = (controllers.work_backoff_base, controllers.work_backoff_max);
+    let workers = match controller {
+        Controller::NodeLifecycle => controllers.node_workers,
+        Controller::DaemonSet => controllers.daemon_set_syncs,
+        Controller::AttachDetach => u64::from(u32::MAX), // Each volume has its own worker.
+        _ => controllers.concurrent_syncs,
+    };
+    WorkQueue::new(workers as u32, base, max)
+}
+
+/// Returns the QPS and burst of a controller's client.
+pub(crate) fn client_qps_and_burst(parameters: &Parameters, controller: Controller) -> (f64, u64) {
+    match controller {
+        Controller::Scheduler => (parameters.scheduler.qps, parameters.scheduler.burst),
+        Controller::Drain => (parameters.controllers.drain_qps, parameters.controllers.drain_burst),
+        _ => (parameters.controllers.qps, parameters.controllers.burst),
     }
 }

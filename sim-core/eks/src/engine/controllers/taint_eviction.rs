@@ -15,6 +15,7 @@
 use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;
 use crate::engine::scheduler::framework::is_tolerated;
+use crate::engine::scheduler::state::Scheduler;
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::model::Model;
 use crate::plan::{Taint, TaintEffect, Toleration};
@@ -148,11 +149,17 @@ impl TaintEviction {
 
     /// Returns all NoExecute taints of a node: those of its node group, those imported from a cluster dump, and those
     /// added during the run.
-    pub(super) fn no_execute_taints(&self, model: &Model, cluster: &ClusterState, node: NodeId) -> Vec<Taint> {
+    pub(super) fn no_execute_taints(
+        &self,
+        model: &Model,
+        cluster: &ClusterState,
+        scheduler: &Scheduler,
+        node: NodeId,
+    ) -> Vec<Taint> {
         let group = model.cluster.node_groups.get(cluster.nodes[node.index()].group.index());
         let group_taints = group.into_iter().flat_map(|group| &group.taints);
         let imported_taints =
-            cluster.index_in_cluster_dump(node).into_iter().flat_map(|index| &model.objects.nodes[index].taints);
+            scheduler.index_in_cluster_dump(node).into_iter().flat_map(|index| &model.objects.nodes[index].taints);
         let all = group_taints.chain(imported_taints).chain(self.added_taints(node));
         all.filter(|taint| taint.effect == TaintEffect::NoExecute).cloned().collect()
     }

@@ -7,7 +7,8 @@ use crate::engine::controllers::budget_view::BudgetView;
 use crate::engine::controllers::budgets::EvictionRefusal;
 use crate::engine::controllers::job::Phase;
 use crate::engine::controllers::state::Controllers;
-use crate::engine::metrics::timeline::{InvolvedObjects, Message, Timeline};
+use crate::engine::metrics::Metrics;
+use crate::engine::metrics::timeline::{InvolvedObjects, Message};
 use crate::ids::{NodeId, PodId, VolumeId, WorkloadId};
 use crate::model::Model;
 use crate::plan::ZoneId;
@@ -21,13 +22,13 @@ pub(crate) struct EventRecorder<'a> {
     pub(super) model: &'a Model,
     pub(super) cluster: &'a mut ClusterState,
     pub(super) controllers: &'a Controllers,
-    pub(super) timeline: &'a mut Timeline,
+    pub(super) metrics: &'a mut Metrics,
 }
 
 impl EventRecorder<'_> {
     /// Records that an eviction was refused, and names the PodDisruptionBudget that refused it.
     pub(super) fn record_refused_eviction(&mut self, now: SimTime, pod: PodId) {
-        let view = BudgetView { model: self.model, cluster: self.cluster, controllers: self.controllers };
+        let view = BudgetView::new(self.model, self.cluster, self.controllers, self.metrics);
         let state = &self.cluster.pods[pod.index()];
         // By the time the response arrives, the budget may allow evictions again. In that case, attribute the refusal
         // to the first budget that selects the pod.
@@ -55,7 +56,7 @@ impl EventRecorder<'_> {
             };
             Message::from(format!("cannot evict {name} pod: {reason}")).with_reason(reason)
         };
-        self.timeline.record(now, Weight::Step, cause, EventKind::PodRefused, state.deployment, message);
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodRefused, state.deployment, message);
     }
 
     /// Records that a node is marked NotReady. Returns the new event, which is the cause of later events on the node.
@@ -81,7 +82,7 @@ impl EventRecorder<'_> {
             ),
             false => (Weight::Step, EventKind::NodeNotReady, format!("node in {name} is NotReady")),
         };
-        self.timeline.record(now, weight, cause, kind, zone, || text).or(cause)
+        self.metrics.timeline.record(now, weight, cause, kind, zone, || text).or(cause)
     }
 
     /// Returns whether a change of a zone's disruption state is part of normal operation, and not a sign of a failure.
@@ -90,7 +91,7 @@ impl EventRecorder<'_> {
     pub(super) fn is_zone_state_change_expected(&self, zone: ZoneId, is_recovery: bool) -> bool {
         if is_recovery {
             let disruptions = [EventKind::ZoneFull, EventKind::ZonePartial];
-            return self.timeline.weight_of_latest_event(zone, &disruptions) == Some(Weight::Detail);
+            return self.metrics.timeline.weight_of_latest_event(zone, &disruptions) == Some(Weight::Detail);
         }
         let mut not_ready_nodes =
             self.cluster.nodes.iter().filter(|node| node.zone == zone && node.ready() != Some(Ready::True));
@@ -110,7 +111,7 @@ impl EventRecorder<'_> {
         };
         let cause = state.story;
         let involved = InvolvedObjects::from(self.cluster.volumes.at(id).deployment).with_dedup_key(u64::from(id.0));
-        let event = self.timeline.record(now, Weight::Step, cause, EventKind::VolumeWait, involved, text);
+        let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::VolumeWait, involved, text);
         self.cluster.volumes.at_mut(id).story = event.or(cause);
     }
 
@@ -124,7 +125,7 @@ impl EventRecorder<'_> {
         let text = || format!("the volume of {name} is force-detached: {reason}");
         let cause = self.cluster.volumes.at(id).story;
         let involved = InvolvedObjects::from(self.cluster.volumes.at(id).deployment).with_dedup_key(u64::from(id.0));
-        let event = self.timeline.record(now, Weight::Step, cause, EventKind::VolumeForced, involved, text);
+        let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::VolumeForced, involved, text);
         self.cluster.volumes.at_mut(id).story = event.or(cause);
     }
 
@@ -134,7 +135,7 @@ impl EventRecorder<'_> {
         let name = self.model.workload_name(state.deployment.index());
         let text = || format!("Multi-Attach error for {name} pod: its volume is in use on another node");
         let (cause, workload) = (state.story, state.deployment);
-        let event = self.timeline.record(now, Weight::Step, cause, EventKind::VolumeWait, workload, text);
+        let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::VolumeWait, workload, text);
         self.cluster.pods[pod.index()].way.kept_by = event;
     }
 
@@ -152,19 +153,20 @@ impl EventRecorder<'_> {
         let downtime = format_elapsed(now.saturating_since(loss.since));
         let text = || format!("{name}-{ordinal} is Ready again in {zone}, {downtime} after it was lost");
         let subject = InvolvedObjects::from(state.deployment).with_dedup_key(u64::from(ordinal));
-        self.timeline.record(now, Weight::Turn, cause, EventKind::StatefulBack, subject, text);
+        self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::StatefulBack, subject, text);
     }
 
     /// Records that a rolling update has completed.
     pub(super) fn record_rollout_completed(&mut self, now: SimTime, workload: WorkloadId, started_at: SimTime) {
-        let duration = now.saturating_since(self.cluster.metrics.refused_changes.rollout_due_at(workload, started_at));
-        self.cluster.metrics.refused_changes.on_rollout_completed(workload);
-        self.cluster.metrics.on_rollout_completed(duration);
+        let duration =
+            now.saturating_since(self.metrics.cluster().refused_changes.rollout_due_at(workload, started_at));
+        self.metrics.cluster_mut().refused_changes.on_rollout_completed(workload);
+        self.metrics.cluster_mut().on_rollout_completed(duration);
         let (name, cause) =
             (self.model.workload_name(workload.index()), self.cluster.deployments[workload.index()].story);
         let message = || format!("rolling update of {name} completes after {}", format_elapsed(duration));
         let subject = InvolvedObjects::from(workload);
-        self.timeline.record(now, Weight::Turn, cause, EventKind::DeploymentRolledOut, subject, message);
+        self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::DeploymentRolledOut, subject, message);
     }
 
     /// Records that a Job has completed or failed.
@@ -179,13 +181,13 @@ impl EventRecorder<'_> {
             ),
             _ => (EventKind::JobComplete, format!("Job {name} completes after {duration}")),
         };
-        self.timeline.record(now, Weight::Turn, cause, kind, id, || text);
+        self.metrics.timeline.record(now, Weight::Turn, cause, kind, id, || text);
     }
 
     /// Records that `concurrencyPolicy: Forbid` delays a CronJob's next Job.
     pub(super) fn record_job_delayed_by_forbid_policy(&mut self, now: SimTime, due: WorkloadId, active: WorkloadId) {
         let [due_name, active_name] = [due, active].map(|job| self.model.workload_name(job.index()));
         let text = || format!("Job {due_name} is not created while {active_name} is active (concurrencyPolicy Forbid)");
-        self.timeline.record(now, Weight::Step, None, EventKind::JobHeld, active, text);
+        self.metrics.timeline.record(now, Weight::Step, None, EventKind::JobHeld, active, text);
     }
 }

@@ -208,7 +208,7 @@ impl World {
         let message =
             || format!("the Auto Scaling group for {name} launches {}", counted(desired as usize, "instance"));
         let event = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::CreationLaunches, id, message);
-        self.cluster.node_groups[group].set_initial_desired_size(desired, event);
+        self.ec2.set_initial_desired_size(GroupId(group as u16), desired, event);
         self.reconcile_node_group(now, id, calendar);
         if managed {
             self.cluster_creation_mut().start_phase(
@@ -241,7 +241,7 @@ impl World {
             let check = self.cluster_creation_mut().count_response(task);
             return self.task_runner(now, task, calendar).schedule_node_check(check);
         }
-        let reason = match self.cluster.node_groups[group].instance_count() < desired {
+        let reason = match self.ec2.node_groups()[group].instance_count() < desired {
             true => {
                 let zones = &self.model.cluster.node_groups[group].zones;
                 let (_, missing) = self.ec2_capacity().explain_launch_failure(GroupId(group as u16), zones);
@@ -250,7 +250,7 @@ impl World {
             false => "NodeCreationFailure: instances failed to join the kubernetes cluster".to_owned(),
         };
         self.task_runner(now, task, calendar).roll_back(reason);
-        self.cluster.node_groups[group].clear_desired_size();
+        self.ec2.clear_desired_size(GroupId(group as u16));
         self.reconcile_node_group(now, GroupId(group as u16), calendar);
     }
 
@@ -271,7 +271,7 @@ impl World {
                     "complete, waiting for eksctl's next poll".to_owned(),
                 );
             }
-            CreationAction::FargateProfile { name } => self.cluster.fargate.activate_profile(&self.model, name),
+            CreationAction::FargateProfile { name } => self.fargate.activate_profile(&self.model, name),
             CreationAction::Addon { is_awaited: false, .. } | CreationAction::OidcProvider => {
                 self.finish_eksctl_task(now, task, Ok(()), calendar)
             }

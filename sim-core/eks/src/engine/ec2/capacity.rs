@@ -3,6 +3,7 @@
 use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Instance, Node};
+use crate::engine::ec2::state::Ec2;
 use crate::engine::faults::state::{ActiveFault, Faults};
 use crate::engine::metrics::timeline::Message;
 use crate::engine::network::state::Network;
@@ -19,6 +20,7 @@ use crate::record::SUBNET_IS_FULL;
 pub(crate) struct Ec2Capacity<'a> {
     pub(super) model: &'a Model,
     pub(super) cluster: &'a ClusterState,
+    pub(super) ec2: &'a Ec2,
     pub(super) zones: &'a Zones,
     pub(super) network: &'a Network,
     pub(super) faults: &'a Faults,
@@ -54,7 +56,7 @@ impl Ec2Capacity<'_> {
                 |node: &&Node| node.group == group && !node.is_cordoned() && node.instance() != Instance::Terminated;
             let instances = self.cluster.nodes.iter().filter(is_in_service);
             let on_demand = instances.filter(|node| !cluster.offering(node.offering).spot).count() as u32;
-            on_demand >= mix.on_demand_of(self.cluster.node_groups[group.index()].instance_count() + 1)
+            on_demand >= mix.on_demand_of(self.ec2.node_groups[group.index()].instance_count() + 1)
         });
         let offerings = (cluster.first_offering(group.index()).0..).map(OfferingId).zip(&config.offerings);
         let mut matching = offerings.filter(|(_, offering)| needs_spot.is_none_or(|spot| spot == offering.spot));
@@ -94,7 +96,7 @@ impl Ec2Capacity<'_> {
     /// Returns the zone that a managed node group avoids during a zonal shift. EKS also suspends the group's zone
     /// rebalancing during the shift.
     pub(super) fn zone_avoided_by_zonal_shift(&self, group: GroupId) -> Option<ZoneId> {
-        self.cluster.zonal_shift.away_from().filter(|_| self.model.cluster.node_groups[group.index()].managed)
+        self.network.zonal_shift().away_from().filter(|_| self.model.cluster.node_groups[group.index()].managed)
     }
 
     /// Returns whether a group's subnet in a zone has a free IP address. `group` is the index of a node group or of a

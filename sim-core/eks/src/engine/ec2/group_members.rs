@@ -2,6 +2,7 @@
 
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Instance, Node, Ready};
+use crate::engine::ec2::state::Ec2;
 use crate::ids::{GroupId, NodeId};
 use crate::model::Model;
 use crate::plan::ZoneId;
@@ -12,9 +13,9 @@ pub(super) fn is_in_service(node: &Node) -> bool {
 }
 
 /// Chooses the instance that a group removes to scale in.
-pub(super) fn choose_instance_to_remove(model: &Model, cluster: &ClusterState, group: GroupId) -> NodeId {
+pub(super) fn choose_instance_to_remove(model: &Model, cluster: &ClusterState, ec2: &Ec2, group: GroupId) -> NodeId {
     let is_member = |node: &Node| node.group == group && is_in_service(node);
-    let (zone, spot) = choose_zone_and_capacity_type_to_shrink(model, cluster, group, is_member);
+    let (zone, spot) = choose_zone_and_capacity_type_to_shrink(model, cluster, ec2, group, is_member);
     let is_match = |node: &Node| {
         let has_capacity_type = || spot.is_none_or(|spot| model.cluster.offering(node.offering).spot == spot);
         node.zone == zone && is_member(node) && has_capacity_type()
@@ -29,10 +30,11 @@ pub(super) fn choose_instance_to_remove(model: &Model, cluster: &ClusterState, g
 fn choose_zone_and_capacity_type_to_shrink(
     model: &Model,
     cluster: &ClusterState,
+    ec2: &Ec2,
     group: GroupId,
     is_member: impl Fn(&Node) -> bool,
 ) -> (ZoneId, Option<bool>) {
-    let balanced = || (cluster.node_groups[group.index()].zone_to_shrink(), None);
+    let balanced = || (ec2.node_groups[group.index()].zone_to_shrink(), None);
     let config = &model.cluster.node_groups[group.index()];
     let Some(mix) = config.mix else { return balanced() };
     let is_spot = |node: &Node| model.cluster.offering(node.offering).spot;

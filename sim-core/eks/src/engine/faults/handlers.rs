@@ -95,7 +95,7 @@ impl World {
                     | Prerequisite::FargatePodStarts
                     | Prerequisite::PodStarts
             ) {
-                self.cluster.service_graph.on_fault_without_traffic();
+                self.metrics.on_fault_without_traffic();
             }
         }
         if let Some(ends_at) = ends_at {

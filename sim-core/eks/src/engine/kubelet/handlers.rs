@@ -16,6 +16,14 @@ use crate::engine::world::World;
 impl World {
     #[inline]
     fn kubelet_view(&self) -> KubeletView<'_> {
-        KubeletView { model: &self.model, key: self.key, cluster: &self.cluster, faults: &self.faults }
+        KubeletView {
+            model: &self.model,
+            key: self.key,
+            cluster: &self.cluster,
+            kubelets: &self.kubelets,
+            scheduler: &self.scheduler,
+            fargate: &self.fargate,
+            faults: &self.faults,
+        }
     }
 }

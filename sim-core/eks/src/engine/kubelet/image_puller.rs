@@ -3,6 +3,7 @@
 use super::image_store::PullSize;
 use super::pod_startup::PodStartup;
 use crate::engine::cluster::ClusterState;
+use crate::engine::kubelet::state::Kubelets;
 use crate::engine::metrics::Metrics;
 use crate::ids::{ImageId, PodId};
 use crate::model::Model;
@@ -19,6 +20,7 @@ pub(crate) struct ImagePuller<'a> {
     pub(super) model: &'a Model,
     pub(super) key: RunKey,
     pub(super) cluster: &'a mut ClusterState,
+    pub(super) kubelets: &'a mut Kubelets,
     pub(super) metrics: &'a mut Metrics,
 }
 
@@ -29,7 +31,7 @@ impl ImagePuller<'_> {
         let state = &mut self.cluster.pods[pod.index()];
         let mut draw = self.key.draw(PULL_SPEED_STREAM, state.entity(), state.next_draw());
         let parameters = &self.model.parameters.image;
-        let mib = self.cluster.images.image(image).size_mib.unwrap_or(parameters.size_mib);
+        let mib = self.kubelets.images.image(image).size_mib.unwrap_or(parameters.size_mib);
         let slowdown_factor = pull_slowdown_factor(parameters.slowest_share, draw.normal());
         let (download, layers) = (mib as f64 * BYTES_PER_MIB * slowdown_factor, parameters.layers as f64);
         let unpacked = download * parameters.unpacked;
@@ -40,7 +42,7 @@ impl ImagePuller<'_> {
     /// `StartupDurations::registry_latency`. A retry, or a pull that follows an init container, draws a new random
     /// value.
     pub(super) fn draw_registry_latency(&mut self, pod: PodId) -> SimDuration {
-        let progress = self.cluster.image_stores.progress_of(pod);
+        let progress = self.kubelets.image_stores.progress_of(pod);
         if progress.failures == 0 && progress.inits == 0 {
             return PodStartup { model: self.model, key: self.key, pod: &self.cluster.pods[pod.index()] }
                 .draw_durations()
@@ -54,7 +56,7 @@ impl ImagePuller<'_> {
     /// Counts a failed attempt to start a pod, and returns the delay until the next attempt. The kubelet retries at its
     /// first sync of the pod after the exponential backoff has expired.
     pub(super) fn count_failure_and_draw_backoff(&mut self, pod: PodId) -> SimDuration {
-        let progress = self.cluster.image_stores.progress(pod);
+        let progress = self.kubelets.image_stores.progress(pod);
         let doublings = u32::from(progress.failures).min(20);
         progress.failures = progress.failures.saturating_add(1);
         if progress.failures == 1 {
@@ -74,7 +76,7 @@ impl ImagePuller<'_> {
 
     /// Records a pull in the timeline, if the image has a configured size.
     pub(super) fn record_pull(&mut self, now: SimTime, pod: PodId, image: ImageId) {
-        let details = self.cluster.images.image(image);
+        let details = self.kubelets.images.image(image);
         let Some(size) = details.size_mib else { return };
         let state = &self.cluster.pods[pod.index()];
         let name =

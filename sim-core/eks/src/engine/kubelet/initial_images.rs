@@ -3,7 +3,7 @@
 //! A node has the images of its initial pods. A node without a route to the internet can have pulled only from Amazon
 //! ECR, so a pod that needs another registry has not started there.
 
-use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::initial_state::InitialState;
 use crate::engine::network::vpc::Vpc;
 use crate::ids::{PodId, WorkloadId};
 use crate::model::Model;
@@ -37,17 +37,17 @@ pub fn workloads_needing_internet(model: &Model) -> Vec<bool> {
     needs_internet
 }
 
-impl ClusterState {
+impl InitialState {
     /// Adds the images of each initial pod to its node. If the node cannot pull the images, the pod is put back into
     /// ContainerCreating. `needs_internet` comes from [`workloads_needing_internet`].
     pub(crate) fn pull_initial_images(&mut self, model: &Model, vpc: &Vpc, needs_internet: &[bool]) {
-        for pod in (0..self.pods.len() as u32).map(PodId) {
-            let state = &self.pods[pod.index()];
+        for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
+            let state = &self.cluster.pods[pod.index()];
             let (workload, is_pending) = (state.deployment, state.is_pending());
             let Some(node) = state.node else { continue };
-            let host = &mut self.nodes[node.index()];
+            let host = &mut self.cluster.nodes[node.index()];
             if !needs_internet[workload.index()] || vpc.access_of_nodes(model, host.group.index(), host.zone).internet {
-                self.images.needed_by(workload).iter().for_each(|image| host.add_image((*image, 0)));
+                self.kubelets.images.needed_by(workload).iter().for_each(|image| host.add_image((*image, 0)));
             } else if !is_pending {
                 self.reset_to_container_creating(pod);
             }

@@ -28,7 +28,7 @@ impl KubeletView<'_> {
     pub(super) fn eviction_and_oom_thresholds(&self, node: NodeId) -> [u64; 2] {
         if self.cluster.is_micro_vm(node) {
             let pod = self.cluster.nodes[node.index()].pods().first();
-            let size = pod.and_then(|pod| self.cluster.fargate.size_of(self.cluster.pods[pod.index()].deployment));
+            let size = pod.and_then(|pod| self.fargate.launcher().size_of(self.cluster.pods[pod.index()].deployment));
             let usable =
                 size.map(|size| size.memory_mib.saturating_sub(self.model.parameters.cost.fargate_overhead_mib));
             // A Fargate pod may use all of the usable memory. It is killed at one byte more.
@@ -63,9 +63,9 @@ impl KubeletView<'_> {
     }
 
     pub(super) fn memory_usage(&self, pod: PodId) -> MemoryUsage {
-        let request = self.cluster.placement.requests_of(self.cluster.pods[pod.index()].deployment)[1];
+        let request = self.scheduler.cache().requests_of(self.cluster.pods[pod.index()].deployment)[1];
         let usage =
-            self.cluster.pod_memory.usage_of(pod).unwrap_or(MemoryUsage::steady(mib_to_bytes(request.unsigned_abs())));
+            self.kubelets.pod_memory.usage_of(pod).unwrap_or(MemoryUsage::steady(mib_to_bytes(request.unsigned_abs())));
         usage.plus(mib_to_bytes(self.faults.pod_stress_demand(self.cluster, pod, SimTime::MAX).memory_mib))
     }
 
@@ -88,7 +88,7 @@ impl KubeletView<'_> {
             MemoryConsumer {
                 pod,
                 uses: self.memory_usage(pod),
-                requests: mib_to_bytes(self.cluster.placement.requests_of(state.deployment)[1].unsigned_abs()),
+                requests: mib_to_bytes(self.scheduler.cache().requests_of(state.deployment)[1].unsigned_abs()),
                 limit: self.memory_limit(state.deployment),
                 priority: self.faults.pod_priority(self.model, state),
                 is_leaving: state.object() != PodObjectState::Bound || state.containers() == Containers::Stopping,

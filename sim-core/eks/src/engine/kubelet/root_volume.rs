@@ -124,7 +124,7 @@ pub(super) struct NodeDisk<'a> {
 impl<'a> KubeletView<'a> {
     /// Returns a node's root volume, or `None` if its contents are not tracked.
     pub(super) fn disk(&self, now: SimTime, node: NodeId) -> Option<NodeDisk<'a>> {
-        let volumes = &self.cluster.root_volumes;
+        let volumes = &self.kubelets.root_volumes;
         let usage = volumes.usage.as_deref().filter(|_| !self.cluster.is_micro_vm(node))?;
         let volume = *volumes.volumes.get(&self.cluster.nodes[node.index()].offering)?;
         Some(NodeDisk { view: *self, usage, volume, node, now })
@@ -173,14 +173,14 @@ impl NodeDisk<'_> {
         if !storage.is_used() || !has_running_containers(state) && state.containers() != Containers::Restarting {
             return 0;
         }
-        let since = self.view.cluster.root_volumes.writing_since.get(&pod).copied().unwrap_or(self.now);
+        let since = self.view.kubelets.root_volumes.writing_since.get(&pod).copied().unwrap_or(self.now);
         let hours = self.now.saturating_since(since).as_secs_f64() / 3600.0;
         storage.used_mib.saturating_add((storage.mib_per_hour as f64 * hours) as u64)
     }
 
     /// Returns the used space in MiB, with each unfinished pull weighted by `share`, given the part that is unpacked.
     fn used_mib_with(&self, share: fn(f64) -> f64) -> u64 {
-        let pulls = self.view.cluster.image_stores.unpacked_shares(self.node, self.now);
+        let pulls = self.view.kubelets.image_stores.unpacked_shares(self.node, self.now);
         let pulls = pulls.into_iter().filter(|(image, _)| !self.cached_images().contains(image));
         let pulls = pulls.map(|((image, _), unpacked)| (self.usage.image_mib(image) as f64 * share(unpacked)) as u64);
         let images = self.cached_images().iter().map(|(image, _)| self.usage.image_mib(*image));
@@ -228,13 +228,19 @@ impl NodeDisk<'_> {
         let cluster = self.view.cluster;
         let needs = |pod: &PodId, (image, revision): ImageKey| {
             let state = &cluster.pods[pod.index()];
-            let needed_revision = if image == cluster.images.own(state.deployment) { state.revision } else { 0 };
+            let needed_revision =
+                if image == self.view.kubelets.images.own(state.deployment) { state.revision } else { 0 };
             state.containers() != Containers::Stopped
                 && revision == needed_revision
-                && cluster.images.needed_by(state.deployment).contains(&image)
+                && self.view.kubelets.images.needed_by(state.deployment).contains(&image)
         };
         let is_new = |image: ImageKey| {
-            cluster.root_volumes.pulled_at.get(&(self.node, image)).is_some_and(|at| self.now < *at + IMAGE_AGE_MIN)
+            self.view
+                .kubelets
+                .root_volumes
+                .pulled_at
+                .get(&(self.node, image))
+                .is_some_and(|at| self.now < *at + IMAGE_AGE_MIN)
         };
         let images = self.cached_images().iter().copied().filter(|image| self.usage.image_mib(image.0) > 0);
         images.filter(|image| !is_new(*image) && !self.pods().iter().any(|pod| needs(pod, *image))).collect()

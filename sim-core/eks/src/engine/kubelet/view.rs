@@ -4,7 +4,10 @@ use super::image_store::ImageKey;
 use super::pod_startup::PodStartup;
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Containers, PodObjectState};
+use crate::engine::fargate::state::FargateState;
 use crate::engine::faults::state::Faults;
+use crate::engine::kubelet::state::Kubelets;
+use crate::engine::scheduler::state::Scheduler;
 use crate::ids::{NodeId, PodId};
 use crate::model::Model;
 use crate::plan::Registry;
@@ -18,6 +21,9 @@ pub(crate) struct KubeletView<'a> {
     pub(super) model: &'a Model,
     pub(super) key: RunKey,
     pub(super) cluster: &'a ClusterState,
+    pub(super) kubelets: &'a Kubelets,
+    pub(super) scheduler: &'a Scheduler,
+    pub(super) fargate: &'a FargateState,
     pub(super) faults: &'a Faults,
 }
 
@@ -31,7 +37,7 @@ impl<'a> KubeletView<'a> {
     pub(super) fn can_start_after_sandbox(&self, pod: PodId, node: NodeId) -> bool {
         let state = &self.cluster.pods[pod.index()];
         let start = self.model.pod_start(state.deployment);
-        let main_image = (self.cluster.images.own(state.deployment), state.revision);
+        let main_image = (self.kubelets.images.own(state.deployment), state.revision);
         start.init_containers.is_empty()
             && !start.image.always
             && self.cluster.nodes[node.index()].has_image(main_image)
@@ -40,8 +46,8 @@ impl<'a> KubeletView<'a> {
     /// Returns the image that a pod needs next, and whether its pull policy is `Always`.
     pub(super) fn next_required_image(&self, pod: PodId) -> (ImageKey, bool) {
         let state = &self.cluster.pods[pod.index()];
-        let (images, workload) = (&self.cluster.images, state.deployment);
-        let init = self.cluster.image_stores.progress_of(pod).inits as usize;
+        let (images, workload) = (&self.kubelets.images, state.deployment);
+        let init = self.kubelets.image_stores.progress_of(pod).inits as usize;
         let main_image = images.own(workload);
         let init_count = self.model.pod_start(workload).init_containers.len();
         let id = if init < init_count { images.of_init(workload, init) } else { main_image };
@@ -50,7 +56,7 @@ impl<'a> KubeletView<'a> {
     }
 
     pub(super) fn registry_for(&self, pod: PodId, (image, _): ImageKey) -> Registry {
-        self.cluster.images.registry_for(self.model, self.cluster.pods[pod.index()].deployment, image)
+        self.kubelets.images.registry_for(self.model, self.cluster.pods[pod.index()].deployment, image)
     }
 
     /// Returns the running pods that a graceful node shutdown terminates. DaemonSet pods are excluded, because they run

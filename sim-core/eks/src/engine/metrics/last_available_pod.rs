@@ -2,6 +2,7 @@
 
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::Pod;
+use crate::engine::metrics::Metrics;
 use crate::engine::metrics::recovery::AvailabilityWait;
 use crate::model::Model;
 use crate::record::{LastPod, workload_metric_names, workloads_with_own_metrics};
@@ -13,6 +14,7 @@ use std::collections::BTreeMap;
 pub(crate) fn last_available_pods_by_metric(
     model: &Model,
     cluster: &ClusterState,
+    metrics: &Metrics,
     end: SimTime,
 ) -> BTreeMap<String, LastPod> {
     let overall = [
@@ -24,20 +26,26 @@ pub(crate) fn last_available_pods_by_metric(
         (recovery, AvailabilityWait::WorkloadRecovery(index))
     });
     let last_pod_of = |(metric_name, wait): (String, AvailabilityWait)| {
-        let is_unfinished = cluster.metrics.unfinished_metrics().contains(&metric_name);
-        let waiting = if is_unfinished { oldest_awaited_pod(model, cluster, wait, end) } else { None };
-        Some((metric_name, waiting.or_else(|| cluster.last_pod_of_longest_wait.get(&wait).cloned())?))
+        let is_unfinished = metrics.cluster.unfinished_metrics().contains(&metric_name);
+        let waiting = if is_unfinished { oldest_awaited_pod(model, cluster, metrics, wait, end) } else { None };
+        Some((metric_name, waiting.or_else(|| metrics.last_pod_of_longest_wait.get(&wait).cloned())?))
     };
     overall.into_iter().chain(per_workload).filter_map(last_pod_of).collect()
 }
 
 /// Returns the oldest pod that an unfinished recovery or scale-up is still waiting for.
-fn oldest_awaited_pod(model: &Model, cluster: &ClusterState, wait: AvailabilityWait, end: SimTime) -> Option<LastPod> {
-    let since = cluster.metrics.start_of_longest_wait_ending_at(wait, end)?;
+fn oldest_awaited_pod(
+    model: &Model,
+    cluster: &ClusterState,
+    metrics: &Metrics,
+    wait: AvailabilityWait,
+    end: SimTime,
+) -> Option<LastPod> {
+    let since = metrics.cluster.start_of_longest_wait_ending_at(wait, end)?;
     let is_included = |index: usize| match wait {
         AvailabilityWait::Recovery => true,
         AvailabilityWait::ScaleUp => {
-            cluster.metrics.workload_with_longest_scale_up().is_some_and(|workload| workload.index() == index)
+            metrics.cluster.workload_with_longest_scale_up().is_some_and(|workload| workload.index() == index)
         }
         AvailabilityWait::WorkloadRecovery(workload) => workload == index,
     };

@@ -6,6 +6,7 @@
 use crate::cause::TimelineEventId;
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Containers, PodObjectState};
+use crate::engine::metrics::Metrics;
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::objects::pod_wait_thresholds::{MIN_RECORDED_WAIT, NODE_WAIT_ATTRIBUTION_WINDOW};
 use crate::plan::{Plan, ZoneId};
@@ -350,14 +351,22 @@ fn insert_node_launch_phase(wait: &mut PodWait, launched: SimTime, schedulable_a
     wait.steps.push(WaitStep::new(starts_at, WaitPhase::NodeLaunch, None));
 }
 
-/// Reports that a pod has begun to pull images or to start its main container. The caller must pass the `phase`,
-/// because the pod's state is `Containers::Starting` in both cases.
-pub(crate) fn track_pod_startup_phase(cluster: &mut ClusterState, now: SimTime, pod: PodId, phase: WaitPhase) {
-    let state = &cluster.pods[pod.index()];
-    let is_starting = state.is_active() && state.containers() == Containers::Starting;
-    if is_starting && cluster.pod_wait_reasons.is_tracked(state.deployment) {
-        let waiting = waiting_pod(cluster, pod, phase);
-        cluster.pod_wait_reasons.advance_to_startup_phase(now, &waiting);
+impl Metrics {
+    /// Reports that a pod has begun to pull images or to start its main container. The caller must pass the `phase`,
+    /// because the pod's state is `Containers::Starting` in both cases.
+    pub(crate) fn track_pod_startup_phase(
+        &mut self,
+        cluster: &ClusterState,
+        now: SimTime,
+        pod: PodId,
+        phase: WaitPhase,
+    ) {
+        let state = &cluster.pods[pod.index()];
+        let is_starting = state.is_active() && state.containers() == Containers::Starting;
+        if is_starting && self.pod_wait_reasons.is_tracked(state.deployment) {
+            let waiting = waiting_pod(cluster, pod, phase);
+            self.pod_wait_reasons.advance_to_startup_phase(now, &waiting);
+        }
     }
 }
 

@@ -2,42 +2,66 @@
 
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::Pod;
+use crate::engine::metrics::Metrics;
 use crate::engine::metrics::service_outages::PodLoss;
+use crate::engine::network::zones::Zones;
 use crate::ids::{PodId, WorkloadId};
 use crate::record::ReplicaLoss;
 use sim_kernel::SimTime;
 
-/// Updates the outage tracking of a pod's Services after the pod has started or stopped serving. Call it only after the
-/// Deployment's count of serving pods has been updated.
-pub(crate) fn on_pod_serving_changed(cluster: &mut ClusterState, now: SimTime, pod: PodId, is_serving: bool) {
-    let state = &cluster.pods[pod.index()];
-    let (workload, loss) =
-        (state.deployment, if is_serving { None } else { classify_replica_loss(cluster, state, now) });
-    cluster.service_outages.update(now, workload, &cluster.deployments, loss);
-    let (collector, workloads) = cluster.service_graph_and_workloads();
-    collector.on_serving_changed(now, pod, workloads, loss);
-}
+impl Metrics {
+    /// Updates the outage tracking of a pod's Services after the pod has started or stopped serving. Call it only
+    /// after the Deployment's count of serving pods has been updated.
+    pub(crate) fn on_pod_serving_changed(
+        &mut self,
+        cluster: &ClusterState,
+        zones: &Zones,
+        now: SimTime,
+        pod: PodId,
+        is_serving: bool,
+    ) {
+        let state = &cluster.pods[pod.index()];
+        let (workload, loss) =
+            (state.deployment, if is_serving { None } else { classify_replica_loss(cluster, zones, state, now) });
+        self.service_outages.update(now, workload, &cluster.deployments, loss);
+        let (collector, workloads) = self.service_graph_and_workloads(cluster, zones);
+        collector.on_serving_changed(now, pod, workloads, loss);
+    }
 
-/// Tells a store that one of its pods has changed while it does not serve. That may trigger a failover.
-pub(crate) fn on_idle_pod_changed(cluster: &mut ClusterState, now: SimTime, workload: WorkloadId) {
-    if cluster.service_graph.stores().has_members_in(workload.index()) {
-        let (collector, workloads) = cluster.service_graph_and_workloads();
-        collector.on_store_pod_changed(now, workload, workloads);
+    /// Tells a store that one of its pods has changed while it does not serve. That may trigger a failover.
+    pub(crate) fn on_idle_pod_changed(
+        &mut self,
+        cluster: &ClusterState,
+        zones: &Zones,
+        now: SimTime,
+        workload: WorkloadId,
+    ) {
+        if self.service_graph.stores().has_members_in(workload.index()) {
+            let (collector, workloads) = self.service_graph_and_workloads(cluster, zones);
+            collector.on_store_pod_changed(now, workload, workloads);
+        }
+    }
+
+    /// Tells the service graph that a terminating pod refuses connections, although it is still an endpoint.
+    #[cold]
+    pub(crate) fn on_port_closed(
+        &mut self,
+        cluster: &ClusterState,
+        zones: &Zones,
+        now: SimTime,
+        pod: PodId,
+        generation: u32,
+    ) {
+        let state = &cluster.pods[pod.index()];
+        let is_counted = state.generation() == generation && (state.is_service_endpoint() || !state.is_daemon());
+        if is_counted && let Some(loss) = classify_replica_loss(cluster, zones, state, now) {
+            let (collector, workloads) = self.service_graph_and_workloads(cluster, zones);
+            collector.on_port_closed(pod, workloads, loss);
+        }
     }
 }
 
-/// Tells the service graph that a terminating pod refuses connections, although it is still an endpoint.
-#[cold]
-pub(crate) fn on_port_closed(cluster: &mut ClusterState, now: SimTime, pod: PodId, generation: u32) {
-    let state = &cluster.pods[pod.index()];
-    let is_counted = state.generation() == generation && (state.is_service_endpoint() || !state.is_daemon());
-    if is_counted && let Some(loss) = classify_replica_loss(cluster, state, now) {
-        let (collector, workloads) = cluster.service_graph_and_workloads();
-        collector.on_port_closed(pod, workloads, loss);
-    }
-}
-
-fn classify_replica_loss(cluster: &ClusterState, pod: &Pod, at: SimTime) -> Option<PodLoss> {
+fn classify_replica_loss(cluster: &ClusterState, zones: &Zones, pod: &Pod, at: SimTime) -> Option<PodLoss> {
     let (workload, id) = (pod.deployment, pod.node?);
     let (node, deployment) = (&cluster.nodes[id.index()], &cluster.deployments[workload.index()]);
     let is_updating = match cluster.stateful_set_index(workload) {
@@ -47,7 +71,7 @@ fn classify_replica_loss(cluster: &ClusterState, pod: &Pod, at: SimTime) -> Opti
     };
     let reason = if !node.is_running() {
         ReplicaLoss::NodeDown
-    } else if pod.is_cut_off && !cluster.partitioned_zones.contains(node.zone) {
+    } else if pod.is_cut_off && !zones.partitioned_zones().contains(node.zone) {
         ReplicaLoss::SubnetDisrupted
     } else if pod.is_cut_off {
         ReplicaLoss::ZoneCutOff

@@ -8,6 +8,7 @@
 //! - If the input does not give a subnet's size, the initial nodes and pods in that subnet always get addresses.
 
 use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::initial_state::InitialState;
 use crate::engine::cluster::pod::Pod;
 use crate::engine::network::interfaces::Interfaces;
 use crate::engine::network::vpc_cni::{AddressPool, PoolSettings, subnet_index_in_zone};
@@ -40,13 +41,13 @@ pub enum AddressLimit {
 /// Counts the pods that have no IP address at the start of a run, grouped by the limit that they hit. The pods are
 /// placed on nodes once, with a fixed seed.
 pub fn pods_without_address_at_start(model: &Model) -> BTreeMap<AddressLimit, u32> {
-    let cluster = ClusterState::example_steady_state(model);
+    let InitialState { cluster, ip_address_pools, .. } = InitialState::example_steady_state(model);
     let mut pods = BTreeMap::new();
     for id in cluster.pods.iter().filter(|pod| cluster.lacks_initial_address(model, pod)).filter_map(|pod| pod.node) {
         let node = &cluster.nodes[id.index()];
         let (group, settings) = (node.group.index(), address_pool_settings(model, node.offering));
         let (max_pods, addresses) = (settings.max_pods, settings.max_addresses());
-        let limit = match cluster.ip_address_pools[id.index()].used() == addresses {
+        let limit = match ip_address_pools[id.index()].used() == addresses {
             true => AddressLimit::Node { group, max_pods, addresses },
             false => AddressLimit::Subnet(subnet_index_in_zone(&model.cluster, group, node.zone)),
         };
@@ -71,67 +72,72 @@ pub(crate) fn initial_node_limits_by_subnet(plan: &Plan, subnets: &Interfaces) -
 }
 
 impl ClusterState {
-    /// Returns whether a node group or Fargate profile has an IP address in `zone` for one more initial node.
-    pub(crate) fn has_address_for_initial_node(&self, plan: &Plan, group: usize, zone: ZoneId) -> bool {
-        self.initial_node_addresses_left[subnet_index_in_zone(&plan.cluster, group, zone)] > 0
-    }
-
-    /// Counts the primary IP address of an initial node against its subnet.
-    pub(crate) fn reserve_address_for_initial_node(&mut self, plan: &Plan, group: usize, zone: ZoneId) {
-        let free = &mut self.initial_node_addresses_left[subnet_index_in_zone(&plan.cluster, group, zone)];
-        *free = free.saturating_sub(1);
-    }
-
     /// Returns whether an initial pod has a node, but got no IP address there.
     pub(crate) fn lacks_initial_address(&self, model: &Model, pod: &Pod) -> bool {
         let is_ipv4 = model.pods_use_vpc_ipv4();
         let needs_address = is_ipv4 && !pod.has_fargate_profile() && !self.uses_host_network(pod);
         needs_address && pod.node.is_some() && pod.is_pending() && pod.eni.is_none()
     }
+}
+
+impl InitialState {
+    /// Returns whether a node group or Fargate profile has an IP address in `zone` for one more initial node.
+    pub(crate) fn has_address_for_initial_node(&self, plan: &Plan, group: usize, zone: ZoneId) -> bool {
+        self.node_addresses_left[subnet_index_in_zone(&plan.cluster, group, zone)] > 0
+    }
+
+    /// Counts the primary IP address of an initial node against its subnet.
+    pub(crate) fn reserve_address_for_initial_node(&mut self, plan: &Plan, group: usize, zone: ZoneId) {
+        let free = &mut self.node_addresses_left[subnet_index_in_zone(&plan.cluster, group, zone)];
+        *free = free.saturating_sub(1);
+    }
 
     /// Assigns IP addresses to the nodes and pods that exist at the start of the run. A pod that gets no address is put
     /// back into ContainerCreating.
     pub(crate) fn assign_initial_addresses(&mut self, model: &Model, subnets: &mut Interfaces) {
+        self.ip_address_pools = vec![AddressPool::new(SimTime::ZERO); self.cluster.nodes.len()];
         let was_seen_running = self.pods_started_in_dump(model);
-        let pool_of = |cluster: &Self, node: NodeId| {
+        let pool_of = |cluster: &ClusterState, node: NodeId| {
             let node = &cluster.nodes[node.index()];
             (
                 subnet_index_in_zone(&model.cluster, node.group.index(), node.zone),
                 address_pool_settings(model, node.offering),
             )
         };
-        let mut nodes: Vec<NodeId> = (0..self.node_count()).map(NodeId).collect();
-        nodes.iter().for_each(|node| subnets.charge(pool_of(self, *node).0, 1));
+        let mut nodes: Vec<NodeId> = (0..self.cluster.node_count()).map(NodeId).collect();
+        nodes.iter().for_each(|node| subnets.charge(pool_of(&self.cluster, *node).0, 1));
         let is_ipv4 = model.pods_use_vpc_ipv4();
-        nodes.retain(|node| is_ipv4 && self.nodes[node.index()].has_network() && !self.is_micro_vm(*node));
+        nodes.retain(|node| {
+            is_ipv4 && self.cluster.nodes[node.index()].has_network() && !self.cluster.is_micro_vm(*node)
+        });
 
         let mut remaining_pods = Vec::new();
         for &node in &nodes {
-            let (subnet, settings) = pool_of(self, node);
-            let mut pods = self.nodes[node.index()].pods().to_vec();
-            pods.retain(|pod| !self.uses_host_network(&self.pods[pod.index()]));
+            let (subnet, settings) = pool_of(&self.cluster, node);
+            let mut pods = self.cluster.nodes[node.index()].pods().to_vec();
+            pods.retain(|pod| !self.cluster.uses_host_network(&self.cluster.pods[pod.index()]));
             pods.sort_by_key(|pod| !was_seen_running[pod.index()]);
             // With custom networking, pods take their addresses from separate subnets, which are not modeled.
             let is_unlimited = settings.custom_networking || is_subnet_size_assumed(model, subnet);
             let is_guaranteed = |pod: &PodId| is_unlimited || was_seen_running[pod.index()];
             let guaranteed = &pods[..pods.partition_point(is_guaranteed)];
             self.assign_guaranteed_addresses(node, guaranteed, &settings, |count| subnets.charge(subnet, count));
-            pods.retain(|pod| self.pods[pod.index()].eni.is_none() && !was_seen_running[pod.index()]);
+            pods.retain(|pod| self.cluster.pods[pod.index()].eni.is_none() && !was_seen_running[pod.index()]);
             remaining_pods.extend(pods.into_iter().map(|pod| (pod, node)));
         }
         for &node in &nodes {
-            let (subnet, settings) = pool_of(self, node);
+            let (subnet, settings) = pool_of(&self.cluster, node);
             self.ip_address_pools[node.index()]
                 .grow_to_targets(&settings, &mut |count| subnets.take_all(subnet, count));
         }
         remaining_pods.sort_unstable();
         for (pod, node) in remaining_pods {
-            let (subnet, settings) = pool_of(self, node);
+            let (subnet, settings) = pool_of(&self.cluster, node);
             let pool = &mut self.ip_address_pools[node.index()];
             let eni = pool.assign(SimTime::ZERO, &settings);
             pool.grow_to_targets(&settings, &mut |count| subnets.take_all(subnet, count));
             match eni {
-                Some(_) => self.pods[pod.index()].eni = eni,
+                Some(_) => self.cluster.pods[pod.index()].eni = eni,
                 None => self.reset_to_container_creating(pod),
             }
         }
@@ -156,7 +162,7 @@ impl ClusterState {
             true
         });
         self.ip_address_pools[node.index()] = pool;
-        pods.iter().zip(enis).for_each(|(pod, eni)| self.pods[pod.index()].eni = Some(eni));
+        pods.iter().zip(enis).for_each(|(pod, eni)| self.cluster.pods[pod.index()].eni = Some(eni));
     }
 
     /// Returns, for each pod, whether a cluster dump shows that the pod has started on its node. DaemonSet pods are
@@ -171,7 +177,7 @@ impl ClusterState {
             }
         }
         let was_seen = |pod: &Pod| {
-            let Some(node) = pod.node.and_then(|node| self.index_in_cluster_dump(node)) else { return false };
+            let Some(node) = pod.node.and_then(|node| self.scheduler.index_in_cluster_dump(node)) else { return false };
             match observed.get_mut(&(model.objects.nodes[node].name.as_str(), pod.deployment.index())) {
                 Some(left) if *left > 0 => {
                     *left -= 1;
@@ -180,19 +186,19 @@ impl ClusterState {
                 _ => pod.is_daemon(),
             }
         };
-        self.pods.iter().map(was_seen).collect()
+        self.cluster.pods.iter().map(was_seen).collect()
     }
 
     /// Puts a pod that was Ready at the start of the run back into ContainerCreating. The pod stays bound to its node.
     pub(crate) fn reset_to_container_creating(&mut self, pod: PodId) {
-        let workload = self.pods[pod.index()].deployment;
-        self.pods[pod.index()].reset_to_container_creating();
-        if self.pods[pod.index()].is_daemon() {
-            let index = self.daemon_set_index(workload);
-            self.daemon_sets[index].record_readiness_change(false);
+        let workload = self.cluster.pods[pod.index()].deployment;
+        self.cluster.pods[pod.index()].reset_to_container_creating();
+        if self.cluster.pods[pod.index()].is_daemon() {
+            let index = self.cluster.daemon_set_index(workload);
+            self.cluster.daemon_sets[index].record_readiness_change(false);
         } else {
-            let set = self.replica_set_of(pod);
-            self.replica_sets[set.index()].record_readiness_change(false);
+            let set = self.cluster.replica_set_of(pod);
+            self.cluster.replica_sets[set.index()].record_readiness_change(false);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The network state apart from the zones and the VPC: interfaces, addresses, DNS and image registries.
+//! The network state apart from the zones and the VPC: interfaces, addresses, DNS, image registries and zonal shift.
 
 use crate::cause::Cause;
 use crate::engine::clients::external::ExternalClientState;
@@ -9,11 +9,13 @@ use crate::engine::network::coredns::CoreDns;
 use crate::engine::network::interfaces::Interfaces;
 use crate::engine::network::regions::Distances;
 use crate::engine::network::vpc::{DnsView, SiteId, Vpc};
+use crate::engine::network::vpc_cni::AddressPool;
+use crate::engine::network::zonal_shift::ZonalShift;
 use crate::engine::network::zones::{Legs, Origin};
 use crate::engine::settings::{find_coredns_workload, registry_limits};
 use crate::parameters::Parameters;
 use crate::plan::{Plan, ZoneId};
-use sim_kernel::{Distribution, RunKey};
+use sim_kernel::{Distribution, RunKey, SimTime};
 use std::sync::LazyLock;
 
 /// The network state apart from the zones and the VPC.
@@ -35,6 +37,10 @@ pub(crate) struct Network {
     pub vpc_change_cause: Cause,
     /// The timeline events that reported the API endpoint as unreachable, each with the affected set of hosts.
     pub(super) unreachable_endpoint_causes: Vec<(SiteId, Cause)>,
+    /// The VPC CNI's IP address pool on each node.
+    pub(super) ip_address_pools: Vec<AddressPool>,
+    /// The state of the zonal shift.
+    pub(super) zonal_shift: ZonalShift,
 }
 
 impl Network {
@@ -60,7 +66,23 @@ impl Network {
             allocation_failure_causes: vec![None; plan.cluster.network.subnets.len()],
             vpc_change_cause: None,
             unreachable_endpoint_causes: Vec::new(),
+            ip_address_pools: Vec::new(),
+            zonal_shift: ZonalShift::default(),
         }
+    }
+
+    pub(crate) fn zonal_shift(&self) -> &ZonalShift {
+        &self.zonal_shift
+    }
+
+    /// Takes over the IP address pools of the nodes that exist at the start of the run.
+    pub(crate) fn set_initial_address_pools(&mut self, pools: Vec<AddressPool>) {
+        self.ip_address_pools = pools;
+    }
+
+    /// Gives a new node an empty IP address pool.
+    pub(crate) fn on_node_added(&mut self) {
+        self.ip_address_pools.push(AddressPool::new(SimTime::ZERO));
     }
 
     /// Returns the zone of the load balancer node or network interface that owns `address`.

@@ -8,6 +8,7 @@
 use super::regions::Distances;
 use super::vpc::SiteId;
 use crate::cause::Cause;
+use crate::engine::cluster::pod::ZoneSet;
 use crate::parameters::NetworkParameters;
 use crate::plan::ZoneId;
 use sim_kernel::{Distribution, Draw, RunKey, SimDuration, SimTime, StreamId};
@@ -98,6 +99,10 @@ pub struct Zones {
     impairments: Vec<Impairment>,
     min_retransmission_timeout: SimDuration,
     max_retransmission_timeout: SimDuration,
+    /// The zones that are unreachable from the internet or from most other zones.
+    partitioned_zones: ZoneSet,
+    /// The zones that are partitioned or have no power.
+    failed_zones: ZoneSet,
 }
 
 /// A one-way delay, uniformly distributed from `min` to `min + spread`.
@@ -173,7 +178,25 @@ impl Zones {
             impairments: Vec::new(),
             min_retransmission_timeout: parameters.rto_min,
             max_retransmission_timeout: parameters.rto_max,
+            partitioned_zones: ZoneSet::default(),
+            failed_zones: ZoneSet::default(),
         }
+    }
+
+    pub(crate) fn partitioned_zones(&self) -> ZoneSet {
+        self.partitioned_zones
+    }
+
+    pub(crate) fn set_partitioned_zones(&mut self, zones: ZoneSet) {
+        self.partitioned_zones = zones;
+    }
+
+    pub(crate) fn failed_zones(&self) -> ZoneSet {
+        self.failed_zones
+    }
+
+    pub(crate) fn set_failed_zones(&mut self, zones: ZoneSet) {
+        self.failed_zones = zones;
     }
 
     /// Returns the mean one-way delay between two zones, without impairments.

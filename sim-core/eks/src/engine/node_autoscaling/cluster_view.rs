@@ -4,12 +4,12 @@ use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Instance, Node};
 use crate::engine::cluster::pod::{Pod, PodObjectState};
-use crate::engine::controllers::budget_view::BudgetView;
-use crate::engine::controllers::state::Controllers;
-use crate::engine::node_autoscaling::autoscaler::DisruptionRules;
+use crate::engine::ec2::state::Ec2;
+use crate::engine::node_autoscaling::autoscaler::{DisruptionRules, NodeAutoscaler};
 use crate::engine::node_autoscaling::instance_size::InstanceSize;
 use crate::engine::node_autoscaling::simulation::EquivalentPods;
 use crate::engine::scheduler::framework::{PodKey, is_tolerated};
+use crate::engine::scheduler::state::Scheduler;
 use crate::ids::{GroupId, NodeId, PodId};
 use crate::model::Model;
 use crate::plan::{NodePool, Taint, TaintEffect};
@@ -21,28 +21,35 @@ use sim_kernel::{SimDuration, SimTime};
 /// would cost more than it saves.
 const SCANNED_GROUPS_MAX: usize = 32;
 
-/// The cluster state and the model, with the queries that both autoscalers use.
+/// The model, the cluster state and the components around it, with the queries that both autoscalers use.
 #[derive(Clone, Copy)]
 pub(crate) struct ClusterView<'a> {
     pub(super) model: &'a Model,
     pub(super) cluster: &'a ClusterState,
+    pub(super) scheduler: &'a Scheduler,
+    pub(super) ec2: &'a Ec2,
+    pub(super) node_autoscaler: &'a NodeAutoscaler,
 }
 
 impl<'a> ClusterView<'a> {
-    pub(crate) fn new(model: &'a Model, cluster: &'a ClusterState) -> Self {
-        ClusterView { model, cluster }
+    pub(crate) fn new(
+        model: &'a Model,
+        cluster: &'a ClusterState,
+        scheduler: &'a Scheduler,
+        ec2: &'a Ec2,
+        node_autoscaler: &'a NodeAutoscaler,
+    ) -> Self {
+        ClusterView { model, cluster, scheduler, ec2, node_autoscaler }
     }
 
     /// Returns the unschedulable pods that are at least `delay` old.
     pub(super) fn pending_pods(self, now: SimTime, delay: SimDuration) -> Vec<EquivalentPods> {
         let needs_node = |pod: &PodId| {
             let state = &self.cluster.pods[pod.index()];
-            let is_nominated = self.cluster.preemption_nominations.iter().any(|nomination| nomination.pod == *pod);
+            let is_nominated = self.scheduler.is_nominated(*pod);
             now >= state.created + delay && !is_nominated && !state.is_gated && !state.is_daemon()
         };
-        self.group_equivalent_pods(
-            self.cluster.node_autoscaler.unschedulable.iter().map(|(_, pod, _)| *pod).filter(needs_node),
-        )
+        self.group_equivalent_pods(self.node_autoscaler.unschedulable.iter().map(|(_, pod, _)| *pod).filter(needs_node))
     }
 
     /// Groups the pods that are equivalent for scheduling. The groups are in the order of their first pod.
@@ -103,14 +110,14 @@ impl<'a> ClusterView<'a> {
 
     /// Returns the timeline event that is recorded as the cause for the pod that has been unschedulable the longest.
     pub(super) fn unschedulable_cause(self) -> Cause {
-        let first = self.cluster.node_autoscaler.unschedulable.first().map(|(_, pod, _)| *pod);
+        let first = self.node_autoscaler.unschedulable.first().map(|(_, pod, _)| *pod);
         first.and_then(|pod| self.cluster.pods[pod.index()].story)
     }
 
     /// Returns the settings of a pod that restrict the removal of its node.
     pub(super) fn disruption_rules_of(self, pod: PodId) -> DisruptionRules {
         let workload = self.cluster.pods[pod.index()].deployment;
-        self.cluster.node_autoscaler.disruption_rules.get(workload.index()).copied().unwrap_or_default()
+        self.node_autoscaler.disruption_rules.get(workload.index()).copied().unwrap_or_default()
     }
 
     /// Returns whether `karpenter.sh/do-not-disrupt` protects a pod (`IsDoNotDisruptActive`).
@@ -130,7 +137,7 @@ impl<'a> ClusterView<'a> {
 
     /// Returns the Node object from the cluster dump that a node was created from.
     pub(super) fn node_from_dump(self, node: NodeId) -> Option<&'a crate::objects::Node> {
-        self.cluster.index_in_cluster_dump(node).map(|index| &self.model.objects.nodes[index])
+        self.scheduler.index_in_cluster_dump(node).map(|index| &self.model.objects.nodes[index])
     }
 
     /// Returns whether a node runs only DaemonSet pods and finished pods.
@@ -154,10 +161,5 @@ impl<'a> ClusterView<'a> {
     /// Returns the nodes of all NodePools, except terminated ones.
     pub(super) fn node_pool_nodes(self) -> impl Iterator<Item = (NodeId, &'a Node)> {
         self.nodes().filter(move |(_, node)| node.instance() != Instance::Terminated && self.is_node_pool(node.group))
-    }
-
-    /// Returns the PodDisruptionBudgets with their current status.
-    pub(super) fn pdbs(self, controllers: &'a Controllers) -> BudgetView<'a> {
-        BudgetView { model: self.model, cluster: self.cluster, controllers }
     }
 }

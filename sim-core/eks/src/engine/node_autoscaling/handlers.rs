@@ -14,8 +14,9 @@ use crate::engine::cluster::ClusterState;
 use crate::engine::event::steps::ClusterAutoscalerStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::handlers::AwsCall;
+use crate::engine::metrics::Metrics;
 use crate::engine::metrics::timeline::{InvolvedObjects, Message};
-use crate::engine::node_autoscaling::autoscaler::{DisruptionRules, Scaler};
+use crate::engine::node_autoscaling::autoscaler::{DisruptionRules, NodeAutoscaler, Scaler};
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::node_autoscaling::requirements::unreachable_karpenter_startup_service;
 use crate::engine::node_autoscaling::simulation::EquivalentPods;
@@ -33,7 +34,7 @@ const API_CALL_STREAM: StreamId = StreamId::new("cluster-autoscaler/call");
 impl World {
     /// Returns the read-only view of the cluster that the autoscalers' decisions use.
     pub(crate) fn cluster_view(&self) -> ClusterView<'_> {
-        ClusterView::new(&self.model, &self.cluster)
+        ClusterView::new(&self.model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler)
     }
 
     /// Starts the node autoscalers. The autoscalers are assumed to have been running for a long time, so each periodic
@@ -44,7 +45,7 @@ impl World {
         }
         let rules =
             (0..self.model.workload_count()).map(|index| self.model.workload(index).map(DisruptionRules::of_workload));
-        self.cluster.node_autoscaler.disruption_rules = rules.map(Option::unwrap_or_default).collect();
+        self.node_autoscaler.disruption_rules = rules.map(Option::unwrap_or_default).collect();
         if Scaler::ClusterAutoscaler.config(&self.model).is_some() {
             let phase = self.key.draw(FIRST_SCAN_OFFSET_STREAM, 0, 0).uniform();
             let first = SimTime::ZERO + self.model.parameters.cluster_autoscaler.scan_interval.scaled(phase);
@@ -65,8 +66,8 @@ impl World {
         if self.model.autoscaler.is_none() || self.cluster.pods[pod.index()].is_daemon() {
             return;
         }
-        self.cluster.node_autoscaler.unschedulable.push((now, pod, false));
-        self.cluster.node_scaling_metrics.waiting_pods += 1;
+        self.node_autoscaler.unschedulable.push((now, pod, false));
+        self.metrics.node_scaling_mut().waiting_pods += 1;
         if Scaler::Karpenter.config(&self.model).is_some() {
             self.trigger_provisioning(now, calendar);
         }
@@ -87,11 +88,11 @@ impl World {
             return;
         }
         let (created, cause) = (state.created, state.story);
-        self.cluster.node_scaling_metrics.waiting_pods -= 1;
+        self.metrics.node_scaling_mut().waiting_pods -= 1;
         if is_ready {
-            self.cluster.node_scaling_metrics.on_pod_ready(now, created);
+            self.metrics.node_scaling_mut().on_pod_ready(now, created);
         }
-        if self.cluster.node_scaling_metrics.waiting_pods == 0 {
+        if self.metrics.node_scaling().waiting_pods == 0 {
             let text = || "all previously unschedulable pods are Ready or deleted".to_owned();
             self.metrics.timeline.record(now, Weight::Outcome, cause, EventKind::PodsPlaced, (), text);
         }
@@ -131,10 +132,10 @@ impl World {
     /// has no pod, and is able to scale whenever the cloud controller manager has a leader.
     pub(super) fn check_autoscaler_can_scale(&mut self, now: SimTime, scaler: Scaler) -> bool {
         let can_act = self.check_autoscaler_leader(now, scaler);
-        let state = &mut self.cluster.node_autoscaler;
+        let state = &mut self.node_autoscaler;
         state.lease_mut(scaler).is_autoscaler_stalled = !can_act;
         let all_can_act = Scaler::ALL.into_iter().all(|scaler| !state.lease(scaler).is_autoscaler_stalled);
-        self.cluster.node_scaling_metrics.on_autoscaler_iteration(now, !state.unschedulable.is_empty(), all_can_act);
+        self.metrics.node_scaling_mut().on_autoscaler_iteration(now, !state.unschedulable.is_empty(), all_can_act);
         can_act
     }
 
@@ -143,7 +144,7 @@ impl World {
             return scaler.config(&self.model).is_some() && self.leader(Component::CloudControllerManager).is_some();
         };
         let leader = self.leader_pod(now, scaler.into()).filter(|pod| self.pod_reaches_api_server(*pod, &|_| true));
-        let holder = self.cluster.node_autoscaler.lease(scaler).holder().map(|pod| &self.cluster.pods[pod.index()]);
+        let holder = self.node_autoscaler.lease(scaler).holder().map(|pod| &self.cluster.pods[pod.index()]);
         let node = holder.and_then(|pod| pod.node);
         let cause = node.and_then(|node| self.cluster.nodes[node.index()].story).or(holder.and_then(|pod| pod.story));
         let name = scaler.display_name(&self.model);
@@ -163,7 +164,7 @@ impl World {
                 _ => return self.draw_aws_error(now, AwsCall::AutoScaling, 0).is_none(),
             },
         };
-        if !self.cluster.node_autoscaler.unschedulable.is_empty() {
+        if !self.node_autoscaler.unschedulable.is_empty() {
             let subject = InvolvedObjects::from(workload).with_dedup_key(u64::from(leader.is_some()));
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerIdle, subject, || message);
         }
@@ -196,7 +197,7 @@ impl World {
         if !self.check_autoscaler_can_scale(now, Scaler::Karpenter) {
             return false;
         }
-        let leader = self.cluster.node_autoscaler.lease(Scaler::Karpenter).holder();
+        let leader = self.node_autoscaler.lease(Scaler::Karpenter).holder();
         // EKS Auto Mode has no pod and needs no queue.
         let Some(node) = leader.and_then(|pod| self.cluster.pods[pod.index()].node) else { return true };
         let settings = &self.model.objects.node_autoscaling.karpenter;
@@ -215,17 +216,21 @@ impl World {
 
 /// Marks `pods` as having a node requested for them, and records how long they waited for the request. Within a group
 /// of equivalent pods, the oldest pods are marked first.
-pub(super) fn mark_node_requested_for_pods(cluster: &mut ClusterState, now: SimTime, pod_groups: &[EquivalentPods]) {
+pub(super) fn mark_node_requested_for_pods(
+    autoscaler: &mut NodeAutoscaler,
+    cluster: &ClusterState,
+    metrics: &mut Metrics,
+    now: SimTime,
+    pod_groups: &[EquivalentPods],
+) {
     let mut left: SortedMap<_, u32> =
         pod_groups.iter().map(|pods| ((pods.key, pods.volume_zone), pods.count)).collect();
-    for (since, pod, is_requested) in
-        cluster.node_autoscaler.unschedulable.iter_mut().filter(|(_, _, is_requested)| !is_requested)
-    {
+    for (since, pod, is_requested) in autoscaler.unschedulable.iter_mut().filter(|(_, _, is_requested)| !is_requested) {
         let equivalence_key = (PodKey::of(&cluster.pods[pod.index()]), cluster.volumes.zone_of(*pod));
         if let Some(left) = left.get_mut(&equivalence_key).filter(|left| **left > 0) {
             *left -= 1;
             *is_requested = true;
-            cluster.node_scaling_metrics.on_scale_up_requested(now, *since);
+            metrics.node_scaling_mut().on_scale_up_requested(now, *since);
         }
     }
 }

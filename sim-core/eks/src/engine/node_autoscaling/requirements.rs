@@ -1,6 +1,6 @@
 //! The preconditions for a node autoscaler to add initial nodes: a node for its own pod, and routes to AWS.
 
-use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::initial_state::InitialState;
 use crate::engine::network::vpc::{SiteAccess, Vpc};
 use crate::engine::node_autoscaling::autoscaler::Scaler;
 use crate::ids::NodeId;
@@ -42,8 +42,8 @@ impl AutoscalerRequirements<'_> {
     ///
     /// EKS Auto Mode needs no pod. If the input has only NodePools, it does not say where the autoscaler runs, and the
     /// autoscaler is assumed to have worked.
-    pub fn are_met(&self, scaler: Scaler, cluster: &ClusterState) -> bool {
-        let model = self.model;
+    pub fn are_met(&self, scaler: Scaler, state: &InitialState) -> bool {
+        let (model, cluster, fargate) = (self.model, &state.cluster, state.fargate.launcher());
         let Some(workload) = scaler.workload(model).filter(|_| !model.cluster.has_only_node_pools()) else {
             return true;
         };
@@ -53,16 +53,16 @@ impl AutoscalerRequirements<'_> {
                 && scaler.aws_services().into_iter().all(|service| routes.reaches(service, true))
                 && (scaler != Scaler::Karpenter || unreachable_karpenter_startup_service(model, routes).is_none())
         };
-        if let Some(profile) = cluster.fargate.profile_of(workload) {
+        if let Some(profile) = fargate.profile_of(workload) {
             let group = model.cluster.node_groups.len() + profile;
             let mut zones = model.cluster.fargate_profiles[profile].zones.iter();
-            return cluster.fargate.size_of(workload).is_some() && zones.any(|zone| works_in(group, *zone));
+            return fargate.size_of(workload).is_some() && zones.any(|zone| works_in(group, *zone));
         }
         (0..).map(NodeId).zip(&cluster.nodes).any(|(id, node)| {
             let runs_pod = || node.pods().iter().any(|pod| cluster.pods[pod.index()].deployment == workload);
             node.has_network()
                 && !cluster.is_micro_vm(id)
-                && (cluster.placement.matches_labels_and_taints(workload, id) || runs_pod())
+                && (state.scheduler.cache().matches_labels_and_taints(workload, id) || runs_pod())
                 && works_in(node.group.index(), node.zone)
         })
     }

@@ -2,8 +2,11 @@
 //! ones into account.
 
 use crate::engine::cluster::ClusterState;
+use crate::engine::ec2::state::Ec2;
+use crate::engine::node_autoscaling::autoscaler::NodeAutoscaler;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::scheduler::framework::{FirstFitCursor, NodeList, Placement, PodKey};
+use crate::engine::scheduler::state::Scheduler;
 use crate::ids::NodeId;
 use crate::model::Model;
 use crate::plan::ZoneId;
@@ -25,20 +28,29 @@ pub(super) fn count_pods(pods: &[EquivalentPods]) -> u32 {
 /// A view of the cluster to which hypothetical pods and nodes can be added. They exist only in the scheduler's cache.
 pub(crate) struct ClusterSnapshot<'a> {
     model: &'a Model,
-    cluster: &'a mut ClusterState,
+    cluster: &'a ClusterState,
+    scheduler: &'a mut Scheduler,
+    ec2: &'a Ec2,
+    node_autoscaler: &'a NodeAutoscaler,
 }
 
 impl<'a> ClusterSnapshot<'a> {
-    pub(crate) fn new(model: &'a Model, cluster: &'a mut ClusterState) -> Self {
+    pub(crate) fn new(
+        model: &'a Model,
+        cluster: &'a ClusterState,
+        scheduler: &'a mut Scheduler,
+        ec2: &'a Ec2,
+        node_autoscaler: &'a NodeAutoscaler,
+    ) -> Self {
         // Determine the exact taints of each unschedulable node, because some pods tolerate the taints of a NotReady
         // node.
-        cluster.placement.refresh_system_taints(&cluster.nodes);
-        ClusterSnapshot { model, cluster }
+        scheduler.cache_mut().refresh_system_taints(&cluster.nodes);
+        ClusterSnapshot { model, cluster, scheduler, ec2, node_autoscaler }
     }
 
     /// Returns a view that includes the changes simulated so far.
     pub(super) fn view(&self) -> ClusterView<'_> {
-        ClusterView::new(self.model, self.cluster)
+        ClusterView::new(self.model, self.cluster, self.scheduler, self.ec2, self.node_autoscaler)
     }
 
     pub(super) fn model(&self) -> &'a Model {
@@ -47,21 +59,21 @@ impl<'a> ClusterSnapshot<'a> {
 
     /// Returns the scheduler's cache, for simulated changes within [`Self::simulate_and_revert`].
     pub(super) fn placement_mut(&mut self) -> &mut Placement {
-        &mut self.cluster.placement
+        self.scheduler.cache_mut()
     }
 
     /// Runs a simulation, and reverts its changes.
     pub(super) fn simulate_and_revert<T>(&mut self, simulate: impl FnOnce(&mut Self) -> T) -> T {
-        let checkpoint = self.cluster.placement.checkpoint();
+        let checkpoint = self.scheduler.cache().checkpoint();
         let result = simulate(self);
-        self.cluster.placement.revert(checkpoint);
+        self.scheduler.cache_mut().revert(checkpoint);
         result
     }
 
     /// Binds each pod to the first of `nodes` that passes kube-scheduler's filters, and calls `on_bound` with that
     /// node. On return, `pods.count` is the number of pods that fit on no node.
     pub(super) fn schedule(&mut self, pods: &mut EquivalentPods, nodes: &NodeList, mut on_bound: impl FnMut(NodeId)) {
-        let (placement, mut cursor) = (&mut self.cluster.placement, FirstFitCursor::default());
+        let (placement, mut cursor) = (self.scheduler.cache_mut(), FirstFitCursor::default());
         while pods.count > 0
             && let Some(node) = placement.first_fit(pods.key, pods.volume_zone, nodes, &mut cursor)
         {

@@ -4,15 +4,17 @@
 //! Dry runs use the scheduler's own filters. One detail differs from upstream. Here, a nominated pod always counts in
 //! the topology domains of its nominated node. Upstream counts the pod only while it filters that node.
 
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Owner, PodObjectState};
 use crate::engine::cluster::pod_table::Pods;
-use crate::engine::cluster::{ClusterState, Nomination};
 use crate::engine::controllers::budget_view::BudgetView;
 use crate::engine::controllers::daemon_set_view::DaemonSetView;
 use crate::engine::controllers::state::Controllers;
 use crate::engine::faults::state::Faults;
+use crate::engine::metrics::Metrics;
 use crate::engine::scheduler::framework::{Placement, PodKey, SearchResult};
 use crate::engine::scheduler::preemption::{Candidate, DryRun, PotentialVictim, PreemptionSearch, covers};
+use crate::engine::scheduler::state::{Nomination, Scheduler};
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::model::Model;
 use crate::plan::ZoneId;
@@ -53,14 +55,16 @@ pub(crate) struct SchedulerContext<'a> {
     pub(super) model: &'a Model,
     pub(super) key: RunKey,
     pub(super) cluster: &'a mut ClusterState,
+    pub(super) scheduler: &'a mut Scheduler,
     pub(super) controllers: &'a Controllers,
+    pub(super) metrics: &'a Metrics,
     pub(super) faults: &'a Faults,
 }
 
 impl SchedulerContext<'_> {
-    /// Runs the scheduling cycle of a pod, stores its result in the cluster state, and returns its duration.
+    /// Runs the scheduling cycle of a pod, stores its result, and returns its duration.
     pub(super) fn run_cycle(&mut self, pod: PodId) -> SimDuration {
-        self.cluster.placement.refresh_system_taints(&self.cluster.nodes);
+        self.scheduler.cache.refresh_system_taints(&self.cluster.nodes);
         let (result, (candidate, dry_run_time)) = self.with_lower_priority_nominations_released(pod, |context| {
             let result = context.find_node(pod);
             match result.node {
@@ -68,8 +72,8 @@ impl SchedulerContext<'_> {
                 None => (result, context.find_preemption_candidate(pod)),
             }
         });
-        self.cluster.scheduling_cycle_result = result;
-        self.cluster.preemption_candidate = candidate;
+        self.scheduler.cycle_result = result;
+        self.scheduler.preemption_candidate = candidate;
         self.draw_cycle_duration(pod, result) + dry_run_time
     }
 
@@ -79,18 +83,18 @@ impl SchedulerContext<'_> {
         let state = &self.cluster.pods[pod.index()];
         let (key, volume_zone) = (PodKey::of(state), self.cluster.volumes.zone_of(pod));
         if let Owner::DaemonSet(node) = state.owner() {
-            let daemon_sets = DaemonSetView { model: self.model, cluster: self.cluster };
+            let daemon_sets = DaemonSetView { model: self.model, cluster: self.cluster, scheduler: self.scheduler };
             return match daemon_sets.should_run_on_node(state.deployment, node) {
-                true => self.cluster.placement.search_on(state.deployment, node),
+                true => self.scheduler.cache.search_on(state.deployment, node),
                 false => SearchResult { node: None, filtered: 1, scored: 0 },
             };
         }
         let nominated = self.nomination_of(pod).map(|nomination| nomination.node);
-        if let Some(node) = nominated.filter(|node| self.cluster.placement.passes_filters(key, volume_zone, *node)) {
+        if let Some(node) = nominated.filter(|node| self.scheduler.cache.passes_filters(key, volume_zone, *node)) {
             return SearchResult { node: Some(node), filtered: 1, scored: 0 };
         }
         let tie = self.key.draw(TIE_BREAK_STREAM, state.entity(), 0).next_u64();
-        self.cluster.placement.select_node(key, volume_zone, tie)
+        self.scheduler.cache.select_node(key, volume_zone, tie)
     }
 
     /// Draws the duration of a cycle: a cost per pod, plus a cost for each node that is filtered, scored or rejected.
@@ -113,7 +117,7 @@ impl SchedulerContext<'_> {
     /// Runs `cycle` without the resource reservations of `pod` itself and of lower-priority nominated pods. Restores
     /// those reservations afterwards.
     fn with_lower_priority_nominations_released<T>(&mut self, pod: PodId, cycle: impl FnOnce(&mut Self) -> T) -> T {
-        if self.cluster.preemption_nominations.is_empty() {
+        if self.scheduler.nominations.is_empty() {
             return cycle(self);
         }
         let priority = self.priority_of(pod);
@@ -125,21 +129,21 @@ impl SchedulerContext<'_> {
 
     /// Reserves (`delta` = 1) or releases (`delta` = -1) the resources of the selected pods on their nominated nodes.
     fn adjust_nominated_reservations(&mut self, delta: i32, is_selected: impl Fn(&Nomination) -> bool) {
-        for nomination in self.cluster.preemption_nominations.iter().filter(|nomination| is_selected(nomination)) {
+        for nomination in self.scheduler.nominations.iter().filter(|nomination| is_selected(nomination)) {
             let nominated = PodKey::of(&self.cluster.pods[nomination.pod.index()]);
-            self.cluster.placement.assume(nominated, nomination.node, delta);
+            self.scheduler.cache.assume(nominated, nomination.node, delta);
         }
     }
 
     fn nomination_of(&self, pod: PodId) -> Option<Nomination> {
-        self.cluster.preemption_nominations.iter().find(|nomination| nomination.pod == pod).copied()
+        self.scheduler.nominations.iter().find(|nomination| nomination.pod == pod).copied()
     }
 
     /// Clears a pod's nomination and releases its reservation.
     pub(super) fn clear_nomination(&mut self, pod: PodId) {
-        if !self.cluster.preemption_nominations.is_empty() && self.nomination_of(pod).is_some() {
+        if !self.scheduler.nominations.is_empty() && self.nomination_of(pod).is_some() {
             self.adjust_nominated_reservations(-1, |other| other.pod == pod);
-            self.cluster.preemption_nominations.retain(|nomination| nomination.pod != pod);
+            self.scheduler.nominations.retain(|nomination| nomination.pod != pod);
         }
     }
 
@@ -147,14 +151,14 @@ impl SchedulerContext<'_> {
     pub(super) fn nominate(&mut self, pod: PodId, node: NodeId) {
         self.clear_nomination(pod);
         let priority = self.priority_of(pod);
-        self.cluster.preemption_nominations.retain(|other| {
+        self.scheduler.nominations.retain(|other| {
             other.node != node || other.priority >= priority || {
                 let nominated = PodKey::of(&self.cluster.pods[other.pod.index()]);
-                self.cluster.placement.assume(nominated, node, -1); // The displaced pod needs another node.
+                self.scheduler.cache.assume(nominated, node, -1); // The displaced pod needs another node.
                 false
             }
         });
-        self.cluster.preemption_nominations.push(Nomination { pod, priority, node });
+        self.scheduler.nominations.push(Nomination { pod, priority, node });
         self.adjust_nominated_reservations(1, |other| other.pod == pod);
     }
 
@@ -164,7 +168,7 @@ impl SchedulerContext<'_> {
             return (None, SimDuration::ZERO);
         }
         let state = &mut self.cluster.pods[pod.index()];
-        let nodes = self.cluster.placement.nodes() as u64;
+        let nodes = self.scheduler.cache.nodes() as u64;
         let offset = self.key.draw(PREEMPTION_OFFSET_STREAM, state.entity(), state.next_draw()).below(nodes.max(1));
         let (workload, only_node) = match (state.deployment, state.owner()) {
             (workload, Owner::DaemonSet(node)) => (workload, Some(node)),
@@ -189,11 +193,11 @@ impl SchedulerContext<'_> {
     /// is still terminating on the pod's nominated node.
     fn may_preempt(&self, pod: PodId) -> bool {
         let (priority, workload) = (self.priority_of(pod), self.cluster.pods[pod.index()].deployment);
-        if self.cluster.lowest_pod_priority >= priority || !self.model.preempts(workload.index()) {
+        if self.scheduler.lowest_pod_priority >= priority || !self.model.preempts(workload.index()) {
             return false;
         }
         let nominated =
-            self.nomination_of(pod).filter(|nomination| self.cluster.placement.is_schedulable(nomination.node));
+            self.nomination_of(pod).filter(|nomination| self.scheduler.cache.is_schedulable(nomination.node));
         nominated.is_none_or(|nomination| {
             let mut pods = self.cluster.nodes[nomination.node.index()].pods().iter();
             pods.all(|other| {
@@ -213,7 +217,7 @@ impl SchedulerContext<'_> {
         search: &mut PreemptionSearch,
         potential_victims: &mut Vec<PotentialVictim>,
     ) {
-        let placement = &self.cluster.placement;
+        let placement = &self.scheduler.cache;
         let is_daemon = self.cluster.pods[pod.index()].is_daemon();
         let is_possible =
             placement.matches_labels_and_taints(workload, node) && (placement.is_schedulable(node) || is_daemon);
@@ -238,7 +242,7 @@ impl SchedulerContext<'_> {
         }
         self.mark_budget_violations(potential_victims);
         let (pods, volume_zone) = (&self.cluster.pods, self.cluster.volumes.zone_of(pod));
-        let (placement, pod) = (&mut self.cluster.placement, PodKey::of(&pods[pod.index()]));
+        let (placement, pod) = (&mut self.scheduler.cache, PodKey::of(&pods[pod.index()]));
         search.evaluate_node(node, potential_victims, &mut NodeDryRun { placement, pods, pod, volume_zone, node });
     }
 
@@ -246,7 +250,7 @@ impl SchedulerContext<'_> {
     /// Victims use up each budget's allowed disruptions in order of priority, highest first.
     fn mark_budget_violations(&self, potential_victims: &mut [PotentialVictim]) {
         potential_victims.sort_unstable_by_key(|victim| (Reverse(victim.priority), victim.since, victim.pod));
-        let budgets = BudgetView { model: self.model, cluster: self.cluster, controllers: self.controllers };
+        let budgets = BudgetView::new(self.model, self.cluster, self.controllers, self.metrics);
         let mut allowed = BTreeMap::new();
         for victim in potential_victims {
             for &budget in budgets.budgets_selecting(self.cluster.pods[victim.pod.index()].deployment) {

@@ -1,6 +1,6 @@
 //! Finds unschedulable pods statically, with the scheduler's own filters.
 
-use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::initial_state::InitialState;
 use crate::engine::cluster::pod::PodObjectState;
 use crate::engine::scheduler::framework::{CompiledModel, EmptyNode, LargestNodes, Obstacle, Placement, PodKey};
 use crate::ids::{NodeId, WorkloadId};
@@ -59,7 +59,7 @@ pub fn rejected_by_tag_templates(model: &Model) -> Vec<(usize, usize)> {
 /// Returns the pods that are Pending at the start of a run and for which no node autoscaler can add a node. To find
 /// them, the function builds the initial cluster once, with a fixed seed.
 pub fn unschedulable_at_start(model: &Model) -> Vec<Unschedulable> {
-    let cluster = ClusterState::example_steady_state(model);
+    let InitialState { cluster, scheduler, .. } = InitialState::example_steady_state(model);
     let mut pending = BTreeMap::new();
     for (id, pod) in (0..).map(crate::ids::PodId).zip(cluster.pods.iter()) {
         if pod.object() == PodObjectState::Pending && pod.fargate_profile.is_none() {
@@ -80,7 +80,7 @@ pub fn unschedulable_at_start(model: &Model) -> Vec<Unschedulable> {
             unschedulable.push(Unschedulable {
                 workload,
                 pods,
-                message: cluster.placement.failed_scheduling_message(pod, volume_zone),
+                message: scheduler.cache.failed_scheduling_message(pod, volume_zone),
                 obstacle,
             });
         }

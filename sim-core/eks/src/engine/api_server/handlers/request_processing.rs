@@ -32,6 +32,7 @@ impl World {
             etcd: &self.etcd,
             clients: &self.clients,
             cluster: &self.cluster,
+            ec2: &self.ec2,
         }
     }
 

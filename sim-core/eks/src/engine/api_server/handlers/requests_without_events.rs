@@ -28,7 +28,7 @@ impl World {
         let responded_at = self.complete_request_without_events(now, caller, op, &fast_path_request);
         let observed_at = responded_at - fast_path_request.sample.server_to_client_latency
             + self.draw_watch_delay(WatchedObject::Heartbeat(node));
-        self.cluster.node_lifecycle.record_heartbeat(node, now, observed_at);
+        self.controllers.record_heartbeat(node, now, observed_at);
         self.on_kubelet_response(responded_at, node, op, Outcome::Succeeded, None, calendar);
     }
 
@@ -42,12 +42,12 @@ impl World {
         let (controller, op) = (Controller::HorizontalPodAutoscaler, ApiOp::ReadMetrics(workload));
         let (server, _) = self.leader(controller.component())?;
         let caller = Caller::Component(controller.component(), server);
-        if !self.cluster.controller_clients[controller.index()].can_send_immediately(now) {
+        if !self.controllers.client(controller).can_send_immediately(now) {
             return None;
         }
         self.apply_batched_lease_requests_of_caller(now, caller);
         let fast_path_request = self.try_start_request_without_events(now, caller, op)?;
-        self.cluster.controller_clients[controller.index()].count_unqueued_request(now);
+        self.controllers.count_unqueued_request(controller, now);
         Some(self.complete_request_without_events(now, caller, op, &fast_path_request))
     }
 

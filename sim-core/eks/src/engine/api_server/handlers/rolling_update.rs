@@ -11,8 +11,8 @@
 
 use crate::cause::Cause;
 use crate::engine::api_server::fleet::{ApiServerSpec, RollingUpdate, RollingUpdateReason, ServerInstanceState};
-use crate::engine::cluster::ClusterState;
 use crate::engine::ec2::auto_scaling_group::NodeGroup;
+use crate::engine::ec2::state::Ec2;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::{InvolvedObjects, Message};
 use crate::engine::settings::control_plane_scaling_step;
@@ -73,7 +73,7 @@ impl World {
     /// Starts an upgrade of the control plane to the next minor version, unless the version skew forbids it.
     pub(crate) fn start_control_plane_upgrade(&mut self, now: SimTime, calendar: &mut Calendar) {
         let spec = ApiServerSpec { minor: self.api.fleet.spec().minor + 1, ..self.api.fleet.spec() };
-        if let Some((group, kubelet)) = find_node_group_blocking_upgrade(&self.model, &self.cluster, spec.minor) {
+        if let Some((group, kubelet)) = find_node_group_blocking_upgrade(&self.model, &self.ec2, spec.minor) {
             let (subject, name) = (u64::from(self.api.fleet.rolls()) + 1, &self.model.cluster.node_groups[group].name);
             let text = || {
                 format!(
@@ -93,7 +93,7 @@ impl World {
         }
         let text = format!("control plane upgrade to 1.{} begins", spec.minor);
         if self.try_start_control_plane_update(now, RollingUpdateReason::Upgrade, spec, text, calendar) {
-            for group in 0..self.cluster.node_groups.len() {
+            for group in 0..self.ec2.node_groups().len() {
                 self.record_missing_ami(now, GroupId(group as _), spec.minor);
             }
         }
@@ -102,8 +102,7 @@ impl World {
     /// Returns whether the AMI family of a group's nodes ends before the version `minor`, and records that. Nodes that
     /// already run a version without published AMIs have a custom one.
     pub(crate) fn record_missing_ami(&mut self, now: SimTime, group: GroupId, minor: u32) -> bool {
-        let (planned, state) =
-            (&self.model.cluster.node_groups[group.index()], &self.cluster.node_groups[group.index()]);
+        let (planned, state) = (&self.model.cluster.node_groups[group.index()], &self.ec2.node_groups()[group.index()]);
         let is_missing = state.instance_count() > 0
             && planned.ami.is_published_for(state.kubelet)
             && !planned.ami.is_published_for(minor);
@@ -307,7 +306,7 @@ impl World {
         let Some(update) = self.api.fleet.end_roll() else { return };
         let elapsed = now.saturating_since(update.began);
         if update.reason != RollingUpdateReason::Access {
-            self.cluster.metrics.on_control_plane_updated(elapsed);
+            self.metrics.cluster_mut().on_control_plane_updated(elapsed);
         }
         self.update_control_plane_price(now);
         if !self.etcd.uses_journal_backend() {
@@ -326,7 +325,7 @@ impl World {
         if update.reason == RollingUpdateReason::Upgrade {
             self.schedule_ami_discovery(now, cause, calendar);
         }
-        let skew = self.api.fleet.kubelet_version_skew(&self.cluster);
+        let skew = self.api.fleet.kubelet_version_skew(&self.ec2);
         if update.reason == RollingUpdateReason::Upgrade && skew > 0 {
             let message = || {
                 format!("nodes stay on Kubernetes 1.{} until their node groups are updated", update.kind.minor - skew)
@@ -383,11 +382,11 @@ fn forced_upgrade_delay(parameters: &Parameters, key: RunKey, attempt: u32) -> S
 
 /// Finds a managed node group whose kubelets would be too old for API servers of the minor version `minor`. Returns the
 /// group's index and the minor version of its kubelets.
-fn find_node_group_blocking_upgrade(model: &Model, cluster: &ClusterState, minor: u32) -> Option<(usize, u32)> {
-    let groups = cluster.node_groups.iter().zip(&model.cluster.node_groups);
+fn find_node_group_blocking_upgrade(model: &Model, ec2: &Ec2, minor: u32) -> Option<(usize, u32)> {
+    let groups = ec2.node_groups().iter().zip(&model.cluster.node_groups);
     let is_too_old = |group: &NodeGroup| {
         group.instance_count() > 0 && group.kubelet + max_kubelet_version_skew(group.kubelet) < minor
     };
     let at = { groups }.position(|(group, planned)| planned.managed && is_too_old(group))?;
-    Some((at, cluster.node_groups[at].kubelet))
+    Some((at, ec2.node_groups()[at].kubelet))
 }

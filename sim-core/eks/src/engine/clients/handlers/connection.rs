@@ -46,7 +46,7 @@ impl World {
             Caller::Component(component, server) => self.api.loopback_connections[component.index()][server.index()],
             Caller::Submitter(_) | Caller::Churn(_) => self.clients.load_generator.connection,
             Caller::Workload(worker) => match caller.as_autoscaler_lease_client() {
-                Some(client) => self.cluster.node_autoscaler.leader_candidate(client).connection,
+                Some(client) => self.node_autoscaler.leader_candidate(client).connection,
                 None => {
                     self.clients.in_cluster_processes[self.clients.workers[worker as usize].process as usize].connection
                 }
@@ -692,7 +692,7 @@ impl World {
         }
         let current = match (connection.owner, connection.owner.autoscaler_pod()) {
             (ConnectionOwner::Kubelet(node), _) => &mut self.clients.kubelets[node.index()].connection,
-            (_, Some(client)) => &mut self.cluster.node_autoscaler.leader_candidate_mut(client).connection,
+            (_, Some(client)) => &mut self.node_autoscaler.leader_candidate_mut(client).connection,
             _ => return,
         };
         if connection.first != NONE {

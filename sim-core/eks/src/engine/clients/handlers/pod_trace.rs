@@ -62,7 +62,7 @@ impl World {
         let workload = WorkloadId(trace.first_shape + trace_row.shape);
         self.cluster.pods.push(Pod::bare(workload, row, now, cause));
         self.initialize_new_pod(now, pod, calendar);
-        self.cluster.metrics.on_pod_created(now);
+        self.metrics.cluster_mut().on_pod_created(now);
         self.notify_scheduler(now, pod, calendar);
     }
 

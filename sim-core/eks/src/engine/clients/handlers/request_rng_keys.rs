@@ -41,10 +41,9 @@ impl World {
                 (1 << 32 | (component.index() as u64) << 8 | u64::from(server.0), count)
             }
             Caller::Workload(worker) => match caller.as_autoscaler_lease_client() {
-                Some(client) => (
-                    rng_key_of_worker(worker),
-                    &mut self.cluster.node_autoscaler.leader_candidate_mut(client).request_count,
-                ),
+                Some(client) => {
+                    (rng_key_of_worker(worker), &mut self.node_autoscaler.leader_candidate_mut(client).request_count)
+                }
                 None => (rng_key_of_worker(worker), &mut self.clients.workers[worker as usize].requests),
             },
             Caller::External(client) => {

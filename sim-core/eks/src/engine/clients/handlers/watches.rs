@@ -187,17 +187,15 @@ impl World {
     /// Draws the delay between the commit of a change and its delivery to a watcher.
     pub(crate) fn draw_watch_delay(&mut self, object: WatchedObject) -> SimDuration {
         let (stream, entity, ordinal) = match object {
-            WatchedObject::Heartbeat(node) => (
-                HEARTBEAT_WATCH_DELAY_STREAM,
-                u64::from(node.0),
-                self.cluster.node_lifecycle.next_heartbeat_number(node),
-            ),
+            WatchedObject::Heartbeat(node) => {
+                (HEARTBEAT_WATCH_DELAY_STREAM, u64::from(node.0), self.controllers.take_heartbeat_number(node))
+            }
             WatchedObject::Pod(pod) => {
                 let pod = &mut self.cluster.pods[pod.index()];
                 (POD_WATCH_DELAY_STREAM, pod.entity(), pod.next_draw())
             }
             WatchedObject::WorkQueueKey(controller, key) => {
-                let ordinal = self.cluster.work_queues[controller.index()].next_draw(key);
+                let ordinal = self.controllers.take_watch_event_number(controller, key);
                 (CONTROLLER_WATCH_DELAY_STREAM, (controller.index() as u64) << 32 | u64::from(key), ordinal)
             }
         };

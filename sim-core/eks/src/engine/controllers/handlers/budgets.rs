@@ -8,6 +8,6 @@ impl World {
     /// Returns the PodDisruptionBudgets with their current status.
     #[inline]
     pub(crate) fn budget_view(&self) -> BudgetView<'_> {
-        BudgetView { model: &self.model, cluster: &self.cluster, controllers: &self.controllers }
+        BudgetView::new(&self.model, &self.cluster, &self.controllers, &self.metrics)
     }
 }

@@ -22,10 +22,10 @@ impl World {
     /// Starts the controller after a leader election. The controller begins by listing the NotReady Nodes whose
     /// instance is terminated.
     pub(super) fn start_cloud_node_controller(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
-        self.cluster.cloud_node_controller.reset_for_new_leader();
+        self.controllers.cloud_node_controller.reset_for_new_leader();
         for (index, node) in self.cluster.nodes.iter().enumerate() {
             if node.instance() == Instance::Terminated && node.ready().is_some_and(|ready| ready != Ready::True) {
-                self.cluster.cloud_node_controller.queue_deletion(NodeId(index as u32));
+                self.controllers.cloud_node_controller.queue_deletion(NodeId(index as u32));
             }
         }
         let period = self.model.parameters.controllers.cloud_node_period;
@@ -40,7 +40,7 @@ impl World {
             return;
         }
         calendar.schedule(now + self.model.parameters.controllers.cloud_node_period, Event::CloudNodeTick(generation));
-        for node in self.cluster.cloud_node_controller.take_nodes_to_delete() {
+        for node in self.controllers.cloud_node_controller.take_nodes_to_delete() {
             let cause = self.cluster.nodes[node.index()].story;
             self.queue_controller_request(now, ApiOp::DeleteNode(node), cause, calendar);
         }
@@ -53,11 +53,11 @@ impl World {
         if !self.cluster.nodes[node.index()].delete_object() {
             return;
         }
-        self.cluster.node_lifecycle.record_ready_condition(node, None);
-        self.cluster.placement.set_has_node_object(node, false);
-        self.cluster.placement.set_schedulable(node, false);
+        self.controllers.node_lifecycle.record_ready_condition(node, None);
+        self.scheduler.cache_mut().set_has_node_object(node, false);
+        self.scheduler.cache_mut().set_schedulable(node, false);
         self.requeue_unschedulable_pods(now, UnschedulableReasons::PODS, calendar);
-        self.cluster.metrics.on_node_deleted(now, previous);
+        self.metrics.cluster_mut().on_node_deleted(now, previous);
         self.update_pod_wait_phases_on_node(now, node);
         let zone = self.cluster.zone_of(node);
         let name = self.model.zone_name(zone);
@@ -74,7 +74,7 @@ impl World {
             .timeline
             .record(now, Weight::Step, cause, kind, zone, || format!("Node object in {name} is deleted: {reason}"));
         self.cluster.nodes[node.index()].story = event.or(cause);
-        self.cluster.pod_gc.record_node_deletion(node);
+        self.controllers.pod_gc.record_node_deletion(node);
         self.sync_volumes_on_node(now, node, calendar);
         for index in 0..self.cluster.daemon_sets.len() {
             self.delete_orphaned_daemon_pod(now, index, node, calendar);

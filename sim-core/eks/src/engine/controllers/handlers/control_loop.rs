@@ -12,7 +12,8 @@
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
 use crate::engine::api_server::fleet::ApiServerSpec;
-use crate::engine::cluster::{WatchedObject, client_qps_and_burst};
+use crate::engine::cluster::WatchedObject;
+use crate::engine::controllers::state::client_qps_and_burst;
 use crate::engine::controllers::timeline_events::EventRecorder;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
@@ -36,7 +37,7 @@ impl World {
                 self.start_pod_gc(now, generation, calendar);
                 self.start_attach_detach_controller(now, calendar);
                 self.start_job_controller(now, calendar);
-                self.cluster.controller_clients[Controller::Drain.index()].cancel_timer();
+                self.controllers.clients[Controller::Drain.index()].cancel_timer();
                 self.send_queued_controller_requests(now, Controller::Drain, calendar);
             }
             Component::CloudControllerManager => {
@@ -54,11 +55,11 @@ impl World {
         let parameters = self.parameters_for_server_spec(self.leader_instance_spec(component));
         for controller in Controller::ALL.into_iter().filter(is_affected) {
             let (rate, burst) = client_qps_and_burst(&parameters, controller);
-            self.cluster.controller_clients[controller.index()].clear(rate, burst);
-            self.cluster.work_queues[controller.index()].clear();
+            self.controllers.clients[controller.index()].clear(rate, burst);
+            self.controllers.work_queues[controller.index()].clear();
         }
         if component == Component::ControllerManager {
-            self.cluster.pods_to_mark_unready.clear();
+            self.controllers.pods_to_mark_unready.clear();
         }
     }
 
@@ -164,7 +165,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         if let Some(controller) = op.controller() {
-            self.cluster.controller_clients[controller.index()].finish_request();
+            self.controllers.clients[controller.index()].finish_request();
             self.on_controller_response(now, op, outcome, cause, calendar);
             self.send_queued_controller_requests(now, controller, calendar);
         } else if let ApiOp::ReportPodReady(pod)
@@ -223,14 +224,14 @@ impl World {
             }
             _ if succeeded => {}
             ApiOp::TaintNoExecute(node) => {
-                self.cluster.node_lifecycle.requeue_for_tainting(node);
+                self.controllers.node_lifecycle.requeue_for_tainting(node);
                 self.schedule_taint_poll(now, calendar);
             }
             ApiOp::BindPod(pod, node) => self.on_binding_failed(now, pod, node, calendar),
             _ => {
                 let controller = op.controller().expect("the request is a controller's");
                 if self.leader(controller.component()).is_some() || controller == Controller::Drain {
-                    self.cluster.controller_clients[controller.index()].retry_after_delay(now, (op, cause));
+                    self.controllers.clients[controller.index()].retry_after_delay(now, (op, cause));
                 }
             }
         }
@@ -241,7 +242,7 @@ impl World {
     pub(crate) fn queue_controller_request(&mut self, now: SimTime, op: ApiOp, cause: Cause, calendar: &mut Calendar) {
         let controller = op.controller().expect("the request is a controller's");
         if self.leader(controller.component()).is_some() || controller == Controller::Drain {
-            self.cluster.controller_clients[controller.index()].push((op, cause));
+            self.controllers.clients[controller.index()].push((op, cause));
             self.send_queued_controller_requests(now, controller, calendar);
         }
     }
@@ -255,7 +256,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         if self.is_current_leader(controller.component(), generation)
-            && self.cluster.controller_clients[controller.index()].take_timer_if_due(now)
+            && self.controllers.clients[controller.index()].take_timer_if_due(now)
         {
             self.send_queued_controller_requests(now, controller, calendar);
         }
@@ -264,10 +265,10 @@ impl World {
     fn send_queued_controller_requests(&mut self, now: SimTime, controller: Controller, calendar: &mut Calendar) {
         let component = controller.component();
         let Some((server, generation)) = self.leader(component) else { return };
-        while let Some((op, cause)) = self.cluster.controller_clients[controller.index()].next(now) {
+        while let Some((op, cause)) = self.controllers.clients[controller.index()].next(now) {
             self.send_api_request(now, Caller::Component(component, server), op, cause, calendar);
         }
-        if let Some(at) = self.cluster.controller_clients[controller.index()].set_timer(now) {
+        if let Some(at) = self.controllers.clients[controller.index()].set_timer(now) {
             calendar.schedule(at, Event::Dispatch(controller, generation));
         }
     }
@@ -281,7 +282,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let Some((_, generation)) = self.leader(controller.component()) else { return };
-        if self.cluster.work_queues[controller.index()].mark_event_in_flight(key) {
+        if self.controllers.work_queues[controller.index()].mark_event_in_flight(key) {
             let observed_at = now + self.draw_watch_delay(WatchedObject::WorkQueueKey(controller, key));
             calendar.schedule(observed_at, Event::Work(controller, key, generation));
         }
@@ -315,14 +316,14 @@ impl World {
         calendar: &mut Calendar,
     ) {
         if self.is_current_leader(controller.component(), generation) {
-            self.cluster.work_queues[controller.index()].add(key);
+            self.controllers.work_queues[controller.index()].add(key);
             self.run_controller_workers(now, controller, calendar);
         }
     }
 
     /// Syncs queued keys while the controller has a free worker.
     pub(super) fn run_controller_workers(&mut self, now: SimTime, controller: Controller, calendar: &mut Calendar) {
-        while let Some(key) = self.cluster.work_queues[controller.index()].take() {
+        while let Some(key) = self.controllers.work_queues[controller.index()].take() {
             let has_requests_in_flight = match controller {
                 Controller::ReplicaSet => self.sync_replica_set(now, ReplicaSetId(key), calendar),
                 Controller::DaemonSet => self.sync_daemon_set(now, WorkloadId(key), calendar),
@@ -336,7 +337,7 @@ impl World {
                 _ => unreachable!("no other controller has a work queue"),
             };
             if !has_requests_in_flight {
-                self.cluster.work_queues[controller.index()].mark_done(key, true);
+                self.controllers.work_queues[controller.index()].mark_done(key, true);
             }
         }
     }
@@ -353,7 +354,7 @@ impl World {
         if self.leader(controller.component()).is_none() {
             return;
         }
-        if let Some(backoff) = self.cluster.work_queues[controller.index()].mark_done(key, succeeded) {
+        if let Some(backoff) = self.controllers.work_queues[controller.index()].mark_done(key, succeeded) {
             // Add a random watch delay as jitter. Otherwise keys that fail together would be retried at the same
             // instant.
             let retry_at = now + backoff + self.draw_watch_delay(WatchedObject::WorkQueueKey(controller, key));
@@ -373,7 +374,7 @@ impl World {
             model: &self.model,
             cluster: &mut self.cluster,
             controllers: &self.controllers,
-            timeline: &mut self.metrics.timeline,
+            metrics: &mut self.metrics,
         }
     }
 }

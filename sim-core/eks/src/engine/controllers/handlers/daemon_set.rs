@@ -146,9 +146,10 @@ impl World {
     fn create_daemon_pods(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let index = self.cluster.daemon_set_index(id);
         let spec = &self.model.cluster.daemon_sets[index];
-        let ClusterState { daemon_sets, nodes, placement, .. } = &mut self.cluster;
+        let ClusterState { daemon_sets, nodes, .. } = &mut self.cluster;
+        let cache = self.scheduler.cache();
         let should_run = |node: NodeId| {
-            tolerates_ready_condition(spec, &nodes[node.index()]) && placement.matches_labels_and_taints(id, node)
+            tolerates_ready_condition(spec, &nodes[node.index()]) && cache.matches_labels_and_taints(id, node)
         };
         let batch = daemon_sets[index].next_batch(should_run);
         for &node in &batch {
@@ -219,7 +220,7 @@ impl World {
         new.revision = revision;
         let desired = self.cluster.deployments.get(id.index()).map(|serving| serving.desired_replicas());
         self.cluster.pods.push(if desired.is_some() { new.behind_service() } else { new });
-        self.cluster.metrics.on_daemon_pod_created(now);
+        self.metrics.cluster_mut().on_daemon_pod_created(now);
         if desired == Some(0) {
             self.record_desired_replicas(now, id, 1, cause);
         }
@@ -285,6 +286,6 @@ impl World {
     /// Returns a read-only view of the DaemonSets together with the current nodes and pods.
     #[inline]
     pub(crate) fn daemon_set_view(&self) -> DaemonSetView<'_> {
-        DaemonSetView { model: &self.model, cluster: &self.cluster }
+        DaemonSetView { model: &self.model, cluster: &self.cluster, scheduler: &self.scheduler }
     }
 }

@@ -71,11 +71,7 @@ impl World {
         state.set_desired_replicas(replicas);
         state.story = cause;
         self.track_desired_replicas(now, workload, cause);
-        self.cluster.pod_counts.on_scale(workload, before);
-        self.cluster.service_outages.update(now, workload, &self.cluster.deployments, None);
-        let (collector, workloads) = self.cluster.service_graph_and_workloads();
-        collector.on_scaled(now, workload, workloads);
-        if self.cluster.metrics.on_scaled(now, workload, before, &self.cluster.deployments) {
+        if self.metrics.on_workload_scaled(&self.cluster, &self.zones, now, workload, before) {
             self.record_workloads_recovered(now, cause);
         }
     }

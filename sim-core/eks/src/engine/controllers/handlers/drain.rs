@@ -44,7 +44,7 @@ impl World {
         let involved = InvolvedObjects::from(group).with_dedup_key(u64::from(step_index));
         let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::NodeDrain, involved, message);
         for node in nodes {
-            self.cluster.kubectl_drain.add(node);
+            self.controllers.kubectl_drain.add(node);
             self.cluster.nodes[node.index()].story = cause;
             self.queue_controller_request(now, ApiOp::CordonNode(node), cause, calendar);
         }
@@ -67,11 +67,11 @@ impl World {
     /// Marks a node unschedulable once etcd has committed its cordon.
     pub(super) fn on_node_cordoned(&mut self, node: NodeId) {
         self.cluster.nodes[node.index()].set_spec_unschedulable();
-        self.cluster.placement.set_schedulable(node, false);
+        self.scheduler.cache_mut().set_schedulable(node, false);
     }
 
     fn drain_next_node(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let Some(node) = self.cluster.kubectl_drain.begin_next() else { return };
+        let Some(node) = self.controllers.kubectl_drain.begin_next() else { return };
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
             self.request_eviction(now, pod, calendar);
         }
@@ -80,12 +80,12 @@ impl World {
 
     /// Returns whether any component is evicting the pods of a node.
     pub(crate) fn is_being_drained(&self, node: NodeId) -> bool {
-        self.cluster.kubectl_drain.current() == Some(node)
+        self.controllers.kubectl_drain.current() == Some(node)
             || self.cluster_autoscaler.is_draining(node)
             || self.is_being_drained_by_group_update(node)
             || self.karpenter.is_evicting_from(node)
             || self.is_awaiting_termination(node)
-            || self.cluster.fargate_patching.needs_eviction(node)
+            || self.fargate.patching().needs_eviction(node)
     }
 
     /// Returns the names of the workloads that permanently block a drain, a node group update or Karpenter's drift
@@ -104,7 +104,7 @@ impl World {
         let workloads: SortedSet<_> =
             pods.filter(|pod| pod.owner() == Owner::Set && pod.is_active()).map(|pod| pod.deployment).collect();
         let blocking = workloads.iter().filter(|workload| self.budget_view().is_never_evictable(**workload));
-        let mut names = self.karpenter.drift_blockers(self.cluster_view(), &self.controllers, now);
+        let mut names = self.karpenter.drift_blockers(self.cluster_view(), self.budget_view(), now);
         for name in blocking.map(|workload| self.model.workload_full_name(workload.index())) {
             names.extend((!names.contains(&name)).then_some(name));
         }
@@ -126,7 +126,7 @@ impl World {
     pub(super) fn on_pod_evicted(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
         if !self.budget_view().is_refused_eviction(ApiOp::EvictPod(pod)) {
             if self.cluster.pods[pod.index()].is_active() {
-                self.cluster.pod_counts.on_drain_eviction();
+                self.metrics.on_drain_eviction();
                 self.limit_scale_down_grace_period(pod);
             }
             self.mark_pod_deleted(now, pod, cause, calendar);
@@ -136,7 +136,7 @@ impl World {
     /// Handles the response to an eviction. Schedules a retry unless the pod has finished or is being deleted.
     pub(super) fn on_eviction_response(&mut self, now: SimTime, pod: PodId, outcome: Outcome, calendar: &mut Calendar) {
         if outcome == Outcome::Withheld {
-            self.cluster.metrics.on_eviction_refused();
+            self.metrics.cluster_mut().on_eviction_refused();
             self.controller_event_recorder().record_refused_eviction(now, pod);
         }
         let autoscaler_retry = self.model.parameters.cluster_autoscaler.eviction_retry;
@@ -160,10 +160,10 @@ impl World {
         self.terminate_karpenter_node_if_drained(now, node, calendar);
         self.terminate_cordoned_node_if_drained(now, node, calendar);
         let is_empty = self.cluster_view().is_node_empty(&self.cluster.nodes[node.index()]);
-        if !is_empty || !self.cluster.kubectl_drain.finish_node(node) {
+        if !is_empty || !self.controllers.kubectl_drain.finish_node(node) {
             return;
         }
-        self.cluster.metrics.on_node_drained();
+        self.metrics.cluster_mut().on_node_drained();
         let zone = self.cluster.zone_of(node);
         let name = self.model.zone_name(zone);
         let cause = self.cluster.nodes[node.index()].story;

@@ -101,7 +101,7 @@ impl World {
     pub(crate) fn update_kube_proxy_rules(&mut self, now: SimTime, pod: PodId) {
         let stale = self.zones_without_endpoint_updates();
         if !stale.is_empty() {
-            self.cluster.unpropagated_endpoint_changes.push((stale, pod));
+            self.controllers.unpropagated_endpoint_changes.push((stale, pod));
         }
         if stale != ZoneSet::ALL {
             self.update_pod(now, pod, |pod| pod.sync_proxy_rules(stale));
@@ -112,11 +112,12 @@ impl World {
     /// Applies the endpoint changes that the kube-proxies in the zone of `node` have missed. Does nothing if the
     /// kube-proxy on `node` is still disconnected.
     pub(crate) fn resync_kube_proxy_rules(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        if self.cluster.unpropagated_endpoint_changes.is_empty() || !self.is_kubelet_watching(node) {
+        if self.controllers.unpropagated_endpoint_changes.is_empty() || !self.is_kubelet_watching(node) {
             return;
         }
         let (zone, mut due) = (self.cluster.zone_of(node), now);
-        for (_, pod) in self.cluster.unpropagated_endpoint_changes.extract_if(.., |(stale, _)| stale.contains(zone)) {
+        for (_, pod) in self.controllers.unpropagated_endpoint_changes.extract_if(.., |(stale, _)| stale.contains(zone))
+        {
             due += self.model.parameters.kubelet.pod_pace;
             calendar.schedule(due, Event::Pod(pod, self.cluster.pods[pod.index()].generation(), PodStep::Withdrawn));
         }
@@ -143,7 +144,7 @@ impl World {
     /// zones or no zone.
     fn zones_without_endpoint_updates(&self) -> ZoneSet {
         let mut nodes = (0..self.cluster.node_count()).map(NodeId);
-        if self.cluster.partitioned_zones.is_empty() {
+        if self.zones.partitioned_zones().is_empty() {
             return if nodes.any(|node| self.is_kube_proxy_connected(node)) {
                 ZoneSet::default()
             } else {
@@ -176,9 +177,9 @@ impl World {
             |zone: &ZoneId| reachable_zones.iter().filter(|other| self.zones.reaches(*zone, **other)).count();
         let is_cut_off =
             |zone: &&ZoneId| !is_reachable_from_internet(zone) || 2 * reached_zone_count(zone) < reachable_zones.len();
-        self.cluster.partitioned_zones =
-            zones.iter().filter(is_cut_off).fold(ZoneSet::default(), |set, zone| set.with(*zone));
-        self.cluster.metrics.set_zone_reachability(now, |from, to| self.zones.reaches(from, to));
+        let partitioned = zones.iter().filter(is_cut_off).fold(ZoneSet::default(), |set, zone| set.with(*zone));
+        self.zones.set_partitioned_zones(partitioned);
+        self.metrics.cluster_mut().set_zone_reachability(now, |from, to| self.zones.reaches(from, to));
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             self.update_pod(now, pod, |_| {});
         }
@@ -189,8 +190,9 @@ impl World {
     pub(crate) fn update_failed_zones(&mut self, now: SimTime) {
         let zones = (0..self.model.cluster.zones.len() as u8).map(ZoneId);
         let without_power = zones.filter(|zone| !self.zones.has_power(*zone));
-        self.cluster.failed_zones = without_power.fold(self.cluster.partitioned_zones, ZoneSet::with);
-        let (collector, workloads) = self.cluster.service_graph_and_workloads();
+        let failed = without_power.fold(self.zones.partitioned_zones(), ZoneSet::with);
+        self.zones.set_failed_zones(failed);
+        let (collector, workloads) = self.metrics.service_graph_and_workloads(&self.cluster, &self.zones);
         collector.on_failed_zones_changed(now, workloads);
     }
 }

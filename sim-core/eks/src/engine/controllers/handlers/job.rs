@@ -141,7 +141,7 @@ impl World {
         let number = self.cluster.deployments[id.index()].next_pod_number();
         self.cluster.pods.push(Pod::of_job(id, number, cause).created_at(now));
         self.initialize_new_pod(now, pod, calendar);
-        self.cluster.metrics.on_pod_created(now);
+        self.metrics.cluster_mut().on_pod_created(now);
         self.notify_scheduler(now, pod, calendar);
     }
 
@@ -227,7 +227,7 @@ impl World {
     /// changes.
     fn notify_job_controller_batched(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(JOB_CONTROLLER.component()) else { return };
-        if self.cluster.work_queues[JOB_CONTROLLER.index()].mark_event_in_flight(id.0) {
+        if self.controllers.work_queues[JOB_CONTROLLER.index()].mark_event_in_flight(id.0) {
             let observed_at =
                 now + self.draw_watch_delay(crate::engine::cluster::WatchedObject::WorkQueueKey(JOB_CONTROLLER, id.0));
             calendar.schedule(

@@ -41,11 +41,11 @@ impl World {
         let periods = &self.model.parameters.node_lifecycle;
         let (monitor_period, poll) = (periods.monitor_period, periods.eviction_poll);
         let first = LeaderTimer::NodeMonitor.first_tick_time(&self.model, self.key, now, monitor_period, generation);
-        self.cluster.node_lifecycle.reset_for_new_leader(
+        self.controllers.node_lifecycle.reset_for_new_leader(
             first,
             LeaderTimer::TaintPoll.first_tick_time(&self.model, self.key, now, poll, generation),
         );
-        self.cluster.next_taint_poll = None;
+        self.controllers.next_taint_poll = None;
         calendar.schedule(first, Event::NodeLifecycle(generation, NodeLifecycleTimer::Monitor));
         self.start_taint_eviction_controller(now, calendar);
     }
@@ -68,8 +68,8 @@ impl World {
                 self.monitor_node_health(now, calendar);
                 crate::engine::clients::replace_evicted_operators(self, now, generation, calendar);
             }
-            NodeLifecycleTimer::Evict if self.cluster.next_taint_poll == Some(now) => {
-                self.cluster.next_taint_poll = None;
+            NodeLifecycleTimer::Evict if self.controllers.next_taint_poll == Some(now) => {
+                self.controllers.next_taint_poll = None;
                 self.taint_nodes(now, calendar);
             }
             NodeLifecycleTimer::Evict => {}
@@ -80,17 +80,17 @@ impl World {
     #[inline]
     pub(super) fn on_heartbeat_committed(&mut self, now: SimTime, node: NodeId) {
         let observed_at = now + self.draw_watch_delay(WatchedObject::Heartbeat(node));
-        self.cluster.node_lifecycle.record_heartbeat(node, now, observed_at);
+        self.controllers.node_lifecycle.record_heartbeat(node, now, observed_at);
     }
 
     fn monitor_node_health(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let pass = &mut self.cluster.last_node_health_check;
+        let pass = &mut self.controllers.last_node_health_check;
         pass.clear();
-        self.cluster.node_lifecycle.start_monitor_pass(now, pass);
-        let keys = &mut self.cluster.work_queues[NODE_LIFECYCLE_CONTROLLER.index()];
+        self.controllers.node_lifecycle.start_monitor_pass(now, pass);
+        let keys = &mut self.controllers.work_queues[NODE_LIFECYCLE_CONTROLLER.index()];
         pass.expired.iter().for_each(|node| keys.add(node.0 << 1));
         pass.reachable.iter().for_each(|node| keys.add(node.0 << 1 | NODE_REACHABLE_BIT));
-        self.cluster.node_lifecycle.take_failed_updates().into_iter().for_each(|key| keys.add(key));
+        self.controllers.node_lifecycle.take_failed_updates().into_iter().for_each(|key| keys.add(key));
         self.run_controller_workers(now, NODE_LIFECYCLE_CONTROLLER, calendar);
         self.schedule_taint_poll(now, calendar);
         self.finish_node_health_check_if_idle(now, calendar);
@@ -100,27 +100,27 @@ impl World {
     /// updated first. If that update queues taint removals, the pass continues until the workers are idle again.
     fn finish_node_health_check_if_idle(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(CONTROLLER_MANAGER) else { return };
-        if !self.cluster.work_queues[NODE_LIFECYCLE_CONTROLLER.index()].is_idle() {
+        if !self.controllers.work_queues[NODE_LIFECYCLE_CONTROLLER.index()].is_idle() {
             return;
         }
         self.update_zone_disruption_states(now, calendar);
-        if self.cluster.work_queues[NODE_LIFECYCLE_CONTROLLER.index()].is_idle()
-            && let Some(next) = self.cluster.node_lifecycle.finish_monitor_pass(now)
+        if self.controllers.work_queues[NODE_LIFECYCLE_CONTROLLER.index()].is_idle()
+            && let Some(next) = self.controllers.node_lifecycle.finish_monitor_pass(now)
         {
             calendar.schedule(next, Event::NodeLifecycle(generation, NodeLifecycleTimer::Monitor));
         }
     }
 
     fn update_zone_disruption_states(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let mut pass = std::mem::take(&mut self.cluster.last_node_health_check);
+        let mut pass = std::mem::take(&mut self.controllers.last_node_health_check);
         let already_queued = pass.reachable.len();
-        self.cluster.node_lifecycle.update_zone_disruption_states(now, &mut pass);
+        self.controllers.node_lifecycle.update_zone_disruption_states(now, &mut pass);
         self.record_zone_state_changes(now, &pass);
         pass.zones.clear();
         pass.all_dark = None;
-        let keys = &mut self.cluster.work_queues[NODE_LIFECYCLE_CONTROLLER.index()];
+        let keys = &mut self.controllers.work_queues[NODE_LIFECYCLE_CONTROLLER.index()];
         pass.reachable[already_queued..].iter().for_each(|node| keys.add(node.0 << 1 | NODE_REACHABLE_BIT));
-        self.cluster.last_node_health_check = pass;
+        self.controllers.last_node_health_check = pass;
         self.run_controller_workers(now, NODE_LIFECYCLE_CONTROLLER, calendar);
         self.schedule_taint_poll(now, calendar);
     }
@@ -129,7 +129,7 @@ impl World {
     /// is Ready again. Returns whether requests are in flight.
     pub(super) fn sync_node_health(&mut self, now: SimTime, key: u32, calendar: &mut Calendar) -> bool {
         let node = NodeId(key >> 1);
-        if key & NODE_REACHABLE_BIT == 0 && !self.cluster.node_lifecycle.confirm_heartbeat_timeout(node, now) {
+        if key & NODE_REACHABLE_BIT == 0 && !self.controllers.node_lifecycle.confirm_heartbeat_timeout(node, now) {
             return false;
         }
         let state = &self.cluster.nodes[node.index()];
@@ -175,8 +175,8 @@ impl World {
             return;
         }
         if !succeeded {
-            self.cluster.pods_to_mark_unready.retain(|(marked, _)| *marked != node);
-            self.cluster.node_lifecycle.record_failed_update(key);
+            self.controllers.pods_to_mark_unready.retain(|(marked, _)| *marked != node);
+            self.controllers.node_lifecycle.record_failed_update(key);
         }
         self.finish_controller_sync(now, NODE_LIFECYCLE_CONTROLLER, key, true, calendar);
         self.finish_node_health_check_if_idle(now, calendar);
@@ -188,7 +188,7 @@ impl World {
         let Some((server, _)) = self.leader(CONTROLLER_MANAGER) else { return };
         let is_immediate = self.model.parameters.node_lifecycle.taints_at_once;
         if is_immediate.holds(self.api.fleet.at(server).kind.minor, 34) {
-            self.cluster.node_lifecycle.queue_for_tainting(node);
+            self.controllers.node_lifecycle.queue_for_tainting(node);
             self.schedule_taint_poll(now, calendar);
         }
     }
@@ -197,16 +197,16 @@ impl World {
     fn mark_pods_not_ready(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) -> bool {
         let pods = self.cluster.nodes[node.index()].pods().iter().rev();
         let ready = pods.copied().filter(|pod| self.cluster.pods[pod.index()].is_ready()).collect();
-        self.cluster.pods_to_mark_unready.push((node, ready));
+        self.controllers.pods_to_mark_unready.push((node, ready));
         self.mark_next_pod_not_ready(now, node, calendar)
     }
 
     fn mark_next_pod_not_ready(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) -> bool {
-        let Some(at) = self.cluster.pods_to_mark_unready.iter().position(|(marked, _)| *marked == node) else {
+        let Some(at) = self.controllers.pods_to_mark_unready.iter().position(|(marked, _)| *marked == node) else {
             return false;
         };
-        let Some(pod) = self.cluster.pods_to_mark_unready[at].1.pop() else {
-            self.cluster.pods_to_mark_unready.swap_remove(at);
+        let Some(pod) = self.controllers.pods_to_mark_unready[at].1.pop() else {
+            self.controllers.pods_to_mark_unready.swap_remove(at);
             return false;
         };
         let cause = self.cluster.nodes[node.index()].story;
@@ -290,11 +290,11 @@ impl World {
         if !self.cluster.nodes[node.index()].mark_ready_unknown() {
             return;
         }
-        self.cluster.node_lifecycle.record_ready_condition(node, Some(Ready::Unknown));
+        self.controllers.node_lifecycle.record_ready_condition(node, Some(Ready::Unknown));
         self.sync_volumes_on_node(now, node, calendar);
-        self.cluster.placement.set_schedulable(node, false);
+        self.scheduler.cache_mut().set_schedulable(node, false);
         let is_running = self.cluster.nodes[node.index()].is_running();
-        self.cluster.metrics.on_node_unknown(now, node, &self.cluster.nodes[node.index()], previous);
+        self.metrics.cluster_mut().on_node_unknown(now, node, &self.cluster.nodes[node.index()], previous);
         let event = self.controller_event_recorder().record_node_not_ready(now, node, is_running, cause);
         self.cluster.nodes[node.index()].story = event;
         self.update_pod_wait_phases_on_node(now, node);
@@ -305,7 +305,7 @@ impl World {
         if is_running {
             self.on_node_status_outdated(now, node, event, calendar);
         } else if self.cluster.nodes[node.index()].instance() == Instance::Terminated {
-            self.cluster.cloud_node_controller.queue_deletion(node);
+            self.controllers.cloud_node_controller.queue_deletion(node);
         }
     }
 
@@ -326,16 +326,16 @@ impl World {
     /// Schedules a poll of the queues of nodes to taint, for the next time at which a queued node can be tainted.
     pub(super) fn schedule_taint_poll(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(CONTROLLER_MANAGER) else { return };
-        let Some(due) = self.cluster.node_lifecycle.next_taint(now) else { return };
-        if self.cluster.next_taint_poll.is_none_or(|set| set > due) {
-            self.cluster.next_taint_poll = Some(due);
+        let Some(due) = self.controllers.node_lifecycle.next_taint(now) else { return };
+        if self.controllers.next_taint_poll.is_none_or(|set| set > due) {
+            self.controllers.next_taint_poll = Some(due);
             calendar.schedule(due, Event::NodeLifecycle(generation, NodeLifecycleTimer::Evict));
         }
     }
 
     fn taint_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
         let mut nodes = Vec::new();
-        self.cluster.node_lifecycle.dequeue_nodes_to_taint(now, &mut nodes);
+        self.controllers.node_lifecycle.dequeue_nodes_to_taint(now, &mut nodes);
         for node in nodes {
             let state = &self.cluster.nodes[node.index()];
             if !state.is_tainted_no_execute() {
@@ -361,7 +361,7 @@ impl World {
         let (is_unreachable, is_new) = (state.ready() == Some(Ready::Unknown), !state.has_been_ready());
         let is_retired = state.is_retired();
         if is_unreachable && !is_retired {
-            self.cluster.metrics.on_node_tainted(now);
+            self.metrics.cluster_mut().on_node_tainted(now);
         }
         let zone = self.cluster.zone_of(node);
         let name = self.model.zone_name(zone);
@@ -412,9 +412,9 @@ impl World {
             return; // The scheduler never uses a Fargate node, because Fargate binds the node's only pod.
         }
         let is_schedulable = self.cluster.nodes[node.index()].is_schedulable();
-        if self.cluster.placement.set_schedulable(node, is_schedulable) && is_schedulable {
+        if self.scheduler.cache_mut().set_schedulable(node, is_schedulable) && is_schedulable {
             if !self.cluster.nodes[node.index()].has_startup_taints {
-                self.cluster.pod_wait_reasons.on_node_schedulable(now, node);
+                self.metrics.on_node_schedulable(now, node);
             }
             self.on_node_schedulable(now, calendar);
             self.queue_missing_daemon_pods(now, node, calendar);

@@ -75,13 +75,13 @@ impl World {
         self.cluster.nodes[node.index()].set_out_of_service_taint(is_tainted);
         self.controllers.taint_eviction.remove_built_in_taint(node, OUT_OF_SERVICE_TAINT_KEY);
         if !self.cluster.nodes[node.index()].is_out_of_service() {
-            self.cluster.pod_gc.clear_out_of_service(node);
+            self.controllers.pod_gc.clear_out_of_service(node);
             self.update_taint_evictions(now, node, calendar);
             return self.update_node_schedulability(now, node, calendar);
         }
         self.cluster.nodes[node.index()].story = cause;
-        self.cluster.placement.set_schedulable(node, false);
-        self.cluster.pod_gc.mark_out_of_service(node);
+        self.scheduler.cache_mut().set_schedulable(node, false);
+        self.controllers.pod_gc.mark_out_of_service(node);
         self.controllers.taint_eviction.add_built_in_taint(node, OUT_OF_SERVICE_TAINT_KEY);
         self.update_taint_evictions(now, node, calendar);
         self.sync_volumes_on_node(now, node, calendar);

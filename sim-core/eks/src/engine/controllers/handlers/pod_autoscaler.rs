@@ -30,7 +30,7 @@ impl World {
             let Some(spec) = spec else { continue };
             let requests = spec.metrics.iter().map(|metric| self.model.metric_request(index, metric).ok()).collect();
             let sources = spec.metrics.iter().map(|metric| sources_of(metric, metrics_server, &self.model)).collect();
-            self.cluster.pod_autoscalers[index] = Autoscaler::new(spec, requests).served_by(sources);
+            self.controllers.pod_autoscalers[index] = Autoscaler::new(spec, requests).served_by(sources);
             let phase = self.key.draw(FIRST_SYNC_OFFSET_STREAM, index as u64, u64::from(generation)).uniform();
             calendar.schedule(now + period.scaled(phase), Event::Work(HPA_CONTROLLER, index as u32, generation));
         }
@@ -43,9 +43,7 @@ impl World {
         let message = || format!("CPU load on {name} changes to {milli_cpu}m");
         let involved = InvolvedObjects::from(workload).with_dedup_key(u64::from(index));
         let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::WorkloadLoad, involved, message);
-        let load = &mut self.cluster.cpu_loads[workload.index()];
-        load.set_demand(now, milli_cpu);
-        load.story = cause;
+        self.kubelets.set_cpu_load(now, workload, milli_cpu, cause);
         self.on_cpu_load_changed(now, workload);
     }
 
@@ -53,7 +51,7 @@ impl World {
     /// API response.
     pub(super) fn sync_hpa(&mut self, now: SimTime, workload: WorkloadId, calendar: &mut Calendar) -> bool {
         let Some(response_time) = self.try_read_hpa_metrics_without_events(now, workload) else {
-            let cause = self.cluster.cpu_loads[workload.index()].story;
+            let cause = self.kubelets.cpu_load_cause(workload.index());
             self.queue_controller_request(now, ApiOp::ReadMetrics(workload), cause, calendar);
             return true;
         };
@@ -92,6 +90,8 @@ impl World {
             key: self.key,
             faults: &self.faults,
             cluster: &self.cluster,
+            controllers: &self.controllers,
+            kubelets: &self.kubelets,
             cpu_model: self.cpu.as_deref(),
             load_history: self.traffic.stated.as_deref().and_then(|traffic| traffic.load_history_of(workload)),
         };
@@ -107,9 +107,9 @@ impl World {
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DeploymentNoMetrics, workload, message);
         }
         let defaults = HpaDefaults::from_parameters(&self.model.parameters);
-        let replicas = self.cluster.pod_autoscalers[workload.index()].sync(now, current, samples, defaults);
+        let replicas = self.controllers.pod_autoscalers[workload.index()].sync(now, current, samples, defaults);
         if replicas != current {
-            let cause = self.cluster.cpu_loads[workload.index()].story;
+            let cause = self.kubelets.cpu_load_cause(workload.index());
             self.queue_controller_request(now, ApiOp::ScaleDeployment(workload, replicas), cause, calendar);
         }
         replicas != current
@@ -127,7 +127,7 @@ impl World {
             self.cluster.deployments[workload.index()].desired_replicas(),
             HpaDefaults::from_parameters(&self.model.parameters),
         );
-        self.cluster.pod_autoscalers[workload.index()].finish_sync(end, replicas, defaults);
+        self.controllers.pod_autoscalers[workload.index()].finish_sync(end, replicas, defaults);
         let Some((_, generation)) = self.leader(HPA_CONTROLLER.component()) else { return };
         let next_sync = end + self.model.parameters.hpa.sync_period;
         calendar.schedule(next_sync, Event::Work(HPA_CONTROLLER, workload.0, generation));

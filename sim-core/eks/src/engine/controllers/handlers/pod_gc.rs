@@ -14,7 +14,7 @@ impl World {
     /// Starts the pod garbage collector on a newly elected controller manager. The collector waits for a quarantine
     /// period before it deletes the pods of a deleted node. The new leader restarts that period for every deleted node.
     pub(super) fn start_pod_gc(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
-        self.cluster.pod_gc.reset_for_new_leader();
+        self.controllers.pod_gc.reset_for_new_leader();
         let period = self.model.parameters.controllers.pod_gc_period;
         let first = LeaderTimer::PodGc.first_tick_time(&self.model, self.key, now, period, generation);
         calendar.schedule(first, Event::PodGcTick(generation));
@@ -29,22 +29,24 @@ impl World {
         }
         calendar.schedule(now + self.model.parameters.controllers.pod_gc_period, Event::PodGcTick(generation));
         for pod in
-            self.cluster.pod_gc.excess_terminated_pods(self.model.parameters.controllers.terminated_pod_threshold)
+            self.controllers.pod_gc.excess_terminated_pods(self.model.parameters.controllers.terminated_pod_threshold)
         {
-            if self.cluster.pod_gc.start_pod_deletion(pod) {
+            if self.controllers.pod_gc.start_pod_deletion(pod) {
                 self.queue_controller_request(now, ApiOp::ForceDeletePod(pod), None, calendar);
             }
         }
-        for (pod, cause) in self.cluster.pod_gc.terminating_pods_on_out_of_service_nodes(&self.cluster) {
-            if self.cluster.pod_gc.start_pod_deletion(pod) {
+        for (pod, cause) in self.controllers.pod_gc.terminating_pods_on_out_of_service_nodes(&self.cluster) {
+            if self.controllers.pod_gc.start_pod_deletion(pod) {
                 self.queue_controller_request(now, ApiOp::ForceDeletePod(pod), cause, calendar);
             }
         }
         let nodes = &self.cluster.nodes;
-        for node in self.cluster.pod_gc.take_nodes_past_quarantine(now, |node| !nodes[node.index()].pods().is_empty()) {
+        for node in
+            self.controllers.pod_gc.take_nodes_past_quarantine(now, |node| !nodes[node.index()].pods().is_empty())
+        {
             let cause = self.cluster.nodes[node.index()].story;
             let mut pods = self.cluster.nodes[node.index()].pods().to_vec();
-            pods.retain(|pod| self.cluster.pod_gc.start_pod_deletion(*pod));
+            pods.retain(|pod| self.controllers.pod_gc.start_pod_deletion(*pod));
             for pod in pods {
                 self.queue_controller_request(now, ApiOp::ForceDeletePod(pod), cause, calendar);
             }

@@ -162,7 +162,7 @@ impl World {
         self.cluster.pods.push(new);
         self.cluster.replica_sets[set.index()].track_pod(pod);
         self.initialize_new_pod(now, pod, calendar);
-        self.cluster.metrics.on_pod_created(now);
+        self.metrics.cluster_mut().on_pod_created(now);
         self.notify_scheduler(now, pod, calendar);
         self.notify_replica_set_or_stateful_set_controller(now, set, calendar);
     }

@@ -74,7 +74,7 @@ impl World {
         new.revision = revision;
         self.cluster.pods.push(new);
         self.initialize_new_pod(now, pod, calendar);
-        self.cluster.metrics.on_pod_created(now);
+        self.metrics.cluster_mut().on_pod_created(now);
         self.notify_scheduler(now, pod, calendar);
         self.notify_replica_set_or_stateful_set_controller(now, set, calendar);
     }

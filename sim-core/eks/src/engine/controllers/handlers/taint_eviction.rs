@@ -28,7 +28,7 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        self.cluster.placement.taint(node, taint.clone());
+        self.scheduler.cache_mut().taint(node, taint.clone());
         self.controllers.taint_eviction.add_custom_taint(node, taint.clone(), cause);
         self.evict_pods_or_start_toleration_timers(
             now,
@@ -40,7 +40,7 @@ impl World {
 
     /// Removes a taint from a node, and retries the unschedulable pods.
     pub(crate) fn remove_node_taint(&mut self, now: SimTime, node: NodeId, taint: &Taint, calendar: &mut Calendar) {
-        self.cluster.placement.untaint(node, taint);
+        self.scheduler.cache_mut().untaint(node, taint);
         self.controllers.taint_eviction.remove_custom_taint(node, taint);
         self.update_taint_evictions(now, node, calendar);
         self.on_node_schedulable(now, calendar);
@@ -92,7 +92,8 @@ impl World {
         node: NodeId,
         calendar: &mut Calendar,
     ) {
-        let taints = self.controllers.taint_eviction.no_execute_taints(&self.model, &self.cluster, node);
+        let taints =
+            self.controllers.taint_eviction.no_execute_taints(&self.model, &self.cluster, &self.scheduler, node);
         if taints.is_empty() || self.leader(Controller::TaintEviction.component()).is_none() {
             return self.controllers.taint_eviction.cancel_evictions_on_node(node);
         }

@@ -6,9 +6,11 @@ use super::replica_calculator::LoadReading;
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Containers, Pod};
 use crate::engine::controllers::pod_autoscaler::{MetricSummary, PodMetricSamples};
+use crate::engine::controllers::state::Controllers;
 use crate::engine::faults::state::Faults;
 use crate::engine::kubelet::cpu::CpuModel;
 use crate::engine::kubelet::cpu_demand::{first_scrape_offset, last_scrape};
+use crate::engine::kubelet::state::Kubelets;
 use crate::engine::traffic::load_history::LoadHistory;
 use crate::ids::{PodId, WorkloadId};
 use crate::model::Model;
@@ -21,6 +23,8 @@ pub(crate) struct MetricsServer<'a> {
     pub(in crate::engine::controllers) key: RunKey,
     pub(in crate::engine::controllers) faults: &'a Faults,
     pub(in crate::engine::controllers) cluster: &'a ClusterState,
+    pub(in crate::engine::controllers) controllers: &'a Controllers,
+    pub(in crate::engine::controllers) kubelets: &'a Kubelets,
     pub(in crate::engine::controllers) cpu_model: Option<&'a CpuModel>,
     pub(in crate::engine::controllers) load_history: Option<&'a LoadHistory>,
 }
@@ -30,7 +34,7 @@ impl MetricsServer<'_> {
     pub(in crate::engine::controllers) fn read_samples(&self, now: SimTime, workload: WorkloadId) -> PodMetricSamples {
         let period = self.model.parameters.hpa.metrics_period;
         let scrape = last_scrape(now, period, first_scrape_offset(self.model, self.key));
-        let autoscaler = &self.cluster.pod_autoscalers[workload.index()];
+        let autoscaler = &self.controllers.pod_autoscalers[workload.index()];
         let mut samples = PodMetricSamples::default();
         let mut has_resource_metrics = true;
         for (position, (metric, sources)) in autoscaler.spec.metrics.iter().zip(&autoscaler.sources).enumerate() {
@@ -126,7 +130,7 @@ impl MetricsServer<'_> {
                 groups.unready_pods += 1;
                 continue;
             }
-            let base = self.cluster.pod_memory.usage_of(id).map_or(default_usage, |usage| usage.at(scrape) >> 20);
+            let base = self.kubelets.pod_memory().usage_of(id).map_or(default_usage, |usage| usage.at(scrape) >> 20);
             let used = base.saturating_add(self.faults.pod_stress_demand(self.cluster, id, scrape).memory_mib);
             groups.add_running_pod(
                 (was_running_at_scrape(pod, scrape) || pod.containers() == Containers::Started).then_some(used),

@@ -6,14 +6,15 @@
 //! ```
 
 use crate::cause::Cause;
-use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Instance, Launch, Node, Ready};
 use crate::engine::ec2::auto_scaling_group::ScaleUpLimit;
 use crate::engine::ec2::capacity::Ec2Capacity;
 use crate::engine::ec2::group_members::choose_instance_to_remove;
+use crate::engine::ec2::state::Ec2;
 use crate::engine::event::steps::InstanceStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::handlers::AwsCall;
+use crate::engine::metrics::Metrics;
 use crate::engine::metrics::timeline::InvolvedObjects;
 use crate::engine::world::World;
 use crate::ids::{GroupId, NodeId};
@@ -29,8 +30,8 @@ impl World {
     /// Starts the launch retries of the groups that begin the run below their desired size. This happens to a group
     /// whose subnets are full.
     pub(crate) fn start_initial_launch_retries(&mut self, calendar: &mut Calendar) {
-        for index in 0..self.cluster.node_groups.len() {
-            if self.cluster.node_groups[index].instance_count() < self.cluster.node_groups[index].desired_size() {
+        for index in 0..self.ec2.node_groups.len() {
+            if self.ec2.node_groups[index].instance_count() < self.ec2.node_groups[index].desired_size() {
                 self.reconcile_node_group(SimTime::ZERO, GroupId(index as u16), calendar);
             }
         }
@@ -45,7 +46,7 @@ impl World {
         (desired, min, max): (Option<u32>, Option<u32>, Option<u32>),
         calendar: &mut Calendar,
     ) {
-        let state = &mut self.cluster.node_groups[group.index()];
+        let state = &mut self.ec2.node_groups[group.index()];
         state.set_size_limits(min, max);
         let before = state.desired_size();
         let desired = desired.unwrap_or(before);
@@ -76,7 +77,7 @@ impl World {
             format!("node group {} is deleted, and {effect}", config.name)
         };
         let event = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::GroupDeleted, group, message);
-        self.cluster.node_groups[group.index()].delete(drain_limit, event);
+        self.ec2.node_groups[group.index()].delete(drain_limit, event);
         // The drain timeout also applies to the nodes that an earlier scale-in is still draining.
         for node in (0..self.cluster.node_count()).map(NodeId) {
             if self.cluster.nodes[node.index()].group == group && self.is_awaiting_termination(node) {
@@ -88,8 +89,8 @@ impl World {
 
     /// Returns a read-only view of the state that decides whether EC2 launches succeed.
     pub(crate) fn ec2_capacity(&self) -> Ec2Capacity<'_> {
-        let World { model, cluster, zones, network, faults, .. } = self;
-        Ec2Capacity { model, cluster, zones, network, faults }
+        let World { model, cluster, ec2, zones, network, faults, .. } = self;
+        Ec2Capacity { model, cluster, ec2, zones, network, faults }
     }
 
     /// Sets a group's desired size and reconciles the group.
@@ -102,7 +103,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let name = self.model.cluster.node_groups[group.index()].name.clone();
-        let state = &mut self.cluster.node_groups[group.index()];
+        let state = &mut self.ec2.node_groups[group.index()];
         let before = state.desired_size();
         state.set_desired_size(desired);
         let after = state.desired_size();
@@ -110,7 +111,7 @@ impl World {
         let message =
             || format!("node group {name} is scaled from {before} to {}", counted(after as usize, "instance"));
         let event = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::GroupScaled, subject, message);
-        self.cluster.node_groups[group.index()].story = event;
+        self.ec2.node_groups[group.index()].story = event;
         self.reconcile_node_group(now, group, calendar);
     }
 
@@ -120,35 +121,34 @@ impl World {
         if self.cluster_view().is_node_pool(group) {
             return; // Karpenter decides the size of a NodePool.
         }
-        self.cluster.node_groups[group.index()].clear_scheduled_launch_retry();
-        self.cluster.node_groups[group.index()].cancel_surplus_replacements();
-        while self.cluster.node_groups[group.index()].needs_launch() {
-            let Some(zone) = self.cluster.node_groups[group.index()]
+        self.ec2.node_groups[group.index()].clear_scheduled_launch_retry();
+        self.ec2.node_groups[group.index()].cancel_surplus_replacements();
+        while self.ec2.node_groups[group.index()].needs_launch() {
+            let Some(zone) = self.ec2.node_groups[group.index()]
                 .zone_to_grow(|zone| self.ec2_capacity().lacks_capacity(group, zone))
             else {
                 return self.retry_launch_after_insufficient_capacity(now, group, calendar);
             };
-            if let Err(at) = self.cluster.run_instances_limiter.take(now) {
+            if let Err(at) = self.ec2.run_instances_limiter.take(now) {
                 return self.retry_throttled_launch(now, group, at, calendar);
             }
-            let caller = u64::from(group.0) << 32 | u64::from(self.cluster.node_groups[group.index()].instance_count());
+            let caller = u64::from(group.0) << 32 | u64::from(self.ec2.node_groups[group.index()].instance_count());
             if self.draw_aws_error(now, AwsCall::LaunchInstance, caller).is_some() {
                 return self.retry_launch_after_api_error(now, group, calendar);
             }
             self.launch_group_instance(now, group, zone, calendar);
         }
-        set_scale_up_blocker(&mut self.cluster, now, group, None);
-        while self.cluster.node_groups[group.index()].instance_count() > self.cluster.node_groups[group.index()].size()
-        {
+        set_scale_up_blocker(&mut self.ec2, &mut self.metrics, now, group, None);
+        while self.ec2.node_groups[group.index()].instance_count() > self.ec2.node_groups[group.index()].size() {
             self.remove_surplus_instance(now, group, calendar);
         }
         self.schedule_rebalance_if_unbalanced(now, group, calendar);
     }
 
     fn retry_launch_after_insufficient_capacity(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
-        self.cluster.node_groups[group.index()].record_failed_launch(now);
-        set_scale_up_blocker(&mut self.cluster, now, group, Some(ScaleUpLimit::Capacity));
-        if self.cluster.node_groups[group.index()].mark_launch_retry_scheduled() {
+        self.ec2.node_groups[group.index()].record_failed_launch(now);
+        set_scale_up_blocker(&mut self.ec2, &mut self.metrics, now, group, Some(ScaleUpLimit::Capacity));
+        if self.ec2.node_groups[group.index()].mark_launch_retry_scheduled() {
             let name = &self.model.cluster.node_groups[group.index()].name;
             let (cause, missing) =
                 self.ec2_capacity().explain_launch_failure(group, &self.model.cluster.node_groups[group.index()].zones);
@@ -165,8 +165,8 @@ impl World {
     }
 
     fn retry_launch_after_api_error(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
-        set_scale_up_blocker(&mut self.cluster, now, group, Some(ScaleUpLimit::Throttling));
-        if self.cluster.node_groups[group.index()].mark_launch_retry_scheduled() {
+        set_scale_up_blocker(&mut self.ec2, &mut self.metrics, now, group, Some(ScaleUpLimit::Throttling));
+        if self.ec2.node_groups[group.index()].mark_launch_retry_scheduled() {
             calendar.schedule(now + self.model.parameters.node_group.launch_failure_retry, Event::NodeGroup(group));
         }
     }
@@ -174,10 +174,10 @@ impl World {
     /// Schedules the retry of a throttled launch for `at`. Each group gets a small offset, so that the groups do not
     /// all retry at once.
     fn retry_throttled_launch(&mut self, now: SimTime, group: GroupId, at: SimTime, calendar: &mut Calendar) {
-        set_scale_up_blocker(&mut self.cluster, now, group, Some(ScaleUpLimit::Throttling));
-        if self.cluster.node_groups[group.index()].mark_launch_retry_scheduled() {
+        set_scale_up_blocker(&mut self.ec2, &mut self.metrics, now, group, Some(ScaleUpLimit::Throttling));
+        if self.ec2.node_groups[group.index()].mark_launch_retry_scheduled() {
             let name = &self.model.cluster.node_groups[group.index()].name;
-            let cause = self.cluster.node_groups[group.index()].story;
+            let cause = self.ec2.node_groups[group.index()].story;
             let message = || format!("EC2 throttles RunInstances: node group {name} launches instances one at a time");
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::GroupThrottled, group, message);
             let stagger = self.model.parameters.controllers.pace * u64::from(group.0);
@@ -190,7 +190,7 @@ impl World {
             .ec2_capacity()
             .first_available_offering(group, zone)
             .expect("the chosen zone has an available offering");
-        let replaced = self.cluster.node_groups[group.index()].take_oldest_instance_loss();
+        let replaced = self.ec2.node_groups[group.index()].take_oldest_instance_loss();
         let config = &self.model.cluster.node_groups[group.index()];
         let instance_type = &self.model.cluster.offering(offering).instance_type;
         // The message names the instance type only if it differs from the group's preferred type.
@@ -201,7 +201,7 @@ impl World {
             true => (EventKind::InstanceReplaced, "replacement "),
             false => (EventKind::InstanceLaunched, ""),
         };
-        let cause = replaced.unwrap_or(self.cluster.node_groups[group.index()].story);
+        let cause = replaced.unwrap_or(self.ec2.node_groups[group.index()].story);
         let message = || format!("{prefix}{of_type}instance launched in {name}");
         let subject = InvolvedObjects::from(zone).with_dedup_key(u64::from(offering.0));
         let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, subject, message);
@@ -214,12 +214,14 @@ impl World {
     /// Adds a node to the simulation for an instance that is about to launch, and reserves the instance's IP address.
     /// The Node object is created later, when the kubelet registers.
     pub(crate) fn request_instance(&mut self, launch: Launch, cause: Cause, is_replacement: bool) -> NodeId {
-        let node = NodeId(self.cluster.node_count());
-        self.cluster.node_groups[launch.group.index()].record_launch(launch.zone);
-        self.cluster.metrics.on_instance_launched(is_replacement);
-        self.cluster.node_scaling_metrics.on_instance_launched();
-        let model = self.model.clone();
-        self.cluster.add_node(&model, Node::ordered(launch, cause, is_replacement));
+        self.ec2.record_launch(launch.group, launch.zone);
+        self.metrics.cluster_mut().on_instance_launched(is_replacement);
+        self.metrics.node_scaling_mut().on_instance_launched();
+        let node = self.cluster.add_node(Node::ordered(launch, cause, is_replacement));
+        self.scheduler.cache_mut().add(launch.zone, launch.offering, self.model.cluster.offering(launch.offering));
+        self.controllers.on_node_added(launch.zone);
+        self.kubelets.on_instance_added(&self.model, node, launch.group);
+        self.network.on_node_added();
         self.allocate_node_address(node);
         node
     }
@@ -228,17 +230,17 @@ impl World {
     pub(crate) fn terminate_instance(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let is_micro_vm = self.is_micro_vm(node);
         if !is_micro_vm {
-            self.cluster.stop_counting_instance(node);
+            self.ec2.stop_counting_instance(&self.cluster.nodes[node.index()]);
         }
         let state = &mut self.cluster.nodes[node.index()];
         let (group, was_running) = (state.group, state.is_running());
         state.terminate();
         self.bill.stop_instance_billing(now, node);
-        self.cluster.metrics.on_instance_terminated(node);
+        self.metrics.cluster_mut().on_instance_terminated(node);
         self.kill_node_processes(now, node, was_running);
         self.release_node_addresses(node);
         if self.cluster.nodes[node.index()].ready().is_some_and(|ready| ready != Ready::True) {
-            self.cluster.cloud_node_controller.queue_deletion(node);
+            self.controllers.queue_node_deletion(node);
         }
         self.on_karpenter_instance_terminated(now, node);
         match is_micro_vm {
@@ -250,9 +252,9 @@ impl World {
     /// Removes one instance from a group that is above its desired size. In a managed node group, EKS first drains the
     /// node, up to a time limit. In other groups the instance is terminated while its pods still run.
     fn remove_surplus_instance(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
-        let node = choose_instance_to_remove(&self.model, &self.cluster, group);
+        let node = choose_instance_to_remove(&self.model, &self.cluster, &self.ec2, group);
         let (zone, managed) = (self.cluster.zone_of(node), self.model.cluster.node_groups[group.index()].managed);
-        let (cause, name) = (self.cluster.node_groups[group.index()].story, self.model.zone_name(zone));
+        let (cause, name) = (self.ec2.node_groups[group.index()].story, self.model.zone_name(zone));
         let (kind, action) = match managed {
             true => (EventKind::NodeDrained, "cordons and drains a node"),
             false => (EventKind::InstanceRetired, "terminates an instance without draining it"),
@@ -260,7 +262,7 @@ impl World {
         let message = || format!("scale-in {action} in {name}");
         let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, message);
         self.cluster.nodes[node.index()].story = event.or(cause);
-        let after_deletion = self.cluster.node_groups[group.index()].deletion_drain_timeout();
+        let after_deletion = self.ec2.node_groups[group.index()].deletion_drain_timeout();
         let timeout = if managed {
             after_deletion.unwrap_or(self.model.parameters.node_group.drain_limit)
         } else {
@@ -280,9 +282,9 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let index = node.index();
-        self.cluster.stop_counting_instance(node);
+        self.ec2.stop_counting_instance(&self.cluster.nodes[node.index()]);
         self.cluster.nodes[index].cordon();
-        self.cluster.placement.set_schedulable(node, false);
+        self.scheduler.cache_mut().set_schedulable(node, false);
         self.schedule_drain_deadline(now + timeout, node, calendar);
         if should_drain {
             for pod in self.cluster.nodes[index].pods().to_vec() {
@@ -330,7 +332,7 @@ impl World {
         if !self.cluster.nodes[node.index()].is_shutting_down() {
             let pods = self.cluster.nodes[node.index()].pods().iter().map(|pod| &self.cluster.pods[pod.index()]);
             let killed = pods.filter(|pod| pod.endpoint_status().serving).count() as u64;
-            self.cluster.metrics.on_pods_killed(killed);
+            self.metrics.cluster_mut().on_pods_killed(killed);
             if self.begin_graceful_shutdown(now, node, calendar) {
                 return;
             }
@@ -349,10 +351,16 @@ impl World {
 
 /// Sets the reason why a group is below its desired size. Also updates the metrics that measure how long any group has
 /// been blocked by missing capacity or by throttling.
-fn set_scale_up_blocker(cluster: &mut ClusterState, now: SimTime, group: GroupId, limit: Option<ScaleUpLimit>) {
-    cluster.node_groups[group.index()].limit = limit;
+fn set_scale_up_blocker(
+    ec2: &mut Ec2,
+    metrics: &mut Metrics,
+    now: SimTime,
+    group: GroupId,
+    limit: Option<ScaleUpLimit>,
+) {
+    ec2.node_groups[group.index()].limit = limit;
     for limit in [ScaleUpLimit::Capacity, ScaleUpLimit::Throttling] {
-        let is_limited = cluster.node_groups.iter().any(|group| group.limit == Some(limit));
-        cluster.node_scaling_metrics.set_limit_active(now, limit, is_limited);
+        let is_limited = ec2.node_groups.iter().any(|group| group.limit == Some(limit));
+        metrics.node_scaling_mut().set_limit_active(now, limit, is_limited);
     }
 }

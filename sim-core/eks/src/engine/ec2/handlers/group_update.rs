@@ -40,7 +40,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let is_in_progress = |update: &GroupUpdate| update.group == group && update.phase() != Phase::Ended;
-        if self.cluster.node_group_updates.iter().any(is_in_progress) {
+        if self.ec2.node_group_updates.iter().any(is_in_progress) {
             return self.record_step_without_effect(
                 now,
                 index,
@@ -58,12 +58,12 @@ impl World {
         let message = || format!("update of node group {name} begins: {} to replace", counted(old.len(), "node"));
         let involved = InvolvedObjects::from(group).with_dedup_key(u64::from(index));
         let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::UpdateBegins, involved, message);
-        let before = self.cluster.node_groups[group.index()].desired_size();
-        self.cluster.node_group_updates.push(GroupUpdate::new(group, before, max_unavailable, force, old, cause));
-        let update = self.cluster.node_group_updates.len() as u16 - 1;
-        self.cluster.metrics.on_group_update_started(now, update);
+        let before = self.ec2.node_groups[group.index()].desired_size();
+        self.ec2.node_group_updates.push(GroupUpdate::new(group, before, max_unavailable, force, old, cause));
+        let update = self.ec2.node_group_updates.len() as u16 - 1;
+        self.metrics.cluster_mut().on_group_update_started(now, update);
         let setup = &self.model.parameters.node_group.update_setup;
-        let delay = self.cluster.node_group_updates[usize::from(update)].draw_poll_delay(
+        let delay = self.ec2.node_group_updates[usize::from(update)].draw_poll_delay(
             self.key,
             update,
             setup,
@@ -74,7 +74,7 @@ impl World {
 
     fn schedule_group_update_poll(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
         let interval = &self.model.parameters.node_group.update_look;
-        let delay = self.cluster.node_group_updates[usize::from(update)].draw_poll_delay(
+        let delay = self.ec2.node_group_updates[usize::from(update)].draw_poll_delay(
             self.key,
             update,
             interval,
@@ -92,7 +92,7 @@ impl World {
         step: UpdateStep,
         calendar: &mut Calendar,
     ) {
-        let state = &self.cluster.node_group_updates[usize::from(update)];
+        let state = &self.ec2.node_group_updates[usize::from(update)];
         match (step, state.phase()) {
             (_, Phase::Ended) => {}
             (UpdateStep::Looks, Phase::SetUp) => self.launch_surge_instances(now, update, calendar),
@@ -123,7 +123,7 @@ impl World {
                 if self.cluster.nodes[node.index()].instance() != Instance::Terminated {
                     self.terminate_instance(now, node, calendar);
                 }
-                self.cluster.node_group_updates[usize::from(update)].forget_node(node);
+                self.ec2.node_group_updates[usize::from(update)].forget_node(node);
                 self.schedule_group_update_poll(now, update, calendar);
             }
             (UpdateStep::GivesUp | UpdateStep::DrainLimit(_), _) => {}
@@ -131,14 +131,14 @@ impl World {
     }
 
     fn launch_surge_instances(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
-        let state = &mut self.cluster.node_group_updates[usize::from(update)];
+        let state = &mut self.ec2.node_group_updates[usize::from(update)];
         let group = state.group;
         let surge = state.surge(self.model.cluster.node_groups[group.index()].zones.len() as u32);
         state.surplus = surge;
         state.set_phase(Phase::ScaleUp);
         let progress = format!("scales up by {}", counted(surge as usize, "instance"));
         let cause = self.record_group_update_progress(now, update, EventKind::UpdateScaleUp, &progress);
-        self.cluster.node_groups[group.index()].add_surge(surge, cause);
+        self.ec2.node_groups[group.index()].add_surge(surge, cause);
         self.reconcile_node_group(now, group, calendar);
         let limit = now + self.model.parameters.creation.group_join_limit;
         calendar.schedule(limit, Event::GroupUpdate(update, UpdateStep::GivesUp));
@@ -148,7 +148,7 @@ impl World {
     /// Cordons the old nodes if the surge is complete, and otherwise checks again later. The surge is complete when all
     /// new nodes are Ready, and every zone that has an old node also has a new node.
     fn cordon_old_nodes_if_surge_ready(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
-        let state = &self.cluster.node_group_updates[usize::from(update)];
+        let state = &self.ec2.node_group_updates[usize::from(update)];
         let is_new =
             |(id, node): &(NodeId, &Node)| node.group == state.group && is_in_service(node) && !state.is_replacing(*id);
         let new = || (0..).map(NodeId).zip(&self.cluster.nodes).filter(is_new).map(|(_, node)| node);
@@ -159,7 +159,7 @@ impl World {
             return self.schedule_group_update_poll(now, update, calendar);
         }
         let old = state.old().to_vec();
-        self.cluster.node_group_updates[usize::from(update)].set_phase(Phase::Upgrade);
+        self.ec2.node_group_updates[usize::from(update)].set_phase(Phase::Upgrade);
         let cause = self.record_group_update_progress(
             now,
             update,
@@ -177,9 +177,9 @@ impl World {
     /// Starts draining more old nodes, with at most `maxUnavailable` unavailable at a time. Starts the scale-down phase
     /// once all old nodes are terminated.
     fn drain_next_old_nodes(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
-        while let Some(node) = self.cluster.node_group_updates[usize::from(update)].start_next_drain() {
+        while let Some(node) = self.ec2.node_group_updates[usize::from(update)].start_next_drain() {
             if self.cluster.nodes[node.index()].instance() == Instance::Terminated {
-                self.cluster.node_group_updates[usize::from(update)].forget_node(node);
+                self.ec2.node_group_updates[usize::from(update)].forget_node(node);
                 continue;
             }
             let limit = now + self.model.parameters.node_group.update_drain_limit;
@@ -189,10 +189,10 @@ impl World {
             }
             self.terminate_old_node_if_drained(now, node, calendar);
         }
-        if self.cluster.node_group_updates[usize::from(update)].has_replaced_all() {
-            self.cluster.node_group_updates[usize::from(update)].set_phase(Phase::ScaleDown);
-            let group = self.cluster.node_group_updates[usize::from(update)].group;
-            self.cluster.node_groups[group.index()].kubelet = self.api.fleet.spec().minor;
+        if self.ec2.node_group_updates[usize::from(update)].has_replaced_all() {
+            self.ec2.node_group_updates[usize::from(update)].set_phase(Phase::ScaleDown);
+            let group = self.ec2.node_group_updates[usize::from(update)].group;
+            self.ec2.node_groups[group.index()].kubelet = self.api.fleet.spec().minor;
             self.record_group_update_progress(
                 now,
                 update,
@@ -205,20 +205,20 @@ impl World {
 
     /// Returns whether a managed node group update is draining `node`.
     pub(crate) fn is_being_drained_by_group_update(&self, node: NodeId) -> bool {
-        self.cluster.node_group_updates.iter().any(|update| update.is_draining(node))
+        self.ec2.node_group_updates.iter().any(|update| update.is_draining(node))
     }
 
     /// Schedules the termination of a node that an update is draining, if only DaemonSet and finished pods remain.
     pub(crate) fn terminate_old_node_if_drained(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let Some(update) = self.cluster.node_group_updates.iter().position(|update| update.is_draining(node)) else {
+        let Some(update) = self.ec2.node_group_updates.iter().position(|update| update.is_draining(node)) else {
             return;
         };
         let is_empty = self.cluster_view().is_node_empty(&self.cluster.nodes[node.index()]);
-        if !is_empty || !self.cluster.node_group_updates[update].mark_drained(node) {
+        if !is_empty || !self.ec2.node_group_updates[update].mark_drained(node) {
             return;
         }
-        self.cluster.metrics.on_node_drained();
-        let (zone, cause) = (self.cluster.zone_of(node), self.cluster.node_group_updates[update].story);
+        self.metrics.cluster_mut().on_node_drained();
+        let (zone, cause) = (self.cluster.zone_of(node), self.ec2.node_group_updates[update].story);
         let name = self.model.zone_name(zone);
         let message = || format!("node in {name} is drained");
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::NodeEmptied, zone, message);
@@ -228,7 +228,7 @@ impl World {
 
     /// Fails the update after a drain timeout, or deletes the remaining pods if the update is forced.
     fn on_group_update_drain_timeout(&mut self, now: SimTime, update: u16, node: NodeId, calendar: &mut Calendar) {
-        if !self.cluster.node_group_updates[usize::from(update)].force {
+        if !self.ec2.node_group_updates[usize::from(update)].force {
             let reason = "PodEvictionFailure: a PodDisruptionBudget kept pods on a node past the drain timeout";
             return self.fail_node_group_update(now, update, reason);
         }
@@ -250,7 +250,7 @@ impl World {
     /// node is drained, but not until its instance is terminated. As on EKS, the update completes early if an
     /// autoscaler scales the group up in the meantime.
     fn remove_next_surge_instance(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
-        let state = &self.cluster.node_group_updates[usize::from(update)];
+        let state = &self.ec2.node_group_updates[usize::from(update)];
         let (group, original_size, surplus, last_desired_size) = (state.group, state.before, state.surplus, state.left);
         let is_being_removed =
             |node: &&Node| node.group == group && node.is_cordoned() && node.instance() != Instance::Terminated;
@@ -258,7 +258,7 @@ impl World {
             return self.schedule_group_update_poll(now, update, calendar);
         }
         let is_scaling_up =
-            last_desired_size.is_some_and(|size| self.cluster.node_groups[group.index()].desired_size() > size);
+            last_desired_size.is_some_and(|size| self.ec2.node_groups[group.index()].desired_size() > size);
         if surplus == 0 || is_scaling_up {
             let progress = if is_scaling_up {
                 "completes without scaling down further, because the group is scaling up"
@@ -266,13 +266,13 @@ impl World {
                 "completes"
             };
             self.record_group_update_progress(now, update, EventKind::UpdateEnds, progress);
-            self.cluster.metrics.on_group_update_completed(now, update);
-            return self.cluster.node_group_updates[usize::from(update)].set_phase(Phase::Ended);
+            self.metrics.cluster_mut().on_group_update_completed(now, update);
+            return self.ec2.node_group_updates[usize::from(update)].set_phase(Phase::Ended);
         }
-        let cause = self.cluster.node_group_updates[usize::from(update)].story;
-        self.cluster.node_groups[group.index()].decrement_surge(original_size, cause);
-        let state = &mut self.cluster.node_group_updates[usize::from(update)];
-        (state.surplus, state.left) = (surplus - 1, Some(self.cluster.node_groups[group.index()].desired_size()));
+        let cause = self.ec2.node_group_updates[usize::from(update)].story;
+        self.ec2.node_groups[group.index()].decrement_surge(original_size, cause);
+        let state = &mut self.ec2.node_group_updates[usize::from(update)];
+        (state.surplus, state.left) = (surplus - 1, Some(self.ec2.node_groups[group.index()].desired_size()));
         self.reconcile_node_group(now, group, calendar);
         self.schedule_group_update_poll(now, update, calendar);
     }
@@ -280,7 +280,7 @@ impl World {
     /// Records an update's progress on the timeline. Returns the new timeline event, which the caller passes on as the
     /// cause of later events.
     fn record_group_update_progress(&mut self, now: SimTime, update: u16, kind: EventKind, progress: &str) -> Cause {
-        let state = &mut self.cluster.node_group_updates[usize::from(update)];
+        let state = &mut self.ec2.node_group_updates[usize::from(update)];
         let name = &self.model.cluster.node_groups[state.group.index()].name;
         let message = || format!("update of node group {name} {progress}");
         let involved = InvolvedObjects::from(state.group).with_dedup_key(u64::from(update));
@@ -291,6 +291,6 @@ impl World {
 
     fn fail_node_group_update(&mut self, now: SimTime, update: u16, reason: &str) {
         self.record_group_update_progress(now, update, EventKind::UpdateFails, &format!("fails with {reason}"));
-        self.cluster.node_group_updates[usize::from(update)].set_phase(Phase::Ended);
+        self.ec2.node_group_updates[usize::from(update)].set_phase(Phase::Ended);
     }
 }

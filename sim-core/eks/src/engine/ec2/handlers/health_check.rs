@@ -28,7 +28,7 @@ impl World {
         let group = self.cluster.nodes[node.index()].group;
         let needs_replacement = self.counts_toward_auto_scaling_group(node);
         if needs_replacement {
-            self.cluster.node_groups[group.index()].replacements.terminated_count += 1;
+            self.ec2.node_groups[group.index()].replacements.terminated_count += 1;
         }
         self.terminate_instance(now, node, calendar);
         if needs_replacement {
@@ -68,15 +68,15 @@ impl World {
     fn queue_replacement(&mut self, detected_at: SimTime, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.nodes[node.index()];
         let (group, instance) = (state.group, UnhealthyInstance { node, generation: state.generation(), detected_at });
-        self.cluster.node_groups[group.index()].replacements.waiting.push(instance);
+        self.ec2.node_groups[group.index()].replacements.waiting.push(instance);
         calendar.schedule(detected_at, Event::ReplaceUnhealthy(group));
     }
 
     /// Replaces the instances that a group has detected as unhealthy, until the current batch is full.
     #[cold]
     pub(crate) fn replace_unhealthy_instances(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
-        while let Some(position) = self.cluster.node_groups[group.index()].replacements.first_detected_index(now) {
-            let state = &mut self.cluster.node_groups[group.index()];
+        while let Some(position) = self.ec2.node_groups[group.index()].replacements.first_detected_index(now) {
+            let state = &mut self.ec2.node_groups[group.index()];
             let (desired, queue) = (state.desired_size(), &mut state.replacements);
             let UnhealthyInstance { node, generation, .. } = queue.waiting[position];
             let host = &self.cluster.nodes[node.index()];
@@ -121,7 +121,7 @@ impl World {
         let message = || format!("the health check of Auto Scaling finds a terminated instance in {name}");
         let kind = EventKind::InstanceFoundTerminated;
         let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, message);
-        let state = &mut self.cluster.node_groups[group.index()];
+        let state = &mut self.ec2.node_groups[group.index()];
         state.replacements.terminated_count -= 1;
         state.record_instance_loss(event.or(cause));
         self.reconcile_node_group(now, group, calendar);
@@ -136,7 +136,7 @@ impl World {
         self.cluster.nodes[node.index()].story = event.or(cause);
         if self.counts_toward_auto_scaling_group(node) {
             let group = self.cluster.nodes[node.index()].group;
-            self.cluster.node_groups[group.index()].record_instance_loss(event.or(cause));
+            self.ec2.node_groups[group.index()].record_instance_loss(event.or(cause));
         }
         self.terminate_instance(now, node, calendar);
     }

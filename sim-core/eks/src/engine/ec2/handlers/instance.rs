@@ -7,12 +7,12 @@
 //! ```
 
 use crate::cause::Cause;
-use crate::engine::cluster::ClusterState;
-use crate::engine::cluster::node::{Instance, Ready, StartupStage};
+use crate::engine::cluster::node::{Instance, Node, Ready, StartupStage};
 use crate::engine::cluster::pod::Pod;
 use crate::engine::ec2::boot::boot_time;
 use crate::engine::event::steps::{InstanceStep, PodStep};
 use crate::engine::event::{Calendar, Event};
+use crate::engine::metrics::Metrics;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::world::World;
 use crate::fault::{LaunchFilter, Target};
@@ -148,7 +148,7 @@ impl World {
         self.clear_pull_progress(pod);
         let state = &mut self.cluster.pods[pod.index()];
         state.mark_containers_starting();
-        let image = (self.cluster.images.own(state.deployment), state.revision);
+        let image = (self.kubelets.images().own(state.deployment), state.revision);
         self.cluster.nodes[node.index()].add_image(image);
         let time = &self.model.parameters.node_group.cni_time;
         let started =
@@ -173,12 +173,12 @@ impl World {
         }
         state.register();
         let is_running = state.is_running();
-        self.cluster.metrics.on_node_registered();
+        self.metrics.cluster_mut().on_node_registered();
         self.record_node_join_time(now, node);
-        self.cluster.node_lifecycle.record_ready_condition(node, Some(Ready::False));
-        self.cluster.placement.set_has_node_object(node, true);
+        self.controllers.record_ready_condition(node, Some(Ready::False));
+        self.scheduler.cache_mut().set_has_node_object(node, true);
         self.record_node_startup_step(now, node, EventKind::NodeJoined, "node joins the cluster");
-        record_startup_latency(&mut self.cluster, now, node, StartupStage::Registered);
+        record_startup_latency(&mut self.metrics, now, &self.cluster.nodes[node.index()], StartupStage::Registered);
         self.start_node_repair_timer(now, node, calendar);
         self.cordon_for_zonal_shift(now, node, calendar);
         if is_running {
@@ -192,7 +192,7 @@ impl World {
             return;
         }
         self.record_node_startup_step(now, node, EventKind::NodeInitialised, "node network becomes ready");
-        record_startup_latency(&mut self.cluster, now, node, StartupStage::Initialised);
+        record_startup_latency(&mut self.metrics, now, &self.cluster.nodes[node.index()], StartupStage::Initialised);
         let state = &mut self.cluster.nodes[node.index()];
         state.mark_network_ready();
         let cause = state.story;
@@ -212,8 +212,8 @@ impl World {
         if previous == current {
             return;
         }
-        self.cluster.node_lifecycle.record_ready_condition(node, Some(current));
-        self.cluster.metrics.on_node_status(now, previous, current);
+        self.controllers.record_ready_condition(node, Some(current));
+        self.metrics.cluster_mut().on_node_status(now, previous, current);
         if current == Ready::True {
             self.record_node_ready(now, node);
             self.notify_eksctl_of_ready_node(now, calendar);
@@ -226,7 +226,7 @@ impl World {
     }
 
     fn record_node_ready(&mut self, now: SimTime, node: NodeId) {
-        record_startup_latency(&mut self.cluster, now, node, StartupStage::Ready);
+        record_startup_latency(&mut self.metrics, now, &self.cluster.nodes[node.index()], StartupStage::Ready);
         let state = &mut self.cluster.nodes[node.index()];
         let (zone, cause) = (state.zone, state.story);
         let (kind, subject, status) = match (state.record_became_ready(), state.replaces) {
@@ -256,13 +256,13 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        let dead_before = self.cluster.metrics.dead_endpoints();
+        let dead_before = self.metrics.cluster().dead_endpoints();
         for &node in nodes {
             if self.cluster.zone_of(node) == zone {
                 self.stop_instance(now, node, cause, calendar);
             }
         }
-        let dead = self.cluster.metrics.dead_endpoints() - dead_before;
+        let dead = self.metrics.cluster().dead_endpoints() - dead_before;
         if dead > 0 {
             let name = self.model.zone_name(zone);
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodsDead, zone, || {
@@ -324,7 +324,7 @@ impl World {
         if !self.cluster.nodes[node.index()].power_off(cause) {
             return;
         }
-        self.cluster.metrics.on_node_stopped(node);
+        self.metrics.cluster_mut().on_node_stopped(node);
         self.kill_node_processes(now, node, was_running);
         self.update_exec_streams(now, cause, calendar);
         let is_in_node_pool = self.cluster_view().is_node_pool(self.cluster.nodes[node.index()].group);
@@ -337,7 +337,8 @@ impl World {
             return;
         }
         if is_in_node_pool {
-            self.karpenter.on_instance_stopped(ClusterView::new(&self.model, &self.cluster), self.key, now, node);
+            let view = ClusterView::new(&self.model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler);
+            self.karpenter.on_instance_stopped(view, self.key, now, node);
         }
         if has_health_check || self.is_micro_vm(node) {
             let distribution = self.model.parameters.node_group.impaired_detection.clone();
@@ -365,7 +366,7 @@ impl World {
         }
         self.release_all_pod_addresses(now, node);
         self.cluster.volumes.on_kubelet_lost(node);
-        self.cluster.image_stores.discard_pulls(node);
+        self.kubelets.discard_image_pulls(node);
     }
 
     /// Records a startup step of an instance on the timeline, if the cluster has a node autoscaler.
@@ -381,9 +382,8 @@ impl World {
 }
 
 /// Records how long a new node took from its launch to a startup stage, such as registered or Ready.
-fn record_startup_latency(cluster: &mut ClusterState, now: SimTime, node: NodeId, stage: StartupStage) {
-    let state = &cluster.nodes[node.index()];
-    if let Some(launched) = state.launched.filter(|_| !state.has_been_ready()) {
-        cluster.node_scaling_metrics.on_node_reached_stage(now, launched, stage);
+fn record_startup_latency(metrics: &mut Metrics, now: SimTime, node: &Node, stage: StartupStage) {
+    if let Some(launched) = node.launched.filter(|_| !node.has_been_ready()) {
+        metrics.node_scaling_mut().on_node_reached_stage(now, launched, stage);
     }
 }

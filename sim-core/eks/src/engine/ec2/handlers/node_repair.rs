@@ -49,7 +49,7 @@ impl World {
             return;
         }
         let (group, zone, cause, has_joined) = (state.group, state.zone, state.story, state.ready().is_some());
-        let is_shifted = self.cluster.zonal_shift.away_from().is_some();
+        let is_shifted = self.network.zonal_shift().away_from().is_some();
         if is_shifted || has_too_many_unhealthy_nodes_to_repair(&self.model, &self.cluster, group) {
             let name = &self.model.cluster.node_groups[group.index()].name;
             let reason = if is_shifted { "a zonal shift is active" } else { "too many nodes are NotReady" };
@@ -61,9 +61,9 @@ impl World {
         let subject = if has_joined { "a NotReady node" } else { "an instance that has not joined" };
         let message = || format!("node auto repair terminates {subject} in {name}");
         let event = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::NodeRepaired, zone, message);
-        self.cluster.metrics.on_node_repaired();
+        self.metrics.cluster_mut().on_node_repaired();
         self.cluster.nodes[node.index()].story = event.or(cause);
-        self.cluster.node_groups[group.index()].record_instance_loss(event.or(cause));
+        self.ec2.node_groups[group.index()].record_instance_loss(event.or(cause));
         self.terminate_instance(now, node, calendar);
     }
 }

@@ -34,7 +34,7 @@ impl World {
     pub(super) fn schedule_rebalance_if_unbalanced(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
         let is_enabled =
             self.model.parameters.node_group.rebalance && !self.model.cluster.node_groups[group.index()].stays_uneven;
-        if is_enabled && self.cluster.node_groups[group.index()].is_uneven() {
+        if is_enabled && self.ec2.node_groups[group.index()].is_uneven() {
             self.schedule_rebalance_check(now, group, RebalanceWait::UntilPeriodicCheck, calendar);
         }
     }
@@ -42,11 +42,11 @@ impl World {
     /// Starts rebalancing a group, or finishes it once the new instances are in service.
     #[cold]
     pub(crate) fn handle_rebalance_event(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
-        self.cluster.node_groups[group.index()].clear_scheduled_rebalance_check();
-        let state = &self.cluster.node_groups[group.index()];
+        self.ec2.node_groups[group.index()].clear_scheduled_rebalance_check();
+        let state = &self.ec2.node_groups[group.index()];
         let is_updating = |phase| !matches!(phase, Phase::SetUp | Phase::Ended);
         let is_suspended =
-            self.cluster.node_group_updates.iter().any(|update| update.group == group && is_updating(update.phase()))
+            self.ec2.node_group_updates.iter().any(|update| update.group == group && is_updating(update.phase()))
                 || self.ec2_capacity().zone_avoided_by_zonal_shift(group).is_some()
                 || state.replacements.terminated_count > 0;
         match state.rebalancing_surge() {
@@ -59,7 +59,7 @@ impl World {
                 self.schedule_rebalance_check(now, group, RebalanceWait::UntilInService, calendar)
             }
             _ => {
-                self.cluster.node_groups[group.index()].finish_rebalancing();
+                self.ec2.node_groups[group.index()].finish_rebalancing();
                 self.reconcile_node_group(now, group, calendar);
             }
         }
@@ -71,21 +71,21 @@ impl World {
         let message = || {
             format!("node group {name} rebalances its zones (AZRebalance): it launches {new}, then terminates {moves}")
         };
-        let state = &self.cluster.node_groups[group.index()];
+        let state = &self.ec2.node_groups[group.index()];
         let to = state.zone_to_grow(|zone| self.ec2_capacity().lacks_capacity(group, zone));
         let cause = to.and_then(|zone| self.faults.latest_cause_by_zone[zone.index()]).or(state.story);
         let subject = InvolvedObjects::from(group).with_dedup_key(u64::from(moves));
         let event =
             self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::GroupRebalances, subject, message);
-        self.cluster.node_groups[group.index()].start_rebalancing(moves, event.or(cause));
-        self.cluster.metrics.on_instances_moved(moves);
+        self.ec2.node_groups[group.index()].start_rebalancing(moves, event.or(cause));
+        self.metrics.cluster_mut().on_instances_moved(moves);
         self.schedule_rebalance_check(now, group, RebalanceWait::UntilInService, calendar);
         self.reconcile_node_group(now, group, calendar);
     }
 
     /// Schedules a rebalance check, unless one is pending.
     fn schedule_rebalance_check(&mut self, now: SimTime, group: GroupId, wait: RebalanceWait, calendar: &mut Calendar) {
-        let Some(check) = self.cluster.node_groups[group.index()].mark_rebalance_check_scheduled() else { return };
+        let Some(check) = self.ec2.node_groups[group.index()].mark_rebalance_check_scheduled() else { return };
         let parameters = &self.model.parameters.node_group;
         let (distribution, stream) = match wait {
             RebalanceWait::UntilPeriodicCheck => (&parameters.rebalance_look, REBALANCE_CHECK_DELAY_STREAM),

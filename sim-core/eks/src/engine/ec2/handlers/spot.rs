@@ -43,9 +43,9 @@ impl World {
         for &node in &nodes {
             let group = self.cluster.nodes[node.index()].group;
             let is_replaced = self.model.cluster.node_groups[group.index()].managed;
-            self.cluster.at_risk_spot_instances.push(AtRiskInstance { step, node, is_replaced });
+            self.ec2.at_risk_spot_instances.push(AtRiskInstance { step, node, is_replaced });
             if is_replaced {
-                self.cluster.node_groups[group.index()].add_surge(1, cause);
+                self.ec2.node_groups[group.index()].add_surge(1, cause);
                 self.reconcile_node_group(now, group, calendar);
             }
         }
@@ -58,9 +58,9 @@ impl World {
         let is_next = |at_risk: &AtRiskInstance| {
             at_risk.is_replaced && at_risk.node != new && self.cluster.nodes[at_risk.node.index()].group == group
         };
-        let Some(position) = self.cluster.at_risk_spot_instances.iter().position(is_next) else { return };
-        let AtRiskInstance { node, .. } = self.cluster.at_risk_spot_instances.remove(position);
-        self.cluster.node_groups[group.index()].remove_spot_replacement_surge();
+        let Some(position) = self.ec2.at_risk_spot_instances.iter().position(is_next) else { return };
+        let AtRiskInstance { node, .. } = self.ec2.at_risk_spot_instances.remove(position);
+        self.ec2.node_groups[group.index()].remove_spot_replacement_surge();
         if is_in_service(&self.cluster.nodes[node.index()]) {
             self.schedule_instance_removal(now, node, self.model.parameters.node_group.drain_limit, true, calendar);
         }
@@ -70,13 +70,13 @@ impl World {
     /// Sends the interruption notice to the Spot Instances that got a rebalance recommendation from the scenario step
     /// `step` and are still in service.
     pub(crate) fn interrupt_at_risk_spot_instances(&mut self, now: SimTime, step: u32, calendar: &mut Calendar) {
-        let all = std::mem::take(&mut self.cluster.at_risk_spot_instances);
+        let all = std::mem::take(&mut self.ec2.at_risk_spot_instances);
         let (mut affected, others): (Vec<AtRiskInstance>, _) =
             all.into_iter().partition(|at_risk| at_risk.step == step);
-        self.cluster.at_risk_spot_instances = others;
+        self.ec2.at_risk_spot_instances = others;
         for at_risk in affected.iter().filter(|at_risk| at_risk.is_replaced) {
             let group = self.cluster.nodes[at_risk.node.index()].group;
-            self.cluster.node_groups[group.index()].remove_spot_replacement_surge();
+            self.ec2.node_groups[group.index()].remove_spot_replacement_surge();
         }
         let count = affected.len();
         affected.retain(|at_risk| is_in_service(&self.cluster.nodes[at_risk.node.index()]));
@@ -115,7 +115,7 @@ impl World {
         if self.model.cluster.node_groups[group.index()].managed {
             // EKS launches a replacement immediately.
             let cause = state.story;
-            self.cluster.node_groups[group.index()].record_instance_loss(cause);
+            self.ec2.node_groups[group.index()].record_instance_loss(cause);
             self.schedule_instance_removal(now, node, notice, true, calendar);
             return self.reconcile_node_group(now, group, calendar);
         }

@@ -45,7 +45,7 @@ impl World {
         if self.model.cluster.fargate_profiles.is_empty() {
             return;
         }
-        self.cluster.fargate.reset_for_new_leader();
+        self.fargate.launcher.reset_for_new_leader();
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             let state = &self.cluster.pods[pod.index()];
             if state.object() != PodObjectState::Pending || !self.cluster.pods[pod.index()].has_fargate_profile() {
@@ -81,9 +81,9 @@ impl World {
         match step {
             FargateStep::Hears(pod) => self.enqueue_fargate_pod(now, pod),
             FargateStep::NodeReady(node) => return self.request_micro_vm_binding(now, node, calendar),
-            FargateStep::Turn if self.cluster.fargate.alarm == Some(now) => self.cluster.fargate.alarm = None,
+            FargateStep::Turn if self.fargate.launcher.alarm == Some(now) => self.fargate.launcher.alarm = None,
             FargateStep::Turn => return,
-            FargateStep::TriesAgain => self.cluster.fargate.requeue_failed_launches(now),
+            FargateStep::TriesAgain => self.fargate.launcher.requeue_failed_launches(now),
         }
         self.launch_queued_micro_vms(now, calendar);
     }
@@ -96,14 +96,14 @@ impl World {
         }
         let is_new = !std::mem::replace(&mut state.is_unschedulable, true); // The pod has no node yet.
         let (workload, cause) = (state.deployment, state.story);
-        self.cluster.fargate.waiting += u64::from(is_new);
-        if self.cluster.fargate.size_of(workload).is_none()
+        self.fargate.launcher.waiting += u64::from(is_new);
+        if self.fargate.launcher.size_of(workload).is_none()
             && let Some(need) = Platform::Fargate.refusal(Spec::of(&self.model), workload.index())
         {
             let name = self.model.workload_name(workload.index());
             let message = || format!("{name} pod is Pending, because Fargate does not support {}", need.describe());
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::FargateNoSize, workload, message);
-        } else if self.cluster.fargate.queue_launch(now, pod) {
+        } else if self.fargate.launcher.queue_launch(now, pod) {
             let fargate = &self.model.parameters.fargate;
             let message = || {
                 let (burst, rate, parameter) = match fargate.cluster_rate < fargate.launch_rate {
@@ -125,11 +125,11 @@ impl World {
                 let state = &pods[pod.index()];
                 state.object() == PodObjectState::Pending && state.node.is_none()
             };
-            match self.cluster.fargate.next(now, is_pending) {
+            match self.fargate.launcher.next(now, is_pending) {
                 NextLaunch::Launch(pod, _) => self.launch_micro_vm(now, pod, generation, calendar),
                 NextLaunch::At(at) => {
-                    if self.cluster.fargate.alarm != Some(at) {
-                        self.cluster.fargate.alarm = Some(at);
+                    if self.fargate.launcher.alarm != Some(at) {
+                        self.fargate.launcher.alarm = Some(at);
                         calendar.schedule(at, Event::Fargate(generation, FargateStep::Turn));
                     }
                     return;
@@ -143,7 +143,7 @@ impl World {
         let state = &mut self.cluster.pods[pod.index()];
         let (workload, profile, cause) = (state.deployment, state.fargate_profile, state.story);
         let mut zone_draw = self.key.draw(ZONE_CHOICE_STREAM, state.entity(), state.next_draw());
-        let fargate = &self.cluster.fargate;
+        let fargate = &self.fargate.launcher;
         let Some((profile, size)) = profile.zip(fargate.size_of(workload)) else { return };
         let profile = usize::from(profile);
         let group = GroupId((self.model.cluster.node_groups.len() + profile) as u16);
@@ -154,7 +154,7 @@ impl World {
         };
         let Some(zone) = fargate.draw_zone(profile, &mut zone_draw, has_capacity).filter(|_| has_quota) else {
             self.record_failed_fargate_launch(now, profile, has_quota, cause);
-            if self.cluster.fargate.queue_launch_retry(pod) {
+            if self.fargate.launcher.queue_launch_retry(pod) {
                 let retry_at = now + self.model.parameters.fargate.launch_retry;
                 calendar.schedule(retry_at, Event::Fargate(generation, FargateStep::TriesAgain));
             }
@@ -163,12 +163,16 @@ impl World {
         let name = self.model.zone_name(zone);
         let message = || format!("Fargate launches a micro-VM for a pod in {name}");
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::FargateLaunched, zone, message);
-        self.cluster.metrics.on_instance_launched(false);
+        self.metrics.cluster_mut().on_instance_launched(false);
         let launch = Launch { group, offering: self.model.cluster.first_offering(group.index()), zone };
-        let node = self.cluster.add_micro_vm(Node::ordered(launch, event.or(cause), false), pod, workload);
+        let node = self.cluster.add_node(Node::ordered(launch, event.or(cause), false));
+        self.fargate.launcher.record_launch(node, pod, workload, (profile, zone));
+        self.scheduler.cache_mut().add_micro_vm(zone, launch.offering, size);
+        self.controllers.on_node_added(zone);
+        self.network.on_node_added();
         self.cluster.nodes[node.index()].mark_booting();
         let mib_per_second = f64::from(self.model.objects.instances.fargate_unpack_rate) * size.milli_cpu as f64 / 1e3;
-        self.cluster.image_stores.limit_unpacking(node, mib_per_second * crate::quantity::BYTES_PER_MIB);
+        self.kubelets.limit_image_unpacking(node, mib_per_second * crate::quantity::BYTES_PER_MIB);
         self.allocate_node_address(node);
         self.reserve_pod_resources(now, pod, node);
         self.cluster.pods[pod.index()].node = Some(node);
@@ -184,7 +188,7 @@ impl World {
         let power_loss =
             config.zones.iter().find_map(|zone| self.zones.power_off_since(*zone)).and_then(|(_, cause)| cause);
         let (kind, reason, cause) = if !has_quota {
-            let reason = format!("the quota of {} concurrent vCPUs is reached", self.cluster.fargate.quota());
+            let reason = format!("the quota of {} concurrent vCPUs is reached", self.fargate.launcher.quota());
             (EventKind::FargateQuota, reason, cause)
         } else if let Some(outage) = self.faults.find(Target::FargateLaunches, Effect::Stop) {
             (EventKind::FargateNoCapacity, "Fargate has an outage".to_owned(), outage.cause)
@@ -199,7 +203,7 @@ impl World {
     /// Delivers the watch event for a Ready micro-VM to the Fargate scheduler.
     pub(crate) fn on_micro_vm_ready(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(CLOUD_CONTROLLER_MANAGER) else { return };
-        if let Some(pod) = self.cluster.fargate.pod_of(node) {
+        if let Some(pod) = self.fargate.launcher.pod_of(node) {
             let observed_at = now + self.draw_watch_delay(WatchedObject::Pod(pod));
             calendar.schedule(observed_at, Event::Fargate(generation, FargateStep::NodeReady(node)));
         }
@@ -207,7 +211,7 @@ impl World {
 
     /// Sends the request that binds a pod to its micro-VM, if the micro-VM's Node is Ready.
     fn request_micro_vm_binding(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let Some(pod) = self.cluster.fargate.pod_of(node) else { return };
+        let Some(pod) = self.fargate.launcher.pod_of(node) else { return };
         let state = &self.cluster.pods[pod.index()];
         let is_waiting = state.object() == PodObjectState::Pending && state.node == Some(node);
         if is_waiting && self.cluster.nodes[node.index()].ready() == Some(Ready::True) {
@@ -221,7 +225,7 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         let duplicate_vm = state.node.filter(|other| *other != node && state.object() == PodObjectState::Pending);
         if state.object() == PodObjectState::Pending {
-            self.cluster.fargate.record_time_to_binding(now.saturating_since(state.created));
+            self.fargate.launcher.record_time_to_binding(now.saturating_since(state.created));
         }
         self.on_pod_bound(now, pod, node, calendar);
         if let Some(duplicate_vm) = duplicate_vm {
@@ -250,10 +254,10 @@ impl World {
 
     /// Handles a terminated micro-VM. If its pod was not bound yet, queues the pod again.
     pub(crate) fn on_micro_vm_terminated(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        if self.cluster.fargate_patching.forget_micro_vm(node) {
+        if self.fargate.patching.forget_micro_vm(node) {
             schedule_next_zone_patch(&self.model, self.key, now, node, calendar);
         }
-        let Some(pod) = self.cluster.fargate.record_termination(node) else { return };
+        let Some(pod) = self.fargate.launcher.record_termination(node) else { return };
         let state = &self.cluster.pods[pod.index()];
         if state.object() == PodObjectState::Pending && state.node == Some(node) {
             self.forget_assumed_pod(now, pod);
@@ -270,7 +274,7 @@ impl World {
         }
         let (elapsed, cause) = (now.saturating_since(state.created), state.story);
         let is_after_warm_up = state.created >= SimTime::ZERO + self.model.warm_up;
-        let fargate = &mut self.cluster.fargate;
+        let fargate = &mut self.fargate.launcher;
         fargate.waiting -= 1;
         if is_ready && is_after_warm_up {
             fargate.record_time_to_ready(elapsed);
@@ -283,7 +287,7 @@ impl World {
 
     /// Starts to bill a pod's micro-VM. Fargate bills from the start of the image pull.
     pub(crate) fn start_micro_vm_billing(&mut self, now: SimTime, workload: WorkloadId, node: NodeId) {
-        let Some(size) = self.cluster.fargate.size_of(workload).filter(|_| self.is_micro_vm(node)) else { return };
+        let Some(size) = self.fargate.launcher.size_of(workload).filter(|_| self.is_micro_vm(node)) else { return };
         let state = &self.cluster.nodes[node.index()];
         self.bill.start_instance_billing(now, node, state.offering, state.zone, false);
         self.bill.add_pod_requests(now, node, size.milli_cpu, size.memory_mib);

@@ -26,7 +26,7 @@ impl World {
     /// Starts the OS patching of all micro-VMs. `index` is the index of the planned change that requests the patching.
     #[inline(never)]
     pub(crate) fn start_fargate_patching(&mut self, now: SimTime, index: u32, calendar: &mut Calendar) {
-        if self.cluster.fargate_patching.is_under_way() {
+        if self.fargate.patching.is_under_way() {
             return self.record_step_without_effect(now, index, "Fargate OS patching is already in progress");
         }
         let mut zones: BTreeMap<_, Vec<NodeId>> = BTreeMap::new();
@@ -38,7 +38,7 @@ impl World {
         let message = || format!("Fargate OS patching begins: EKS evicts {}, one zone at a time", counted(pods, "pod"));
         let cause =
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::FargatePatch, u64::from(index), message);
-        self.cluster.fargate_patching.start(zones.into_values().collect(), cause);
+        self.fargate.patching.start(zones.into_values().collect(), cause);
         self.patch_next_zone(now, calendar);
     }
 
@@ -53,15 +53,15 @@ impl World {
     }
 
     fn patch_next_zone(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let cause = self.cluster.fargate_patching.story;
-        let Some((zone_number, nodes)) = self.cluster.fargate_patching.next_zone() else {
+        let cause = self.fargate.patching.story;
+        let Some((zone_number, nodes)) = self.fargate.patching.next_zone() else {
             let message = || "Fargate OS patching has covered all zones".to_owned();
             self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::FargatePatched, (), message);
             return;
         };
         for &node in &nodes {
             self.cluster.nodes[node.index()].story = cause;
-            if let Some(pod) = self.cluster.fargate.pod_of(node) {
+            if let Some(pod) = self.fargate.launcher.pod_of(node) {
                 self.request_eviction(now, pod, calendar);
             }
         }
@@ -71,9 +71,9 @@ impl World {
 
     /// Schedules the deletion of the pods that were not evicted in time, and moves on to the next zone.
     fn on_patch_eviction_timeout(&mut self, now: SimTime, zone_number: u32, calendar: &mut Calendar) {
-        let remaining = self.cluster.fargate_patching.abandon_evictions(zone_number);
+        let remaining = self.fargate.patching.abandon_evictions(zone_number);
         let Some(&last_node) = remaining.last() else { return };
-        let (notice, cause) = (self.model.parameters.fargate.patch_notice, self.cluster.fargate_patching.story);
+        let (notice, cause) = (self.model.parameters.fargate.patch_notice, self.fargate.patching.story);
         let count = counted(remaining.len(), "pod");
         let message =
             || format!("EKS cannot evict {count} on Fargate and schedules deletion in {}", show_duration(notice));
@@ -93,7 +93,7 @@ impl World {
 
     /// Deletes the pod on a micro-VM on the date that EKS announced, regardless of its PodDisruptionBudget.
     fn delete_unpatched_pod(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let Some(pod) = self.cluster.fargate.pod_of(node).filter(|_| is_running_micro_vm(&self.cluster, node)) else {
+        let Some(pod) = self.fargate.launcher.pod_of(node).filter(|_| is_running_micro_vm(&self.cluster, node)) else {
             return;
         };
         let state = &self.cluster.pods[pod.index()];

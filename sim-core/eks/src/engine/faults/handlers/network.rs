@@ -43,7 +43,7 @@ impl World {
         for slot in 0..self.connections.slots() {
             let owner = self.connections.at(slot).owner;
             let node = match (owner, owner.autoscaler_pod()) {
-                (_, Some(client)) => self.cluster.node_autoscaler.leader_candidate(client).node,
+                (_, Some(client)) => self.node_autoscaler.leader_candidate(client).node,
                 (ConnectionOwner::Kubelet(node), _) => node,
                 (ConnectionOwner::Workload(process), _) => self.clients.in_cluster_processes[process as usize].node,
                 _ => continue,

@@ -31,7 +31,7 @@ impl World {
                 }
                 Effect::Restart | Effect::CrashLoop => self.restart_container(now, pod, calendar),
                 Effect::StressContainers(usage) if usage.milli_cpu > 0 => {
-                    self.cluster.cpu_loads[state.deployment.index()].story = fault.cause;
+                    self.kubelets.set_cpu_load_cause(state.deployment.index(), fault.cause);
                 }
                 _ => {}
             }

@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 impl World {
     pub(crate) fn start_plan_steps(&mut self, calendar: &mut Calendar) {
-        self.cluster.metrics.reload_fault_times(&self.model, &self.model.objects);
+        self.metrics.cluster_mut().reload_fault_times(&self.model, &self.model.objects);
         for index in (0..).map_while(|position| self.faults.step_index_at(position)).collect::<Vec<_>>() {
             self.notify_fast_path_of_plan_step(self.faults.step(index).start, index);
         }
@@ -65,7 +65,7 @@ impl World {
             return self.schedule_plan_step_retry(now, index, &step, calendar);
         }
         self.faults.scale_order.on_applied(index);
-        self.cluster.metrics.refused_changes.on_accepted(now, index);
+        self.metrics.cluster_mut().refused_changes.on_accepted(now, index);
         self.freeze_baseline_bill(now);
         self.faults.first_fault_at = self.faults.first_fault_at.or(step.is_fault.then_some(now));
         let event_count = self.metrics.timeline.event_count();
@@ -81,7 +81,7 @@ impl World {
         if let Action::Change(change) = &step.action
             && now == step.start
         {
-            self.cluster.metrics.refused_changes.on_first_refusal(now, index, change, &self.cluster.deployments);
+            self.metrics.cluster_mut().refused_changes.on_first_refusal(now, index, change, &self.cluster.deployments);
         }
         let text = || format!("{}: the API server rejects writes, and kubectl keeps retrying", step.description);
         let server_failure = self.api.servers.iter().find_map(ApiServer::down_since).and_then(|(_, cause)| cause);
@@ -132,7 +132,7 @@ impl World {
             Change::RestartWorkload { workload } => self.restart_in_cluster_client(now, workload as u32, calendar),
 
             Change::ScaleNodeGroup { node_group, .. } | Change::UpdateNodeGroup { node_group, .. }
-                if self.cluster.node_groups[node_group].deletion_drain_timeout().is_some() =>
+                if self.ec2.node_groups()[node_group].deletion_drain_timeout().is_some() =>
             {
                 self.record_step_without_effect(now, index, "change has no effect: the node group has been deleted")
             }

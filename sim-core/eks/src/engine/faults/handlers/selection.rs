@@ -114,7 +114,7 @@ impl World {
                     || dns == Some(workload)
             }
             Prerequisite::Lookups => {
-                has_traffic || dns.is_some() || self.cluster.service_graph.graph().has_dns_clients()
+                has_traffic || dns.is_some() || self.metrics.service_graph().graph().has_dns_clients()
             }
             Prerequisite::CpuUsage => self.cpu.as_ref().is_some_and(|cpu| cpu.has_cpu_usage()),
             Prerequisite::CpuUsageOrRequestsTo(workload) => {

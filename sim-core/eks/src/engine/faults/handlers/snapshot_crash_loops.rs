@@ -23,7 +23,8 @@ impl World {
         if crashing.peek().is_none() {
             return;
         }
-        let name_of = |node| Some((model.objects.nodes[self.cluster.index_in_cluster_dump(node)?].name.as_str(), node));
+        let name_of =
+            |node| Some((model.objects.nodes[self.scheduler.index_in_cluster_dump(node)?].name.as_str(), node));
         let nodes: BTreeMap<&str, NodeId> = (0..self.cluster.node_count()).map(NodeId).filter_map(name_of).collect();
         let (index, now) = (model.label_index(), SimTime::ZERO);
         for observed in crashing {

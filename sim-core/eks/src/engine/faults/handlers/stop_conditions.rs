@@ -31,7 +31,7 @@ impl World {
         let condition = self.model.stop_conditions[index as usize];
         let value = match condition.metric {
             StopMetric::Requests => self.sample_request_success_rate(now, index as usize),
-            StopMetric::Replicas => self.cluster.metrics.replica_availability(),
+            StopMetric::Replicas => self.metrics.cluster().replica_availability(),
         };
         match self.faults.stop_condition_alarms[index as usize]
             .evaluate(self.faults.first_fault_at.and(value), condition)
@@ -64,7 +64,7 @@ impl World {
                 (),
                 text,
             );
-            self.cluster.metrics.reload_fault_times(&self.model, &self.model.objects);
+            self.metrics.cluster_mut().reload_fault_times(&self.model, &self.model.objects);
         }
         self.end_expired_faults(now, calendar);
     }

@@ -163,7 +163,7 @@ impl KubeletView<'_> {
     /// Fargate size of that pod.
     fn node_capacity(&self, now: SimTime, node: NodeId, pod: Option<PodId>) -> NodeCapacity {
         if self.cluster.is_micro_vm(node) {
-            let size = pod.and_then(|pod| self.cluster.fargate.size_of(self.cluster.pods[pod.index()].deployment));
+            let size = pod.and_then(|pod| self.fargate.launcher().size_of(self.cluster.pods[pod.index()].deployment));
             let milli_cpu = size.map_or(1, |size| size.milli_cpu);
             let (total_milli_cpu, network_mbps) = (milli_cpu as f64, baseline_mbps("", milli_cpu / 1000));
             return NodeCapacity {

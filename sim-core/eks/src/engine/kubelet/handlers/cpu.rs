@@ -61,7 +61,15 @@ impl World {
             calendar.schedule(now + first, Event::Cpu(CpuTimer::Sync));
         }
         calendar.schedule(now + first_scrape_offset(plan, self.key), Event::Cpu(CpuTimer::Scrape));
-        let view = KubeletView { model: plan, key: self.key, cluster: &self.cluster, faults: &self.faults };
+        let view = KubeletView {
+            model: plan,
+            key: self.key,
+            cluster: &self.cluster,
+            kubelets: &self.kubelets,
+            scheduler: &self.scheduler,
+            fargate: &self.fargate,
+            faults: &self.faults,
+        };
         for node in (0..self.cluster.node_count()).map(NodeId) {
             cpu.update_consumers(view, self.traffic.stated.as_deref_mut(), now, node);
         }
@@ -132,7 +140,7 @@ impl World {
             self.record_cpu_saturation(now, node, is_out_of_credits);
         }
         if let Some(cpu) = self.cpu.as_deref_mut() {
-            cpu.distribute_loads(now, &self.cluster.cpu_loads, self.traffic.stated.as_deref_mut());
+            cpu.distribute_loads(now, &self.kubelets.cpu_loads, self.traffic.stated.as_deref_mut());
         }
         self.probe_pods_under_cpu_load(now, calendar);
     }
@@ -152,7 +160,7 @@ impl World {
         if let Some(cpu) = self.cpu.as_deref_mut() {
             cpu.load_receivers.mark_changed(workload);
             cpu.is_load_distribution_current = false;
-            cpu.distribute_loads(now, &self.cluster.cpu_loads, self.traffic.stated.as_deref_mut());
+            cpu.distribute_loads(now, &self.kubelets.cpu_loads, self.traffic.stated.as_deref_mut());
         }
     }
 
@@ -162,7 +170,15 @@ impl World {
     pub(crate) fn sync_pod_cpu(&mut self, now: SimTime, pod: PodId) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
         let Some(node) = self.cluster.pods[pod.index()].node else { return };
-        let view = KubeletView { model: &self.model, key: self.key, cluster: &self.cluster, faults: &self.faults };
+        let view = KubeletView {
+            model: &self.model,
+            key: self.key,
+            cluster: &self.cluster,
+            kubelets: &self.kubelets,
+            scheduler: &self.scheduler,
+            fargate: &self.fargate,
+            faults: &self.faults,
+        };
         if !cpu.try_update_weights_for_idle_pod(view, pod, node) {
             cpu.update_consumers(view, self.traffic.stated.as_deref_mut(), now, node);
         }
@@ -170,7 +186,7 @@ impl World {
 
     fn scrape_cpu_metrics(&mut self, now: SimTime) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
-        cpu.distribute_loads(now, &self.cluster.cpu_loads, self.traffic.stated.as_deref_mut());
+        cpu.distribute_loads(now, &self.kubelets.cpu_loads, self.traffic.stated.as_deref_mut());
         cpu.scrape(now, self.model.objects.exact);
     }
 }

@@ -25,12 +25,12 @@ use sim_kernel::SimTime;
 impl World {
     /// Starts tracking the root volumes of the initial nodes, if images or pods are known to take space.
     pub(crate) fn start_disk_tracking(&mut self, calendar: &mut Calendar) {
-        if !self.cluster.root_volumes.is_watched() {
+        if !self.kubelets.root_volumes.is_watched() {
             return;
         }
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             if has_running_containers(&self.cluster.pods[pod.index()]) {
-                self.cluster.root_volumes.on_pod_started(SimTime::ZERO, pod);
+                self.kubelets.root_volumes.on_pod_started(SimTime::ZERO, pod);
             }
         }
         for node in (0..self.cluster.node_count()).map(NodeId) {
@@ -41,19 +41,19 @@ impl World {
     /// Tracks the ephemeral storage of a pod whose containers have started.
     #[inline]
     pub(crate) fn track_pod_disk(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
-        if let Some(node) = self.cluster.pods[pod.index()].node.filter(|_| self.cluster.root_volumes.is_watched()) {
-            self.cluster.root_volumes.on_pod_started(now, pod);
+        if let Some(node) = self.cluster.pods[pod.index()].node.filter(|_| self.kubelets.root_volumes.is_watched()) {
+            self.kubelets.root_volumes.on_pod_started(now, pod);
             self.on_disk_usage_raised(now, node, calendar);
         }
     }
 
     /// Starts a node's disk checks if a new pod or image pull makes them necessary.
     pub(super) fn on_disk_usage_raised(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        if !self.cluster.root_volumes.is_watched() || self.cluster.is_micro_vm(node) {
+        if !self.kubelets.root_volumes.is_watched() || self.cluster.is_micro_vm(node) {
             return;
         }
-        self.cluster.root_volumes.track(&self.model, self.cluster.nodes[node.index()].offering);
-        if self.cluster.root_volumes.monitor(node).look.is_none() && self.needs_disk_checks(now, node) {
+        self.kubelets.root_volumes.track(&self.model, self.cluster.nodes[node.index()].offering);
+        if self.kubelets.root_volumes.monitor(node).look.is_none() && self.needs_disk_checks(now, node) {
             self.schedule_disk_pressure_check(now, node, calendar);
         }
     }
@@ -66,14 +66,14 @@ impl World {
     /// the cleanup ends. Otherwise it runs at the next monitoring interval.
     pub(crate) fn schedule_disk_pressure_check(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let periodic = self.kubelet_view().next_eviction_check_time(node, SimTime::from_nanos(now.as_nanos() + 1));
-        let monitor = self.cluster.root_volumes.monitor(node);
+        let monitor = self.kubelets.root_volumes.monitor(node);
         let check = monitor.cleaned_up.filter(|at| *at > now).unwrap_or(periodic);
         calendar.schedule(check, Event::Disk(node, monitor.set_next_check(Some(check))));
     }
 
     #[cold]
     pub(crate) fn handle_disk_event(&mut self, now: SimTime, node: NodeId, generation: u32, calendar: &mut Calendar) {
-        if !self.cluster.root_volumes.monitor(node).is_timer_current(generation)
+        if !self.kubelets.root_volumes.monitor(node).is_timer_current(generation)
             || self.cluster.nodes[node.index()].instance() == Instance::Terminated
         {
             return;
@@ -82,11 +82,11 @@ impl World {
         if self.is_kubelet_running(node) {
             self.check_disk(now, node, fault, calendar);
         }
-        let has_pressure = self.cluster.root_volumes.monitor(node).last_short.is_some();
+        let has_pressure = self.kubelets.root_volumes.monitor(node).last_short.is_some();
         if fault.is_some() || has_pressure || self.needs_disk_checks(now, node) {
             self.schedule_disk_pressure_check(now, node, calendar);
         } else {
-            self.cluster.root_volumes.monitor(node).set_next_check(None);
+            self.kubelets.root_volumes.monitor(node).set_next_check(None);
         }
     }
 
@@ -98,7 +98,7 @@ impl World {
         self.delete_images(now, node, &collected.unwrap_or_default());
         let is_low = self.is_disk_low(now, node, fault);
         let transition = self.model.parameters.eviction.transition;
-        if let Some(has_pressure) = self.cluster.root_volumes.monitor(node).update_condition(now, is_low, transition) {
+        if let Some(has_pressure) = self.kubelets.root_volumes.monitor(node).update_condition(now, is_low, transition) {
             self.on_disk_pressure_changed(now, node, has_pressure, fault, calendar);
         }
         let over_limit = self.kubelet_view().disk(now, node).map(|disk| disk.pods_over_limit()).unwrap_or_default();
@@ -113,7 +113,7 @@ impl World {
         self.delete_images(now, node, &unused.unwrap_or_default());
         let victim = self.kubelet_view().disk_eviction_victim(now, node);
         if let Some(pod) = victim.filter(|_| self.is_disk_low(now, node, fault)) {
-            let cause = self.cluster.root_volumes.monitor(node).story;
+            let cause = self.kubelets.root_volumes.monitor(node).story;
             let reason = (EventKind::DiskEvicted, "the node is low on disk space");
             self.evict_for_disk(now, node, pod, (cause, reason), calendar);
         }
@@ -135,8 +135,8 @@ impl World {
 
     /// Adds or removes the disk-pressure taint to match the node status stored in the API.
     pub(super) fn sync_disk_taint(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        match self.cluster.root_volumes.report_pressure(node) {
-            Some(true) => self.cluster.placement.taint(node, disk_pressure()),
+        match self.kubelets.root_volumes.report_pressure(node) {
+            Some(true) => self.scheduler.cache_mut().taint(node, disk_pressure()),
             Some(false) => self.remove_node_taint(now, node, &disk_pressure(), calendar),
             None => {}
         }
@@ -154,14 +154,14 @@ impl World {
         let (cause, kind, text) = match has_pressure {
             true => (fault.flatten(), EventKind::DiskPressure, "node reports DiskPressure and accepts no new pods"),
             false => {
-                let pressure = self.cluster.root_volumes.monitor(node).story;
+                let pressure = self.kubelets.root_volumes.monitor(node).story;
                 (pressure, EventKind::DiskRelief, "node no longer reports DiskPressure")
             }
         };
         let group = (has_pressure && fault.is_none()).then(|| self.cluster.nodes[node.index()].group);
         let involved = group.map(InvolvedObjects::from).unwrap_or_default();
         let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, involved, || text.to_owned());
-        self.cluster.root_volumes.monitor(node).story = event;
+        self.kubelets.root_volumes.monitor(node).story = event;
         self.on_node_status_outdated(now, node, event, calendar);
     }
 
@@ -176,9 +176,9 @@ impl World {
         let workload = self.cluster.pods[pod.index()].deployment;
         let text = || format!("kubelet evicts {} pod: {reason}", self.model.workload_name(workload.index()));
         let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, workload, text);
-        self.cluster.root_volumes.evicted += 1;
+        self.kubelets.root_volumes.evicted += 1;
         self.clear_pull_progress(pod);
         let cleaned_up = self.evict_for_node_pressure(now, pod, event, calendar);
-        self.cluster.root_volumes.monitor(node).cleaned_up = Some(cleaned_up);
+        self.kubelets.root_volumes.monitor(node).cleaned_up = Some(cleaned_up);
     }
 }

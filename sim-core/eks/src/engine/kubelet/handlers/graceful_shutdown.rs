@@ -57,7 +57,7 @@ impl World {
     fn can_shut_down_gracefully(&self, node: NodeId) -> bool {
         let state = &self.cluster.nodes[node.index()];
         let Some(group) = self.model.cluster.node_groups.get(state.group.index()) else { return false };
-        let kubelet = self.cluster.node_groups[state.group.index()].kubelet;
+        let kubelet = self.ec2.node_groups()[state.group.index()].kubelet;
         let min_version =
             if group.ami == AmiFamily::AmazonLinux2023 { GRACEFUL_SHUTDOWN_MIN_VERSION } else { u32::MAX };
         let is_enabled = self.model.parameters.node_group.graceful_shutdown.holds(kubelet, min_version);

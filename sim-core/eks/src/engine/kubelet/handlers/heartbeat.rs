@@ -116,7 +116,7 @@ impl World {
     fn is_receiving_etcd_commits(&self, server: ApiServerId) -> bool {
         let zone = self.api.servers[server.index()].zone;
         if self.etcd.uses_journal_backend() {
-            return !self.cluster.partitioned_zones.contains(zone);
+            return !self.zones.partitioned_zones().contains(zone);
         }
         let Some(leader) = self.etcd.raft.leader().filter(|_| self.etcd.raft.vacant_since().is_none()) else {
             return true;
@@ -176,7 +176,7 @@ impl World {
     pub(crate) fn prefetch_kubelet_state(&self, node: NodeId) {
         let connection = self.connections.at(self.clients.kubelets[node.index()].connection);
         black_box((connection.last_sent, connection.last));
-        black_box(self.cluster.node_lifecycle.expects_heartbeats(node));
+        black_box(self.controllers.node_lifecycle().expects_heartbeats(node));
         if let ConnectionState::Open { server, .. } = connection.state {
             black_box(self.api.token_caches[server.index()].contains(node, SimTime::ZERO));
         }

@@ -49,7 +49,13 @@ enum PullError {
 
 impl World {
     pub(super) fn image_puller(&mut self) -> ImagePuller<'_> {
-        ImagePuller { model: &self.model, key: self.key, cluster: &mut self.cluster, metrics: &mut self.metrics }
+        ImagePuller {
+            model: &self.model,
+            key: self.key,
+            cluster: &mut self.cluster,
+            kubelets: &mut self.kubelets,
+            metrics: &mut self.metrics,
+        }
     }
 
     /// Schedules a sync of each pod that is bound at time zero and only needs its images in order to start.
@@ -78,13 +84,13 @@ impl World {
         if is_cached && !always_pulls {
             return self.start_next_container(now, pod, calendar);
         }
-        let progress = self.cluster.image_stores.progress(pod);
+        let progress = self.kubelets.image_stores.progress(pod);
         if progress.waits_since.is_none() {
             progress.waits_since = Some(now);
             self.metrics.images.on_wait_started();
         }
         let size = if is_cached { PullSize::default() } else { self.image_puller().draw_pull_size(image.0, pod) };
-        self.cluster.image_stores.of(node).request_pull(image, size, (pod, generation));
+        self.kubelets.image_stores.of(node).request_pull(image, size, (pod, generation));
         self.start_queued_pulls(now, node, calendar);
         self.on_disk_usage_raised(now, node, calendar);
     }
@@ -92,12 +98,12 @@ impl World {
     /// Starts as many of a node's queued pulls as its limit on parallel pulls allows. Then schedules an event for the
     /// next time that a pull changes phase.
     fn start_queued_pulls(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        while let Some((image, first_waiter)) = self.cluster.image_stores.of(node).next_queued_pull() {
+        while let Some((image, first_waiter)) = self.kubelets.image_stores.of(node).next_queued_pull() {
             match self.start_pull(now, node, image, first_waiter) {
-                Ok(until) => self.cluster.image_stores.of(node).start_pull(now, image, until),
+                Ok(until) => self.kubelets.image_stores.of(node).start_pull(now, image, until),
                 Err(error) => {
                     let registry = self.kubelet_view().registry_for(first_waiter.0, image);
-                    for waiter @ (pod, generation) in self.cluster.image_stores.of(node).remove_failed_pull(image) {
+                    for waiter @ (pod, generation) in self.kubelets.image_stores.of(node).remove_failed_pull(image) {
                         if self.kubelet_view().registry_for(pod, image) == registry {
                             self.on_pull_failed(now, node, waiter, error, calendar);
                         } else {
@@ -109,7 +115,7 @@ impl World {
             }
         }
         let node_generation = self.cluster.nodes[node.index()].generation();
-        if let Some((at, generation)) = self.cluster.image_stores.of(node).reset_timer() {
+        if let Some((at, generation)) = self.kubelets.image_stores.of(node).reset_timer() {
             calendar.schedule(at, Event::ImagePullProgress(node, node_generation, generation));
         }
     }
@@ -122,7 +128,7 @@ impl World {
         image: ImageKey,
         (pod, _): Waiter,
     ) -> Result<SimTime, PullError> {
-        if !self.cluster.image_stores.of(node).try_take_pull_token(now) {
+        if !self.kubelets.image_stores.of(node).try_take_pull_token(now) {
             self.metrics.images.on_pull_rate_limited();
             return Err(PullError::PullQpsExceeded);
         }
@@ -149,7 +155,7 @@ impl World {
             return Err(PullError::AwsCallFailed(error));
         }
         let parameters = &self.model.parameters.image;
-        let store = self.cluster.image_stores.of(node);
+        let store = self.kubelets.image_stores.of(node);
         let calls = EcrCalls { token: store.token_until <= now, layers: if is_cached { 0 } else { parameters.layers } };
         if !self.network.registry_rate_limiters.try_admit_ecr_pull(now, calls) {
             return Err(PullError::TooManyRequests(Registry::Ecr));
@@ -212,11 +218,11 @@ impl World {
         calendar: &mut Calendar,
     ) {
         if self.cluster.nodes[node.index()].generation() != node_generation
-            || !self.cluster.image_stores.of(node).is_current(timer_generation)
+            || !self.kubelets.image_stores.of(node).is_current(timer_generation)
         {
             return;
         }
-        while let Some((image, waiters)) = self.cluster.image_stores.of(node).pop_completed_pull(now) {
+        while let Some((image, waiters)) = self.kubelets.image_stores.of(node).pop_completed_pull(now) {
             if self.kubelet_view().disk(now, node).is_some_and(|disk| !disk.has_space_for(image)) {
                 for waiter in waiters {
                     self.on_pull_failed(now, node, waiter, PullError::NoSpace, calendar);
@@ -224,7 +230,7 @@ impl World {
                 continue;
             }
             if !self.cluster.nodes[node.index()].has_image(image) {
-                self.cluster.root_volumes.on_image_pulled(now, node, image);
+                self.kubelets.root_volumes.on_image_pulled(now, node, image);
             }
             self.cluster.nodes[node.index()].add_image(image);
             for (pod, pod_generation) in waiters {
@@ -237,7 +243,7 @@ impl World {
     }
 
     fn on_image_pulled(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
-        let progress = self.cluster.image_stores.progress(pod);
+        let progress = self.kubelets.image_stores.progress(pod);
         progress.failures = 0;
         let waited = progress.waits_since.take().map_or(SimDuration::ZERO, |since| now.saturating_since(since));
         self.metrics.images.on_wait_ended();
@@ -249,7 +255,7 @@ impl World {
     /// Starts the pod's next init container, or else its main container.
     fn start_next_container(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let workload = self.cluster.pods[pod.index()].deployment;
-        let completed_inits = self.cluster.image_stores.progress_of(pod).inits as usize;
+        let completed_inits = self.kubelets.image_stores.progress_of(pod).inits as usize;
         let Some(init) = self.model.pod_start(workload).init_containers.get(completed_inits) else {
             self.clear_pull_progress(pod);
             return self.start_main_container(now, pod, calendar);
@@ -262,7 +268,7 @@ impl World {
             ordinal,
         ));
         state.pulled += start + init.runs;
-        self.cluster.image_stores.progress(pod).inits += 1;
+        self.kubelets.image_stores.progress(pod).inits += 1;
         calendar.schedule(now + start + init.runs, Event::Pod(pod, generation, PodStep::NeedsImage));
     }
 
@@ -276,14 +282,14 @@ impl World {
             return self.start_main_container(from, pod, calendar);
         }
         self.clear_pull_progress(pod);
-        self.cluster.image_stores.progress(pod).inits = init_count;
+        self.kubelets.image_stores.progress(pod).inits = init_count;
         calendar.schedule(from, Event::Pod(pod, generation, PodStep::NeedsImage));
     }
 
     /// Clears a pod's pull progress. Call this when the main container starts, and when the pod is restarted or
     /// deleted.
     pub(crate) fn clear_pull_progress(&mut self, pod: PodId) {
-        let progress = self.cluster.image_stores.forget(pod);
+        let progress = self.kubelets.image_stores.forget(pod);
         if progress.is_some_and(|progress| progress.waits_since.is_some()) {
             self.metrics.images.on_wait_ended();
         }
@@ -324,7 +330,7 @@ impl World {
                 None => (0, "the public registry is unreachable".to_owned()),
             },
             PullError::PullQpsExceeded => {
-                let qps = self.cluster.image_stores.settings_of(node).qps;
+                let qps = self.kubelets.image_stores.settings_of(node).qps;
                 (1, format!("the kubelet limits image pulls to {qps} per second (registryPullQPS)"))
             }
             PullError::TooManyRequests(Registry::Ecr) => {

@@ -34,11 +34,12 @@ impl World {
     pub(crate) fn start_memory_tracking(&mut self, calendar: &mut Calendar) {
         // Enable tracking whenever the scenario lists a memory fault, even if the fault never runs. A stop condition
         // can cancel the fault in some replications, and those must still report the same metrics as the others.
-        self.cluster.pod_memory.is_watched = Spec::of(&self.model).steps().any(StepSpec::adds_unrequested_memory_usage);
+        self.kubelets.pod_memory.is_watched =
+            Spec::of(&self.model).steps().any(StepSpec::adds_unrequested_memory_usage);
         if self.model.deployments.iter().all(|spec| spec.control.memory.used_mib.is_none()) {
             return;
         }
-        self.cluster.pod_memory.is_watched = true;
+        self.kubelets.pod_memory.is_watched = true;
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             if self.cluster.pods[pod.index()].containers() == Containers::Running {
                 self.set_memory_usage(SimTime::ZERO, pod);
@@ -71,7 +72,7 @@ impl World {
         let running: Vec<PodId> =
             members.iter().filter(|(_, pod)| has_running_containers(pod)).map(|(id, _)| *id).collect();
         let (per_second, max_bytes) = (mib_to_bytes(per_minute_mib) / 60, up_to_mib.map_or(u64::MAX, mib_to_bytes));
-        self.cluster.pod_memory.start_leak(workload, Leak { per_second, most: max_bytes, revision, story: cause });
+        self.kubelets.pod_memory.start_leak(workload, Leak { per_second, most: max_bytes, revision, story: cause });
         running.iter().for_each(|pod| self.set_memory_usage(now, *pod));
         let nodes = running.iter().filter_map(|pod| self.cluster.pods[pod.index()].node);
         for node in nodes.collect::<BTreeSet<NodeId>>() {
@@ -81,7 +82,7 @@ impl World {
 
     /// Reschedules the memory events of `nodes` after a memory stress fault has begun or ended.
     pub(crate) fn on_memory_stress_changed(&mut self, now: SimTime, nodes: &BTreeSet<NodeId>, calendar: &mut Calendar) {
-        self.cluster.pod_memory.is_watched = true;
+        self.kubelets.pod_memory.is_watched = true;
         for &node in nodes {
             if self.cluster.nodes[node.index()].is_running() {
                 self.schedule_memory_event(now, node, calendar);
@@ -92,13 +93,13 @@ impl World {
     /// Tracks the memory of a pod whose containers have started.
     #[inline]
     pub(crate) fn track_pod_memory(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
-        if !self.cluster.pod_memory.is_watched {
+        if !self.kubelets.pod_memory.is_watched {
             return;
         }
         let state = &self.cluster.pods[pod.index()];
         let (generation, node) = (state.generation(), state.node);
-        if !self.cluster.pod_memory.has_usage(pod, generation) {
-            self.cluster.pod_memory.clear_usage(pod);
+        if !self.kubelets.pod_memory.has_usage(pod, generation) {
+            self.kubelets.pod_memory.clear_usage(pod);
             self.set_memory_usage(now, pod);
         }
         if let Some(node) = node {
@@ -112,20 +113,20 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         let (workload, generation) = (state.deployment, state.generation());
         let Some(spec) = self.model.deployments.get(workload.index()) else { return };
-        let leak = self.cluster.pod_memory.leak_of(workload).filter(|leak| state.revision <= leak.revision);
+        let leak = self.kubelets.pod_memory.leak_of(workload).filter(|leak| state.revision <= leak.revision);
         let used = spec.control.memory.used_mib;
         if used.is_none() && leak.is_none() {
             return;
         }
         let initial_usage = MemoryUsage::steady(mib_to_bytes(used.unwrap_or(spec.requests.memory_mib)));
-        let usage = self.cluster.pod_memory.usage_of(pod).unwrap_or(initial_usage);
+        let usage = self.kubelets.pod_memory.usage_of(pod).unwrap_or(initial_usage);
         let usage = leak.map_or(usage, |leak| {
             let jitter =
                 2.0 * self.key.draw(LEAK_RATE_JITTER_STREAM, state.entity(), u64::from(generation)).uniform() - 1.0;
             let rate_factor = 1.0 + self.model.parameters.eviction.growth_spread * jitter;
             usage.with_growth(now, (leak.per_second as f64 * rate_factor) as u64, leak.most)
         });
-        self.cluster.pod_memory.set_usage(pod, generation, usage);
+        self.kubelets.pod_memory.set_usage(pod, generation, usage);
     }
 
     /// Handles a node's memory event: runs any OOM kills and the eviction check that are due.
@@ -151,7 +152,7 @@ impl World {
     /// it fails its EC2 status checks like any failed instance.
     fn hang_node(&mut self, now: SimTime, node: NodeId, culprit: PodId, calendar: &mut Calendar) {
         let (workload, zone) = (self.cluster.pods[culprit.index()].deployment, self.cluster.zone_of(node));
-        let leak = self.cluster.pod_memory.leak_of(workload).and_then(|leak| leak.story);
+        let leak = self.kubelets.pod_memory.leak_of(workload).and_then(|leak| leak.story);
         let (name, zone_name) = (self.model.workload_name(workload.index()), self.model.zone_name(zone));
         let text = || format!("node in {zone_name} hangs: {name} uses up its memory before the kubelet can evict it");
         let involved = InvolvedObjects::from(workload).with_zone(zone).with_dedup_key(u64::from(node.0));
@@ -217,17 +218,17 @@ impl World {
         self.metrics.timeline.record(now, Weight::Step, cause, kind, workload, text);
         // The pod's later OOM kills reuse this cause, so the timeline groups them in one entry.
         self.cluster.pods[pod.index()].story = cause;
-        self.cluster.pod_memory.killed += 1;
+        self.kubelets.pod_memory.killed += 1;
         self.restart_container(now, pod, calendar);
     }
 
     /// Kills a pod's container and restarts it with exponential backoff.
     pub(crate) fn restart_container(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
-        self.cluster.pod_counts.on_restart(self.cluster.pods[pod.index()].entity());
+        self.metrics.on_container_restarted(self.cluster.pods[pod.index()].entity());
         self.update_pod(now, pod, Pod::mark_containers_crashed);
         let parameters = &self.model.parameters.pod;
         let (base, max) = (parameters.restart_backoff_base, parameters.restart_backoff_max);
-        let backoff = self.cluster.pod_memory.next_restart_backoff(now, pod, base, max);
+        let backoff = self.kubelets.pod_memory.next_restart_backoff(now, pod, base, max);
         self.restart_main_container(now + backoff, pod, calendar);
         self.sync_pod(now, pod, calendar);
     }
@@ -269,7 +270,7 @@ impl World {
         let subject = InvolvedObjects::from(workload);
         let event =
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::MemoryEvicted, subject, text).or(cause);
-        self.cluster.pod_memory.evicted += 1;
+        self.kubelets.pod_memory.evicted += 1;
         self.memory_monitor(node).cleaned_up = Some(self.evict_for_node_pressure(now, pod, event, calendar));
     }
 
@@ -301,12 +302,12 @@ impl World {
     /// API.
     #[inline]
     pub(super) fn sync_memory_taint(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        if !self.cluster.pod_memory.is_watched {
+        if !self.kubelets.pod_memory.is_watched {
             return;
         }
         let Some(has_pressure) = self.memory_monitor(node).apply_status_update() else { return };
-        self.cluster.placement.set_memory_pressure_taint(node, has_pressure);
-        if !has_pressure && self.cluster.placement.is_schedulable(node) {
+        self.scheduler.cache_mut().set_memory_pressure_taint(node, has_pressure);
+        if !has_pressure && self.scheduler.cache().is_schedulable(node) {
             self.on_node_schedulable(now, calendar);
         }
     }
@@ -318,11 +319,11 @@ impl World {
     /// MemoryPressure condition.
     fn find_memory_shortage_cause(&mut self, node: NodeId, pod: PodId) -> Cause {
         let state = &self.cluster.pods[pod.index()];
-        let leak = self.cluster.pod_memory.leak_of(state.deployment).and_then(|leak| leak.story);
+        let leak = self.kubelets.pod_memory.leak_of(state.deployment).and_then(|leak| leak.story);
         state.story.max(leak).max(self.faults.memory_stress_cause(node)).or(self.memory_monitor(node).story)
     }
 
     fn memory_monitor(&mut self, node: NodeId) -> &mut PressureMonitor {
-        self.cluster.pod_memory.node(node, self.cluster.nodes[node.index()].generation())
+        self.kubelets.pod_memory.node(node, self.cluster.nodes[node.index()].generation())
     }
 }

@@ -12,7 +12,6 @@ use crate::engine::cluster::WatchedObject;
 use crate::engine::cluster::pod::{Containers, Pod, PodChange, PodObjectState};
 use crate::engine::event::steps::PodStep;
 use crate::engine::event::{Calendar, Event};
-use crate::engine::metrics::pod_waits::track_pod_startup_phase;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::record::{EventKind, WaitPhase, Weight};
@@ -150,7 +149,7 @@ impl World {
         self.clear_pull_progress(pod);
         let sandbox_time = self.kubelet_view().pod_startup(pod).draw_durations().sandbox_creation;
         let sandbox_ready_at = (now + sandbox_time).max(self.reserve_cpu_for_pod_start(now, node));
-        track_pod_startup_phase(&mut self.cluster, now, pod, WaitPhase::ImagePull);
+        self.metrics.track_pod_startup_phase(&self.cluster, now, pod, WaitPhase::ImagePull);
         match self.kubelet_view().can_start_after_sandbox(pod, node) {
             true => self.start_main_container(sandbox_ready_at, pod, calendar),
             false => calendar.schedule(sandbox_ready_at, Event::Pod(pod, generation, PodStep::NeedsImage)),
@@ -176,7 +175,7 @@ impl World {
 
     /// Starts a pod's main container at time `from`.
     pub(super) fn start_main_container(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) {
-        track_pod_startup_phase(&mut self.cluster, from, pod, WaitPhase::Starting);
+        self.metrics.track_pod_startup_phase(&self.cluster, from, pod, WaitPhase::Starting);
         let startup = self.kubelet_view().pod_startup(pod);
         let times = startup.draw_durations();
         let state = &self.cluster.pods[pod.index()];
@@ -239,7 +238,7 @@ impl World {
             let (created, pulled) = (state.created, state.pulled);
             let observed_at = now + self.draw_watch_delay(WatchedObject::Pod(pod));
             let latency = SimDuration::from_nanos(observed_at.saturating_since(created + pulled).as_nanos());
-            self.cluster.pod_latency.on_pod_started(now, latency);
+            self.metrics.on_pod_started(now, latency);
         }
     }
 
@@ -265,7 +264,7 @@ impl World {
         if !self.cluster.pods[pod.index()].is_evicted {
             return cause;
         }
-        self.cluster.metrics.on_pod_evicted(now);
+        self.metrics.cluster_mut().on_pod_evicted(now);
         let zone = self.cluster.zone_of(node);
         let name = self.model.zone_name(zone);
         let text = || format!("pod is evicted from a tainted node in {name}");

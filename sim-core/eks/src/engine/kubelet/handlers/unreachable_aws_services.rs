@@ -20,7 +20,7 @@ impl World {
     pub(super) fn unreachable_aws_service_for_cni(&self, pod: PodId, node: NodeId) -> Option<AwsService> {
         let state = &self.cluster.pods[pod.index()];
         let site = self.network_origin_of(node).site;
-        let image = (self.cluster.images.own(state.deployment), state.revision);
+        let image = (self.kubelets.images.own(state.deployment), state.revision);
         let has_image = self.cluster.nodes[node.index()].has_image(image);
         let unreachable_ec2 = self.network_view().first_unreachable_service(site, &[AwsService::Ec2]);
         unreachable_ec2.or_else(|| (!has_image).then(|| self.unreachable_ecr_service(site)).flatten())

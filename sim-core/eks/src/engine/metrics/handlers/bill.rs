@@ -15,7 +15,7 @@ impl World {
         self.start_volume_billing();
         self.bill.gateways.add(now, self.vpc.provisioned_nat_count());
         for node in (0..self.cluster.node_count()).map(NodeId) {
-            match self.cluster.fargate.pod_of(node) {
+            match self.fargate.launcher().pod_of(node) {
                 // Fargate billing starts with the image pull, and this pod has not begun its pull yet.
                 Some(pod) if self.cluster.pods[pod.index()].is_pending() => {}
                 Some(pod) => self.start_micro_vm_billing(now, self.cluster.pods[pod.index()].deployment, node),
@@ -73,10 +73,10 @@ impl World {
     /// Billing stops once pods are evicted for disk space. Nodes then delete and pull the same images in a loop, which
     /// would dominate the monthly cost.
     pub(crate) fn bill_image_pull(&mut self, now: SimTime, node: NodeId, image: ImageId) {
-        if self.cluster.root_volumes.is_watched() && self.cluster.root_volumes.evicted > 0 {
+        if self.kubelets.root_volumes().is_watched() && self.kubelets.root_volumes().evicted > 0 {
             return;
         }
-        let image = self.cluster.images.image(image);
+        let image = self.kubelets.images().image(image);
         let uses_endpoint = image.registry == Registry::Ecr && self.vpc.has_endpoint(AwsService::S3);
         if let Some(nat) = self.vpc.access_of(self.network_origin_of(node).site).nat.filter(|_| !uses_endpoint) {
             let crosses_zones = self.vpc.zone_of_nat(nat) != self.cluster.zone_of(node);
@@ -97,7 +97,7 @@ impl World {
     /// Reserves a pod's requested resources on a node, for the scheduler and the bill.
     pub(crate) fn reserve_pod_resources(&mut self, now: SimTime, pod: PodId, node: NodeId) {
         let pod = PodKey::of(&self.cluster.pods[pod.index()]);
-        self.cluster.placement.bind(pod, node);
+        self.scheduler.cache_mut().bind(pod, node);
         if !self.is_micro_vm(node) {
             let (milli_cpu, memory_mib) = self.cpu_and_memory_requests(pod.workload);
             self.bill.add_pod_requests(now, node, milli_cpu, memory_mib);
@@ -107,7 +107,7 @@ impl World {
     /// Releases a pod's requested resources on a node.
     pub(crate) fn release_pod_resources(&mut self, now: SimTime, pod: PodId, node: NodeId) {
         let pod = PodKey::of(&self.cluster.pods[pod.index()]);
-        self.cluster.placement.remove_terminating_pod(pod, node);
+        self.scheduler.cache_mut().remove_terminating_pod(pod, node);
         if !self.is_micro_vm(node) {
             let (milli_cpu, memory_mib) = self.cpu_and_memory_requests(pod.workload);
             self.bill.remove_pod_requests(now, node, milli_cpu, memory_mib);
@@ -115,7 +115,7 @@ impl World {
     }
 
     fn cpu_and_memory_requests(&self, workload: WorkloadId) -> (u64, u64) {
-        let [milli_cpu, memory_mib, ..] = self.cluster.placement.requests_of(workload);
+        let [milli_cpu, memory_mib, ..] = self.scheduler.cache().requests_of(workload);
         (milli_cpu.unsigned_abs(), memory_mib.unsigned_abs())
     }
 }

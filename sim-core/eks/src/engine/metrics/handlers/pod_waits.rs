@@ -31,7 +31,7 @@ impl World {
 
     pub(crate) fn track_desired_replicas(&mut self, now: SimTime, workload: WorkloadId, cause: Cause) {
         let desired = self.cluster.deployments[workload.index()].desired_replicas();
-        self.cluster.pod_wait_reasons.set_desired_replicas(now, workload, desired, cause.map(TimelineEventId::index));
+        self.metrics.pod_wait_reasons.set_desired_replicas(now, workload, desired, cause.map(TimelineEventId::index));
     }
 
     /// Updates the wait phases of a node's pods after its Ready condition or taints have changed.
@@ -44,34 +44,34 @@ impl World {
     /// Updates a pod's wait phase after its state has changed.
     pub(crate) fn update_pod_wait_phase(&mut self, now: SimTime, pod: PodId) {
         let state = &self.cluster.pods[pod.index()];
-        if !self.cluster.pod_wait_reasons.is_tracked(state.deployment) {
+        if !self.metrics.pod_wait_reasons.is_tracked(state.deployment) {
             return;
         }
         if !state.is_active() {
             let removed_pod = waiting_pod(&self.cluster, pod, self.replacement_wait_phase(state));
-            self.cluster.pod_wait_reasons.on_pod_removed(now, &removed_pod);
+            self.metrics.pod_wait_reasons.on_pod_removed(now, &removed_pod);
         } else if is_available(state) {
             let (workload, delayed_by) = (state.deployment, state.way.kept_by.map(TimelineEventId::index));
-            self.cluster.pod_wait_reasons.on_pod_serving(now, pod, workload, delayed_by);
+            self.metrics.pod_wait_reasons.on_pod_serving(now, pod, workload, delayed_by);
         } else {
             let waiting = waiting_pod(&self.cluster, pod, self.classify_pod_wait(pod));
-            self.cluster.pod_wait_reasons.on_pod_waiting(now, &waiting);
+            self.metrics.pod_wait_reasons.on_pod_waiting(now, &waiting);
         }
     }
 
     /// Records in the wait tracker that the scheduler has found no node for a pod, and why.
     pub(crate) fn track_scheduling_failure(&mut self, now: SimTime, pod: PodId) {
         let state = &self.cluster.pods[pod.index()];
-        if !self.cluster.pod_wait_reasons.is_tracked(state.deployment) {
+        if !self.metrics.pod_wait_reasons.is_tracked(state.deployment) {
             return;
         }
         let (key, waiting) = (PodKey::of(state), waiting_pod(&self.cluster, pod, WaitPhase::Unschedulable));
-        let recent = self.cluster.pod_wait_reasons.recent_scheduling_failure(now, &waiting, FILTER_RESULT_TTL).cloned();
+        let recent = self.metrics.pod_wait_reasons.recent_scheduling_failure(now, &waiting, FILTER_RESULT_TTL).cloned();
         let mut failure = recent.unwrap_or_else(|| {
-            let (filter, rejects_empty_nodes) = self.cluster.placement.deciding_filter(key, waiting.volume_zone);
-            let message = self.cluster.placement.failed_scheduling_message(key, waiting.volume_zone);
+            let (filter, rejects_empty_nodes) = self.scheduler.cache().deciding_filter(key, waiting.volume_zone);
+            let message = self.scheduler.cache().failed_scheduling_message(key, waiting.volume_zone);
             let failure = SchedulingFailure { filter, rejects_empty_nodes, message, ..SchedulingFailure::default() };
-            self.cluster.pod_wait_reasons.cache_scheduling_failure(now, &waiting, failure.clone());
+            self.metrics.pod_wait_reasons.cache_scheduling_failure(now, &waiting, failure.clone());
             failure
         });
         failure.groups = self.find_usable_node_groups(&waiting);
@@ -80,7 +80,7 @@ impl World {
         let first = autoscaled().next();
         failure.limited_group = first.filter(|_| autoscaled().all(|group| self.has_node_group_growth_limit(group)));
         failure.is_autoscaled = first.is_some();
-        self.cluster.pod_wait_reasons.on_scheduling_failed(now, &waiting, failure);
+        self.metrics.pod_wait_reasons.on_scheduling_failed(now, &waiting, failure);
     }
 
     /// Returns the waits of all workloads at the end of the run, or `None` if metrics collection is off.
@@ -89,7 +89,7 @@ impl World {
             return None;
         }
         let mut pending = vec![0; self.model.deployments.len()];
-        for pod in self.cluster.pod_wait_reasons.waiting_pods() {
+        for pod in self.metrics.pod_wait_reasons.waiting_pods() {
             self.update_pod_wait_phase(end, pod);
             let state = &self.cluster.pods[pod.index()];
             if let Some(count) = pending.get_mut(state.deployment.index()) {
@@ -97,7 +97,7 @@ impl World {
             }
         }
         let pods = &self.cluster.pods;
-        let mut records = self.cluster.pod_wait_reasons.finish(end, |pod| pods[pod.index()].deployment);
+        let mut records = self.metrics.pod_wait_reasons.finish(end, |pod| pods[pod.index()].deployment);
         for record in &mut records {
             record.pending_at_end = pending[record.workload];
             record.has_disruption_budget =
@@ -116,7 +116,7 @@ impl World {
     /// from another pod with the same workload and the same volume zone.
     pub(crate) fn latest_scheduling_failure_message(&self, now: SimTime, id: PodId) -> Option<&str> {
         let pod = waiting_pod(&self.cluster, id, WaitPhase::Unschedulable);
-        let collector = Some(&self.cluster.pod_wait_reasons).filter(|collector| collector.is_tracked(pod.workload))?;
+        let collector = Some(&self.metrics.pod_wait_reasons).filter(|collector| collector.is_tracked(pod.workload))?;
         Some(&collector.recent_scheduling_failure(now, &pod, self.model.end().since_start())?.message)
     }
 
@@ -131,7 +131,7 @@ impl World {
     }
 
     fn classify_pod_wait(&self, id: PodId) -> WaitPhase {
-        let (pod, current) = (&self.cluster.pods[id.index()], || self.cluster.pod_wait_reasons.phase_of(id));
+        let (pod, current) = (&self.cluster.pods[id.index()], || self.metrics.pod_wait_reasons.phase_of(id));
         let Some(node) = pod.node.filter(|_| pod.object() == PodObjectState::Bound) else {
             return match (self.cluster.pods[id.index()].has_fargate_profile(), pod.is_gated, pod.is_unschedulable) {
                 (true, ..) => WaitPhase::NodeLaunch,
@@ -169,21 +169,21 @@ impl World {
 
     /// Returns the node groups that could launch a suitable node for `pod`. Only healthy zones are considered.
     fn find_usable_node_groups(&mut self, pod: &WaitingPod) -> Vec<usize> {
-        let cached = self.cluster.pod_wait_reasons.fitting_node_groups_cache_mut(pod.workload).take();
+        let cached = self.metrics.pod_wait_reasons.fitting_node_groups_cache_mut(pod.workload).take();
         let fitting = cached.unwrap_or_else(|| self.node_groups_fitting_workload(pod.workload));
         let is_usable = |zone: ZoneId| {
-            let is_up = self.zones.has_power(zone) && !self.cluster.partitioned_zones.contains(zone);
+            let is_up = self.zones.has_power(zone) && !self.zones.partitioned_zones().contains(zone);
             is_up && pod.volume_zone.is_none_or(|volume_zone| volume_zone == zone)
         };
         let mut groups: Vec<usize> =
             fitting.iter().filter(|(_, zone)| is_usable(*zone)).map(|(group, _)| *group).collect();
         groups.dedup();
-        *self.cluster.pod_wait_reasons.fitting_node_groups_cache_mut(pod.workload) = Some(fitting);
+        *self.metrics.pod_wait_reasons.fitting_node_groups_cache_mut(pod.workload) = Some(fitting);
         groups
     }
 
     pub(super) fn node_groups_fitting_workload(&self, workload: WorkloadId) -> Vec<(usize, ZoneId)> {
-        let (cluster, placement) = (&self.model.cluster, &self.cluster.placement);
+        let (cluster, placement) = (&self.model.cluster, self.scheduler.cache());
         let (largest, mut fitting) = (LargestNodes::of(&self.model, placement), Vec::new());
         for (index, group) in cluster.node_groups.iter().enumerate() {
             for &zone in &group.zones {
@@ -216,7 +216,7 @@ impl World {
                     .map(|settings| settings.memory_limit_mib.or(settings.node_limit).or(settings.gpu_limit));
                 pool.cpu_limit.or(others.flatten()).is_some() || self.model.static_pool_size(id).is_some()
             }
-            None => self.cluster.node_groups[group].instance_count() >= max_size(self.cluster_view(), group),
+            None => self.ec2.node_groups()[group].instance_count() >= max_size(self.cluster_view(), group),
         }
     }
 }

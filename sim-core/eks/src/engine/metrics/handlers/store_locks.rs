@@ -10,7 +10,7 @@ use sim_kernel::SimTime;
 impl World {
     /// Checks every member's path to a working API server, and schedules the next check if any store has a lock.
     pub(crate) fn check_store_locks(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let stores = self.cluster.service_graph.stores();
+        let stores = self.metrics.service_graph.stores();
         let with_lock = stores.workloads_with_lock();
         if with_lock.is_empty() {
             return;
@@ -21,7 +21,7 @@ impl World {
         let pods = with_lock.iter().flat_map(|workload| stores.pods_of(*workload, &self.cluster.pods));
         let running = pods.filter(|pod| self.cluster.pods[pod.index()].endpoint_status().answers);
         let without_lock: Vec<PodId> = running.filter(|pod| !self.pod_reaches_api_server(*pod, &can_write)).collect();
-        let (collector, workloads) = self.cluster.service_graph_and_workloads();
+        let (collector, workloads) = self.metrics.service_graph_and_workloads(&self.cluster, &self.zones);
         collector.on_locks_checked(now, &without_lock, workloads);
         calendar.schedule(now + Failover::LOCK_CHECK_PERIOD, Event::StoreLocks);
     }

@@ -77,7 +77,7 @@ impl World {
             self.has_autoscaler_for(group, workload) && self.model.cluster.node_groups[group].max > 0
                 || self.cluster.nodes.iter().any(|it| it.group.index() == group)
         };
-        self.cluster.fargate.profile_of(workload).is_none()
+        self.fargate.launcher().profile_of(workload).is_none()
             && !self.node_groups_fitting_workload(workload).into_iter().any(|(group, _)| may_run(group))
     }
 
@@ -85,7 +85,7 @@ impl World {
     fn has_recovered(&self, zone: ZoneId, end: SimTime) -> bool {
         let mut ends = Spec::of(&self.model).steps().map(|it| it.start_time() + it.duration().unwrap_or_default());
         self.zones.has_power(zone)
-            && !self.cluster.partitioned_zones.contains(zone)
+            && !self.zones.partitioned_zones().contains(zone)
             && ends.all(|step_end| end.saturating_since(step_end) >= BLOCKED_AFTER)
     }
 
@@ -113,7 +113,7 @@ impl World {
     /// Returns whether a node group or NodePool will probably launch a node for a pod of `workload` in a zone that lacks
     /// one. The Cluster Autoscaler cannot choose the zone of a group that has several.
     fn may_launch_node(&self, group: usize, workload: WorkloadId) -> bool {
-        let (planned, state) = (&self.model.cluster.node_groups[group], &self.cluster.node_groups[group]);
+        let (planned, state) = (&self.model.cluster.node_groups[group], &self.ec2.node_groups()[group]);
         let can_scale = self.has_autoscaler_for(group, workload) && !self.has_node_group_growth_limit(group);
         if planned.pool.is_some() {
             return can_scale;

@@ -28,10 +28,10 @@ impl World {
             ("controllers.failover", vacant.map(|(since, _)| since)),
             (
                 "pods.ready.p99_without_room",
-                wait_at_p99(&for_nodes, self.cluster.node_scaling_metrics.ready_after_unschedulable_count()),
+                wait_at_p99(&for_nodes, self.metrics.node_scaling.ready_after_unschedulable_count()),
             ),
             ("fargate.placed.max", for_fargate.first().copied()),
-            ("fargate.ready.p99", wait_at_p99(&for_fargate, self.cluster.fargate.ready_pod_count())),
+            ("fargate.ready.p99", wait_at_p99(&for_fargate, self.fargate.launcher().ready_pod_count())),
         ];
         let correct_metric = |(name, since): (&str, Option<SimTime>)| {
             let elapsed = Some(end.saturating_since(since?).as_secs_f64());
@@ -55,7 +55,7 @@ impl World {
             if !pod.is_pending() || !matches!(pod.object(), PodObjectState::Pending | PodObjectState::Bound) {
                 continue;
             }
-            let image_wait = self.cluster.image_stores.progress_of(id).waits_since;
+            let image_wait = self.kubelets.image_stores().progress_of(id).waits_since;
             without_image.extend(image_wait);
             if !pod.is_unschedulable && !pod.is_daemon() {
                 unbound.extend((pod.object() == PodObjectState::Pending).then_some(pod.created));
@@ -64,7 +64,7 @@ impl World {
             }
         }
         let ((bound, started), pulled) = (
-            self.cluster.pod_latency.scheduling_and_startup_sample_counts(),
+            self.metrics.pod_latency.scheduling_and_startup_sample_counts(),
             self.metrics.images.completed_wait_count(),
         );
         let metrics = [
@@ -103,10 +103,10 @@ impl World {
             let launched = launching.filter(is_before_stage).filter_map(|node| node.launched);
             let mut launched: Vec<SimTime> = launched.filter(is_counted).collect();
             launched.sort_unstable();
-            let nodes_at_stage = self.cluster.node_scaling_metrics.node_count_reaching_stage(stage);
+            let nodes_at_stage = self.metrics.node_scaling.node_count_reaching_stage(stage);
             unfinished_wait_start_at_percentile(rank, &launched, nodes_at_stage).filter(|_| nodes_at_stage > 0)
         };
-        let awaiting_scale_up = self.cluster.node_autoscaler.unschedulable.iter().filter(|(_, pod, is_requested)| {
+        let awaiting_scale_up = self.node_autoscaler.unschedulable.iter().filter(|(_, pod, is_requested)| {
             let pod = &self.cluster.pods[pod.index()];
             !is_requested && pod.is_unschedulable && pod.object() == PodObjectState::Pending
         });
@@ -114,7 +114,7 @@ impl World {
             awaiting_scale_up.map(|(since, _, _)| *since).filter(is_counted).collect();
         let waits: Vec<SimDuration> = awaiting_scale_up.iter().map(|since| end.saturating_since(*since)).collect();
         // The caller expects a start time, so express the mean as a wait of that length that ends at `end`.
-        let mean = self.cluster.node_scaling_metrics.mean_scale_up_latency_with_unfinished(&waits);
+        let mean = self.metrics.node_scaling.mean_scale_up_latency_with_unfinished(&waits);
         let mean_since = mean.map(|mean| SimTime::from_nanos(end.as_nanos().saturating_sub(mean.as_nanos())));
         [
             ("nodes.start.registered", start(StartupStage::Registered, 50)),
@@ -125,7 +125,7 @@ impl World {
             (
                 "autoscaler.latency.max",
                 awaiting_scale_up.into_iter().min().filter(|_| {
-                    self.cluster.node_scaling_metrics.has_requested_scale_up()
+                    self.metrics.node_scaling.has_requested_scale_up()
                         || self.model.objects.reports_zero_autoscaler_waits
                 }),
             ),

@@ -8,7 +8,9 @@ use crate::engine::cluster::pod_table::Pods;
 use crate::engine::controllers::deployment::Deployment;
 use crate::engine::controllers::stateful_set::StatefulSet;
 use crate::engine::controllers::volumes::Volumes;
+use crate::engine::metrics::Metrics;
 use crate::engine::metrics::recovery::FaultTimes;
+use crate::engine::network::zones::Zones;
 use crate::ids::{PodId, WorkloadId};
 
 /// The workloads with their pods, nodes and volumes.
@@ -24,32 +26,23 @@ pub(crate) struct Workloads<'a> {
     pub(super) fault_times: &'a FaultTimes,
 }
 
-impl ClusterState {
+impl Metrics {
     /// Returns the collector of the service graph, together with the `Workloads` view that its methods need.
-    pub(crate) fn service_graph_and_workloads(&mut self) -> (&mut ServiceGraphMetrics, Workloads<'_>) {
+    pub(crate) fn service_graph_and_workloads<'a>(
+        &'a mut self,
+        cluster: &'a ClusterState,
+        zones: &Zones,
+    ) -> (&'a mut ServiceGraphMetrics, Workloads<'a>) {
         let workloads = Workloads {
-            deployments: &self.deployments,
-            stateful_sets: &self.stateful_sets,
-            pods: &self.pods,
-            nodes: &self.nodes,
-            volumes: &self.volumes,
-            failed_zones: self.failed_zones,
-            fault_times: self.metrics.fault_times(),
+            deployments: &cluster.deployments,
+            stateful_sets: &cluster.stateful_sets,
+            pods: &cluster.pods,
+            nodes: &cluster.nodes,
+            volumes: &cluster.volumes,
+            failed_zones: zones.failed_zones(),
+            fault_times: self.cluster.fault_times(),
         };
         (&mut self.service_graph, workloads)
-    }
-
-    /// Returns whether a pod is the primary of a store, or is about to become it.
-    pub(crate) fn is_store_primary(&self, pod: PodId) -> bool {
-        let member = self.ordinal_of(pod).map(|ordinal| (self.pods[pod.index()].deployment.index(), ordinal));
-        member.is_some_and(|member| self.service_graph.stores().is_primary(member))
-    }
-
-    /// Returns a pod's ordinal in its StatefulSet, or its number in any other workload.
-    pub(crate) fn ordinal_of(&self, pod: PodId) -> Option<u32> {
-        let state = &self.pods[pod.index()];
-        let set = self.stateful_set_index(state.deployment);
-        set.map_or(Some(state.number()), |index| self.stateful_sets[index].ordinal_of(pod))
     }
 }
 

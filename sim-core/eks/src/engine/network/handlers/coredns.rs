@@ -146,7 +146,7 @@ impl World {
         let timed_out: f64 = (0..self.model.parameters.coredns.client_attempts as u32).map(|_| loss).product();
         let success_rate = (1.0 - timed_out) * (1.0 - self.faults.error_rate(Target::ClusterDns));
         let is_upstream_failing = self.faults.find(Target::UpstreamDns, Effect::Stop).is_some();
-        let (collector, workloads) = self.cluster.service_graph_and_workloads();
+        let (collector, workloads) = self.metrics.service_graph_and_workloads(&self.cluster, &self.zones);
         collector.set_dns_failing(now, success_rate <= DOWN_SUCCESS_RATE_MAX, is_upstream_failing, workloads);
     }
 

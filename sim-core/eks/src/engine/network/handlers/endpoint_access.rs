@@ -96,7 +96,7 @@ impl World {
             }
             AccessStep::Ended => {
                 self.vpc.finish_update();
-                self.cluster.metrics.on_control_plane_updated(now.saturating_since(started_at));
+                self.metrics.cluster_mut().on_control_plane_updated(now.saturating_since(started_at));
                 let elapsed = format_elapsed(now.saturating_since(started_at));
                 self.metrics.timeline.record(
                     now,

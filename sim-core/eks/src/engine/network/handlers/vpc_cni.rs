@@ -99,7 +99,7 @@ impl World {
     /// Frees all addresses of a terminated instance.
     pub(crate) fn release_node_addresses(&mut self, node: NodeId) {
         let (subnet, settings) = (self.ipam().subnet_of(node), self.ipam().pool_settings_of(node));
-        let pool = &mut self.cluster.ip_address_pools[node.index()];
+        let pool = &mut self.network.ip_address_pools[node.index()];
         self.network.interfaces.give_back(subnet, pool.addresses_of_subnet(&settings));
         *pool = AddressPool::new(SimTime::ZERO);
     }
@@ -108,7 +108,7 @@ impl World {
     /// added to the node's pool.
     pub(crate) fn release_all_pod_addresses(&mut self, now: SimTime, node: NodeId) {
         let settings = self.ipam().pool_settings_of(node);
-        let pool = &mut self.cluster.ip_address_pools[node.index()];
+        let pool = &mut self.network.ip_address_pools[node.index()];
         if let Some(pending) = pool.coming.take() {
             pool.increase_pool(now, pending, &settings);
         }
@@ -123,10 +123,10 @@ impl World {
             return;
         }
         let settings = self.ipam().pool_settings_of(node);
-        if let Some(change) = self.cluster.ip_address_pools[node.index()].plan_pool_change(now, &settings) {
+        if let Some(change) = self.network.ip_address_pools[node.index()].plan_pool_change(now, &settings) {
             let granted = self.request_pool_change(now, node, change);
             if let Some(granted) = granted {
-                self.cluster.ip_address_pools[node.index()].increase_pool(now, granted, &settings);
+                self.network.ip_address_pools[node.index()].increase_pool(now, granted, &settings);
             }
         }
         self.ipam().schedule_pool_reconcile(now, node, calendar);
@@ -145,12 +145,12 @@ impl World {
             return true;
         }
         let settings = self.ipam().pool_settings_of(node);
-        let eni = self.cluster.ip_address_pools[node.index()].assign(now, &settings);
+        let eni = self.network.ip_address_pools[node.index()].assign(now, &settings);
         let state = &mut self.cluster.pods[pod.index()];
         state.eni = eni;
         match (eni.is_some(), state.lacks_address) {
             (true, true) => {
-                self.cluster.ip_address_pools[node.index()].remove_waiting_pod(pod);
+                self.network.ip_address_pools[node.index()].remove_waiting_pod(pod);
                 self.ipam().clear_pod_waiting_for_address(pod);
             }
             (false, false) => self.ipam().start_sandbox_retries(now, pod, node),
@@ -166,14 +166,14 @@ impl World {
         let is_deleted = state.object() == PodObjectState::Gone;
         let is_stopped = matches!(state.containers(), Containers::Absent | Containers::Stopped);
         if let Some(node) = state.node.filter(|_| is_deleted && state.lacks_address) {
-            self.cluster.ip_address_pools[node.index()].remove_waiting_pod(pod);
+            self.network.ip_address_pools[node.index()].remove_waiting_pod(pod);
             self.ipam().clear_pod_waiting_for_address(pod);
         }
         let state = &mut self.cluster.pods[pod.index()];
         let Some(node) = state.node.filter(|_| is_deleted || is_stopped) else { return };
         let Some(eni) = state.eni.take() else { return };
         let settings = self.ipam().pool_settings_of(node);
-        self.cluster.ip_address_pools[node.index()].unassign(now, eni, &settings);
+        self.network.ip_address_pools[node.index()].unassign(now, eni, &settings);
         self.ipam().schedule_pool_reconcile(now, node, calendar);
     }
 
@@ -190,7 +190,7 @@ impl World {
             return;
         }
         let settings = self.ipam().pool_settings_of(node);
-        let pool = &mut self.cluster.ip_address_pools[node.index()];
+        let pool = &mut self.network.ip_address_pools[node.index()];
         match step {
             PoolStep::Gains => {
                 if let Some(pending) = pool.coming.take() {
@@ -233,7 +233,7 @@ impl World {
             return None;
         }
         if matches!(change, PoolChange::Release { .. } | PoolChange::Detach { .. }) {
-            let released = self.cluster.ip_address_pools[node.index()].decrease_pool(now, change, &settings);
+            let released = self.network.ip_address_pools[node.index()].decrease_pool(now, change, &settings);
             self.network.interfaces.give_back(subnet, released);
             return None;
         }
@@ -298,7 +298,7 @@ impl Ipam<'_> {
             entity,
             ordinal,
         ));
-        self.cluster.ip_address_pools[node.index()].add_waiting_pod(now, pod, delay);
+        self.network.ip_address_pools[node.index()].add_waiting_pod(now, pod, delay);
     }
 
     /// Records in the timeline that a pod gets no IP address on `node`. The message distinguishes two cases: the node's
@@ -306,7 +306,7 @@ impl Ipam<'_> {
     fn record_missing_address(&mut self, now: SimTime, node: NodeId) -> Cause {
         let (subnet, settings) = (self.subnet_of(node), self.pool_settings_of(node));
         let (max_pods, addresses) = (settings.max_pods, settings.max_addresses());
-        if self.cluster.ip_address_pools[node.index()].pods_needing_address() >= addresses {
+        if self.network.ip_address_pools[node.index()].pods_needing_address() >= addresses {
             let group = self.cluster.nodes[node.index()].group;
             let name = self.model.cluster.class_name(group.index());
             let message = || {
@@ -336,14 +336,14 @@ impl Ipam<'_> {
         let state = &self.cluster.nodes[node.index()];
         let (generation, has_network) = (state.generation(), state.has_network());
         let settings = self.pool_settings_of(node);
-        let pool = &mut self.cluster.ip_address_pools[node.index()];
+        let pool = &mut self.network.ip_address_pools[node.index()];
         self.address_metrics.record_node_addresses(pool.addresses_of_subnet(&settings));
         let Some(due) = pool.plan_next_reconcile(now, &settings).filter(|_| has_network) else { return };
         if pool.alarm.is_some_and(|reconcile_at| reconcile_at > now && reconcile_at <= due) {
             return;
         }
         let reconcile_at = self.next_reconcile_after(due.max(now), node);
-        let pool = &mut self.cluster.ip_address_pools[node.index()];
+        let pool = &mut self.network.ip_address_pools[node.index()];
         if pool.alarm.is_none_or(|scheduled_at| scheduled_at <= now || scheduled_at > reconcile_at) {
             pool.alarm = Some(reconcile_at);
             calendar.schedule(reconcile_at, Event::AddressPool(node, generation, PoolStep::Looks));
@@ -352,7 +352,7 @@ impl Ipam<'_> {
 
     fn schedule_sandbox_retry(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (generation, settings) = (self.cluster.nodes[node.index()].generation(), self.pool_settings_of(node));
-        let pool = &mut self.cluster.ip_address_pools[node.index()];
+        let pool = &mut self.network.ip_address_pools[node.index()];
         let retry = pool.plan_sandbox_retry(now, &settings);
         if let Some((at, _)) = retry.filter(|_| retry != pool.turn) {
             calendar.schedule(at, Event::AddressPool(node, generation, PoolStep::Turn));
@@ -409,7 +409,7 @@ impl Ipam<'_> {
             _ => &parameters.assign_time,
         };
         let generation = self.cluster.nodes[node.index()].generation();
-        let pool = &mut self.cluster.ip_address_pools[node.index()];
+        let pool = &mut self.network.ip_address_pools[node.index()];
         pool.draws += 1;
         let latency =
             distribution.duration(&mut self.key.draw(EC2_LATENCY_STREAM, u64::from(node.0), u64::from(pool.draws)));
@@ -420,7 +420,7 @@ impl Ipam<'_> {
     /// Delays the next EC2 call with exponential backoff.
     fn back_off_ec2_calls(&mut self, now: SimTime, node: NodeId) {
         let parameters = &self.model.parameters.vpc_cni;
-        let pool = &mut self.cluster.ip_address_pools[node.index()];
+        let pool = &mut self.network.ip_address_pools[node.index()];
         pool.draws += 1;
         let doublings = f64::from(1u32 << (pool.record_ec2_failure() - 1).min(20));
         let mut draw = self.key.draw(EC2_BACKOFF_STREAM, u64::from(node.0), u64::from(pool.draws));
@@ -431,7 +431,7 @@ impl Ipam<'_> {
     /// Pauses a node's allocations because its subnet has too few free addresses.
     fn on_subnet_exhausted(&mut self, now: SimTime, node: NodeId, subnet: usize) {
         let delay = self.model.parameters.vpc_cni.subnet_pause;
-        self.cluster.ip_address_pools[node.index()].block_allocations_until(now + delay);
+        self.network.ip_address_pools[node.index()].block_allocations_until(now + delay);
         let (name, free) = (&self.model.cluster.network.subnets[subnet].name, self.network.interfaces.free_in(subnet));
         let shortage =
             if free == 0 { "no free IP addresses" } else { "too few free IP addresses for a network interface" };

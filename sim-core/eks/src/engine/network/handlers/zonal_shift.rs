@@ -32,8 +32,8 @@ const KARPENTER_POLL_STREAM: StreamId = StreamId::new("zonal-shift/heard");
 impl World {
     /// Starts a manual zonal shift away from a zone.
     pub(crate) fn start_zonal_shift(&mut self, now: SimTime, step: u32, zone: ZoneId, calendar: &mut Calendar) {
-        let before = self.cluster.zonal_shift.away_from();
-        if !self.cluster.zonal_shift.start_manual_shift(zone, step) {
+        let before = self.network.zonal_shift.away_from();
+        if !self.network.zonal_shift.start_manual_shift(zone, step) {
             return self.record_step_without_effect(
                 now,
                 step,
@@ -45,8 +45,8 @@ impl World {
 
     /// Ends the manual zonal shift that the scenario step `step` started.
     pub(crate) fn end_zonal_shift(&mut self, now: SimTime, step: u32, calendar: &mut Calendar) {
-        let before = self.cluster.zonal_shift.away_from();
-        self.cluster.zonal_shift.end_manual_shift(step);
+        let before = self.network.zonal_shift.away_from();
+        self.network.zonal_shift.end_manual_shift(step);
         self.apply_zonal_shift(now, before, None, calendar);
     }
 
@@ -76,8 +76,8 @@ impl World {
             u64::from(is_fault_start),
         ));
         match is_fault_start {
-            true => self.cluster.zonal_shift.add_zone_fault(zone, step),
-            false => self.cluster.zonal_shift.remove_zone_fault(step),
+            true => self.network.zonal_shift.add_zone_fault(zone, step),
+            false => self.network.zonal_shift.remove_zone_fault(step),
         }
         calendar.schedule(now + delay, Event::Autoshift(zone));
     }
@@ -85,15 +85,15 @@ impl World {
     /// Starts an autoshift if `zone` is impaired, or ends the zone's autoshift if the zone has recovered.
     #[cold]
     pub(crate) fn handle_autoshift_event(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
-        let before = self.cluster.zonal_shift.away_from();
-        self.cluster.zonal_shift.update_autoshift(zone);
+        let before = self.network.zonal_shift.away_from();
+        self.network.zonal_shift.update_autoshift(zone);
         self.apply_zonal_shift(now, before, self.faults.latest_cause_by_zone[zone.index()], calendar);
     }
 
     /// Updates nodes, endpoints and Karpenter after a zonal shift has started or ended. `before` is the zone that the
     /// cluster was shifted away from until this change, if any.
     fn apply_zonal_shift(&mut self, now: SimTime, before: Option<ZoneId>, cause: Cause, calendar: &mut Calendar) {
-        let after = self.cluster.zonal_shift.away_from();
+        let after = self.network.zonal_shift.away_from();
         if before == after {
             return;
         }
@@ -104,11 +104,11 @@ impl World {
             let recorded = self.record_zonal_shift(
                 now,
                 zone,
-                cause.or(self.cluster.zonal_shift.story),
+                cause.or(self.network.zonal_shift.story),
                 EventKind::GroupShiftEnds,
                 "ends: traffic returns to",
             );
-            for node in self.cluster.zonal_shift.take_cordoned_nodes() {
+            for node in self.network.zonal_shift.take_cordoned_nodes() {
                 self.queue_controller_request(now, ApiOp::UncordonNode(node), recorded, calendar);
             }
             self.resync_zone_endpoints(now, zone, calendar);
@@ -126,7 +126,7 @@ impl World {
         let name = self.model.zone_name(zone);
         let message = || format!("the cluster's zonal shift {action} {name}");
         let recorded = self.metrics.timeline.record(now, Weight::Turn, cause, kind, zone, message).or(cause);
-        self.cluster.zonal_shift.story = recorded;
+        self.network.zonal_shift.story = recorded;
         recorded
     }
 
@@ -136,9 +136,9 @@ impl World {
         let is_schedulable = state.ready().is_some()
             && state.instance() != Instance::Terminated
             && !state.is_cordoned_or_out_of_service();
-        if is_schedulable && self.cluster.zonal_shift.away_from() == Some(state.zone) && !self.is_micro_vm(node) {
-            self.cluster.zonal_shift.record_cordon(node);
-            self.queue_controller_request(now, ApiOp::CordonNode(node), self.cluster.zonal_shift.story, calendar);
+        if is_schedulable && self.network.zonal_shift.away_from() == Some(state.zone) && !self.is_micro_vm(node) {
+            self.network.zonal_shift.record_cordon(node);
+            self.queue_controller_request(now, ApiOp::CordonNode(node), self.network.zonal_shift.story, calendar);
         }
     }
 
@@ -158,8 +158,8 @@ impl World {
     /// Marks a workload's scale-up as finished if every desired replica is either serving, or is Ready but removed from
     /// the endpoints by a zonal shift. A scale-up cannot make the removed pods serve, so it does not wait for them.
     pub(crate) fn finish_scale_up_during_zonal_shift(&mut self, now: SimTime, workload: WorkloadId) {
-        let Some(avoided_zone) = self.cluster.zonal_shift.away_from() else { return };
-        if !self.cluster.metrics.is_scaling_up(workload) {
+        let Some(avoided_zone) = self.network.zonal_shift.away_from() else { return };
+        if !self.metrics.cluster().is_scaling_up(workload) {
             return;
         }
         let is_shifted_away = |pod: &&Pod| {
@@ -171,14 +171,14 @@ impl World {
         let shifted_away = self.cluster.pods.iter().filter(is_shifted_away).count() as u32;
         let deployment = &self.cluster.deployments[workload.index()];
         if deployment.serving + shifted_away >= deployment.desired_replicas() {
-            self.cluster.metrics.finish_scale_up(now, workload);
+            self.metrics.cluster_mut().finish_scale_up(now, workload);
         }
     }
 
     /// Returns whether the EndpointSlice controller omits a ready pod because of a zonal shift. The pod is omitted only
     /// if all of its Services have ready pods in other zones.
     pub(crate) fn is_excluded_by_zonal_shift(&self, pod: PodId) -> bool {
-        let Some(avoided_zone) = self.cluster.zonal_shift.away_from() else { return false };
+        let Some(avoided_zone) = self.network.zonal_shift.away_from() else { return false };
         let is_in_avoided_zone = |pod: &Pod| pod.node.is_some_and(|node| self.cluster.zone_of(node) == avoided_zone);
         let target = &self.cluster.pods[pod.index()];
         let has_ready_pod_elsewhere = |workloads: &Vec<usize>| {

@@ -50,7 +50,7 @@ fn wasted_resource_fraction(view: ClusterView<'_>, estimate: &ScaleUpEstimate) -
         let requests = estimate
             .pods
             .iter()
-            .map(|pods| view.cluster.placement.requests_of(pods.key.workload)[resource] as f64 * f64::from(pods.count));
+            .map(|pods| view.scheduler.cache().requests_of(pods.key.workload)[resource] as f64 * f64::from(pods.count));
         1.0 - requests.sum::<f64>() / (capacity.max(1) as f64 * f64::from(estimate.node_count))
     };
     unrequested(0, size.vcpus * 1000) + unrequested(1, size.memory_mib)

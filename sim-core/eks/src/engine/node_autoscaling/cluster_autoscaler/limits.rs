@@ -11,14 +11,13 @@ const MIB_PER_GIB: u64 = 1024;
 /// Returns how many more nodes of the given size fit within the cluster-wide limits.
 pub(super) fn max_new_nodes_within_limits(view: ClusterView<'_>, size: InstanceSize) -> u32 {
     let flags = &view.model.objects.node_autoscaling.cluster_autoscaler;
-    let nodes: u32 =
-        view.cluster.node_groups.iter().map(|group| group.desired_size().max(group.instance_count())).sum();
+    let nodes: u32 = view.ec2.node_groups().iter().map(|group| group.desired_size().max(group.instance_count())).sum();
     let by_count = flags.max_nodes_total.map_or(u32::MAX, |limit| limit.saturating_sub(nodes));
     if flags.cores_total.is_none() && flags.memory_total_gib.is_none() {
         return by_count;
     }
     let mut total = total_instance_capacity(view, |_| true);
-    for (group, config) in view.cluster.node_groups.iter().zip(&view.model.cluster.node_groups) {
+    for (group, config) in view.ec2.node_groups().iter().zip(&view.model.cluster.node_groups) {
         (group.instance_count()..group.desired_size())
             .for_each(|_| total = total + InstanceSize::of(config.preferred()));
     }
@@ -61,9 +60,7 @@ pub(super) fn meets_cluster_minimums(view: ClusterView<'_>, remains: impl Fn(Nod
 /// Returns the total capacity of the EC2 instances for which `is_included` returns true.
 fn total_instance_capacity(view: ClusterView<'_>, is_included: impl Fn(NodeId) -> bool) -> InstanceSize {
     let nodes = view.nodes().filter(|(id, node)| {
-        node.group.index() < view.cluster.node_groups.len()
-            && node.instance() != Instance::Terminated
-            && is_included(*id)
+        node.group.index() < view.ec2.node_groups().len() && node.instance() != Instance::Terminated && is_included(*id)
     });
     nodes.fold(InstanceSize::default(), |total, (_, node)| total + view.instance_size_of(node))
 }

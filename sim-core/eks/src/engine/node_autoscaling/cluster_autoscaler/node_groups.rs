@@ -1,13 +1,11 @@
 //! The Cluster Autoscaler's view of its node groups in each scan: node readiness, upcoming nodes and failed scale-ups.
 //! Follows upstream's `ClusterStateRegistry`.
 
-use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Instance, Node, Ready};
 use crate::engine::node_autoscaling::cluster_autoscaler::group_state::{Readiness, Upcoming};
 use crate::engine::node_autoscaling::cluster_autoscaler::state::ClusterAutoscaler;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::ids::{GroupId, NodeId, OfferingId, WorkloadId};
-use crate::model::Model;
 use crate::objects::ACTIVITY_DELAY;
 use crate::plan::{NodeGroup, ZoneId};
 use sim_kernel::{Draw, RunKey, SimTime, StreamId};
@@ -49,7 +47,7 @@ impl ClusterAutoscaler {
         }
         let mut failed = autoscaled_groups(view);
         failed.retain(|group| {
-            let state = &view.cluster.node_groups[group.index()];
+            let state = &view.ec2.node_groups()[group.index()];
             let missing = state.desired_size().saturating_sub(state.instance_count());
             let growth = &mut self.groups[group.index()];
             // The refresh that follows a canceled launch comes too early for the next group, which then takes an interval.
@@ -73,25 +71,26 @@ impl ClusterAutoscaler {
         let parameters = &view.model.parameters.cluster_autoscaler;
         let mut timed_out = autoscaled_groups(view);
         timed_out.retain(|group| {
-            let desired = view.cluster.node_groups[group.index()].desired_size();
+            let desired = view.ec2.node_groups()[group.index()].desired_size();
             self.groups[group.index()].update_scale_up_request(now, &readiness[group.index()], desired, parameters)
         });
         timed_out
     }
 
-    /// Cancels failed launches by decreasing a group's desired size to its number of instances. Skips a group if that
-    /// number is below the group's minimum size, because AWS would reject the change.
-    pub(super) fn cancel_failed_launches(&mut self, model: &Model, cluster: &mut ClusterState, now: SimTime) {
-        for group in autoscaled_groups(ClusterView::new(model, cluster)) {
-            let min = min_size(ClusterView::new(model, cluster), group.index());
-            let state = &mut cluster.node_groups[group.index()];
+    /// Cancels failed launches. Returns the groups whose desired size the caller must decrease to their number of
+    /// instances. Skips a group if that number is below the group's minimum size, because AWS would reject the change.
+    pub(super) fn cancel_failed_launches(&mut self, view: ClusterView<'_>, now: SimTime) -> Vec<GroupId> {
+        let mut groups = autoscaled_groups(view);
+        groups.retain(|group| {
+            let (state, min) = (&view.ec2.node_groups()[group.index()], min_size(view, group.index()));
             let has_failed_launches = self.groups[group.index()].failed_launches() > 0;
-            if has_failed_launches && min <= state.instance_count() && state.instance_count() < state.desired_size() {
-                state.set_desired_size(state.instance_count());
-                self.groups[group.index()].record_desired_size_decrease(now);
-                self.invalidate_group_cache();
-            }
+            has_failed_launches && min <= state.instance_count() && state.instance_count() < state.desired_size()
+        });
+        for group in &groups {
+            self.groups[group.index()].record_desired_size_decrease(now);
+            self.invalidate_group_cache();
         }
+        groups
     }
 
     /// Returns the template node of each node group (upstream: `MixedTemplateNodeInfoProvider`).
@@ -145,8 +144,8 @@ impl ClusterAutoscaler {
         workload: WorkloadId,
     ) -> bool {
         let has_seen_node =
-            self.template_nodes_by_group[group].is_some() || view.cluster.node_groups[group].instance_count() > 0;
-        let is_rejected = || view.cluster.placement.is_rejected_by_tag_template(&view.model.cluster, group, workload);
+            self.template_nodes_by_group[group].is_some() || view.ec2.node_groups()[group].instance_count() > 0;
+        let is_rejected = || view.scheduler.cache().is_rejected_by_tag_template(&view.model.cluster, group, workload);
         view.model.is_group_discovered(group) && (has_seen_node || !is_rejected())
     }
 
@@ -158,7 +157,7 @@ impl ClusterAutoscaler {
         group: usize,
         readiness: &[Readiness],
     ) -> Upcoming {
-        let (minor, desired) = (view.model.cluster.version.minor, view.cluster.node_groups[group].desired_size());
+        let (minor, desired) = (view.model.cluster.version.minor, view.ec2.node_groups()[group].desired_size());
         let skips =
             view.model.parameters.cluster_autoscaler.skips_refused.holds(minor, FIRST_MINOR_IGNORING_FAILED_LAUNCHES);
         self.groups[group].upcoming(now, &readiness[group], desired, skips)
@@ -174,18 +173,18 @@ pub(super) fn is_autoscaled(view: ClusterView<'_>, group: usize) -> bool {
 /// Returns the size below which the Cluster Autoscaler does not shrink a group.
 pub(super) fn min_size(view: ClusterView<'_>, group: usize) -> u32 {
     let limits = view.model.autoscaler_discovery_of(group).and_then(|discovery| discovery.size_limits);
-    view.cluster.node_groups[group].min().max(limits.map_or(0, |[min, _]| min))
+    view.ec2.node_groups()[group].min().max(limits.map_or(0, |[min, _]| min))
 }
 
 /// Returns the size above which the Cluster Autoscaler does not grow a group.
 pub(crate) fn max_size(view: ClusterView<'_>, group: usize) -> u32 {
     let limits = view.model.autoscaler_discovery_of(group).and_then(|discovery| discovery.size_limits);
-    view.cluster.node_groups[group].max().min(limits.map_or(u32::MAX, |[_, max]| max))
+    view.ec2.node_groups()[group].max().min(limits.map_or(u32::MAX, |[_, max]| max))
 }
 
 /// Returns the groups that the Cluster Autoscaler manages.
 pub(super) fn autoscaled_groups(view: ClusterView<'_>) -> Vec<GroupId> {
-    (0..view.cluster.node_groups.len())
+    (0..view.ec2.node_groups().len())
         .filter(|group| is_autoscaled(view, *group))
         .map(|group| GroupId(group as u16))
         .collect()
@@ -193,9 +192,9 @@ pub(super) fn autoscaled_groups(view: ClusterView<'_>) -> Vec<GroupId> {
 
 /// Returns the node counts of each group, without the nodes that are being removed.
 pub(super) fn count_nodes_by_readiness(view: ClusterView<'_>, now: SimTime) -> Vec<Readiness> {
-    let mut readiness = vec![Readiness::default(); view.cluster.node_groups.len()];
+    let mut readiness = vec![Readiness::default(); view.ec2.node_groups().len()];
     // Fargate nodes have no node group.
-    let is_in_group = |node: &&Node| node.group.index() < view.cluster.node_groups.len();
+    let is_in_group = |node: &&Node| node.group.index() < view.ec2.node_groups().len();
     let existing = view.cluster.nodes.iter().filter(|node| node.instance() != Instance::Terminated);
     for node in existing.filter(is_in_group).filter(|node| !node.is_cordoned()) {
         let counts = &mut readiness[node.group.index()];
@@ -231,7 +230,7 @@ fn is_past_provision_time(view: ClusterView<'_>, now: SimTime, node: &Node) -> b
 /// Returns the instances of autoscaled groups that did not register in time.
 pub(super) fn long_unregistered_nodes(view: ClusterView<'_>, now: SimTime) -> Vec<NodeId> {
     let is_long_unregistered = |node: &Node| {
-        let is_managed = node.group.index() < view.cluster.node_groups.len() && is_autoscaled(view, node.group.index());
+        let is_managed = node.group.index() < view.ec2.node_groups().len() && is_autoscaled(view, node.group.index());
         let exists = node.instance() != Instance::Terminated && !node.is_cordoned();
         is_managed && exists && node.ready().is_none() && is_past_provision_time(view, now, node)
     };

@@ -3,8 +3,8 @@
 //! Source: `kubernetes-sigs/cluster-autoscaler pkg/simulator/cluster.go` and `pkg/simulator/drainability/rules`.
 
 use crate::engine::cluster::pod::{Owner, Pod, PodObjectState};
+use crate::engine::controllers::budget_view::BudgetView;
 use crate::engine::controllers::budgets::BudgetId;
-use crate::engine::controllers::state::Controllers;
 use crate::engine::node_autoscaling::cluster_autoscaler::scale_up::is_expendable;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::node_autoscaling::simulation::ClusterSnapshot;
@@ -19,7 +19,7 @@ const FIRST_MINOR_WITH_SYSTEM_POD_TIMEOUT: u32 = 33;
 /// Simulates the node removals of one scan. Each removal sees the cluster as the earlier successful removals left it.
 pub(super) struct RemovalSimulator<'a, 'c> {
     snapshot: &'a mut ClusterSnapshot<'c>,
-    controllers: &'a Controllers,
+    pdbs: BudgetView<'a>,
     now: SimTime,
     destinations: NodeList,
     /// The simulated destination of each pod that has moved.
@@ -31,11 +31,11 @@ pub(super) struct RemovalSimulator<'a, 'c> {
 
 impl<'a, 'c> RemovalSimulator<'a, 'c> {
     /// Starts a simulation. The caller must have forked `snapshot`, so that the changes are reverted afterwards.
-    pub(super) fn new(snapshot: &'a mut ClusterSnapshot<'c>, controllers: &'a Controllers, now: SimTime) -> Self {
+    pub(super) fn new(snapshot: &'a mut ClusterSnapshot<'c>, pdbs: BudgetView<'a>, now: SimTime) -> Self {
         let view = snapshot.view();
         let registered = view.nodes().filter(|(_, node)| node.ready().is_some());
-        let destinations = NodeList::new(&view.cluster.placement, registered.map(|(id, _)| id));
-        RemovalSimulator { snapshot, controllers, now, destinations, pod_moves: Vec::new(), pdb_uses: Vec::new() }
+        let destinations = NodeList::new(view.scheduler.cache(), registered.map(|(id, _)| id));
+        RemovalSimulator { snapshot, pdbs, now, destinations, pod_moves: Vec::new(), pdb_uses: Vec::new() }
     }
 
     /// Moves the remaining pods of nodes whose removal has already started. Later removals then cannot count on the
@@ -75,8 +75,7 @@ impl<'a, 'c> RemovalSimulator<'a, 'c> {
             return false;
         }
         let view = self.snapshot.view();
-        let budgets =
-            |pod: &PodId| view.pdbs(self.controllers).budgets_selecting(view.cluster.pods[pod.index()].deployment);
+        let budgets = |pod: &PodId| self.pdbs.budgets_selecting(view.cluster.pods[pod.index()].deployment);
         self.pdb_uses.extend(pods.iter().flat_map(budgets));
         self.snapshot.placement_mut().simulate_node_deletion(node);
         true
@@ -103,7 +102,7 @@ impl<'a, 'c> RemovalSimulator<'a, 'c> {
     fn blocks_drain(&self, pod: PodId) -> bool {
         let view = self.snapshot.view();
         let (state, rules) = (&view.cluster.pods[pod.index()], view.disruption_rules_of(pod));
-        let (flags, pdbs) = (&view.model.objects.node_autoscaling.cluster_autoscaler, view.pdbs(self.controllers));
+        let (flags, pdbs) = (&view.model.objects.node_autoscaling.cluster_autoscaler, self.pdbs);
         let budgets = pdbs.budgets_selecting(state.deployment);
         let is_used_up = |budget: &BudgetId| {
             pdbs.disruptions_allowed(*budget) as usize <= self.pdb_uses.iter().filter(|used| *used == budget).count()

@@ -1,8 +1,7 @@
 //! The Cluster Autoscaler's scale-down decision: which nodes are unneeded, and which of them to remove now.
 
-use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Instance, Node, Ready};
-use crate::engine::controllers::state::Controllers;
+use crate::engine::controllers::budget_view::BudgetView;
 use crate::engine::node_autoscaling::cluster_autoscaler::limits::meets_cluster_minimums;
 use crate::engine::node_autoscaling::cluster_autoscaler::node_groups::{is_autoscaled, min_size};
 use crate::engine::node_autoscaling::cluster_autoscaler::removal_simulator::{
@@ -14,7 +13,6 @@ use crate::engine::node_autoscaling::cluster_autoscaler::state::ClusterAutoscale
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::node_autoscaling::simulation::ClusterSnapshot;
 use crate::ids::NodeId;
-use crate::model::Model;
 use sim_kernel::SimTime;
 
 /// A node that the cluster does not need.
@@ -40,10 +38,10 @@ impl ClusterAutoscaler {
     pub(super) fn plan_scale_down(
         &mut self,
         snapshot: &mut ClusterSnapshot<'_>,
-        controllers: &Controllers,
+        pdbs: BudgetView<'_>,
         now: SimTime,
     ) -> Option<ScaleDownPlan> {
-        let mut unneeded = self.find_unneeded_nodes(snapshot, controllers, now);
+        let mut unneeded = self.find_unneeded_nodes(snapshot, pdbs, now);
         let nodes: Vec<NodeId> = unneeded.iter().map(|unneeded| unneeded.node).collect();
         self.scale_in.update_unneeded_nodes(now, &nodes);
         let view = snapshot.view();
@@ -64,16 +62,11 @@ impl ClusterAutoscaler {
     }
 
     /// Returns the size to which the autoscaler's first scan would reduce each node group, after its waiting times.
-    pub(crate) fn sizes_after_scale_down(
-        model: &Model,
-        cluster: &mut ClusterState,
-        controllers: &Controllers,
-    ) -> Vec<u32> {
-        let mut sizes: Vec<u32> = cluster.node_groups.iter().map(|group| group.desired_size()).collect();
-        let mut snapshot = ClusterSnapshot::new(model, cluster);
+    pub(crate) fn sizes_after_scale_down(snapshot: &mut ClusterSnapshot<'_>, pdbs: BudgetView<'_>) -> Vec<u32> {
+        let mut sizes: Vec<u32> = snapshot.view().ec2.node_groups().iter().map(|group| group.desired_size()).collect();
         let mut autoscaler = ClusterAutoscaler::new(sizes.len());
         let mut removed = Vec::new();
-        for UnneededNode { node, .. } in autoscaler.find_unneeded_nodes(&mut snapshot, controllers, SimTime::ZERO) {
+        for UnneededNode { node, .. } in autoscaler.find_unneeded_nodes(snapshot, pdbs, SimTime::ZERO) {
             let view = snapshot.view();
             let group = view.cluster.nodes[node.index()].group.index();
             if sizes[group] > min_size(view, group)
@@ -90,7 +83,7 @@ impl ClusterAutoscaler {
     fn find_unneeded_nodes(
         &mut self,
         snapshot: &mut ClusterSnapshot<'_>,
-        controllers: &Controllers,
+        pdbs: BudgetView<'_>,
         now: SimTime,
     ) -> Vec<UnneededNode> {
         let parameters = &snapshot.model().parameters.cluster_autoscaler;
@@ -100,7 +93,7 @@ impl ClusterAutoscaler {
             if eligible.is_empty() {
                 return Vec::new();
             }
-            let mut simulator = RemovalSimulator::new(snapshot, controllers, now);
+            let mut simulator = RemovalSimulator::new(snapshot, pdbs, now);
             simulator.finish_drains(&self.scale_in.removals().iter().map(|removal| removal.node).collect::<Vec<_>>());
             let (mut unneeded, mut non_empty_checked) = (Vec::new(), 0);
             for (rank, node) in eligible {
@@ -144,13 +137,13 @@ impl ClusterAutoscaler {
     fn is_eligible_for_scale_down(&self, view: ClusterView<'_>, id: NodeId, node: &Node) -> bool {
         let has_started = node.has_been_ready() && node.ready().is_some();
         let has_startup_taint = node.ready() == Some(Ready::True) && node.is_tainted();
-        let is_being_replaced = view.cluster.node_group_updates.iter().any(|update| update.is_replacing(id));
+        let is_being_replaced = view.ec2.node_group_updates().iter().any(|update| update.is_replacing(id));
         let is_being_removed = self.scale_in.is_being_removed(id) || is_being_replaced;
         let is_going_away = node.is_cordoned() || node.instance() == Instance::Terminated || is_being_removed;
         let is_protected = view.node_from_dump(id).is_some_and(|observed| observed.scale_down_disabled);
         let group = node.group.index();
         let can_shrink =
-            is_autoscaled(view, group) && view.cluster.node_groups[group].desired_size() > min_size(view, group);
+            is_autoscaled(view, group) && view.ec2.node_groups()[group].desired_size() > min_size(view, group);
         can_shrink && has_started && !has_startup_taint && !is_going_away && !is_protected
     }
 
@@ -167,7 +160,7 @@ impl ClusterAutoscaler {
     /// Returns whether a node can be removed without taking its node group or the cluster below a minimum size.
     pub(super) fn can_remove_within_minimums(&self, view: ClusterView<'_>, node: NodeId) -> bool {
         let group = view.cluster.nodes[node.index()].group;
-        let state = &view.cluster.node_groups[group.index()];
+        let state = &view.ec2.node_groups()[group.index()];
         state.desired_size() > min_size(view, group.index()) + self.scale_in.removal_count(group)
             && meets_cluster_minimums(view, |other| other != node && !self.scale_in.is_being_removed(other))
     }
@@ -175,7 +168,7 @@ impl ClusterAutoscaler {
 
 /// Returns the fraction of a node's resources that pods request. Pods that are stuck in Terminating are not counted.
 fn node_utilization(view: ClusterView<'_>, now: SimTime, node: NodeId) -> f64 {
-    let (placement, state) = (&view.cluster.placement, &view.cluster.nodes[node.index()]);
+    let (placement, state) = (view.scheduler.cache(), &view.cluster.nodes[node.index()]);
     let mut free = placement.free_on(node);
     // Pods get stuck in Terminating only if their kubelet is not reporting, so a Ready node needs no check.
     let pods = if state.ready() == Some(Ready::True) { &[] } else { state.pods() };

@@ -84,7 +84,7 @@ impl ClusterAutoscaler {
         let upcoming: Vec<(TemplateNode, Upcoming)> = discovered.map(upcoming).collect();
         templates.retain(|TemplateNode { group, .. }| {
             let (desired, parameters) =
-                (view.cluster.node_groups[group.index()].desired_size(), &view.model.parameters.cluster_autoscaler);
+                (view.ec2.node_groups()[group.index()].desired_size(), &view.model.parameters.cluster_autoscaler);
             is_autoscaled(view, group.index())
                 && self.groups[group.index()].may_grow(now, &readiness[group.index()], desired, parameters)
         });
@@ -147,7 +147,7 @@ pub(super) fn choose_scale_up(
 ) -> ScaleUpDecision {
     let candidate = |template: &TemplateNode| {
         let (view, group) = (snapshot.view(), template.group.index());
-        let max_added = max_size(view, group).saturating_sub(view.cluster.node_groups[group].desired_size());
+        let max_added = max_size(view, group).saturating_sub(view.ec2.node_groups()[group].desired_size());
         CandidateGroup {
             template: *template,
             max_added_nodes: max_added,
@@ -209,7 +209,7 @@ fn balance_between_groups(view: ClusterView<'_>, groups: Vec<&CandidateGroup>, n
     for _ in 0..nodes {
         let growable = added.iter_mut().zip(&groups).filter(|((_, added), group)| *added < group.max_added_nodes);
         let smallest =
-            growable.min_by_key(|((group, added), _)| view.cluster.node_groups[group.index()].desired_size() + *added);
+            growable.min_by_key(|((group, added), _)| view.ec2.node_groups()[group.index()].desired_size() + *added);
         let Some(((_, added), _)) = smallest else { break };
         *added += 1;
     }
@@ -253,7 +253,7 @@ pub(super) fn remove_expendable_pods(snapshot: &mut ClusterSnapshot<'_>) {
 /// has already been requested are ignored.
 fn are_all_pods_new(view: ClusterView<'_>, now: SimTime) -> bool {
     let parameters = &view.model.parameters.cluster_autoscaler;
-    let unrequested = view.cluster.node_autoscaler.unschedulable.iter().filter(|(_, _, is_requested)| !is_requested);
+    let unrequested = view.node_autoscaler.unschedulable.iter().filter(|(_, _, is_requested)| !is_requested);
     let oldest = unrequested.map(|(_, pod, _)| view.cluster.pods[pod.index()].created).min();
     oldest.is_some_and(|created| now < created + parameters.new_pods_wait)
 }

@@ -36,7 +36,7 @@ impl World {
         }
         let mut draw = self.key.draw(ELECTION_START_STREAM, owner.index() as u64, 0);
         let (leader, _) = running[draw.below(running.len() as u64) as usize];
-        self.cluster.node_autoscaler.lease_mut(owner).acquire(SimTime::ZERO, leader);
+        self.node_autoscaler.lease_mut(owner).acquire(SimTime::ZERO, leader);
         for (pod, node) in running {
             let client = owner.lease_client(&self.model, &self.cluster.pods[pod.index()]);
             let connection = self.open_initial_connection(
@@ -50,7 +50,7 @@ impl World {
             };
             let generation = self.cluster.pods[pod.index()].generation();
             let candidate = LeaderCandidate::new(owner, client, (pod, generation), node, connection);
-            self.cluster.node_autoscaler.add_leader_candidate(LeaderCandidate { role, ..candidate });
+            self.node_autoscaler.add_leader_candidate(LeaderCandidate { role, ..candidate });
             let first = SimTime::ZERO + owner.lease_timing(&self.model).retry_period.scaled(draw.uniform());
             calendar.schedule(first, Event::AutoscalerLease(pod, generation));
         }
@@ -81,7 +81,7 @@ impl World {
             return;
         };
         let (client, generation) = (owner.lease_client(&self.model, state), state.generation());
-        let (connection, requests) = match self.cluster.node_autoscaler.leader_candidate_of_pod(pod) {
+        let (connection, requests) = match self.node_autoscaler.leader_candidate_of_pod(pod) {
             Some(previous) if previous.container_generation == generation => return,
             Some(previous) => (previous.connection, previous.request_count),
             None => {
@@ -90,14 +90,14 @@ impl World {
         };
         self.abandon_connection(now, connection);
         let candidate = LeaderCandidate::new(owner, client, (pod, generation), node, connection);
-        self.cluster.node_autoscaler.add_leader_candidate(LeaderCandidate { request_count: requests, ..candidate });
+        self.node_autoscaler.add_leader_candidate(LeaderCandidate { request_count: requests, ..candidate });
         calendar.schedule(now, Event::AutoscalerLease(pod, generation));
     }
 
     /// Returns a controller's leader pod, if the pod is running and has not missed its renew deadline.
     pub(crate) fn leader_pod(&self, now: SimTime, owner: LeaseOwner) -> Option<PodId> {
-        let pod = self.cluster.node_autoscaler.lease(owner).holder()?;
-        let candidate = self.cluster.node_autoscaler.leader_candidate_of_pod(pod)?;
+        let pod = self.node_autoscaler.lease(owner).holder()?;
+        let candidate = self.node_autoscaler.leader_candidate_of_pod(pod)?;
         (candidate.is_leading(now) && self.is_candidate_container_running(candidate)).then_some(pod)
     }
 
@@ -119,7 +119,7 @@ impl World {
         let is_current = |candidate: &LeaderCandidate| {
             candidate.container_generation == generation && candidate.role != ElectionRole::Exited
         };
-        let Some(candidate) = self.cluster.node_autoscaler.leader_candidate_of_pod(pod).filter(is_current) else {
+        let Some(candidate) = self.node_autoscaler.leader_candidate_of_pod(pod).filter(is_current) else {
             return;
         };
         let LeaderCandidate { owner, client, node, role, .. } = candidate;
@@ -132,7 +132,7 @@ impl World {
             }
             return self.schedule_lease_attempt(now, client, calendar);
         }
-        self.cluster.node_autoscaler.leader_candidate_mut(client).begin_attempt(now, owner.lease_timing(&self.model));
+        self.node_autoscaler.leader_candidate_mut(client).begin_attempt(now, owner.lease_timing(&self.model));
         if self.cluster.pods[pod.index()].is_unresponsive {
             return self.schedule_lease_attempt(now, client, calendar);
         }
@@ -154,18 +154,16 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        self.cluster.node_autoscaler.leader_candidate_mut(client).last_failure =
-            outcome.is_error().then_some((outcome, cause));
-        let candidate = self.cluster.node_autoscaler.leader_candidate(client);
+        self.node_autoscaler.leader_candidate_mut(client).last_failure = outcome.is_error().then_some((outcome, cause));
+        let candidate = self.node_autoscaler.leader_candidate(client);
         let LeaderCandidate { owner, node, role, .. } = candidate;
         if !self.check_candidate_still_in_election(now, candidate, calendar) {
             return;
         }
-        let (lease, timing) = (*self.cluster.node_autoscaler.lease(owner), owner.lease_timing(&self.model));
+        let (lease, timing) = (*self.node_autoscaler.lease(owner), owner.lease_timing(&self.model));
         match (outcome, role) {
             (Outcome::Succeeded, _) if op == AutoscalerLeaseClient::READ_OP => {
-                let can_acquire =
-                    self.cluster.node_autoscaler.leader_candidate_mut(client).on_lease_read(now, &lease, timing);
+                let can_acquire = self.node_autoscaler.leader_candidate_mut(client).on_lease_read(now, &lease, timing);
                 if can_acquire {
                     let caller = Caller::Workload(client.caller_id());
                     return self.send_api_request(now, caller, AutoscalerLeaseClient::update_op(node), None, calendar);
@@ -173,9 +171,8 @@ impl World {
             }
             (Outcome::Succeeded, _) if !candidate.has_current_lease_record(&lease) => {}
             (Outcome::Succeeded, ElectionRole::Leader { .. }) => {
-                self.cluster.node_autoscaler.lease_mut(owner).renew(now);
-                self.cluster.node_autoscaler.leader_candidate_mut(client).role =
-                    ElectionRole::Leader { deadline: None };
+                self.node_autoscaler.lease_mut(owner).renew(now);
+                self.node_autoscaler.leader_candidate_mut(client).role = ElectionRole::Leader { deadline: None };
             }
             (Outcome::Succeeded, _) => self.make_autoscaler_leader(now, candidate, calendar),
             // Both autoscalers exit if an API call fails during startup. A throttled call is the exception, because
@@ -208,7 +205,7 @@ impl World {
                 && is_deleted
                 && self.cluster.nodes[candidate.node.index()].is_running()
             {
-                self.cluster.node_autoscaler.lease_mut(candidate.owner).release(candidate.pod);
+                self.node_autoscaler.lease_mut(candidate.owner).release(candidate.pod);
             }
             self.leave_autoscaler_election(now, candidate);
             return false;
@@ -221,7 +218,7 @@ impl World {
     }
 
     fn leave_autoscaler_election(&mut self, now: SimTime, candidate: LeaderCandidate) {
-        self.cluster.node_autoscaler.leader_candidate_mut(candidate.client).role = ElectionRole::Exited;
+        self.node_autoscaler.leader_candidate_mut(candidate.client).role = ElectionRole::Exited;
         self.abandon_connection(now, candidate.connection);
     }
 
@@ -249,9 +246,9 @@ impl World {
 
     fn make_autoscaler_leader(&mut self, now: SimTime, candidate: LeaderCandidate, calendar: &mut Calendar) {
         let LeaderCandidate { owner, client, pod, .. } = candidate;
-        let previous = self.cluster.node_autoscaler.lease(owner).holder();
-        self.cluster.node_autoscaler.lease_mut(owner).acquire(now, pod);
-        self.cluster.node_autoscaler.leader_candidate_mut(client).role = ElectionRole::Leader { deadline: None };
+        let previous = self.node_autoscaler.lease(owner).holder();
+        self.node_autoscaler.lease_mut(owner).acquire(now, pod);
+        self.node_autoscaler.leader_candidate_mut(client).role = ElectionRole::Leader { deadline: None };
         if owner == LeaseOwner::Autoscaler(Scaler::ClusterAutoscaler) {
             self.cluster_autoscaler.reset_for_new_leader();
             // The new leader removes the taints that the previous one left behind.
@@ -271,7 +268,7 @@ impl World {
     }
 
     fn schedule_lease_attempt(&mut self, now: SimTime, client: AutoscalerLeaseClient, calendar: &mut Calendar) {
-        let candidate = self.cluster.node_autoscaler.leader_candidate(client);
+        let candidate = self.node_autoscaler.leader_candidate(client);
         let fraction = self
             .key
             .draw(LEASE_JITTER_STREAM, u64::from(client.caller_id()), u64::from(candidate.request_count))

@@ -7,6 +7,7 @@
 //! A node with placeholder pods does not count as empty. Karpenter may still disrupt the node for other reasons if the
 //! placeholders fit elsewhere.
 
+use crate::engine::fargate::state::FargateState;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::node_autoscaling::karpenter::scheduling::{PodGroupAssignment, PodSource};
 use crate::engine::node_autoscaling::karpenter::state::Karpenter;
@@ -16,10 +17,9 @@ use crate::plan::CapacityBuffer;
 
 impl Karpenter {
     /// Resizes the capacity buffers to follow the desired replicas of their workloads.
-    pub(super) fn resize_capacity_buffers(&mut self, view: ClusterView<'_>) {
+    pub(super) fn resize_capacity_buffers(&mut self, view: ClusterView<'_>, fargate: &FargateState) {
         let buffers = view.model.capacity_buffers.iter();
-        let size = |buffer: &CapacityBuffer| match view.cluster.fargate.profile_of(WorkloadId(buffer.deployment as u32))
-        {
+        let size = |buffer: &CapacityBuffer| match fargate.launcher().profile_of(WorkloadId(buffer.deployment as u32)) {
             Some(_) => 0,
             None => buffer.pods(
                 view.cluster.deployments[buffer.deployment].desired_replicas(),
@@ -33,7 +33,7 @@ impl Karpenter {
     pub(super) fn placeholder_pods(&self, view: ClusterView<'_>) -> Vec<PodGroupAssignment> {
         let buffers = view.model.capacity_buffers.iter().zip(&self.buffers).filter(|(_, count)| **count > 0);
         let placeholders = |(buffer, &count): (&CapacityBuffer, &u32)| {
-            let pod = view.cluster.placement.newest_pod_key(WorkloadId(buffer.deployment as u32));
+            let pod = view.scheduler.cache().newest_pod_key(WorkloadId(buffer.deployment as u32));
             PodGroupAssignment::new(PodSource::CapacityBuffer, EquivalentPods { key: pod, volume_zone: None, count })
         };
         buffers.map(placeholders).collect()

@@ -4,7 +4,7 @@
 
 use crate::engine::cluster::node::{Node, Ready};
 use crate::engine::cluster::pod::{Pod, PodObjectState};
-use crate::engine::controllers::state::Controllers;
+use crate::engine::controllers::budget_view::BudgetView;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::node_autoscaling::karpenter::consolidation::{
     BALANCED_THRESHOLD, Candidate, ConsolidationState, NOTHING, NodeCosts, by_ratio, eviction_cost_with_deletion_cost,
@@ -55,7 +55,7 @@ impl Karpenter {
     /// changed.
     pub(super) fn cluster_fingerprint(&self, view: ClusterView<'_>) -> ConsolidationState {
         ConsolidationState {
-            turns: view.cluster.placement.change_counters(),
+            turns: view.scheduler.cache().change_counters(),
             budgets: self.remaining_disruption_budgets(view, DisruptionReason::Underutilized),
             restless: self.restless.len(),
         }
@@ -66,7 +66,7 @@ impl Karpenter {
     pub(super) fn update_consolidation_exclusions(
         &mut self,
         snapshot: &mut ClusterSnapshot<'_>,
-        controllers: &Controllers,
+        pdbs: BudgetView<'_>,
         now: SimTime,
     ) {
         let (view, mut recently_changed) = (snapshot.view(), Vec::new());
@@ -95,7 +95,7 @@ impl Karpenter {
         self.recently_changed_nodes = recently_changed;
         let nominated = match self.disrupting_nodes().is_empty() {
             true => Vec::new(),
-            false => self.simulate_removals(snapshot, controllers, now, |simulator| simulator.nominated_nodes()),
+            false => self.simulate_removals(snapshot, pdbs, now, |simulator| simulator.nominated_nodes()),
         };
         self.restless = [nominated, self.recently_changed_nodes.clone()].concat();
     }
@@ -104,9 +104,9 @@ impl Karpenter {
     pub(super) fn plan_empty_node_removal(
         &self,
         view: ClusterView<'_>,
-        controllers: &Controllers,
+        pdbs: BudgetView<'_>,
     ) -> Option<ConsolidationCommand> {
-        let empty = view.node_pool_nodes().filter(|(id, _)| self.is_emptiness_candidate(view, controllers, *id));
+        let empty = view.node_pool_nodes().filter(|(id, _)| self.is_emptiness_candidate(view, pdbs, *id));
         let nodes = self.nodes_within_budgets(view, DisruptionReason::Empty, empty.map(|(id, _)| id));
         (!nodes.is_empty()).then_some(ConsolidationCommand { nodes, reason: Reason::Empty, replacement: None })
     }
@@ -116,10 +116,10 @@ impl Karpenter {
     pub(super) fn validate_empty_nodes(
         &self,
         view: ClusterView<'_>,
-        controllers: &Controllers,
+        pdbs: BudgetView<'_>,
         nodes: Vec<NodeId>,
     ) -> Vec<NodeId> {
-        let is_valid = |node: &NodeId| self.is_emptiness_candidate(view, controllers, *node);
+        let is_valid = |node: &NodeId| self.is_emptiness_candidate(view, pdbs, *node);
         self.nodes_within_budgets(view, DisruptionReason::Empty, nodes.into_iter().filter(is_valid))
     }
 
@@ -133,10 +133,10 @@ impl Karpenter {
 
     /// Returns the workloads that keep a drifted node from ever being replaced: their PodDisruptionBudget allows no
     /// eviction even if all replicas are healthy, or their pods have `do-not-disrupt`.
-    pub(crate) fn drift_blockers(&self, view: ClusterView<'_>, controllers: &Controllers, now: SimTime) -> Vec<String> {
+    pub(crate) fn drift_blockers(&self, view: ClusterView<'_>, pdbs: BudgetView<'_>, now: SimTime) -> Vec<String> {
         let nodes = self.drifted.iter().map(|node| &view.cluster.nodes[node.index()]);
         let waits = |node: &&Node| view.node_pool(node.group).is_some_and(|it| it.termination_grace_period.is_none());
-        let (pdbs, mut blockers) = (view.pdbs(controllers), Vec::new());
+        let mut blockers = Vec::new();
         for &id in nodes.filter(waits).flat_map(Node::pods) {
             let pod = &view.cluster.pods[id.index()];
             let blocks = view.has_active_do_not_disrupt(id, now)
@@ -155,7 +155,7 @@ impl Karpenter {
     pub(super) fn plan_drift_replacement(
         &self,
         snapshot: &mut ClusterSnapshot<'_>,
-        controllers: &Controllers,
+        pdbs: BudgetView<'_>,
         now: SimTime,
         node: NodeId,
     ) -> Option<Vec<NodeClaim>> {
@@ -163,22 +163,20 @@ impl Karpenter {
         let state = &view.cluster.nodes[node.index()];
         let respects_blocked_pods =
             view.node_pool(state.group).is_some_and(|pool| pool.termination_grace_period.is_none());
-        if !self.is_disruptable(view, node)
-            || respects_blocked_pods && !are_pods_evictable(view, controllers, now, state)
-        {
+        if !self.is_disruptable(view, node) || respects_blocked_pods && !are_pods_evictable(view, pdbs, now, state) {
             return None;
         }
         if view.model.static_pool_size(state.group).is_some() {
             return Some(vec![self.claim_for_static_pool(state.group)]);
         }
-        self.simulate_removals(snapshot, controllers, now, |simulator| simulator.plan_drift_replacement(node))
+        self.simulate_removals(snapshot, pdbs, now, |simulator| simulator.plan_drift_replacement(node))
     }
 
     /// Returns the candidates for consolidation. `priority_of` gives the priority that a pod was admitted with.
     pub(super) fn consolidation_candidates(
         &self,
         view: ClusterView<'_>,
-        controllers: &Controllers,
+        pdbs: BudgetView<'_>,
         priority_of: impl Fn(&Pod) -> i32,
     ) -> ConsolidationCandidates {
         let costs_of = |node: &Node| {
@@ -189,9 +187,9 @@ impl Karpenter {
             });
             NodeCosts::with_eviction_costs(self.pools.price_of(node.offering), costs.sum())
         };
-        let nodes = view.node_pool_nodes().filter(|(id, _)| self.is_underutilization_candidate(view, controllers, *id));
+        let nodes = view.node_pool_nodes().filter(|(id, _)| self.is_underutilization_candidate(view, pdbs, *id));
         let candidates = nodes.map(|(id, node)| Candidate { node: id, group: node.group, stakes: costs_of(node) });
-        let mut pool_costs = vec![NOTHING; view.cluster.node_groups.len()];
+        let mut pool_costs = vec![NOTHING; view.ec2.node_groups().len()];
         if view.model.weighs_consolidation() {
             for (_, node) in view.node_pool_nodes() {
                 let pool = &mut pool_costs[node.group.index()];
@@ -205,14 +203,14 @@ impl Karpenter {
     pub(super) fn plan_consolidation(
         &self,
         snapshot: &mut ClusterSnapshot<'_>,
-        controllers: &Controllers,
+        pdbs: BudgetView<'_>,
         now: SimTime,
         candidates: &ConsolidationCandidates,
     ) -> ConsolidationPlan {
         if candidates.by_savings_ratio.is_empty() {
             return ConsolidationPlan { command: None, rejections: Vec::new() };
         }
-        self.simulate_removals(snapshot, controllers, now, |simulator| {
+        self.simulate_removals(snapshot, pdbs, now, |simulator| {
             match self.consolidate_multiple_nodes(simulator, candidates) {
                 Some(command) => ConsolidationPlan { command: Some(command), rejections: Vec::new() },
                 None => self.consolidate_single_node(simulator, candidates),
@@ -276,15 +274,14 @@ impl Karpenter {
     pub(super) fn is_consolidation_still_valid(
         &self,
         snapshot: &mut ClusterSnapshot<'_>,
-        controllers: &Controllers,
+        pdbs: BudgetView<'_>,
         now: SimTime,
         command: &ConsolidationCommand,
     ) -> bool {
         let view = snapshot.view();
-        let valid =
-            command.nodes.iter().copied().filter(|node| self.is_underutilization_candidate(view, controllers, *node));
+        let valid = command.nodes.iter().copied().filter(|node| self.is_underutilization_candidate(view, pdbs, *node));
         self.nodes_within_budgets(view, DisruptionReason::Underutilized, valid).len() == command.nodes.len()
-            && self.simulate_removals(snapshot, controllers, now, |simulator| simulator.validate_command(command))
+            && self.simulate_removals(snapshot, pdbs, now, |simulator| simulator.validate_command(command))
     }
 
     /// Returns the hourly savings and the score of a command if a NodePool with the `Balanced` policy rejects it, and
@@ -339,18 +336,18 @@ impl Karpenter {
     }
 
     /// Returns whether a node counts as empty, holds no placeholder pods, and may be consolidated.
-    fn is_emptiness_candidate(&self, view: ClusterView<'_>, controllers: &Controllers, id: NodeId) -> bool {
+    fn is_emptiness_candidate(&self, view: ClusterView<'_>, pdbs: BudgetView<'_>, id: NodeId) -> bool {
         let node = &view.cluster.nodes[id.index()];
         self.is_disruptable(view, id)
             && counts_as_empty(view, node)
             && !self.spare_on.contains(&id)
             && self.is_consolidatable(view, id, node)
-            && are_pods_evictable(view, controllers, self.disruption_search_time, node)
+            && are_pods_evictable(view, pdbs, self.disruption_search_time, node)
     }
 
     /// Returns whether a node may be consolidated as underutilized. The node must have pods, all of its pods must be
     /// evictable, and its NodePool's policy must not be `WhenEmpty`.
-    fn is_underutilization_candidate(&self, view: ClusterView<'_>, controllers: &Controllers, id: NodeId) -> bool {
+    fn is_underutilization_candidate(&self, view: ClusterView<'_>, pdbs: BudgetView<'_>, id: NodeId) -> bool {
         let node = &view.cluster.nodes[id.index()];
         let consolidates =
             view.node_pool(node.group).is_some_and(|pool| pool.consolidation != Consolidation::WhenEmpty);
@@ -358,7 +355,7 @@ impl Karpenter {
         may_consolidate
             && self.is_disruptable(view, id)
             && !counts_as_empty(view, node)
-            && are_pods_evictable(view, controllers, self.disruption_search_time, node)
+            && are_pods_evictable(view, pdbs, self.disruption_search_time, node)
     }
 
     /// Returns how many nodes of a NodePool with `nodes` nodes its disruption budgets allow to be unavailable.
@@ -384,7 +381,7 @@ impl Karpenter {
     /// Returns how many more nodes may be disrupted for `reason`, indexed by node group. Nodes that have never been
     /// Ready are not counted.
     pub(super) fn remaining_disruption_budgets(&self, view: ClusterView<'_>, reason: DisruptionReason) -> Vec<usize> {
-        let mut counts = vec![(0, 0); view.cluster.node_groups.len()];
+        let mut counts = vec![(0, 0); view.ec2.node_groups().len()];
         for (id, node) in view.node_pool_nodes().filter(|(_, node)| node.has_been_ready() && !node.has_startup_taints) {
             // A node that is only cordoned does not count against the budget (upstream:
             // `BuildDisruptionBudgetMapping`).
@@ -450,12 +447,10 @@ fn has_do_not_disrupt_pod(view: ClusterView<'_>, now: SimTime, node: &Node) -> b
 }
 
 /// Returns whether neither a PodDisruptionBudget nor `do-not-disrupt` blocks the eviction of a node's pods.
-fn are_pods_evictable(view: ClusterView<'_>, controllers: &Controllers, now: SimTime, node: &Node) -> bool {
+fn are_pods_evictable(view: ClusterView<'_>, pdbs: BudgetView<'_>, now: SimTime, node: &Node) -> bool {
     let is_blocked = |pod: &PodId| {
         let state = &view.cluster.pods[pod.index()];
-        !state.is_daemon()
-            && view.pdbs(controllers).eviction_refusal(*pod).is_some()
-            && !view.tolerates_disrupted_taint(state)
+        !state.is_daemon() && pdbs.eviction_refusal(*pod).is_some() && !view.tolerates_disrupted_taint(state)
     };
     !has_do_not_disrupt_pod(view, now, node) && !node.pods().iter().any(is_blocked)
 }

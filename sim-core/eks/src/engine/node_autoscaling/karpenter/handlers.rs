@@ -31,7 +31,8 @@ impl World {
             let phase = self.key.draw(TIMER_OFFSET_STREAM, ordinal, 0).uniform();
             calendar.schedule(SimTime::ZERO + period.scaled(phase), Event::Karpenter(step));
         }
-        self.karpenter.set_initial_expirations(ClusterView::new(&self.model, &self.cluster), self.key);
+        let view = ClusterView::new(&self.model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler);
+        self.karpenter.set_initial_expirations(view, self.key);
     }
 
     /// Handles an event of Karpenter.
@@ -45,8 +46,8 @@ impl World {
             },
             KarpenterStep::Requeued => {
                 self.karpenter.looks_again = false;
-                self.cluster.node_autoscaler.prune_unschedulable_pods(&self.cluster.pods);
-                if !self.cluster.node_autoscaler.unschedulable.is_empty() || !self.karpenter.leaving.is_empty() {
+                self.node_autoscaler.prune_unschedulable_pods(&self.cluster.pods);
+                if !self.node_autoscaler.unschedulable.is_empty() || !self.karpenter.leaving.is_empty() {
                     self.trigger_provisioning(now, calendar);
                 }
             }
@@ -72,11 +73,13 @@ impl World {
             KarpenterStep::Validates => self.validate_and_disrupt(now, calendar),
             KarpenterStep::FindsAmi => self.on_new_ami(now, None, self.karpenter.newest_ami.1),
             KarpenterStep::ChecksInstances => self.poll_instance_status(now, calendar),
-            KarpenterStep::HearsOfShift => self.karpenter.shifted = self.cluster.zonal_shift.away_from(),
+            KarpenterStep::HearsOfShift => self.karpenter.shifted = self.network.zonal_shift().away_from(),
             KarpenterStep::SizesBuffers => {
                 calendar.schedule(now + self.model.parameters.karpenter.buffer_interval, Event::Karpenter(step));
                 if self.check_autoscaler_can_scale(now, Scaler::Karpenter) {
-                    self.karpenter.resize_capacity_buffers(ClusterView::new(&self.model, &self.cluster));
+                    let view =
+                        ClusterView::new(&self.model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler);
+                    self.karpenter.resize_capacity_buffers(view, &self.fargate);
                     self.trigger_provisioning(now, calendar);
                 }
             }

@@ -3,8 +3,7 @@
 //! Karpenter puts all pods of one batch on as few nodes as it can, even if the last of them doubles a node's size. The pods of
 //! a running cluster came in many batches, so those that would take a much larger node are taken to have come later.
 
-use crate::engine::cluster::ClusterState;
-use crate::engine::cluster::initial_state::CanJoinFn;
+use crate::engine::cluster::initial_state::{CanJoinFn, InitialState};
 use crate::engine::cluster::node::Launch;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::node_autoscaling::karpenter::node_claim::NodeClaim;
@@ -16,6 +15,7 @@ use crate::engine::node_autoscaling::karpenter::scheduling::{PodGroupAssignment,
 use crate::engine::node_autoscaling::karpenter::startup_taints;
 use crate::engine::node_autoscaling::karpenter::state::Karpenter;
 use crate::engine::node_autoscaling::simulation::{ClusterSnapshot, EquivalentPods};
+use crate::ids::GroupId;
 use crate::model::Model;
 use sim_kernel::StreamId;
 
@@ -26,77 +26,75 @@ const SMALLER_SIZES: usize = 2;
 /// The fraction of one batch's price below which several batches replace it. The value is an assumption.
 const BATCHED_PRICE_MAX: f64 = 0.9;
 
-impl Karpenter {
+impl InitialState {
     /// Loads the NodePools from the model, and adds nodes until each static NodePool has its `replicas`.
-    pub(crate) fn load_node_pools(&mut self, model: &Model, cluster: &mut ClusterState, can_join: &impl CanJoinFn) {
-        self.pools = NodePools::of(ClusterView::new(model, cluster));
-        for group in self.pools.iter().map(|pool| pool.group) {
-            for _ in cluster.node_groups[group.index()].instance_count()..model.static_pool_size(group).unwrap_or(0) {
-                self.add_initial_node(model, cluster, self.claim_for_static_pool(group), can_join);
+    pub(crate) fn load_node_pools(&mut self, model: &Model, can_join: &impl CanJoinFn) {
+        self.karpenter.pools = NodePools::of(self.cluster_view(model));
+        let groups: Vec<GroupId> = self.karpenter.pools.iter().map(|pool| pool.group).collect();
+        for group in groups {
+            for _ in self.ec2.node_groups()[group.index()].instance_count()..model.static_pool_size(group).unwrap_or(0)
+            {
+                self.add_node_for_claim(model, self.karpenter.claim_for_static_pool(group), can_join);
             }
         }
     }
 
     /// Runs provisioning once for the `pending` pods, and adds the resulting nodes. Returns whether any node was added.
-    pub(crate) fn add_initial_nodes(
-        &self,
+    pub(crate) fn add_karpenter_nodes(
+        &mut self,
         model: &Model,
-        cluster: &mut ClusterState,
         pending: Vec<EquivalentPods>,
         can_join: &impl CanJoinFn,
     ) -> bool {
-        let nodes = cluster.node_count();
-        for claim in self.plan_initial_nodes(model, cluster, pending, can_join).map_or(Vec::new(), |plan| plan.claims) {
-            self.add_initial_node(model, cluster, claim, can_join);
+        let nodes = self.cluster.node_count();
+        for claim in self.plan_karpenter_nodes(model, pending, can_join).map_or(Vec::new(), |plan| plan.claims) {
+            self.add_node_for_claim(model, claim, can_join);
         }
-        cluster.node_count() > nodes
+        self.cluster.node_count() > nodes
     }
 
     /// Adds the nodes that the capacity buffers need.
-    pub(crate) fn add_initial_buffer_nodes(
-        &mut self,
-        model: &Model,
-        cluster: &mut ClusterState,
-        can_join: &impl CanJoinFn,
-    ) {
-        self.resize_capacity_buffers(ClusterView::new(model, cluster));
-        if self.buffers.is_empty() {
+    pub(crate) fn add_initial_buffer_nodes(&mut self, model: &Model, can_join: &impl CanJoinFn) {
+        let view = ClusterView::new(model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler);
+        self.karpenter.resize_capacity_buffers(view, &self.fargate);
+        if self.karpenter.buffers.is_empty() {
             return;
         }
         // One provisioning run may not be enough. While Karpenter plans, each NodeClaim counts toward the NodePool's
         // limits with its largest instance type, so the limits can seem reached before they are.
-        for _ in 0..self.buffers.iter().sum::<u32>() {
-            if !self.add_initial_nodes(model, cluster, Vec::new(), can_join) {
+        for _ in 0..self.karpenter.buffers.iter().sum::<u32>() {
+            if !self.add_karpenter_nodes(model, Vec::new(), can_join) {
                 break;
             }
         }
-        self.spare_on = self
-            .plan_initial_nodes(model, cluster, Vec::new(), can_join)
-            .map_or(Vec::new(), |plan| plan.buffer_nodes());
+        self.karpenter.spare_on =
+            self.plan_karpenter_nodes(model, Vec::new(), can_join).map_or(Vec::new(), |plan| plan.buffer_nodes());
     }
 
-    fn plan_initial_nodes(
-        &self,
+    fn plan_karpenter_nodes(
+        &mut self,
         model: &Model,
-        cluster: &mut ClusterState,
         pending: Vec<EquivalentPods>,
         can_join: &impl CanJoinFn,
     ) -> Option<ProvisioningPlan> {
-        if self.pools.is_empty() {
+        if self.karpenter.pools.is_empty() {
             return None;
         }
-        let mut usable: Vec<_> = self.pools.iter().map(|pool| usable_options(model, cluster, pool, can_join)).collect();
+        let mut usable: Vec<_> =
+            self.karpenter.pools.iter().map(|pool| self.usable_options(model, pool, can_join)).collect();
         let mut plan_with = |usable: &[OptionSet]| {
             let pods = pending.iter().map(|pods| PodGroupAssignment::new(PodSource::Pending, *pods)).collect();
-            let draw = self.key.draw(INITIAL_TOPOLOGY_DOMAIN_STREAM, 0, u64::from(cluster.node_count()));
-            let usable_in = |pool: &NodePool| usable[self.pools.index_of(pool.group)].clone();
-            self.plan_nodes_for(&mut ClusterSnapshot::new(model, cluster), pods, draw, &usable_in)
+            let draw = self.karpenter.key.draw(INITIAL_TOPOLOGY_DOMAIN_STREAM, 0, u64::from(self.cluster.node_count()));
+            let usable_in = |pool: &NodePool| usable[self.karpenter.pools.index_of(pool.group)].clone();
+            let mut snapshot =
+                ClusterSnapshot::new(model, &self.cluster, &mut self.scheduler, &self.ec2, &self.node_autoscaler);
+            self.karpenter.plan_nodes_for(&mut snapshot, pods, draw, &usable_in)
         };
         let mut best = plan_with(&usable);
-        let (mut highest, mut price_to_beat) = self.prices_of(&best);
+        let (mut highest, mut price_to_beat) = self.karpenter.prices_of(&best);
         price_to_beat *= BATCHED_PRICE_MAX;
         for _ in 0..if best.claims.is_empty() { 0 } else { SMALLER_SIZES } {
-            for ((options, pool), highest) in usable.iter_mut().zip(self.pools.iter()).zip(&highest) {
+            for ((options, pool), highest) in usable.iter_mut().zip(self.karpenter.pools.iter()).zip(&highest) {
                 let limit = highest.map_or(f64::INFINITY, |price| SMALLER_NODE_PRICE * price);
                 let smaller = set_of(&pool.launch_options, |option| option.usd_per_hour <= limit);
                 if !options.is_disjoint(&smaller) {
@@ -108,7 +106,7 @@ impl Karpenter {
                 break;
             }
             let price;
-            (highest, price) = self.prices_of(&plan);
+            (highest, price) = self.karpenter.prices_of(&plan);
             if price < price_to_beat {
                 (best, price_to_beat) = (plan, price);
             }
@@ -116,6 +114,34 @@ impl Karpenter {
         Some(best)
     }
 
+    fn add_node_for_claim(&mut self, model: &Model, claim: NodeClaim, can_join: &impl CanJoinFn) {
+        let (pool, max_types) = (&self.karpenter.pools[claim.pool], model.parameters.karpenter.types_per_call as usize);
+        let launch = 3 << 48 | u64::from(self.cluster.node_count());
+        let usable = self.usable_options(model, pool, can_join);
+        if let Some(option) = claim.create_fleet_options(pool, &usable, max_types, (self.karpenter.key, launch)).first()
+        {
+            let option = &pool.launch_options[*option];
+            let launch = Launch { group: pool.group, offering: option.offering, zone: option.zone };
+            if let Some(node) = self.add_initial_node(model, launch, None, can_join) {
+                startup_taints::add_to_node(model, &mut self.cluster, &mut self.scheduler, node);
+                startup_taints::remove_if_daemons_ready(model, &mut self.cluster, &mut self.scheduler, node);
+            }
+        }
+    }
+
+    /// Returns the launch options of a NodePool whose nodes get an IP address and can join the cluster.
+    fn usable_options(&self, model: &Model, pool: &NodePool, can_join: &impl CanJoinFn) -> OptionSet {
+        let (group, mut options) = (pool.group.index(), pool.no_options());
+        for &zone in &model.cluster.node_groups[group].zones {
+            if can_join(group, zone) && self.has_address_for_initial_node(model, group, zone) {
+                options.union_with(&pool.options_by_zone[zone.index()]);
+            }
+        }
+        options
+    }
+}
+
+impl Karpenter {
     /// Returns the hourly price of each NodePool's most expensive new node, and that of all new nodes.
     fn prices_of(&self, plan: &ProvisioningPlan) -> (Vec<Option<f64>>, f64) {
         let (mut highest, mut total) = (Vec::from_iter(self.pools.iter().map(|_| None)), 0.0);
@@ -126,29 +152,4 @@ impl Karpenter {
         }
         (highest, total)
     }
-
-    fn add_initial_node(&self, model: &Model, cluster: &mut ClusterState, claim: NodeClaim, can_join: &impl CanJoinFn) {
-        let (pool, max_types) = (&self.pools[claim.pool], model.parameters.karpenter.types_per_call as usize);
-        let launch = 3 << 48 | u64::from(cluster.node_count());
-        let usable = usable_options(model, cluster, pool, can_join);
-        if let Some(option) = claim.create_fleet_options(pool, &usable, max_types, (self.key, launch)).first() {
-            let option = &pool.launch_options[*option];
-            let launch = Launch { group: pool.group, offering: option.offering, zone: option.zone };
-            if let Some(node) = cluster.add_initial_node(model, launch, None, can_join) {
-                startup_taints::add_to_node(model, cluster, node);
-                startup_taints::remove_if_daemons_ready(model, cluster, node);
-            }
-        }
-    }
-}
-
-/// Returns the launch options of a NodePool whose nodes get an IP address and can join the cluster.
-fn usable_options(model: &Model, cluster: &ClusterState, pool: &NodePool, can_join: &impl CanJoinFn) -> OptionSet {
-    let (group, mut options) = (pool.group.index(), pool.no_options());
-    for &zone in &model.cluster.node_groups[group].zones {
-        if can_join(group, zone) && cluster.has_address_for_initial_node(model, group, zone) {
-            options.union_with(&pool.options_by_zone[zone.index()]);
-        }
-    }
-    options
 }

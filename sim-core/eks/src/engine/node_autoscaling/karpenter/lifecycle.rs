@@ -2,6 +2,7 @@
 
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::Instance;
+use crate::engine::ec2::state::Ec2;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::node_autoscaling::karpenter::state::Karpenter;
 use crate::ids::{GroupId, NodeId};
@@ -52,14 +53,14 @@ impl Karpenter {
     }
 
     /// Sets a NodePool's kubelet version to the version in the latest AMI, once the NodePool has no drifted nodes left.
-    pub(super) fn update_kubelet_versions(&self, model: &Model, cluster: &mut ClusterState) {
+    pub(super) fn update_kubelet_versions(&self, model: &Model, cluster: &ClusterState, ec2: &mut Ec2) {
         let (minor, _) = self.newest_ami;
-        for group in (0..cluster.node_groups.len() as u16).map(GroupId) {
+        for group in (0..ec2.node_groups().len() as u16).map(GroupId) {
             let mut drifted = self.drifted.iter();
-            if ClusterView::new(model, cluster).is_node_pool(group)
+            if model.cluster.node_groups[group.index()].pool.is_some()
                 && !drifted.any(|node| cluster.nodes[node.index()].group == group)
             {
-                cluster.node_groups[group.index()].kubelet = minor;
+                ec2.set_kubelet_version(group, minor);
             }
         }
     }

@@ -74,7 +74,7 @@ pub(super) struct NodePool {
 impl NodePool {
     /// Builds a NodePool. `prices` is indexed by offering.
     pub(super) fn new(view: ClusterView<'_>, group: GroupId, prices: &[f64]) -> NodePool {
-        let (model, placement) = (view.model, &view.cluster.placement);
+        let (model, placement) = (view.model, view.scheduler.cache());
         let (config, first) = (&model.cluster.node_groups[group.index()], model.cluster.first_offering(group.index()));
         // A NodePool that is not Ready launches nothing and adds no topology domains (`Provisioner.NewScheduler`).
         let offerings = if model.pool_cannot_launch(group) { &[][..] } else { &config.offerings };

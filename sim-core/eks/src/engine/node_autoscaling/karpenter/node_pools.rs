@@ -49,12 +49,12 @@ impl PoolMatches {
 impl NodePools {
     /// Returns the NodePools of a cluster. They are built only if no related model has the same new nodes.
     pub(super) fn of(view: ClusterView<'_>) -> Arc<NodePools> {
-        let source = Some(view.cluster.placement.new_nodes_id());
+        let source = Some(view.scheduler.cache().new_nodes_id());
         view.model.memo.get_or_compute(|known: &NodePools| known.source == source, |_| NodePools::new(view))
     }
 
     fn new(view: ClusterView<'_>) -> NodePools {
-        let (model, placement) = (view.model, &view.cluster.placement);
+        let (model, placement) = (view.model, view.scheduler.cache());
         let prices: Vec<f64> = model.cluster.offerings().map(|(_, offering)| model.price_of(offering)).collect();
         let groups = (0..).map(GroupId).zip(&model.cluster.node_groups);
         let mut order: Vec<_> =

@@ -5,7 +5,7 @@
 
 use crate::engine::cluster::node::{Instance, Node, Ready};
 use crate::engine::cluster::pod::PodObjectState;
-use crate::engine::controllers::state::Controllers;
+use crate::engine::controllers::budget_view::BudgetView;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::node_autoscaling::instance_size::InstanceSize;
 use crate::engine::node_autoscaling::karpenter::node_claim::NodeClaim;
@@ -93,14 +93,14 @@ impl Karpenter {
     pub(super) fn plan_provisioning(
         &self,
         snapshot: &mut ClusterSnapshot<'_>,
-        controllers: &Controllers,
+        pdbs: BudgetView<'_>,
         now: SimTime,
     ) -> ProvisioningPlan {
         let view = snapshot.view();
         let pending = view.pending_pods(now, SimDuration::ZERO);
         let mut pods: Vec<_> =
             pending.into_iter().map(|pods| PodGroupAssignment::new(PodSource::Pending, pods)).collect();
-        pods.extend(reschedulable_pods(view, controllers, now, &self.disrupting_nodes(), PodSource::DeletingNode));
+        pods.extend(reschedulable_pods(view, pdbs, now, &self.disrupting_nodes(), PodSource::DeletingNode));
         let avoided_zone = self.avoided_zone(view);
         self.plan_nodes_for(snapshot, pods, self.domain_tie_breaker(now), &|pool| {
             self.available_options(pool, avoided_zone, now)
@@ -149,7 +149,7 @@ impl Karpenter {
                 in_flight.push((id, node.pods().iter().map(|pod| view.cluster.pods[pod.index()].deployment).collect()));
             }
         }
-        let placement = &view.cluster.placement;
+        let placement = view.scheduler.cache();
         let is_usable = |node: &NodeId| placement.has_node_object(*node) && states[node.index()] != NodeState::InFlight;
         let initialized = view.nodes().map(|(id, _)| id).filter(is_usable);
         let nodes = NodeList::new(placement, initialized.chain(in_flight.iter().map(|(node, _)| *node)));
@@ -196,7 +196,7 @@ pub(super) fn is_initialized(node: &Node) -> bool {
 /// pod is recreated.
 pub(super) fn reschedulable_pods(
     view: ClusterView<'_>,
-    controllers: &Controllers,
+    pdbs: BudgetView<'_>,
     now: SimTime,
     nodes: &[NodeId],
     source: PodSource,
@@ -205,7 +205,7 @@ pub(super) fn reschedulable_pods(
         let state = &view.cluster.pods[pod.index()];
         let is_never_evictable = || {
             view.has_active_do_not_disrupt(*pod, now)
-                || view.pdbs(controllers).is_never_evictable(state.deployment) && !view.tolerates_disrupted_taint(state)
+                || pdbs.is_never_evictable(state.deployment) && !view.tolerates_disrupted_taint(state)
         };
         let awaits_recreation = state.object() == PodObjectState::Terminating
             && view.cluster.stateful_set_index(state.deployment).is_some();

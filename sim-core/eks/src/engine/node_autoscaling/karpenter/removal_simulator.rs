@@ -4,7 +4,7 @@
 //!
 //! Left out: pending pods, which upstream places in the same simulation. Consolidation waits for them instead.
 
-use crate::engine::controllers::state::Controllers;
+use crate::engine::controllers::budget_view::BudgetView;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
 use crate::engine::node_autoscaling::karpenter::node_claim::{NodeClaim, ReplacedNode};
 use crate::engine::node_autoscaling::karpenter::provisioning::{assigned_nodes, reschedulable_pods};
@@ -21,7 +21,7 @@ use sim_kernel::SimTime;
 pub(super) struct RemovalSimulator<'a, 'c> {
     karpenter: &'a Karpenter,
     snapshot: &'a mut ClusterSnapshot<'c>,
-    controllers: &'a Controllers,
+    pdbs: BudgetView<'a>,
     capacity: SchedulingCapacity<'a>,
     pods_from_deleting_nodes: Vec<PodGroupAssignment>,
     now: SimTime,
@@ -36,12 +36,12 @@ impl Karpenter {
     pub(super) fn simulate_removals<'c, T>(
         &self,
         snapshot: &mut ClusterSnapshot<'c>,
-        controllers: &Controllers,
+        pdbs: BudgetView<'_>,
         now: SimTime,
         simulate: impl FnOnce(&mut RemovalSimulator<'_, 'c>) -> T,
     ) -> T {
         let mut moved =
-            reschedulable_pods(snapshot.view(), controllers, now, &self.disrupting_nodes(), PodSource::DeletingNode);
+            reschedulable_pods(snapshot.view(), pdbs, now, &self.disrupting_nodes(), PodSource::DeletingNode);
         let avoided_zone = self.avoided_zone(snapshot.view());
         let available_options = |pool: &_| self.available_options(pool, avoided_zone, now);
         snapshot.simulate_and_revert(|snapshot| {
@@ -57,7 +57,7 @@ impl Karpenter {
             simulate(&mut RemovalSimulator {
                 karpenter: self,
                 snapshot,
-                controllers,
+                pdbs,
                 capacity,
                 pods_from_deleting_nodes: moved,
                 now,
@@ -126,7 +126,7 @@ impl RemovalSimulator<'_, '_> {
             return None;
         }
         let view = self.snapshot.view();
-        let mut pods = reschedulable_pods(view, self.controllers, self.now, nodes, PodSource::DisruptionCandidate);
+        let mut pods = reschedulable_pods(view, self.pdbs, self.now, nodes, PodSource::DisruptionCandidate);
         pods.extend(self.karpenter.placeholder_pods(view));
         let mut usage = self.capacity.pool_usage.clone();
         for node in nodes.iter().map(|node| &view.cluster.nodes[node.index()]) {

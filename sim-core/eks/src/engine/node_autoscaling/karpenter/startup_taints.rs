@@ -4,6 +4,7 @@
 //! Source: `kubernetes-sigs/karpenter pkg/controllers/state/statenode.go`, `Taints`.
 
 use crate::engine::cluster::ClusterState;
+use crate::engine::scheduler::state::Scheduler;
 use crate::ids::NodeId;
 use crate::model::Model;
 use crate::objects::StartupTaint;
@@ -13,32 +14,42 @@ fn startup_taints_of<'m>(model: &'m Model, cluster: &ClusterState, node: NodeId)
 }
 
 /// Gives a new node the startup taints of its NodePool.
-pub(super) fn add_to_node(model: &Model, cluster: &mut ClusterState, node: NodeId) {
+pub(super) fn add_to_node(model: &Model, cluster: &mut ClusterState, scheduler: &mut Scheduler, node: NodeId) {
     for startup in startup_taints_of(model, cluster, node) {
-        cluster.placement.taint(node, startup.taint.clone());
+        scheduler.cache_mut().taint(node, startup.taint.clone());
         cluster.nodes[node.index()].has_startup_taints = true;
     }
 }
 
 /// Removes each startup taint from a node once the pods of the taint's DaemonSets (`removed_by`) are Ready. Returns
 /// whether any taint was removed.
-pub(super) fn remove_if_daemons_ready(model: &Model, cluster: &mut ClusterState, node: NodeId) -> bool {
+pub(super) fn remove_if_daemons_ready(
+    model: &Model,
+    cluster: &mut ClusterState,
+    scheduler: &mut Scheduler,
+    node: NodeId,
+) -> bool {
     let mut has_removed = false;
     for startup in startup_taints_of(model, cluster, node) {
-        if cluster.placement.has_taint(node, &startup.taint)
+        if scheduler.cache().has_taint(node, &startup.taint)
             && are_responsible_daemons_ready(model, cluster, node, startup)
         {
-            cluster.placement.untaint(node, &startup.taint);
+            scheduler.cache_mut().untaint(node, &startup.taint);
             has_removed = true;
         }
     }
-    cluster.nodes[node.index()].has_startup_taints = first_remaining(model, cluster, node).is_some();
+    cluster.nodes[node.index()].has_startup_taints = first_remaining(model, cluster, scheduler, node).is_some();
     has_removed
 }
 
 /// Returns the first of the startup taints that a node still has.
-pub(super) fn first_remaining<'m>(model: &'m Model, cluster: &ClusterState, node: NodeId) -> Option<&'m StartupTaint> {
-    startup_taints_of(model, cluster, node).iter().find(|startup| cluster.placement.has_taint(node, &startup.taint))
+pub(super) fn first_remaining<'m>(
+    model: &'m Model,
+    cluster: &ClusterState,
+    scheduler: &Scheduler,
+    node: NodeId,
+) -> Option<&'m StartupTaint> {
+    startup_taints_of(model, cluster, node).iter().find(|startup| scheduler.cache().has_taint(node, &startup.taint))
 }
 
 fn are_responsible_daemons_ready(model: &Model, cluster: &ClusterState, node: NodeId, startup: &StartupTaint) -> bool {

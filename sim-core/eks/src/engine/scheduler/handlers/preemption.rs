@@ -23,7 +23,7 @@ impl World {
     /// Sets the priority of the pods that a workload creates from now on.
     pub(crate) fn set_workload_priority(&mut self, now: SimTime, workload: WorkloadId, priority: i32) {
         self.faults.priority_changes.push((now, workload, priority));
-        self.cluster.lowest_pod_priority = self.cluster.lowest_pod_priority.min(priority);
+        self.scheduler.lowest_pod_priority = self.scheduler.lowest_pod_priority.min(priority);
     }
 
     /// Nominates a pod for the candidate's node, and deletes the victims.
@@ -34,9 +34,9 @@ impl World {
         for &victim in &candidate.victims {
             let state = &self.cluster.pods[victim.index()];
             if state.is_active() && !state.is_being_deleted {
-                self.cluster.metrics.on_pod_preempted();
+                self.metrics.cluster_mut().on_pod_preempted();
                 self.cluster.pods[victim.index()].is_preempted_without_fault =
-                    self.cluster.metrics.is_shortfall_unrelated(self.cluster.pods[pod.index()].deployment);
+                    self.metrics.cluster().is_shortfall_unrelated(self.cluster.pods[pod.index()].deployment);
                 self.request_pod_deletion(now, victim, Controller::Scheduler, cause, calendar);
             }
         }

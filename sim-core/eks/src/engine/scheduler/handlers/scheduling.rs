@@ -33,7 +33,7 @@ impl World {
         let phase =
             LeaderTimer::SchedulerQueueFlush.first_tick_time(&self.model, self.key, now, flush_period, generation);
         let pops_backoff = self.model.parameters.scheduler.pops_backoff.holds(self.api.fleet.at(server).kind.minor, 33);
-        self.cluster.scheduling_queue.reset_for_new_leader(phase, pops_backoff);
+        self.scheduler.queue.reset_for_new_leader(phase, pops_backoff);
         for index in 0..self.cluster.pods.len() {
             let pod = PodId(index as u32);
             if self.cluster.pods[index].object() == PodObjectState::Pending
@@ -78,8 +78,8 @@ impl World {
     /// Adds a pod to the active queue, unless it is gated.
     fn enqueue_for_scheduling(&mut self, now: SimTime, pod: PodId) {
         match self.cluster.pods[pod.index()].is_gated {
-            true => self.cluster.scheduling_queue.gate(pod, true),
-            false => self.cluster.scheduling_queue.push(
+            true => self.scheduler.queue.gate(pod, true),
+            false => self.scheduler.queue.push(
                 now,
                 pod,
                 self.faults.pod_priority(&self.model, &self.cluster.pods[pod.index()]),
@@ -89,7 +89,7 @@ impl World {
 
     /// Assigns a new pod its Fargate profile, shared volume and scheduling gate, if the pod's workload has them.
     pub(crate) fn initialize_new_pod(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
-        self.cluster.fargate.assign_profile(&mut self.cluster.pods[pod.index()]);
+        self.fargate.launcher().assign_profile(&mut self.cluster.pods[pod.index()]);
         let state = &mut self.cluster.pods[pod.index()];
         self.cluster.volumes.claim_shared_volume(state.deployment, pod);
         let spec = self.model.deployments.get(state.deployment.index());
@@ -122,7 +122,7 @@ impl World {
     /// Removes a pod from the queue's gated pods.
     fn forget_gated_pod(&mut self, pod: PodId) {
         if self.cluster.pods[pod.index()].is_gated {
-            self.cluster.scheduling_queue.gate(pod, false);
+            self.scheduler.queue.gate(pod, false);
         }
     }
 
@@ -143,7 +143,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         if self.leader(SCHEDULER).is_some() {
-            let flush_at = self.cluster.scheduling_queue.move_all_to_active_or_backoff(now, change);
+            let flush_at = self.scheduler.queue.move_all_to_active_or_backoff(now, change);
             self.schedule_queue_flush(flush_at, calendar);
             self.schedule_next_pod(now, calendar);
         }
@@ -168,7 +168,7 @@ impl World {
         }
         // Flush the queues whichever timer has fired. If both timers are due at the same instant, the result then does
         // not depend on their order.
-        let flush_at = self.cluster.scheduling_queue.flush_if_due(now);
+        let flush_at = self.scheduler.queue.flush_if_due(now);
         self.schedule_queue_flush(flush_at, calendar);
         if timer == SchedulerTimer::Next {
             self.finish_scheduling_cycle(now, calendar);
@@ -179,33 +179,33 @@ impl World {
     /// Starts the next pod's cycle, unless one is in progress.
     fn schedule_next_pod(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(SCHEDULER) else { return };
-        while let Some(queued) = self.cluster.scheduling_queue.pop(now) {
+        while let Some(queued) = self.scheduler.queue.pop(now) {
             let state = &self.cluster.pods[queued.pod.index()];
             if state.object() != PodObjectState::Pending || state.node.is_some() {
-                self.cluster.scheduling_queue.finish_cycle(); // The pod was deleted while it was queued.
+                self.scheduler.queue.finish_cycle(); // The pod was deleted while it was queued.
                 continue;
             }
             let time = self.scheduler_context().run_cycle(queued.pod);
-            self.cluster.scheduling_queue.add_busy_time(time);
+            self.scheduler.queue.add_busy_time(time);
             calendar.schedule(now + time, Event::Scheduler(generation, SchedulerTimer::Next));
         }
     }
 
     fn finish_scheduling_cycle(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let queued = self.cluster.scheduling_queue.finish_cycle().expect("a cycle is in progress");
+        let queued = self.scheduler.queue.finish_cycle().expect("a cycle is in progress");
         let pod = queued.pod;
         let state = &self.cluster.pods[pod.index()];
         let workload = state.deployment;
         if state.object() != PodObjectState::Pending || state.node.is_some() {
             return; // The pod was deleted during its cycle.
         }
-        let Some(node) = self.cluster.scheduling_cycle_result.node else {
-            let reasons = self.cluster.placement.requeue_events(workload);
-            let flush_at = self.cluster.scheduling_queue.add_unschedulable(now, queued, reasons);
+        let Some(node) = self.scheduler.cycle_result.node else {
+            let reasons = self.scheduler.cache.requeue_events(workload);
+            let flush_at = self.scheduler.queue.add_unschedulable(now, queued, reasons);
             self.schedule_queue_flush(flush_at, calendar);
             self.on_scheduling_failed(now, pod, workload, calendar);
             self.track_scheduling_failure(now, pod);
-            if let Some(candidate) = self.cluster.preemption_candidate.take() {
+            if let Some(candidate) = self.scheduler.preemption_candidate.take() {
                 self.preempt(now, pod, &candidate, calendar);
             }
             return;
@@ -218,7 +218,7 @@ impl World {
         if !self.wait_for_volume_provisioning(now, pod, node, calendar) {
             self.queue_controller_request(now, ApiOp::BindPod(pod, node), cause, calendar);
         }
-        let flush_at = self.cluster.scheduling_queue.move_all_to_active_or_backoff(now, UnschedulableReasons::PODS);
+        let flush_at = self.scheduler.queue.move_all_to_active_or_backoff(now, UnschedulableReasons::PODS);
         self.schedule_queue_flush(flush_at, calendar);
     }
 
@@ -232,8 +232,8 @@ impl World {
         let kind = if volume_zone.is_some() { EventKind::PodBoundToZone } else { EventKind::PodNoRoom };
         let message = || {
             let reason = match owner {
-                Owner::DaemonSet(node) => self.cluster.placement.failed_scheduling_message_for_node(key, node),
-                _ => self.cluster.placement.failed_scheduling_message(key, volume_zone),
+                Owner::DaemonSet(node) => self.scheduler.cache.failed_scheduling_message_for_node(key, node),
+                _ => self.scheduler.cache.failed_scheduling_message(key, volume_zone),
             };
             let context = match volume_zone {
                 Some(zone) => format!(" (its volume is in {})", self.model.cluster.zones[zone.index()].name),
@@ -266,7 +266,7 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         if state.object() == PodObjectState::Pending && state.node == Some(node) && self.leader(SCHEDULER).is_some() {
             self.forget_assumed_pod(now, pod);
-            let flush_at = self.cluster.scheduling_queue.back_off(
+            let flush_at = self.scheduler.queue.back_off(
                 now,
                 pod,
                 self.faults.pod_priority(&self.model, &self.cluster.pods[pod.index()]),
@@ -279,7 +279,7 @@ impl World {
     pub(crate) fn forget_assumed_pod(&mut self, now: SimTime, pod: PodId) {
         let state = &mut self.cluster.pods[pod.index()];
         if let Some(node) = state.node.take() {
-            self.cluster.placement.mark_terminating(PodKey::of(state), node);
+            self.scheduler.cache.mark_terminating(PodKey::of(state), node);
             self.release_pod_resources(now, pod, node);
         }
     }
@@ -297,7 +297,9 @@ impl World {
             model: &self.model,
             key: self.key,
             cluster: &mut self.cluster,
+            scheduler: &mut self.scheduler,
             controllers: &self.controllers,
+            metrics: &self.metrics,
             faults: &self.faults,
         }
     }

@@ -58,7 +58,7 @@ impl World {
 
     fn is_excluded_from_load_balancers(&self, node: NodeId) -> bool {
         let group = &self.model.cluster.node_groups[self.cluster.nodes[node.index()].group.index()];
-        let observed = self.cluster.placement.observed_node_index(node).map(|index| &self.model.objects.nodes[index]);
+        let observed = self.scheduler.cache().observed_node_index(node).map(|index| &self.model.objects.nodes[index]);
         group.labels.contains_key(EXCLUDE_FROM_LOAD_BALANCERS_LABEL)
             || observed.is_some_and(|node| node.labels.contains_key(EXCLUDE_FROM_LOAD_BALANCERS_LABEL))
     }
@@ -76,7 +76,7 @@ impl World {
             states.push(link_state_within_zone(&self.faults, zone));
             states.extend((0..zone.0).map(|other| link_state_between_zones(&self.zones, Some(ZoneId(other)), zone)));
         }
-        let away = self.cluster.zonal_shift.away_from().filter(|_| self.model.parameters.elb.zonal_shift);
+        let away = self.network.zonal_shift().away_from().filter(|_| self.model.parameters.elb.zonal_shift);
         states.push(Change::ZonalShift(away.map(|zone| sim_traffic::ZoneId(zone.0))));
         let time = self.zones.mean(ZoneId(0), ZoneId(1)) * 2 + self.dns_delay_and_loss().delay;
         states.push(Change::Dns { loss: self.current_dns_query_outcome().lost_by_replicas, time });

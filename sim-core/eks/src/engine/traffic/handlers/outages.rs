@@ -20,14 +20,14 @@ impl World {
             return;
         }
         self.sync_infrastructure_to_traffic(now);
-        if let Some(end) = self.cluster.service_graph.next_failover_end(now) {
+        if let Some(end) = self.metrics.service_graph().next_failover_end(now) {
             calendar.schedule(end, Event::StoreFailoverEnds);
         }
     }
 
     /// Returns why the pods of an entry of `traffic.servers` fail all requests that reach them, if they do.
     pub(super) fn outage_of_server(&self, now: SimTime, kind: TrafficKind, server: usize) -> Option<Cause> {
-        let (services, traffic) = (&self.cluster.service_graph, &self.traffic[kind]);
+        let (services, traffic) = (self.metrics.service_graph(), &self.traffic[kind]);
         let workload = traffic.model.traffic.servers[server].deployment;
         if services.lacks_quorum_or_primary(now, workload) {
             return Some(Cause::Application);

@@ -141,7 +141,7 @@ impl World {
         for &backend in &traffic.backends[server] {
             let workload = traffic.model.traffic.servers[backend].deployment;
             let slowdowns = self.faults.with_target(Target::Workload(workload));
-            latest = latest.max(self.cluster.cpu_loads[workload].story).max(slowdowns.filter_map(|it| it.cause).max());
+            latest = latest.max(self.kubelets.cpu_load_cause(workload)).max(slowdowns.filter_map(|it| it.cause).max());
             for (pod, entry) in traffic.pods.iter().filter(|(_, entry)| entry.server_index == backend) {
                 let host = &self.cluster.nodes[entry.node.index()];
                 if !host.is_running() {

@@ -167,7 +167,7 @@ impl World {
                 let event =
                     self.metrics.timeline.record(at, Weight::Turn, None, EventKind::TrafficSurge, index as u64, text);
                 for backend in self.traffic.stated.iter().flat_map(|traffic| &traffic.backends[source.server]) {
-                    self.cluster.cpu_loads[self.model.traffic.servers[*backend].deployment].story = event;
+                    self.kubelets.set_cpu_load_cause(self.model.traffic.servers[*backend].deployment, event);
                 }
                 self.faults.latest_cause = event;
                 self.freeze_baseline_bill(now);

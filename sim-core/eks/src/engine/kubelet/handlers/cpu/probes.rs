@@ -56,7 +56,7 @@ impl World {
         kind: EventKind,
         description: &str,
     ) -> crate::cause::Cause {
-        let cause = self.cluster.cpu_loads[workload.index()].story.max(self.faults.latest_cause);
+        let cause = self.kubelets.cpu_loads[workload.index()].story.max(self.faults.latest_cause);
         let text = || format!("{} pod fails its {description}", self.model.workload_name(workload.index()));
         self.metrics.timeline.record(now, Weight::Step, cause, kind, workload, text)
     }

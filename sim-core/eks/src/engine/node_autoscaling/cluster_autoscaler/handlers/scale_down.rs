@@ -12,6 +12,7 @@
 use crate::api_op::ApiOp;
 use crate::engine::cluster::node::Instance;
 use crate::engine::cluster::pod::PodObjectState;
+use crate::engine::controllers::budget_view::BudgetView;
 use crate::engine::event::steps::ClusterAutoscalerStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::InvolvedObjects;
@@ -36,8 +37,10 @@ impl World {
         if !self.model.objects.node_autoscaling.cluster_autoscaler.scale_down {
             return;
         }
-        let mut snapshot = ClusterSnapshot::new(&self.model, &mut self.cluster);
-        let Some(plan) = self.cluster_autoscaler.plan_scale_down(&mut snapshot, &self.controllers, now) else { return };
+        let mut snapshot =
+            ClusterSnapshot::new(&self.model, &self.cluster, &mut self.scheduler, &self.ec2, &self.node_autoscaler);
+        let pdbs = BudgetView::new(&self.model, &self.cluster, &self.controllers, &self.metrics);
+        let Some(plan) = self.cluster_autoscaler.plan_scale_down(&mut snapshot, pdbs, now) else { return };
         let (mut started, mut drains) = (0, 0);
         for unneeded in plan.nodes {
             let is_within_limits = started < plan.max_removals && (unneeded.is_empty || drains < plan.drain_limit);
@@ -191,7 +194,7 @@ impl World {
     /// size in the meantime.
     fn complete_node_removal(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (group, zone) = (self.cluster.nodes[node.index()].group, self.cluster.zone_of(node));
-        let desired = self.cluster.node_groups[group.index()].desired_size();
+        let desired = self.ec2.node_groups()[group.index()].desired_size();
         if desired <= min_size(self.cluster_view(), group.index()) {
             return self.cancel_node_removal(now, node, "its node group is at its minimum size", calendar);
         }
@@ -200,7 +203,7 @@ impl World {
         let message = || format!("Cluster Autoscaler terminates an unneeded instance in {name}");
         let event = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::InstanceUnneeded, zone, message);
         self.cluster.nodes[node.index()].story = event.or(cause);
-        self.cluster.node_scaling_metrics.on_node_removed();
+        self.metrics.node_scaling_mut().on_node_removed();
         self.cluster_autoscaler.scale_in.finish_removal(now, node);
         self.terminate_and_decrement_desired_size(now, node, calendar);
     }
@@ -208,9 +211,9 @@ impl World {
     /// Terminates an instance and decrements its group's desired size, so that the Auto Scaling group launches no
     /// replacement.
     pub(super) fn terminate_and_decrement_desired_size(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let state = &mut self.cluster.node_groups[self.cluster.nodes[node.index()].group.index()];
-        state.set_desired_size(state.desired_size() - 1);
-        self.cluster.stop_counting_instance(node);
+        let group = self.cluster.nodes[node.index()].group;
+        self.ec2.set_desired_size(group, self.ec2.node_groups()[group.index()].desired_size() - 1);
+        self.ec2.stop_counting_instance(&self.cluster.nodes[node.index()]);
         self.cluster.nodes[node.index()].cordon();
         self.terminate_instance(now, node, calendar);
     }

@@ -44,7 +44,9 @@ impl World {
         match step {
             ClusterAutoscalerStep::Scans if self.cluster_autoscaler.scan_loop.is_due(now) => {
                 self.run_autoscaler_scan(now, calendar);
-                let next = self.cluster_autoscaler.plan_next_scan(ClusterView::new(&self.model, &self.cluster), now);
+                let view =
+                    ClusterView::new(&self.model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler);
+                let next = self.cluster_autoscaler.plan_next_scan(view, now);
                 calendar.schedule(next, Event::ClusterAutoscaler(ClusterAutoscalerStep::Scans));
             }
             ClusterAutoscalerStep::Scans => {} // This event is stale: the scan was rescheduled to an earlier time.
@@ -54,7 +56,7 @@ impl World {
                 self.handle_node_removal_step(now, step, node, calendar);
             }
             ClusterAutoscalerStep::SizeSet(group, size) => {
-                let cause = self.cluster.node_groups[group.index()].story;
+                let cause = self.ec2.node_groups()[group.index()].story;
                 self.set_desired_size(now, group, size, cause, calendar);
             }
         }
@@ -63,11 +65,12 @@ impl World {
     /// Runs one iteration of the main loop, like upstream's `RunOnce`.
     fn run_autoscaler_scan(&mut self, now: SimTime, calendar: &mut Calendar) {
         let scan = self.cluster_autoscaler.next_scan_number();
-        self.cluster.node_autoscaler.prune_unschedulable_pods(&self.cluster.pods);
+        self.node_autoscaler.prune_unschedulable_pods(&self.cluster.pods);
         if !self.check_autoscaler_can_scale(now, Scaler::ClusterAutoscaler) {
             return;
         }
-        self.cluster_autoscaler.cache_templates(ClusterView::new(&self.model, &self.cluster));
+        let view = ClusterView::new(&self.model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler);
+        self.cluster_autoscaler.cache_templates(view);
         let mut readiness = self.update_node_group_states(now);
         if readiness.iter().any(|group| group.long_unregistered > 0) {
             self.remove_unregistered_instances(now, calendar);
@@ -80,10 +83,13 @@ impl World {
             self.metrics.timeline.record(now, Weight::Turn, None, EventKind::AutoscalerUnhealthy, (), message);
             return self.cluster_autoscaler.scale_in.update_unneeded_nodes(now, &[]);
         }
-        self.cluster_autoscaler.cancel_failed_launches(&self.model, &mut self.cluster, now);
+        let view = ClusterView::new(&self.model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler);
+        for group in self.cluster_autoscaler.cancel_failed_launches(view, now) {
+            self.ec2.set_desired_size(group, self.ec2.node_groups()[group.index()].instance_count());
+        }
         let pending = pods_to_scale_up_for(self.cluster_view(), now);
         if pending.is_empty() {
-            self.cluster.node_scaling_metrics.set_limit_active(now, ScaleUpLimit::Size, false);
+            self.metrics.node_scaling_mut().set_limit_active(now, ScaleUpLimit::Size, false);
         }
         let is_scaling_up = !pending.is_empty() && self.try_scale_up(now, scan, &readiness, pending, calendar);
         if !is_scaling_up {
@@ -95,7 +101,7 @@ impl World {
     fn remove_unregistered_instances(&mut self, now: SimTime, calendar: &mut Calendar) {
         for node in long_unregistered_nodes(self.cluster_view(), now) {
             let group = self.cluster.nodes[node.index()].group;
-            let state = &self.cluster.node_groups[group.index()];
+            let state = &self.ec2.node_groups()[group.index()];
             // An earlier termination may have made the group scale in, and remove this instance itself.
             let is_counted = self.cluster.nodes[node.index()].counts_toward_group();
             if is_counted && state.desired_size() > min_size(self.cluster_view(), group.index()) {
@@ -123,25 +129,22 @@ impl World {
 
     /// Detects failed and timed-out scale-ups, and returns the node counts of each group.
     fn update_node_group_states(&mut self, now: SimTime) -> Vec<Readiness> {
-        for group in self.cluster_autoscaler.refresh_auto_scaling_groups(
-            ClusterView::new(&self.model, &self.cluster),
-            self.key,
-            now,
-        ) {
+        let view = ClusterView::new(&self.model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler);
+        for group in self.cluster_autoscaler.refresh_auto_scaling_groups(view, self.key, now) {
             let (cause, name) =
-                (self.cluster.node_groups[group.index()].story, &self.model.cluster.node_groups[group.index()].name);
+                (self.ec2.node_groups()[group.index()].story, &self.model.cluster.node_groups[group.index()].name);
             let message =
                 || format!("Cluster Autoscaler backs off node group {name}: EC2 failed to launch its instances");
             let subject = InvolvedObjects::from(group);
             let event =
                 self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::AutoscalerRefused, subject, message);
-            self.cluster.node_groups[group.index()].story = event.or(cause);
+            self.ec2.set_scaling_cause(group, event.or(cause));
         }
-        let view = ClusterView::new(&self.model, &self.cluster);
+        let view = ClusterView::new(&self.model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler);
         let readiness = count_nodes_by_readiness(view, now);
         for group in self.cluster_autoscaler.update_scale_up_requests(view, now, &readiness) {
             let (cause, name) =
-                (self.cluster.node_groups[group.index()].story, &self.model.cluster.node_groups[group.index()].name);
+                (self.ec2.node_groups()[group.index()].story, &self.model.cluster.node_groups[group.index()].name);
             let message = || format!("Cluster Autoscaler's scale-up of node group {name} times out (ScaleUpTimedOut)");
             self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::AutoscalerGivesUp, group, message);
         }
@@ -159,7 +162,8 @@ impl World {
         calendar: &mut Calendar,
     ) -> bool {
         let (pods, mut draw) = (count_pods(&pending), self.key.draw(EXPANDER_STREAM, 0, scan));
-        let mut snapshot = ClusterSnapshot::new(&self.model, &mut self.cluster);
+        let mut snapshot =
+            ClusterSnapshot::new(&self.model, &self.cluster, &mut self.scheduler, &self.ec2, &self.node_autoscaler);
         let plan = self.cluster_autoscaler.plan_scale_up(&mut snapshot, now, readiness, pending, &mut draw);
         let (cause, timeline) = (snapshot.view().unschedulable_cause(), &mut self.metrics.timeline);
         if plan.relies_on_failed_launches {
@@ -172,14 +176,14 @@ impl World {
         }
         match plan.decision {
             ScaleUpDecision::NotNeeded => {
-                self.cluster.node_scaling_metrics.set_limit_active(now, ScaleUpLimit::Size, false);
+                self.metrics.node_scaling_mut().set_limit_active(now, ScaleUpLimit::Size, false);
                 false
             }
             ScaleUpDecision::WaitForMorePods => true,
             ScaleUpDecision::Expand { nodes, schedulable_pods: helped } => {
                 let cause = record_unschedulable_pods_found(timeline, now, cause, pods, plan.pods_needing_new_nodes);
-                self.cluster.node_scaling_metrics.set_limit_active(now, ScaleUpLimit::Size, false);
-                mark_node_requested_for_pods(&mut self.cluster, now, &helped);
+                self.metrics.node_scaling_mut().set_limit_active(now, ScaleUpLimit::Size, false);
+                mark_node_requested_for_pods(&mut self.node_autoscaler, &self.cluster, &mut self.metrics, now, &helped);
                 for increase in nodes {
                     self.increase_group_size(now, scan, increase, count_pods(&helped), cause, calendar);
                 }
@@ -187,8 +191,9 @@ impl World {
             }
             ScaleUpDecision::NoOptions { is_at_maximum_size } => {
                 let cause = record_unschedulable_pods_found(timeline, now, cause, pods, plan.pods_needing_new_nodes);
-                self.cluster.node_scaling_metrics.set_limit_active(now, ScaleUpLimit::Size, is_at_maximum_size);
-                let message = || match describe_reached_limits(ClusterView::new(&self.model, &self.cluster)) {
+                self.metrics.node_scaling_mut().set_limit_active(now, ScaleUpLimit::Size, is_at_maximum_size);
+                let view = snapshot.view();
+                let message = || match describe_reached_limits(view) {
                     Some(limits) if is_at_maximum_size => {
                         format!("the cluster has reached the Cluster Autoscaler's limit ({limits})")
                     }
@@ -196,7 +201,7 @@ impl World {
                           backoff or does not fit them"
                         .to_owned(),
                 };
-                timeline.record(now, Weight::Step, cause, EventKind::AutoscalerCannot, (), message);
+                self.metrics.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerCannot, (), message);
                 false
             }
         }
@@ -212,7 +217,7 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        let state = &self.cluster.node_groups[group.index()];
+        let state = &self.ec2.node_groups()[group.index()];
         let (from, size) = (state.desired_size(), state.desired_size() + added);
         let name = &self.model.cluster.node_groups[group.index()].name;
         let subject = InvolvedObjects::from(group).with_dedup_key(scan);
@@ -220,7 +225,7 @@ impl World {
         let message = || format!("Cluster Autoscaler scales up {name} from {from} to {nodes} for {pods}");
         let event =
             self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::AutoscalerDecides, subject, message);
-        self.cluster.node_groups[group.index()].story = event.or(cause);
+        self.ec2.set_scaling_cause(group, event.or(cause));
         self.cluster_autoscaler.register_scale_up(now, group, added);
         let distribution = &self.model.parameters.cluster_autoscaler.cloud_call_time;
         let response_at =

@@ -13,6 +13,7 @@ use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::node::Instance;
 use crate::engine::cluster::pod::Pod;
+use crate::engine::controllers::budget_view::BudgetView;
 use crate::engine::event::steps::KarpenterStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::node_autoscaling::autoscaler::Scaler;
@@ -39,11 +40,11 @@ impl World {
         if self.karpenter.pending_consolidation.is_some() {
             return;
         }
-        self.cluster.node_autoscaler.prune_unschedulable_pods(&self.cluster.pods);
+        self.node_autoscaler.prune_unschedulable_pods(&self.cluster.pods);
         let has_pending_pods = self.karpenter.has_pods_to_provision(self.cluster_view(), now);
         self.refresh_consolidation_exclusions(now);
         if !has_pending_pods
-            && let Some(command) = self.karpenter.plan_empty_node_removal(self.cluster_view(), &self.controllers)
+            && let Some(command) = self.karpenter.plan_empty_node_removal(self.cluster_view(), self.budget_view())
         {
             return schedule_validation(&mut self.karpenter, &self.model, now, command, calendar);
         }
@@ -53,13 +54,11 @@ impl World {
             return;
         }
         let priority_of = |pod: &Pod| self.faults.pod_priority(&self.model, pod);
-        let candidates = self.karpenter.consolidation_candidates(self.cluster_view(), &self.controllers, priority_of);
-        let plan = self.karpenter.plan_consolidation(
-            &mut ClusterSnapshot::new(&self.model, &mut self.cluster),
-            &self.controllers,
-            now,
-            &candidates,
-        );
+        let candidates = self.karpenter.consolidation_candidates(self.cluster_view(), self.budget_view(), priority_of);
+        let mut snapshot =
+            ClusterSnapshot::new(&self.model, &self.cluster, &mut self.scheduler, &self.ec2, &self.node_autoscaler);
+        let pdbs = BudgetView::new(&self.model, &self.cluster, &self.controllers, &self.metrics);
+        let plan = self.karpenter.plan_consolidation(&mut snapshot, pdbs, now, &candidates);
         for rejection in &plan.rejections {
             self.record_rejected_consolidation(now, rejection);
         }
@@ -79,8 +78,10 @@ impl World {
     }
 
     fn refresh_consolidation_exclusions(&mut self, now: SimTime) {
-        let mut snapshot = ClusterSnapshot::new(&self.model, &mut self.cluster);
-        self.karpenter.update_consolidation_exclusions(&mut snapshot, &self.controllers, now);
+        let mut snapshot =
+            ClusterSnapshot::new(&self.model, &self.cluster, &mut self.scheduler, &self.ec2, &self.node_autoscaler);
+        let pdbs = BudgetView::new(&self.model, &self.cluster, &self.controllers, &self.metrics);
+        self.karpenter.update_consolidation_exclusions(&mut snapshot, pdbs, now);
     }
 
     /// Records the first rejected consolidation of each node on the timeline.
@@ -114,7 +115,7 @@ impl World {
         self.refresh_consolidation_exclusions(now);
         match command.reason {
             Reason::Empty => {
-                let valid = self.karpenter.validate_empty_nodes(self.cluster_view(), &self.controllers, command.nodes);
+                let valid = self.karpenter.validate_empty_nodes(self.cluster_view(), self.budget_view(), command.nodes);
                 if valid.is_empty() {
                     return;
                 }
@@ -123,8 +124,15 @@ impl World {
                 }
             }
             Reason::Underutilized => {
-                let mut snapshot = ClusterSnapshot::new(&self.model, &mut self.cluster);
-                if !self.karpenter.is_consolidation_still_valid(&mut snapshot, &self.controllers, now, &command) {
+                let mut snapshot = ClusterSnapshot::new(
+                    &self.model,
+                    &self.cluster,
+                    &mut self.scheduler,
+                    &self.ec2,
+                    &self.node_autoscaler,
+                );
+                let pdbs = BudgetView::new(&self.model, &self.cluster, &self.controllers, &self.metrics);
+                if !self.karpenter.is_consolidation_still_valid(&mut snapshot, pdbs, now, &command) {
                     return;
                 }
                 let kind = match command.replacement {

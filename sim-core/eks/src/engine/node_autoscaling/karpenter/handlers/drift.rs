@@ -9,6 +9,7 @@
 //! Left out: changes to a NodePool's requirements, which make only some of its nodes drift.
 
 use crate::cause::Cause;
+use crate::engine::controllers::budget_view::BudgetView;
 use crate::engine::event::steps::KarpenterStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::node_autoscaling::simulation::ClusterSnapshot;
@@ -53,7 +54,7 @@ impl World {
         );
         self.karpenter.newest_ami = (minor, event.or(cause));
         self.karpenter.drifted.extend(old);
-        self.karpenter.update_kubelet_versions(&self.model, &mut self.cluster);
+        self.karpenter.update_kubelet_versions(&self.model, &self.cluster, &mut self.ec2);
     }
 
     /// Replaces as many drifted nodes as the disruption budgets allow.
@@ -68,8 +69,10 @@ impl World {
             if budgets[group.index()] == 0 {
                 continue;
             }
-            let mut snapshot = ClusterSnapshot::new(&self.model, &mut self.cluster);
-            if let Some(claims) = self.karpenter.plan_drift_replacement(&mut snapshot, &self.controllers, now, node) {
+            let mut snapshot =
+                ClusterSnapshot::new(&self.model, &self.cluster, &mut self.scheduler, &self.ec2, &self.node_autoscaler);
+            let pdbs = BudgetView::new(&self.model, &self.cluster, &self.controllers, &self.metrics);
+            if let Some(claims) = self.karpenter.plan_drift_replacement(&mut snapshot, pdbs, now, node) {
                 budgets[group.index()] -= 1;
                 self.start_node_replacement(
                     now,

@@ -18,12 +18,14 @@ impl World {
     /// scheduling the pending pods.
     pub(crate) fn remove_startup_taints(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let has_startup_taints = self.cluster.nodes[node.index()].has_startup_taints;
-        if !has_startup_taints || !startup_taints::remove_if_daemons_ready(&self.model, &mut self.cluster, node) {
+        if !has_startup_taints
+            || !startup_taints::remove_if_daemons_ready(&self.model, &mut self.cluster, &mut self.scheduler, node)
+        {
             return;
         }
         let state = &self.cluster.nodes[node.index()];
         if state.is_schedulable() && !state.has_startup_taints {
-            self.cluster.pod_wait_reasons.on_node_schedulable(now, node);
+            self.metrics.on_node_schedulable(now, node);
         }
         self.on_node_schedulable(now, calendar);
         self.queue_missing_daemon_pods(now, node, calendar);
@@ -31,12 +33,15 @@ impl World {
 
     /// Records a timeline event if a Ready node still has a startup taint while pods are pending.
     pub(super) fn record_remaining_startup_taint(&mut self, now: SimTime) {
-        let mut nodes = ClusterView::new(&self.model, &self.cluster).node_pool_nodes();
+        let view = ClusterView::new(&self.model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler);
+        let mut nodes = view.node_pool_nodes();
         let found = nodes.find(|(_, node)| node.has_startup_taints && node.ready() == Some(Ready::True));
-        let Some((id, node)) = found.filter(|_| self.karpenter.has_pods_to_provision(self.cluster_view(), now)) else {
+        let Some((id, node)) = found.filter(|_| self.karpenter.has_pods_to_provision(view, now)) else {
             return;
         };
-        let Some(startup) = startup_taints::first_remaining(&self.model, &self.cluster, id) else { return };
+        let Some(startup) = startup_taints::first_remaining(&self.model, &self.cluster, &self.scheduler, id) else {
+            return;
+        };
         let message = || {
             let reason = match startup.removed_by.first() {
                 Some(daemon_set) => format!("no pod of DaemonSet {daemon_set} is Ready there"),

@@ -8,6 +8,7 @@
 
 use crate::cause::Cause;
 use crate::engine::cluster::node::Launch;
+use crate::engine::controllers::budget_view::BudgetView;
 use crate::engine::event::steps::{InstanceStep, KarpenterStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::handlers::AwsCall;
@@ -52,8 +53,8 @@ impl World {
     pub(super) fn run_provisioning(&mut self, now: SimTime, calendar: &mut Calendar) {
         let run_number = self.karpenter.close_batch();
         self.karpenter.drop_expired_unavailable_offerings(now);
-        self.cluster.node_autoscaler.prune_unschedulable_pods(&self.cluster.pods);
-        let is_idle = self.cluster.node_autoscaler.unschedulable.is_empty() && self.karpenter.leaving.is_empty();
+        self.node_autoscaler.prune_unschedulable_pods(&self.cluster.pods);
+        let is_idle = self.node_autoscaler.unschedulable.is_empty() && self.karpenter.leaving.is_empty();
         if is_idle && self.model.capacity_buffers.is_empty() {
             return;
         }
@@ -68,8 +69,10 @@ impl World {
 
     /// Launches nodes for the pending pods and the capacity buffers.
     fn plan_and_launch_nodes(&mut self, now: SimTime, run_number: u64, calendar: &mut Calendar) {
-        let mut snapshot = ClusterSnapshot::new(&self.model, &mut self.cluster);
-        let mut plan = self.karpenter.plan_provisioning(&mut snapshot, &self.controllers, now);
+        let mut snapshot =
+            ClusterSnapshot::new(&self.model, &self.cluster, &mut self.scheduler, &self.ec2, &self.node_autoscaler);
+        let pdbs = BudgetView::new(&self.model, &self.cluster, &self.controllers, &self.metrics);
+        let mut plan = self.karpenter.plan_provisioning(&mut snapshot, pdbs, now);
         self.karpenter.spare_on = plan.buffer_nodes();
         self.karpenter.homeless = plan.unscheduled_pod_count();
         let time_per_pod = self.model.objects.node_autoscaling.karpenter.time_per_pod;
@@ -102,7 +105,13 @@ impl World {
             }
             requested += 1;
         }
-        mark_node_requested_for_pods(&mut self.cluster, now, &plan.pending_pods_on_claims(requested));
+        mark_node_requested_for_pods(
+            &mut self.node_autoscaler,
+            &self.cluster,
+            &mut self.metrics,
+            now,
+            &plan.pending_pods_on_claims(requested),
+        );
     }
 
     /// Calls `CreateFleet` for a NodeClaim. EC2 launches the cheapest offering that is available in one of the
@@ -118,7 +127,7 @@ impl World {
         if self.model.pool_cannot_launch(self.karpenter.pools[claim.pool].group) {
             return CreateFleetResult::InsufficientCapacity;
         }
-        if self.cluster.run_instances_limiter.take(now).is_err() {
+        if self.ec2.take_run_instances_token(now).is_err() {
             let message = || "EC2 throttles CreateFleet, so the remaining launches are retried later".to_owned();
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::KarpenterThrottled, (), message);
             return CreateFleetResult::Throttled;
@@ -185,7 +194,7 @@ impl World {
         let event =
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::KarpenterLaunched, subject, message);
         let node = self.request_instance(launch, event.or(cause), false);
-        startup_taints::add_to_node(&self.model, &mut self.cluster, node);
+        startup_taints::add_to_node(&self.model, &mut self.cluster, &mut self.scheduler, node);
         self.karpenter.launched.push((now, node));
         if let Some(lifetime) = self.cluster_view().node_pool(launch.group).map(|pool| pool.expire_after) {
             self.karpenter.set_expiration(node, now + lifetime);
@@ -198,7 +207,7 @@ impl World {
     /// Launches or removes nodes until the size of each static NodePool equals its `replicas`. The nodes with the
     /// fewest pods are removed first.
     pub(super) fn reconcile_static_pools(&mut self, now: SimTime, calendar: &mut Calendar) {
-        for group in (0..self.cluster.node_groups.len() as u16).map(GroupId) {
+        for group in (0..self.ec2.node_groups().len() as u16).map(GroupId) {
             let Some(size) = self.model.static_pool_size(group) else { continue };
             let disrupting = self.karpenter.disrupting_nodes();
             let nodes = self

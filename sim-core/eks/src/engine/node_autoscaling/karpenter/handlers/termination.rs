@@ -79,7 +79,7 @@ impl World {
         let is_empty = || is_drained(self.cluster_view(), now, node);
         let can_terminate = self.karpenter.avoided_zone(self.cluster_view()) != Some(self.cluster.zone_of(node));
         if self.karpenter.is_draining(node) && can_terminate && is_empty() {
-            self.cluster.node_scaling_metrics.on_node_removed();
+            self.metrics.node_scaling_mut().on_node_removed();
             self.terminate_karpenter_node(now, node, calendar);
         }
     }
@@ -133,7 +133,8 @@ impl World {
     /// Terminates the instances that did not register as nodes in time. A later provisioning run launches new nodes for
     /// the pods that are still pending.
     pub(super) fn terminate_unregistered_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
-        for node in self.karpenter.find_registration_timeouts(ClusterView::new(&self.model, &self.cluster), now) {
+        let view = ClusterView::new(&self.model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler);
+        for node in self.karpenter.find_registration_timeouts(view, now) {
             self.record_karpenter_removal(
                 now,
                 node,
@@ -164,7 +165,7 @@ impl World {
             let group = self.cluster.nodes[node.index()].group;
             let is_in_pool = |id: &&NodeId| self.cluster.nodes[id.index()].group == group;
             let (unhealthy, pool_size) =
-                (unhealthy.iter().filter(is_in_pool).count(), self.cluster.node_groups[group.index()].instance_count());
+                (unhealthy.iter().filter(is_in_pool).count(), self.ec2.node_groups()[group.index()].instance_count());
             if unhealthy as f64 <= (max_fraction * f64::from(pool_size)).ceil() {
                 self.record_karpenter_removal(
                     now,
@@ -200,7 +201,7 @@ impl World {
         let had_drifted = self.karpenter.drifted.contains(&node);
         self.karpenter.forget_node(node);
         if had_drifted {
-            self.karpenter.update_kubelet_versions(&self.model, &mut self.cluster);
+            self.karpenter.update_kubelet_versions(&self.model, &self.cluster, &mut self.ec2);
             if self.karpenter.drifted.is_empty() {
                 let cause = self.cluster.nodes[node.index()].story;
                 let message = || "Karpenter has replaced all drifted nodes".to_owned();
