@@ -19,7 +19,12 @@ use crate::control_plane_placement::Placement;
 use crate::engine::Engine;
 use crate::engine::api_server::fleet::RollingUpdateReason;
 use crate::engine::api_server::memory::watch_cache_memory;
+use crate::engine::api_server::state::ApiLayer;
+use crate::engine::clients::state::Clients;
 use crate::engine::controllers::state::client_qps_and_burst;
+use crate::engine::dependencies::state::dependency_results;
+use crate::engine::ec2::state::Ec2;
+use crate::engine::etcd::state::EtcdCluster;
 use crate::engine::event::Calendar;
 use crate::engine::metrics::bottlenecks::{Resource, ResourceDemand};
 use crate::engine::metrics::costs::RunCost;
@@ -29,6 +34,7 @@ use crate::engine::metrics::last_available_pod::last_available_pods_by_metric;
 use crate::engine::metrics::requests::RequestMeasurements;
 use crate::engine::metrics::traffic;
 use crate::engine::metrics::traffic::TrafficResults;
+use crate::engine::settings::parameters_for_api_server;
 use crate::engine::world::World;
 use crate::ids::{Component, Controller};
 use crate::measures::{build_metric, count_metric, duration_metric};
@@ -244,8 +250,8 @@ impl Run {
         metrics.extend(world.metrics.images.measures(world.network.registry_rate_limiters.throttled()));
         metrics.extend(world.metrics.coredns.measures());
         metrics.extend(world.metrics.inner.measures());
-        metrics.extend(world.control_plane_metrics(now));
-        let mut balances = world.control_plane_conservation_checks();
+        metrics.extend(control_plane_metrics(&world.model, &world.api, &world.etcd, &world.clients, &world.ec2, now));
+        let mut balances = control_plane_conservation_checks(&world.model, &world.api);
         let roll = world.api.fleet.roll().filter(|roll| roll.reason != RollingUpdateReason::Access);
         let update_start_time = world.vpc.update().map(|(began, _)| began).or(roll.map(|roll| roll.began));
         let (more_metrics, more_series) =
@@ -257,7 +263,7 @@ impl Run {
         let mut series = world.metrics.requests.finish(&model, now, &mut measured);
         world.metrics.clients.finish(&model, now, &mut measured);
         world.metrics.struck_zone.finish(&mut measured);
-        series.push(world.finish_etcd_database_size_series(now));
+        series.push(finish_etcd_database_size_series(&world.model, &mut world.etcd, now));
         series.extend(more_series);
         let mut cost = RunCost::of(&world.bill, world.baseline_usage.as_deref(), &world.model, now);
         if !model.objects.daily_load.rates.is_empty() {
@@ -273,7 +279,7 @@ impl Run {
         metrics.extend(cost.measures(&world.model));
         let outages = world.metrics.service_outages().results(&world.model, now);
         metrics.extend(outages.totals);
-        let dependencies = world.dependency_results(now);
+        let dependencies = dependency_results(&world.model, &world.dependencies, now);
         let unschedulable = world.metrics.cluster().oldest_unschedulable_pod_times(&world.cluster.pods);
         let (collector, workloads) = world.metrics.service_graph_and_workloads(&world.cluster, &world.zones);
         let graph = collector.results(
@@ -319,7 +325,10 @@ impl Run {
             &mut metrics,
         ));
         let clients = world.metrics.requests.records();
-        let (client_reachability, blocked_paths) = (world.external_client_records(), world.blocked_paths());
+        let (client_reachability, blocked_paths) = (
+            world.network_view().external_client_records(&world.metrics.ways, &world.metrics.clients),
+            world.network_view().blocked_paths(&world.metrics.ways),
+        );
         let network = world.take_network_snapshots(now);
         let creation = world.creation_record();
         let drain_blockers = world.drain_blockers(now);
@@ -339,7 +348,7 @@ impl Run {
             events,
             unreachable_tolerations: tolerations_of_last_recovered_pods(&world.model, &last_pods),
             pod_waits: world.finish_pod_wait_tracking(now),
-            closed_by_nat_gateway: world.failed_nat_zones_by_blocked_path(),
+            closed_by_nat_gateway: world.metrics.ways.failed_nat_zones_by_blocked_path(&world.model),
             private_clients: world.network_view().private_endpoint_clients(),
             initial_private_clients: std::mem::take(&mut world.metrics.ways.initial_private_clients),
             kubelet_connections: Some(world.connections.count_open_by_endpoint_type("kubelet")),
@@ -531,7 +540,7 @@ impl World {
         }
         add(Resource::Scheduler, self.scheduler.queue().busy_time().as_secs_f64(), 1.0);
         let leader_parameters = [Component::Scheduler, Component::ControllerManager]
-            .map(|component| self.leader_tier_parameters(component));
+            .map(|component| leader_tier_parameters(&self.model, &self.api, component));
         for controller in Controller::ALL {
             let resource = match controller {
                 Controller::Scheduler => Resource::SchedulerClient,
@@ -547,16 +556,6 @@ impl World {
         let used: Vec<_> =
             running.map(|server| (Resource::ApiServerMemory, server.memory.take_peak_utilization(cache))).collect();
         self.metrics.limits.sample(now, &demands, &used, &mut self.metrics.timeline);
-    }
-
-    /// Returns the parameters that set the client rate limits of the leader of `component`.
-    ///
-    /// The limits depend on the control plane tier of the instance that runs the leader. Returns `None` if that tier is
-    /// the plan's tier, in which case the plan's own parameters apply. The result is boxed because moving the large
-    /// `Parameters` struct takes microseconds.
-    fn leader_tier_parameters(&self, component: Component) -> Option<Box<Parameters>> {
-        let kind = self.leader_instance_spec(component);
-        (kind.tier != self.model.parameters.control_plane.tier).then(|| Box::new(self.parameters_for_server_spec(kind)))
     }
 
     /// Returns the results of stated traffic, and adds the traffic to `cost`, `balances` and `digest`. The digest
@@ -591,49 +590,6 @@ impl World {
         );
         results
     }
-
-    fn control_plane_metrics(&self, end: SimTime) -> Vec<Metric> {
-        let vacancy_until_end = |vacant: Option<(SimTime, Cause)>| vacant.map(|(since, _)| end.saturating_since(since));
-        let election = self
-            .etcd
-            .longest_leaderless_time
-            .max(vacancy_until_end(self.etcd.raft.vacant_since().filter(|_| !self.etcd.uses_journal_backend())));
-        let vacancies = self.api.leases[Component::ControllerManager.index()].vacancies(end);
-        let failover = vacancies.iter().map(|it| it.until.saturating_since(it.from)).max();
-        let jobs_failed = self.clients.external_clients.iter().map(|external| external.jobs_failed).sum();
-        vec![
-            duration_metric("etcd.election", election),
-            count_metric("etcd.writes_lost", self.etcd.writes_lost),
-            duration_metric("controllers.failover", failover),
-            build_metric("etcd.database_gb", Some(self.etcd.database.largest_seen() as f64 / BYTES_PER_GB)),
-            duration_metric("etcd.alarm", self.etcd.database.total_alarm_duration(end).or(Some(SimDuration::ZERO))),
-            count_metric("nodes.versions_behind", u64::from(self.api.fleet.kubelet_version_skew(&self.ec2))),
-            count_metric("ci.jobs.failed", jobs_failed),
-        ]
-        .into_iter()
-        .chain(self.clients.exec_streams.metrics(&self.model))
-        .collect()
-    }
-
-    fn finish_etcd_database_size_series(&mut self, end: SimTime) -> Series {
-        Series {
-            name: "etcd.database_gb".to_owned(),
-            unit: Unit::Count,
-            window_s: self.model.window().as_secs_f64(),
-            values: self.etcd.database_size_gauge.compute_window_averages(end),
-            definition: "Size of the largest etcd database file on any member, in GB.".to_owned(),
-        }
-    }
-
-    fn control_plane_conservation_checks(&self) -> Vec<Balance> {
-        let mut balances = Vec::new();
-        for server in &self.api.servers {
-            let zone = self.model.zone_name(server.zone);
-            balances.push(server.flow_control.balance(format!("API server in {zone}")));
-            balances.push(server.cores.balance(format!("cores of the API server in {zone}")));
-        }
-        balances
-    }
 }
 
 /// Returns the conservation checks of all queues and tables. A check verifies that no item has vanished: every item
@@ -647,5 +603,64 @@ fn cluster_conservation_checks(world: &World) -> Vec<Balance> {
     balances.extend(world.ec2.conservation_checks(model));
     balances.extend(world.scheduler.conservation_checks(&cluster.pods));
     balances.extend(world.controllers.conservation_checks(model, cluster));
+    balances
+}
+
+/// Returns the parameters that set the client rate limits of the leader of `component`.
+///
+/// The limits depend on the control plane tier of the instance that runs the leader. Returns `None` if that tier is
+/// the plan's tier, in which case the plan's own parameters apply. The result is boxed because moving the large
+/// `Parameters` struct takes microseconds.
+fn leader_tier_parameters(model: &Model, api: &ApiLayer, component: Component) -> Option<Box<Parameters>> {
+    let kind = api.leader_instance_spec(component);
+    (kind.tier != model.parameters.control_plane.tier).then(|| Box::new(parameters_for_api_server(model, kind)))
+}
+
+fn control_plane_metrics(
+    model: &Model,
+    api: &ApiLayer,
+    etcd: &EtcdCluster,
+    clients: &Clients,
+    ec2: &Ec2,
+    end: SimTime,
+) -> Vec<Metric> {
+    let vacancy_until_end = |vacant: Option<(SimTime, Cause)>| vacant.map(|(since, _)| end.saturating_since(since));
+    let election = etcd
+        .longest_leaderless_time
+        .max(vacancy_until_end(etcd.raft.vacant_since().filter(|_| !etcd.uses_journal_backend())));
+    let vacancies = api.leases[Component::ControllerManager.index()].vacancies(end);
+    let failover = vacancies.iter().map(|it| it.until.saturating_since(it.from)).max();
+    let jobs_failed = clients.external_clients.iter().map(|external| external.jobs_failed).sum();
+    vec![
+        duration_metric("etcd.election", election),
+        count_metric("etcd.writes_lost", etcd.writes_lost),
+        duration_metric("controllers.failover", failover),
+        build_metric("etcd.database_gb", Some(etcd.database.largest_seen() as f64 / BYTES_PER_GB)),
+        duration_metric("etcd.alarm", etcd.database.total_alarm_duration(end).or(Some(SimDuration::ZERO))),
+        count_metric("nodes.versions_behind", u64::from(api.fleet.kubelet_version_skew(ec2))),
+        count_metric("ci.jobs.failed", jobs_failed),
+    ]
+    .into_iter()
+    .chain(clients.exec_streams.metrics(model))
+    .collect()
+}
+
+fn finish_etcd_database_size_series(model: &Model, etcd: &mut EtcdCluster, end: SimTime) -> Series {
+    Series {
+        name: "etcd.database_gb".to_owned(),
+        unit: Unit::Count,
+        window_s: model.window().as_secs_f64(),
+        values: etcd.database_size_gauge.compute_window_averages(end),
+        definition: "Size of the largest etcd database file on any member, in GB.".to_owned(),
+    }
+}
+
+fn control_plane_conservation_checks(model: &Model, api: &ApiLayer) -> Vec<Balance> {
+    let mut balances = Vec::new();
+    for server in &api.servers {
+        let zone = model.zone_name(server.zone);
+        balances.push(server.flow_control.balance(format!("API server in {zone}")));
+        balances.push(server.cores.balance(format!("cores of the API server in {zone}")));
+    }
     balances
 }

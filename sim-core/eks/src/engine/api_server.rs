@@ -36,8 +36,9 @@
 //! - Requests: `send_api_request`, `renew_node_lease`, `finish_request_on_server`, and `fan_out_to_watchers` after a
 //!   commit.
 //! - Events: `handle_request_event`, `handle_server_event`, `handle_nlb_event` and `handle_nlb_target_event`.
-//! - Operations: `start_control_plane_upgrade`, `start_tier_change`, `start_rolling_restart` and
-//!   `set_control_plane_zonal_shift`.
+//! - Operations: `start_control_plane_upgrade`, `start_tier_change` and `start_rolling_restart`.
+//! - `nlb_handler` gives access to the NLB's nodes, targets and zonal shifts, and `control_plane_updates` to the checks
+//!   that precede an update.
 //!
 //! # What is modeled
 //!

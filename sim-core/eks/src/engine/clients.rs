@@ -22,7 +22,7 @@
 //!
 //! - Connections: `dial`, `handle_connection_event`, `mark_connections_on_failed_paths`, `resume_hanging_dials` and
 //!   `abandon_connection`.
-//! - Watches: `start_kubelet_watches`, `handle_kubelet_watch_event`, and `watch_delay`, which every watcher uses.
+//! - Watches: `kubelet_watches`, `handle_kubelet_watch_event`, and `draw_watch_delay`, which every watcher uses.
 //! - Clients: `on_external_command_due`, `handle_client_worker_event`, `on_trace_pod_arrival` and
 //!   `on_churn_deletion_due`.
 
@@ -41,4 +41,4 @@ pub(crate) mod runaway_client;
 pub(crate) mod sampling;
 pub(crate) mod state;
 
-pub(crate) use handlers::{record_attempt, replace_evicted_operators};
+pub(crate) use handlers::{record_attempt, replace_evicted_operators, start_read_idle_timer};

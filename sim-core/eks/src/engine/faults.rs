@@ -39,7 +39,7 @@
 //! to 200 ms in four steps and later falls in four steps.
 
 mod alarm;
-mod effects;
+pub(crate) mod effects;
 pub(crate) mod handlers;
 mod messages;
 mod scale_order;

@@ -12,8 +12,8 @@
 //! the attempts. While the control plane is in a steady state, the simulator saves work by computing most attempts in
 //! bulk instead of scheduling an event for each (the API server's "fast path").
 //!
-//! Entry points: `leader`, `start_leader_election`, `handle_candidate_event`, `on_leader_lease_committed`,
-//! `on_leader_lease_response` and `stop_election_candidate`.
+//! Entry points: `handle_candidate_event`, `on_leader_lease_committed`, `on_leader_lease_response` and
+//! `stop_election_candidate`. `ApiLayer` holds the Leases, and has `leader` and `start_leader_election`.
 
 mod candidates;
 mod handlers;

@@ -14,6 +14,7 @@
 //! | `zones.rs`, `regions.rs`, `pod_link_quality.rs` | latencies, power failures, partitions and packet loss |
 //! | `vpc.rs`, `vpc/`, `security_groups.rs` | routes, NAT gateways, security groups, network ACLs and endpoint access |
 //! | `view.rs`, `path_failure.rs`, `paths.rs` | reachability at one instant, and its description |
+//! | `node_network.rs` | the location, subnet and network ACL of a node |
 //! | `interfaces.rs`, `api_endpoint_dns.rs` | the EKS network interfaces and the endpoint's DNS records |
 //! | `vpc_cni.rs`, `coredns.rs`, `zonal_shift.rs` | address pools, cluster DNS and zonal shifts |
 //! | `initial_addresses.rs` | the addresses of the nodes and pods when a run starts |
@@ -21,11 +22,11 @@
 //!
 //! Entry points:
 //!
-//! - Queries: `network_view` and `network_origin_of`.
+//! - Queries: `network_view`, `node_network` and `cluster_dns`.
 //! - Faults and changes: `partition_zone`, `heal_zone_partition`, `start_vpc_fault`, `end_vpc_fault`,
 //!   `change_security_group_rule`, `update_endpoint_access` and `start_zonal_shift`.
-//! - API servers: `attach_api_server_eni`, `detach_api_server_eni` and `sync_api_server_enis`.
-//! - Nodes and pods: `allocate_node_address`, `start_vpc_cni`, `assign_pod_address` and `release_pod_address`.
+//! - API servers: `Network::attach_api_server_eni`, `detach_api_server_eni` and `sync_api_server_enis`.
+//! - Nodes and pods: `start_vpc_cni`, and `ipam`, which assigns and releases their addresses.
 //! - Metrics: `sample_reachability` and `sample_dns_metrics`.
 //!
 //! # Interfaces, IPv6 and zones
@@ -45,6 +46,7 @@ pub(crate) mod handlers;
 pub(crate) mod initial_addresses;
 pub(crate) mod interfaces;
 pub(crate) mod needed_flows;
+pub(crate) mod node_network;
 pub(crate) mod path_failure;
 mod paths;
 pub(crate) mod pod_link_quality;

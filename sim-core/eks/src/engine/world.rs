@@ -32,9 +32,9 @@ use crate::engine::node_autoscaling::karpenter::state::Karpenter;
 use crate::engine::scheduler::state::Scheduler;
 use crate::engine::traffic::simulations::TrafficSimulations;
 use crate::engine::{clients, dependencies, network};
-use crate::ids::{ApiServerId, Component};
+use crate::ids::Component;
 use crate::model::Model;
-use crate::plan::{Plan, ZoneId};
+use crate::plan::Plan;
 use crate::spec::Spec;
 use sim_kernel::{Distribution, RunKey, SimTime, StreamId};
 use std::sync::Arc;
@@ -159,27 +159,31 @@ impl World {
     /// Starts every component. Periodic timers start at a random point in their period, as in a cluster that has been
     /// running for a while.
     fn start_components(&mut self, calendar: &mut Calendar) {
-        self.initialize_fast_path();
+        self.api_fast_path.initialize(&self.model, &self.etcd, &self.clients);
         for component in Component::ALL {
-            let loopbacks = self.api_server_ids().map(|server| self.open_loopback(component, server)).collect();
+            let loopbacks = self
+                .api
+                .server_ids()
+                .map(|server| self.connections.add_loopback(&self.api, component, server))
+                .collect();
             self.api.loopback_connections.push(loopbacks);
         }
-        for server in self.api_server_ids() {
+        for server in self.api.server_ids() {
             let phase = self.key.draw(SEAT_BORROWING_PHASE_STREAM, u64::from(server.0), 0).uniform();
             self.api.servers[server.index()].flow_control.stagger_borrowing_period(phase);
         }
-        self.start_address_pools(calendar);
+        self.ipam().start_address_pools(calendar);
         self.start_pod_wait_tracking();
-        self.activate_regional_nat_gateway();
+        self.vpc.activate_regional_nat_gateway(&self.model, &self.cluster, &self.network.interfaces);
         self.start_billing();
-        self.start_nlb_health_checks(calendar);
+        self.nlb_handler().start_health_checks(calendar);
         self.record_clients_without_api_access(SimTime::ZERO);
-        self.start_control_plane_scaling(calendar);
-        self.schedule_forced_upgrade(calendar);
+        self.control_plane_updates().start_scaling(calendar);
+        self.control_plane_updates().schedule_forced_upgrade(calendar);
         self.start_kubelets(calendar);
         self.api.fill_token_caches(&self.model.parameters, self.key, &self.clients, &self.connections);
         self.start_in_cluster_clients(calendar);
-        self.start_leader_election(calendar);
+        self.api.start_leader_election(&self.model, self.key, calendar);
         for component in Component::ALL {
             self.on_started_leading(SimTime::ZERO, component, calendar);
         }
@@ -188,7 +192,7 @@ impl World {
         }
         self.check_store_locks(SimTime::ZERO, calendar);
         self.api.webhooks.initialize(&self.model, &self.cluster);
-        self.start_coredns();
+        self.network.coredns.register_initial_endpoints(&self.cluster);
         self.start_initial_image_pulls(calendar);
         self.schedule_daemon_set_creations(calendar);
         self.start_cluster_creation(calendar);
@@ -207,16 +211,6 @@ impl World {
         self.start_stop_conditions(calendar);
         self.etcd_storage().initialize(calendar);
         self.step_raft(SimTime::ZERO, None, calendar, |etcd, context| etcd.schedule_first_heartbeats(context));
-    }
-
-    /// Returns the IDs of all API servers.
-    pub(crate) fn api_server_ids(&self) -> impl Iterator<Item = ApiServerId> + use<> {
-        (0..self.api.servers.len() as u16).map(ApiServerId)
-    }
-
-    /// Returns the API servers in a zone, including failed ones.
-    pub(crate) fn api_servers_in_zone(&self, zone: ZoneId) -> Vec<ApiServerId> {
-        self.api_server_ids().filter(|server| self.api.servers[server.index()].zone == zone).collect()
     }
 
     /// Applies a write that etcd has committed, and notifies its watchers.
@@ -294,7 +288,7 @@ impl World {
     // The handlers of rare events are marked `#[cold]`. Otherwise the compiler would inline them here, and the larger
     // stack frame would slow down every event.
     pub(crate) fn handle_event(&mut self, now: SimTime, event: Event, calendar: &mut Calendar) {
-        let may_change = self.update_fast_path_before_event(now, &event);
+        let may_change = self.api_fast_path.update_before_event(now, &event);
         if self.metrics.limits.is_due(now) {
             self.sample_dns_metrics(now);
             self.sample_resource_demand(now);
@@ -340,7 +334,14 @@ impl World {
             Event::Member(member, generation, step) => {
                 self.handle_etcd_member_event(now, member, generation, step, calendar)
             }
-            Event::Stream(slot, generation, step) => self.handle_exec_stream_event(now, slot, generation, step),
+            Event::Stream(slot, generation, step) => self.clients.exec_streams.handle_event(
+                &self.model,
+                &mut self.metrics.timeline,
+                now,
+                slot,
+                generation,
+                step,
+            ),
             Event::EndpointAccessUpdate(update, step) => self.handle_endpoint_access_event(now, update, step, calendar),
             Event::Interface(slot, generation, step) => self.handle_interface_event(now, slot, generation, step),
             Event::Server(server, generation, step) => {

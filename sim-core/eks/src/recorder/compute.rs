@@ -140,8 +140,8 @@ fn node_state(world: &World, id: NodeId) -> NodeState {
     } else if is_ready {
         let is_reachable = node.is_running()
             && !world.zones.partitioned_zones().contains(node.zone)
-            && !world.is_node_isolated(id)
-            && world.acl_of_node(id).is_none();
+            && !world.faults.is_node_isolated(id)
+            && world.node_network().acl_of(id).is_none();
         if is_reachable { NodeStatus::Ready } else { NodeStatus::Failed }
     } else if !node.has_been_ready() && !is_terminated && node.instance() != Instance::Dark {
         NodeStatus::Launching

@@ -35,7 +35,7 @@ pub(super) fn sample(world: &World, ms: u64, recorded: &mut ControlPlane) {
         });
         recorded.balancers[index].states.set(ms, nlb_node_health(world, zone));
     }
-    for id in world.api_server_ids() {
+    for id in world.api.server_ids() {
         if id.index() == recorded.servers.len() {
             let zone = world.api.servers[id.index()].zone.index();
             recorded.servers.push(ApiServer { zone, ..ApiServer::default() });

@@ -1,7 +1,11 @@
 //! The metrics of capacity planning: the API load that was served, the time until etcd is full, and what growth costs.
 
 use crate::engine::clients::in_cluster::unhindered_rate;
+use crate::engine::clients::state::Clients;
 use crate::engine::controllers::job::Job;
+use crate::engine::etcd::state::EtcdCluster;
+use crate::engine::faults::state::Faults;
+use crate::engine::metrics::api_clients::ClientMetrics;
 use crate::engine::metrics::costs::RunCost;
 use crate::engine::world::World;
 use crate::fault::Effect;
@@ -42,13 +46,14 @@ impl World {
         let mut metrics = Vec::new();
         for index in (0..self.model.workloads.len()).filter(|at| self.model.workloads[*at].does != WorkloadCall::Watch)
         {
-            let [offered, served, latency] = self.throughput_metrics(index, end);
+            let [offered, served, latency] =
+                throughput_metrics(&self.model, &self.clients, &self.metrics.clients, index, end);
             let applies = self.model.objects.api_load.is_open_loop(index) || offered.value >= Some(REPORTED_RATE_MIN);
             let is_kept = |metric: &Metric| applies || is_named(&metric.name);
             metrics.extend([offered, served, latency].into_iter().filter(is_kept));
         }
-        if self.may_etcd_grow() || is_named("etcd.time_to_quota") {
-            let growth = self.etcd_growth_bytes_per_s(end);
+        if may_etcd_grow(&self.model, &self.etcd) || is_named("etcd.time_to_quota") {
+            let growth = etcd_growth_bytes_per_s(&self.model, &self.etcd, &self.faults, end);
             let seconds = self.etcd.database.free_bytes() as f64 / growth.max(f64::MIN_POSITIVE);
             metrics.push(build_metric("etcd.time_to_quota", Some(seconds.min(TIME_TO_QUOTA_MAX_S))));
         }
@@ -64,50 +69,6 @@ impl World {
             metrics.push(count_metric("pods.over_quota", pods_over_quota(&self.model)));
         }
         metrics
-    }
-
-    fn throughput_metrics(&self, index: usize, end: SimTime) -> [Metric; 3] {
-        let (client, load) = (&self.model.workloads[index], &self.model.objects.api_load);
-        let count = self.metrics.clients.of(self.model.clients.len() + index);
-        let counted = self.metrics.clients.load_by_client[self.model.clients.len() + index];
-        let seconds = end.saturating_since(SimTime::ZERO + self.model.warm_up).as_secs_f64().max(f64::MIN_POSITIVE);
-        let processes = self.clients.in_cluster_processes.iter().filter(|it| it.client as usize == index).count();
-        let stated: f64 = load.indices_of_client(index).map(|at| load.requests[at].per_second).sum();
-        let offered = match () {
-            () if !load.is_open_loop(index) => unhindered_rate(client, &self.model.parameters) * processes as f64,
-            () if processes == 0 => stated * f64::from(client.replicas.unwrap_or(0)),
-            () => counted.sent as f64 / seconds,
-        };
-        let latency = (counted.answered > 0).then(|| counted.time_at_server.as_secs_f64() / counted.answered as f64);
-        [("offered", Some(offered)), ("rate", Some(count.succeeded as f64 / seconds)), ("server_time", latency)]
-            .map(|(suffix, value)| build_metric(format!("client.{}.{suffix}", client.name), value))
-    }
-
-    /// Returns whether the plan adds objects that are never deleted. All runs of a plan must have the same metrics, so this
-    /// reads nothing that a run changes.
-    fn may_etcd_grow(&self) -> bool {
-        let measured = self.model.objects.api_load.observed.etcd_growth_bytes_per_s;
-        measured.is_some_and(|growth| growth > 0.0)
-            || !self.etcd.runaway_clients.is_empty()
-            || self.model.workloads.iter().any(|client| client.does == WorkloadCall::Create)
-    }
-
-    /// Returns the rate at which objects that are never deleted add to the database at the end of the run.
-    fn etcd_growth_bytes_per_s(&self, end: SimTime) -> f64 {
-        let (bytes, load) = (&self.model.parameters.object_bytes, &self.model.objects.api_load);
-        let created = (self.etcd.client_created_object_count * (bytes.applied + bytes.revision)) as f64;
-        let filling =
-            self.etcd.runaway_clients.iter().filter(|runaway| runaway.active).filter_map(|runaway| {
-                match self.faults.active().find(|fault| fault.step_index == runaway.step)?.effect {
-                    Effect::CreateObjects { per_second, .. } => {
-                        Some(f64::from(per_second) * (runaway.bytes + bytes.revision) as f64)
-                    }
-                    _ => None,
-                }
-            });
-        created / end.saturating_since(SimTime::ZERO).as_secs_f64().max(1.0)
-            + filling.sum::<f64>()
-            + load.observed.lasting_etcd_growth(self.etcd.database.free_bytes() as f64).unwrap_or(0.0)
     }
 }
 
@@ -149,4 +110,53 @@ fn lacks_capacity(waits: &WorkloadWaits, wait: &PodWait) -> bool {
         // Its node has no address left.
         None => step.phase == WaitPhase::Attachment && wait.volume_zone.is_none(),
     }
+}
+
+fn throughput_metrics(
+    model: &Model,
+    clients: &Clients,
+    client_metrics: &ClientMetrics,
+    index: usize,
+    end: SimTime,
+) -> [Metric; 3] {
+    let (client, load) = (&model.workloads[index], &model.objects.api_load);
+    let count = client_metrics.of(model.clients.len() + index);
+    let counted = client_metrics.load_by_client[model.clients.len() + index];
+    let seconds = end.saturating_since(SimTime::ZERO + model.warm_up).as_secs_f64().max(f64::MIN_POSITIVE);
+    let processes = clients.in_cluster_processes.iter().filter(|it| it.client as usize == index).count();
+    let stated: f64 = load.indices_of_client(index).map(|at| load.requests[at].per_second).sum();
+    let offered = match () {
+        () if !load.is_open_loop(index) => unhindered_rate(client, &model.parameters) * processes as f64,
+        () if processes == 0 => stated * f64::from(client.replicas.unwrap_or(0)),
+        () => counted.sent as f64 / seconds,
+    };
+    let latency = (counted.answered > 0).then(|| counted.time_at_server.as_secs_f64() / counted.answered as f64);
+    [("offered", Some(offered)), ("rate", Some(count.succeeded as f64 / seconds)), ("server_time", latency)]
+        .map(|(suffix, value)| build_metric(format!("client.{}.{suffix}", client.name), value))
+}
+
+/// Returns whether the plan adds objects that are never deleted. All runs of a plan must have the same metrics, so this
+/// reads nothing that a run changes.
+fn may_etcd_grow(model: &Model, etcd: &EtcdCluster) -> bool {
+    let measured = model.objects.api_load.observed.etcd_growth_bytes_per_s;
+    measured.is_some_and(|growth| growth > 0.0)
+        || !etcd.runaway_clients.is_empty()
+        || model.workloads.iter().any(|client| client.does == WorkloadCall::Create)
+}
+
+/// Returns the rate at which objects that are never deleted add to the database at the end of the run.
+fn etcd_growth_bytes_per_s(model: &Model, etcd: &EtcdCluster, faults: &Faults, end: SimTime) -> f64 {
+    let (bytes, load) = (&model.parameters.object_bytes, &model.objects.api_load);
+    let created = (etcd.client_created_object_count * (bytes.applied + bytes.revision)) as f64;
+    let filling = etcd.runaway_clients.iter().filter(|runaway| runaway.active).filter_map(|runaway| {
+        match faults.active().find(|fault| fault.step_index == runaway.step)?.effect {
+            Effect::CreateObjects { per_second, .. } => {
+                Some(f64::from(per_second) * (runaway.bytes + bytes.revision) as f64)
+            }
+            _ => None,
+        }
+    });
+    created / end.saturating_since(SimTime::ZERO).as_secs_f64().max(1.0)
+        + filling.sum::<f64>()
+        + load.observed.lasting_etcd_growth(etcd.database.free_bytes() as f64).unwrap_or(0.0)
 }

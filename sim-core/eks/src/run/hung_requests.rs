@@ -2,7 +2,7 @@
 //! API would be reported as available.
 
 use crate::api_op::{Outcome, Verb, WorkKind};
-use crate::engine::api_server::requests::ServerPhase;
+use crate::engine::api_server::requests::{ServerPhase, is_counted_in_client_metrics};
 use crate::engine::clients::record_attempt;
 use crate::engine::metrics::requests::schedule::Attempt;
 use crate::engine::world::World;
@@ -22,7 +22,7 @@ impl World {
             };
             let slowest = self.metrics.requests.max_success_latency(request.aim.class());
             end.saturating_since(request.begun) > limit.max(slowest)
-                && self.is_counted_in_client_metrics(request.caller)
+                && is_counted_in_client_metrics(&self.etcd, request.caller)
         });
         let mut hung: Vec<_> = hung.cloned().collect();
         // Record the requests in order of start time, because an outage is measured from the first failed request.

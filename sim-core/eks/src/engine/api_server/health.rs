@@ -1,7 +1,9 @@
 //! The health of the control plane, as seen by the load balancer's health checks and by the fast path.
 
+use crate::engine::api_server::requests::{Request, Requests};
 use crate::engine::api_server::server::LinkState;
 use crate::engine::api_server::state::ApiLayer;
+use crate::engine::clients::connections::{ConnectionState, Connections};
 use crate::engine::clients::dial::draw_handshake_duration;
 use crate::engine::etcd::raft::MemberRole;
 use crate::engine::etcd::state::EtcdCluster;
@@ -118,8 +120,37 @@ impl ControlPlaneHealth<'_> {
     }
 
     /// Returns the number of etcd members that are up.
-    pub(crate) fn running_etcd_member_count(&self) -> usize {
+    fn running_etcd_member_count(&self) -> usize {
         self.etcd.raft.ids().filter(|member| self.etcd.raft.is_up(*member)).count()
+    }
+
+    /// Whether an in-flight request on the fast path would still succeed. Called if the control plane may have changed
+    /// unexpectedly since the request was sent.
+    #[cold]
+    pub(super) fn can_fast_path_request_still_succeed(
+        &self,
+        requests: &Requests,
+        connections: &Connections,
+        now: SimTime,
+        slot: u32,
+    ) -> bool {
+        let Request { server, connection, .. } = *requests.at(slot);
+        let is_silent = matches!(connections.at(connection).state, ConnectionState::Open { silent: Some(_), .. });
+        !is_silent
+            && self.api.has_server_run_since_send(requests, slot)
+            && self.is_healthy(now)
+            && self.is_server_healthy(server)
+    }
+
+    /// Returns whether the API accepts writes: an API server is up, and etcd has quorum.
+    pub(crate) fn is_api_writable(&self) -> bool {
+        let is_serving = |server: ApiServerId| {
+            let process = &self.api.servers[server.index()];
+            process.is_up() && !process.is_silent()
+        };
+        let (members, members_up) = (self.etcd.raft.ids().count(), self.running_etcd_member_count());
+        self.api.server_ids().any(is_serving)
+            && if self.etcd.uses_journal_backend() { members_up > 0 } else { 2 * members_up > members }
     }
 }
 

@@ -10,6 +10,7 @@ use super::flow_control::Seat;
 use crate::api_op::{ApiOp, Caller, Level, Outcome, Verb, WorkKind};
 use crate::cause::Cause;
 use crate::engine::clients::connections::{Connections, NONE};
+use crate::engine::etcd::state::EtcdCluster;
 use crate::engine::event::Event;
 use crate::engine::event::steps::RequestStep;
 use crate::ids::{ApiServerId, MemberId, RequestRef};
@@ -368,6 +369,13 @@ impl Requests {
             }
         }
     }
+}
+
+/// Whether the API client metrics count this caller's requests. The metrics exclude the node autoscalers. They also
+/// exclude the clients that a fault starts in order to fill etcd with writes.
+#[inline]
+pub(crate) fn is_counted_in_client_metrics(etcd: &EtcdCluster, caller: Caller) -> bool {
+    !etcd.is_runaway_client(caller) && caller.as_autoscaler_lease_client().is_none()
 }
 
 #[cfg(test)]

@@ -2,12 +2,13 @@
 //! webhooks. It also covers the leader-elected components, such as the scheduler, which share the API servers'
 //! instances.
 
+use crate::api_op::{ApiOp, Verb};
 use crate::cause::Cause;
 use crate::control_plane_placement::{CONTROL_PLANE_ZONES, Placement};
 use crate::engine::api_server::authentication::{Sts, TokenCache};
 use crate::engine::api_server::fleet::{Fleet, ServerInstanceState};
 use crate::engine::api_server::load_balancer::Nlb;
-use crate::engine::api_server::requests::Requests;
+use crate::engine::api_server::requests::{Request, Requests};
 use crate::engine::api_server::scaling::ScalingState;
 use crate::engine::api_server::server::ApiServer;
 use crate::engine::api_server::watchers::WatcherCounts;
@@ -18,6 +19,7 @@ use crate::engine::leader_election::lease::LeaderLease;
 use crate::engine::network::zones::Zones;
 use crate::engine::settings::{initial_api_server_spec, parameters_for_api_server};
 use crate::ids::{ApiServerId, Component};
+use crate::model::Model;
 use crate::parameters::Parameters;
 use crate::plan::{Plan, ZoneId};
 use sim_kernel::{RunKey, StreamId};
@@ -145,6 +147,26 @@ impl ApiLayer {
             return 0.0;
         }
         (cpu / (cores * period)).max(in_flight / seats)
+    }
+
+    /// Returns the IDs of all API servers.
+    pub(crate) fn server_ids(&self) -> impl Iterator<Item = ApiServerId> + use<> {
+        (0..self.servers.len() as u16).map(ApiServerId)
+    }
+
+    /// Returns the API servers in a zone, including failed ones.
+    pub(crate) fn servers_in_zone(&self, zone: ZoneId) -> Vec<ApiServerId> {
+        self.server_ids().filter(|server| self.servers[server.index()].zone == zone).collect()
+    }
+
+    /// Whether a request is a LIST or a watch that must be rejected because the watch cache is not initialized yet. The
+    /// paginated LISTs of `kubectl get` are never rejected, because the API server reads them from etcd.
+    pub(super) fn needs_uninitialized_watch_cache(&self, model: &Model, requests: &Requests, slot: u32) -> bool {
+        let Request { aim: op, server, .. } = *requests.at(slot);
+        let reads_watch_cache = matches!(op.verb_kind(), Verb::List | Verb::Watch) && !matches!(op, ApiOp::List(_));
+        let cache = &self.servers[server.index()].watch_cache;
+        let rejects_until_filled = model.parameters.watch_cache.refuses_until_filled;
+        reads_watch_cache && !cache.is_filled() && rejects_until_filled.holds(self.fleet.at(server).kind.minor, 31)
     }
 }
 

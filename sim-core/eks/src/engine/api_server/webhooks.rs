@@ -209,6 +209,20 @@ impl NetworkView<'_> {
             .filter(|interface_index| self.can_interface_reach(*interface_index, site));
         interface.is_some() && self.vpc.admits_webhook(webhook, site)
     }
+
+    /// Whether a webhook pod is serving, and reachable from an API server.
+    pub(super) fn is_webhook_pod_reachable(
+        &self,
+        cluster: &ClusterState,
+        webhook: usize,
+        server: ApiServerId,
+        pod: PodId,
+    ) -> bool {
+        let pod = &cluster.pods[pod.index()];
+        let pod_location = pod.node.map(|node| self.node_network(cluster).origin_of(node).site);
+        pod.endpoint_status().serving
+            && pod_location.is_some_and(|pod_location| self.can_reach_webhook(webhook, server, pod_location))
+    }
 }
 
 /// Returns the workload for which a request creates a pod, if it creates one.

@@ -11,9 +11,12 @@ mod pool;
 
 use crate::api_op::AutoscalerLeaseClient;
 use crate::cause::Cause;
+use crate::engine::api_server::state::ApiLayer;
 use crate::engine::network::api_endpoint_dns::{Address, AddressOwner, Addresses};
-use crate::engine::network::zones::Origin;
+use crate::engine::network::vpc::SiteId;
+use crate::engine::network::zones::{NetworkLocation, Origin};
 use crate::ids::{ApiServerId, Component, ConnectionRef, NodeId};
+use crate::parameters::Parameters;
 use pool::{Membership, Pool};
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeMap;
@@ -290,6 +293,43 @@ impl Connections {
             }
         }
         counts
+    }
+
+    /// Updates the last send time of a connection. Returns whether the load balancer had already dropped the
+    /// connection as idle.
+    pub(crate) fn record_send_and_detect_idle_timeout(
+        &mut self,
+        parameters: &Parameters,
+        now: SimTime,
+        slot: u32,
+    ) -> bool {
+        let connection = self.at_mut(slot);
+
+        let idle = connection.silent_for(now, parameters.connection.read_idle);
+        connection.last_sent = now;
+        let ConnectionState::Open { through: address, .. } = connection.state else { return false };
+        let is_through_nlb = matches!(address.of(), AddressOwner::Balancer(_))
+            && !matches!(connection.owner, ConnectionOwner::Component(..));
+        is_through_nlb && idle > parameters.nlb.idle_timeout
+    }
+
+    /// Opens the loopback connection of a component on an API server instance.
+    pub(crate) fn add_loopback(&mut self, api: &ApiLayer, component: Component, server: ApiServerId) -> u32 {
+        let zone = api.servers[server.index()].zone;
+        let origin = Origin::new(NetworkLocation::Zone(zone), SiteId::CONTROL_PLANE);
+        let slot = self.add(ConnectionOwner::Component(component, server), origin);
+        let address = Address::balancer(zone);
+        self.transition(slot, ConnectionState::Open { through: address, server, silent: None });
+        slot
+    }
+
+    /// Opens a control plane component's localhost connection to the API server on the same instance, if that server is
+    /// up. `slot` is the connection's index.
+    pub(crate) fn connect_loopback(&mut self, api: &ApiLayer, slot: u32, server: ApiServerId) {
+        let process = &api.servers[server.index()];
+        let open = ConnectionState::Open { through: Address::balancer(process.zone), server, silent: None };
+        let state = if process.is_up() { open } else { ConnectionState::Closed };
+        self.transition(slot, state);
     }
 }
 

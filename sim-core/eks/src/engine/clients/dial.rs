@@ -1,13 +1,16 @@
 //! The steps of dialing the API endpoint: the DNS lookup, the choice of an API server, and the TCP and TLS handshakes.
 
-use crate::engine::clients::connections::{ConnectionOwner, Connections, Peer};
+use crate::api_op::Caller;
+use crate::engine::clients::connections::{Connection, ConnectionOwner, ConnectionState, Connections, Peer};
 use crate::engine::cluster::ClusterState;
 use crate::engine::network::api_endpoint_dns::{Address, AddressOwner, Addresses};
 use crate::engine::network::view::NetworkView;
+use crate::engine::network::vpc::{SiteId, Target};
 use crate::engine::network::zones::{Leg, Legs, NetworkLocation, Origin, Zones};
 use crate::ids::{ApiServerId, NodeId};
 use crate::model::Model;
 use crate::parameters::Parameters;
+use crate::plan::Network;
 use sim_kernel::{Draw, RunKey, SimDuration, SimTime, StreamId};
 
 const DIAL_STREAM: StreamId = StreamId::new("connection/dial");
@@ -145,6 +148,69 @@ impl NetworkView<'_> {
         let to = cluster.zone_of(node);
         let zones = [interface_zone, to];
         Legs::over(NetworkLocation::Zone(zone), if interface_zone == zone { &zones[1..] } else { &zones })
+    }
+
+    /// Draws the one-way network delay between a client and an API server. Control plane components use loopback, and
+    /// all other clients connect to the endpoint address `address`.
+    pub(crate) fn draw_client_server_delay(
+        &self,
+        caller: Caller,
+        origin: Origin,
+        address: Address,
+        server: ApiServerId,
+        draw: &mut Draw,
+    ) -> SimDuration {
+        if let Caller::Component(..) = caller {
+            return self.model.parameters.network.loopback.duration(draw);
+        }
+        let legs = self.path_segments(origin, address, server);
+        let delay = draw_message_delay(&self.model.parameters, self.zones, &legs, address, draw);
+        self.zones.impaired(delay, &legs, draw)
+    }
+
+    /// Returns the reason why an API server cannot open a connection to a kubelet, or `None` if the server can connect.
+    pub(super) fn describe_kubelet_dial_failure(
+        &self,
+        cluster: &ClusterState,
+        server: ApiServerId,
+        node: NodeId,
+    ) -> Option<String> {
+        let site = self.node_network(cluster).origin_of(node).site;
+        if let Some(closed) =
+            self.vpc.trace_connection(SiteId::CONTROL_PLANE, Target::Host(site, Network::KUBELET_PORT)).closed
+        {
+            return Some(closed.to_string());
+        }
+        self.describe_kubelet_path_failure(cluster, server, node)
+    }
+
+    /// Describes the failure or network partition between an API server and a kubelet. Returns `None` if the path
+    /// works.
+    pub(super) fn describe_kubelet_path_failure(
+        &self,
+        cluster: &ClusterState,
+        server: ApiServerId,
+        node: NodeId,
+    ) -> Option<String> {
+        let (zone, node_zone) = (self.model.zone_name(self.api.servers[server.index()].zone), cluster.zone_of(node));
+        let Some(interface) = self.network.interfaces.of(server).filter(|interface| self.is_interface_up(*interface))
+        else {
+            return Some(format!("the network interface of the API server in {zone} is unreachable"));
+        };
+        let name = self.model.zone_name(node_zone);
+        if !cluster.nodes[node.index()].is_running() {
+            return Some(format!("the node in {name} is down"));
+        }
+        if let Some(acl) = self.acl_denying_interface(interface, self.node_network(cluster).origin_of(node).site) {
+            return Some(format!("a network ACL in {} drops the packets", self.model.zone_name(acl.disruption.zone)));
+        }
+        let reaches = self.zones.reaches(self.network.interfaces.at(interface).zone, node_zone);
+        (!reaches).then(|| format!("a network partition isolates {name}"))
+    }
+
+    pub(crate) fn mean_connection_delay(&self, connection: &Connection) -> SimDuration {
+        let ConnectionState::Open { through, server, .. } = connection.state else { return SimDuration::ZERO };
+        self.path_segments(connection.origin, through, server).iter().map(|leg| self.zones.mean_of(*leg)).sum()
     }
 }
 

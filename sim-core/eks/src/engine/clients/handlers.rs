@@ -1,5 +1,6 @@
 //! The event handlers for connections and watches, and for each kind of API client.
 
+mod callers;
 mod churn;
 mod connection;
 mod exec;
@@ -7,9 +8,9 @@ mod external;
 mod in_cluster;
 mod outage_metrics;
 mod pod_trace;
-mod request_rng_keys;
 mod watches;
 mod worker_watches;
 
+pub(crate) use connection::start_read_idle_timer;
 pub(crate) use in_cluster::replace_evicted_operators;
 pub(crate) use outage_metrics::record_attempt;

@@ -1,6 +1,12 @@
 //! The load generator that replays a pod trace, which is a list of pods with their arrival times and durations.
 
+use crate::control_plane_placement::CONTROL_PLANE_ZONES;
 use crate::engine::clients::outage::OutageTracker;
+use crate::engine::network::vpc::SiteId;
+use crate::engine::network::zones::{NetworkLocation, Origin};
+use crate::model::Model;
+use crate::plan::ZoneId;
+use crate::spec::Spec;
 
 /// The API client that creates the pods of a pod trace.
 #[derive(Clone, Debug, Default)]
@@ -35,6 +41,15 @@ impl Submitter {
         *count = count.wrapping_add(1);
         *count
     }
+}
+
+/// Returns the network location of the simulated client that creates pods through the API. No fault should affect
+/// this client. The client is therefore placed in the control plane's network, in a zone that the scenario never
+/// targets.
+pub(super) fn pod_submitter_origin(model: &Model) -> Origin {
+    let is_targeted = |zone: &ZoneId| Spec::of(model).steps().any(|step| step.zone_of_zonal_step() == Some(*zone));
+    let zone = (0..CONTROL_PLANE_ZONES).map(ZoneId).find(|zone| !is_targeted(zone)).unwrap_or(ZoneId(0));
+    Origin::new(NetworkLocation::Zone(zone), SiteId::CONTROL_PLANE)
 }
 
 #[cfg(test)]

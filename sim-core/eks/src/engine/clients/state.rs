@@ -89,6 +89,18 @@ impl Clients {
     pub(super) fn is_external_client_host_down(&self, zones: &Zones, client: u32) -> bool {
         matches!(self.external_clients[client as usize].origin.place, NetworkLocation::Zone(zone) if !zones.has_power(zone))
     }
+
+    /// Returns the caller's index in the per-client metrics. These metrics list the external clients first, and then
+    /// the in-cluster clients. Returns `None` for any other kind of caller.
+    #[inline]
+    pub(crate) fn metrics_index(&self, model: &Model, vpc: &Vpc, caller: Caller) -> Option<usize> {
+        match caller {
+            Caller::External(client) => Some(vpc.kind_of(self.external_clients[client as usize].origin.site)),
+            Caller::Workload(_) if caller.as_autoscaler_lease_client().is_some() => None,
+            Caller::Workload(worker) => Some(model.clients.len() + self.client_of_worker(worker)),
+            _ => None,
+        }
+    }
 }
 
 /// The request timeouts of each kind of client. Each timeout has its own `Lane`. A `Lane` is a FIFO queue of timers

@@ -81,9 +81,11 @@ impl World {
         self.sync_pod_to_traffic(now, pod);
         self.sync_pod_cpu(now, pod);
         let has_pod_faults = self.faults.can_affect_pods();
-        let link = if has_pod_faults { self.pod_link_with_faults(pod) } else { PodLink::default() };
-        let is_unresponsive = has_pod_faults && (self.is_pod_blocked_on_volume(pod) || link.drops_all_packets());
-        let is_behind_acl = self.cluster.pods[pod.index()].node.is_some_and(|node| self.acl_of_node(node).is_some());
+        let link = if has_pod_faults { self.faults.pod_link(&self.cluster, pod) } else { PodLink::default() };
+        let is_unresponsive =
+            has_pod_faults && (self.faults.is_pod_blocked_on_volume(&self.cluster, pod) || link.drops_all_packets());
+        let is_behind_acl =
+            self.cluster.pods[pod.index()].node.is_some_and(|node| self.node_network().acl_of(node).is_some());
         let state = &mut self.cluster.pods[pod.index()];
         let zone = state.node.map_or(ZoneId(0), |node| self.cluster.nodes[node.index()].zone);
         state.is_cut_off = self.zones.partitioned_zones().contains(zone) || is_behind_acl;
@@ -126,7 +128,7 @@ impl World {
             self.metrics.on_pod_serving_changed(&self.cluster, &self.zones, now, pod, after.serving);
         }
         if after.serving && !before.serving {
-            self.finish_scale_up_during_zonal_shift(now, deployment);
+            self.metrics.finish_scale_up_during_zonal_shift(&self.network, &self.cluster, now, deployment);
             self.save_startup_times_if_slowest(now, pod);
         }
     }
@@ -255,10 +257,10 @@ impl World {
                 self.track_pod_disk(now, pod, calendar);
                 self.mark_network_ready_if_cni_pod(now, pod, calendar);
             }
-            PodChange::Stopped => self.release_pod_address(now, pod, calendar),
+            PodChange::Stopped => self.ipam().release_pod_address(now, pod, calendar),
             PodChange::Finished => self.release_volume_of_finished_pod(now, pod, calendar),
             PodChange::Gone(_) => {
-                self.release_pod_address(now, pod, calendar);
+                self.ipam().release_pod_address(now, pod, calendar);
                 self.clear_pull_progress(pod);
                 self.kubelets.forget_pod(pod);
             }

@@ -6,14 +6,17 @@
 
 use crate::cause::{Cause, TimelineEventId};
 use crate::engine::dependencies::failover::{ClientWait, DependencyTransition, ZoneState};
+use crate::engine::dependencies::state::TrackedDependency;
 use crate::engine::event::{Calendar, Event};
-use crate::engine::metrics::dependencies::ExternalDependencyResults;
+use crate::engine::faults::state::Faults;
+use crate::engine::metrics::timeline::Timeline;
 use crate::engine::network::vpc::{NetworkAcl, Vpc};
 use crate::engine::network::zones::Zones;
 use crate::engine::world::World;
+use crate::model::Model;
 use crate::objects::{DependencyKind, InstanceZone};
 use crate::plan::ZoneId;
-use crate::record::{DependencyOutage, DependencyRecord, EventKind, OutageCause, Weight};
+use crate::record::{DependencyOutage, EventKind, OutageCause, Weight};
 use sim_kernel::SimTime;
 
 impl World {
@@ -55,29 +58,6 @@ impl World {
         self.advance_dependency(now, index, calendar);
     }
 
-    /// Returns a dependency's latest timeline event. `server` is the dependency's server index in the simulation of
-    /// application traffic. Returns `None` if that server is not a dependency.
-    pub(crate) fn latest_dependency_event(&self, server: usize) -> Cause {
-        self.dependencies.get(server.checked_sub(self.model.traffic.servers.len())?)?.latest_event
-    }
-
-    pub(crate) fn dependency_results(&self, end: SimTime) -> ExternalDependencyResults {
-        let records = self.dependencies.iter().enumerate().map(|(index, tracked)| {
-            let mut outages = tracked.outages.clone();
-            if let Some(ongoing) = outages.last_mut().filter(|outage| outage.until.is_none()) {
-                ongoing.kept_dead_connections = tracked.state.client_wait() == Some(ClientWait::ConnectionTimeout);
-            }
-            let record = DependencyRecord {
-                name: self.model.objects.dependencies[index].name.clone(),
-                server: self.model.traffic.servers.len() + index,
-                zone: self.dependency_instance_zone_name(index, 0),
-                outages,
-            };
-            (record, tracked.failover_count)
-        });
-        ExternalDependencyResults::from_records(records.collect(), SimTime::ZERO + self.model.warm_up, end)
-    }
-
     /// Applies the state changes that are due for a dependency, and schedules its next timer. Old timers need not be
     /// cancelled, because a call has no effect if nothing is due.
     #[cold]
@@ -86,7 +66,10 @@ impl World {
         let spec = &model.objects.dependencies[index];
         let primary = self.dependencies[index].state.primary;
         for transition in self.dependencies[index].state.advance(now, spec, self.key) {
-            self.record_dependency_transition(now, index, primary, transition);
+            if transition == DependencyTransition::WritesStopped {
+                self.dependencies[index].start_outage(&self.model, &self.zones, &self.vpc, &self.faults, now, primary);
+            }
+            self.dependencies[index].record_transition(&self.model, &mut self.metrics.timeline, now, index, transition);
         }
         self.sync_dependency_traffic(now, index);
         let tracked = &mut self.dependencies[index];
@@ -95,30 +78,31 @@ impl World {
             calendar.schedule(at, Event::DependencyTimer(index as u32));
         }
     }
+}
 
-    /// Adds a transition to the timeline and to the dependency's current outage. `primary` is the instance that was the
-    /// primary before the transition.
-    fn record_dependency_transition(
+impl TrackedDependency {
+    /// Adds a transition to the timeline and to the dependency's current outage. `index` is the dependency's
+    /// position in the model.
+    fn record_transition(
         &mut self,
+        model: &Model,
+        timeline: &mut Timeline,
         now: SimTime,
         index: usize,
-        primary: usize,
+
         transition: DependencyTransition,
     ) {
-        if transition == DependencyTransition::WritesStopped {
-            self.start_dependency_outage(now, index, primary);
-        }
         let promoted = if let DependencyTransition::StandbyPromoted(to) = transition {
-            self.dependency_instance_zone_name(index, to)
+            self.instance_zone_name(model, to)
         } else {
             None
         };
-        let (name, tracked) = (&self.model.objects.dependencies[index].name, &mut self.dependencies[index]);
-        let Some(outage) = tracked.outages.last_mut() else { return };
+        let name = &model.objects.dependencies[index].name;
+        let Some(outage) = self.outages.last_mut() else { return };
         let (kind, weight, text) = match transition {
             DependencyTransition::WritesStopped => {
                 outage.restored = None;
-                let lacks_standby = !tracked.state.has_healthy_standby() && !tracked.state.has_outage_fault;
+                let lacks_standby = !self.state.has_healthy_standby() && !self.state.has_outage_fault;
                 let suffix = if lacks_standby { " and has no standby to promote" } else { "" };
                 (EventKind::DependencyDown, Weight::Turn, format!("dependency {name} is down{suffix}"))
             }
@@ -128,8 +112,8 @@ impl World {
             }
             DependencyTransition::StandbyPromoted(_) => {
                 let text = format!("the {name} standby in {} is promoted", promoted.as_deref().unwrap_or("?"));
-                tracked.failover_count += 1;
-                (outage.restored, outage.promoted) = (tracked.state.accepts_writes().then_some(now), promoted);
+                self.failover_count += 1;
+                (outage.restored, outage.promoted) = (self.state.accepts_writes().then_some(now), promoted);
                 (EventKind::DependencyPromoted, Weight::Turn, text)
             }
             DependencyTransition::WritesRestored => {
@@ -141,38 +125,33 @@ impl World {
                 (EventKind::DependencyUsable, Weight::Outcome, format!("clients can use {name} again"))
             }
         };
-        tracked.latest_event =
-            self.metrics.timeline.record(now, weight, tracked.latest_event, kind, index as u64, || text);
-        outage.events.extend(tracked.latest_event.map(TimelineEventId::index));
+        self.latest_event = timeline.record(now, weight, self.latest_event, kind, index as u64, || text);
+        outage.events.extend(self.latest_event.map(TimelineEventId::index));
     }
 
-    /// Starts a new outage record, unless clients have not recovered from the previous outage yet.
-    fn start_dependency_outage(&mut self, now: SimTime, index: usize, primary: usize) {
-        let zone_name = self.dependency_instance_zone_name(index, primary);
-        let tracked = &mut self.dependencies[index];
-        let zone = tracked.state.instances[primary].zone.as_ref().and_then(InstanceZone::planned);
-        let acl = zone.and_then(|zone| acl_blocking_instance(&self.vpc, zone));
-        let cause = match zone.map(|zone| zone_state(&self.zones, zone)) {
+    /// Starts a new outage record, unless clients have not recovered from the previous outage yet. `primary` is the
+    /// instance that was the primary until now.
+    fn start_outage(&mut self, model: &Model, zones: &Zones, vpc: &Vpc, faults: &Faults, now: SimTime, primary: usize) {
+        let zone_name = self.instance_zone_name(model, primary);
+
+        let zone = self.state.instances[primary].zone.as_ref().and_then(InstanceZone::planned);
+        let acl = zone.and_then(|zone| acl_blocking_instance(vpc, zone));
+        let cause = match zone.map(|zone| zone_state(zones, zone)) {
             Some(ZoneState::Down) => OutageCause::ZoneDown,
             Some(ZoneState::Isolated) => OutageCause::ZoneCutOff,
-            _ if tracked.state.has_outage_fault => OutageCause::HeldDown,
+            _ if self.state.has_outage_fault => OutageCause::HeldDown,
             _ if acl.is_some() => OutageCause::SubnetDisrupted,
             _ => OutageCause::PrimaryFailed,
         };
         if let (Some(acl), OutageCause::SubnetDisrupted) = (acl, cause) {
-            tracked.latest_event = acl.cause;
+            self.latest_event = acl.cause;
         }
         if let (Some(zone), OutageCause::ZoneDown | OutageCause::ZoneCutOff) = (zone, cause) {
-            tracked.latest_event = self.faults.latest_cause_by_zone[zone.index()];
+            self.latest_event = faults.latest_cause_by_zone[zone.index()];
         }
-        if tracked.outages.last().is_none_or(|last| last.until.is_some()) {
-            tracked.outages.push(DependencyOutage { cause, zone: zone_name, from: now, ..DependencyOutage::default() });
+        if self.outages.last().is_none_or(|last| last.until.is_some()) {
+            self.outages.push(DependencyOutage { cause, zone: zone_name, from: now, ..DependencyOutage::default() });
         }
-    }
-
-    fn dependency_instance_zone_name(&self, index: usize, instance: usize) -> Option<String> {
-        let zone = self.dependencies[index].state.instances[instance].zone.as_ref()?;
-        Some(zone.name(&self.model.cluster).to_owned())
     }
 }
 

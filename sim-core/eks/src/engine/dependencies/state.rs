@@ -2,10 +2,11 @@
 //! simulation.
 
 use crate::cause::Cause;
-use crate::engine::dependencies::failover::{ConnectionResponse, DependencyState};
+use crate::engine::dependencies::failover::{ClientWait, ConnectionResponse, DependencyState};
+use crate::engine::metrics::dependencies::ExternalDependencyResults;
 use crate::model::Model;
 use crate::plan::ZoneId;
-use crate::record::DependencyOutage;
+use crate::record::{DependencyOutage, DependencyRecord};
 use sim_kernel::{RunKey, SimTime};
 
 /// A dependency's failover state, together with its outage history and its servers in the traffic simulation.
@@ -21,6 +22,13 @@ pub(crate) struct TrackedDependency {
     pub(super) timer_expires_at: Option<SimTime>,
     /// The servers that represent the dependency's instances in the traffic simulation.
     pub traffic_servers: Vec<DependencyServer>,
+}
+
+impl TrackedDependency {
+    pub(super) fn instance_zone_name(&self, model: &Model, instance: usize) -> Option<String> {
+        let zone = self.state.instances[instance].zone.as_ref()?;
+        Some(zone.name(&model.cluster).to_owned())
+    }
 }
 
 /// A server in the `sim-traffic` simulation that represents one instance of a dependency. The fields hold the state
@@ -48,4 +56,31 @@ pub(crate) fn create_dependencies(model: &Model, key: RunKey) -> Vec<TrackedDepe
         traffic_servers: Vec::new(),
     };
     model.objects.dependencies.iter().map(tracked).collect()
+}
+
+/// Returns a dependency's latest timeline event. `server` is the dependency's server index in the simulation of
+/// application traffic. Returns `None` if that server is not a dependency.
+pub(crate) fn latest_dependency_event(model: &Model, dependencies: &[TrackedDependency], server: usize) -> Cause {
+    dependencies.get(server.checked_sub(model.traffic.servers.len())?)?.latest_event
+}
+
+pub(crate) fn dependency_results(
+    model: &Model,
+    dependencies: &[TrackedDependency],
+    end: SimTime,
+) -> ExternalDependencyResults {
+    let records = dependencies.iter().enumerate().map(|(index, tracked)| {
+        let mut outages = tracked.outages.clone();
+        if let Some(ongoing) = outages.last_mut().filter(|outage| outage.until.is_none()) {
+            ongoing.kept_dead_connections = tracked.state.client_wait() == Some(ClientWait::ConnectionTimeout);
+        }
+        let record = DependencyRecord {
+            name: model.objects.dependencies[index].name.clone(),
+            server: model.traffic.servers.len() + index,
+            zone: tracked.instance_zone_name(model, 0),
+            outages,
+        };
+        (record, tracked.failover_count)
+    });
+    ExternalDependencyResults::from_records(records.collect(), SimTime::ZERO + model.warm_up, end)
 }

@@ -4,10 +4,11 @@ use crate::cause::Cause;
 use crate::engine::cluster::node::Node;
 use crate::engine::ec2::auto_scaling_group::{AtRiskInstance, NodeGroup};
 use crate::engine::ec2::group_update::GroupUpdate;
+use crate::engine::metrics::timeline::Timeline;
 use crate::ids::GroupId;
 use crate::model::Model;
 use crate::plan::{Plan, ZoneId};
-use crate::record::Balance;
+use crate::record::{Balance, EventKind, Weight};
 use sim_kernel::SimTime;
 use sim_kernel::stations::TokenBucket;
 
@@ -89,6 +90,32 @@ impl Ec2 {
     pub(crate) fn conservation_checks(&self, plan: &Plan) -> Vec<Balance> {
         let groups = self.node_groups.iter().zip(&plan.cluster.node_groups);
         groups.map(|(group, planned)| group.balance(format!("node group {}", planned.name))).collect()
+    }
+
+    /// Returns whether the AMI family of a group's nodes ends before the version `minor`, and records that. Nodes that
+    /// already run a version without published AMIs have a custom one.
+    pub(crate) fn record_missing_ami(
+        &self,
+        model: &Model,
+        timeline: &mut Timeline,
+        now: SimTime,
+        group: GroupId,
+        minor: u32,
+    ) -> bool {
+        let (planned, state) = (&model.cluster.node_groups[group.index()], &self.node_groups()[group.index()]);
+        let is_missing = state.instance_count() > 0
+            && planned.ami.is_published_for(state.kubelet)
+            && !planned.ami.is_published_for(minor);
+        if is_missing {
+            let text = || {
+                format!(
+                    "node group {} cannot be updated to 1.{minor}, for which Amazon Linux 2 has no AMI",
+                    planned.name
+                )
+            };
+            timeline.record(now, Weight::Turn, None, EventKind::GroupNoAmi, group, text);
+        }
+        is_missing
     }
 }
 

@@ -32,9 +32,8 @@ use crate::engine::network::zones::Impairment;
 use crate::engine::world::World;
 use crate::fault::Effect::*;
 use crate::fault::{Effect, Fault, Prerequisite, Target};
-use crate::ids::{PodId, WorkloadId};
+use crate::ids::WorkloadId;
 pub(crate) use aws::AwsCall;
-pub(crate) use network::add_fault_to_link;
 use sim_kernel::SimTime;
 
 /// A pattern that matches every `Effect`. Unlike `_`, the pattern causes a compile error when a variant is added, so
@@ -77,14 +76,14 @@ impl World {
     fn begin_fault(&mut self, now: SimTime, step: u32, planned: &Fault, calendar: &mut Calendar) {
         let ends_at = planned.duration.map(|duration| self.faults.step(step).start + duration);
         let mut fault = ActiveFault::new(step, planned, now, ends_at);
-        let selected = self.select_fault_targets(&mut fault);
+        let selected = self.fault_target_selector().select_targets(&self.api, &self.etcd, &self.faults, &mut fault);
         fault.cause = self.record_fault_start(now, &fault);
         if let Err(reason) = selected {
-            return self.record_step_without_effect(now, step, reason);
+            return self.metrics.timeline.record_step_without_effect(now, step, reason);
         }
         let prerequisite = planned.properties().prerequisite;
         if !self.has_prerequisite(prerequisite) {
-            self.record_step_without_effect(now, step, &selection::describe_missing(prerequisite));
+            self.metrics.timeline.record_step_without_effect(now, step, &selection::describe_missing(prerequisite));
             // A fault of what the cluster does not have is really harmless. Requests, though, may just not be stated.
             if !matches!(
                 prerequisite,
@@ -99,13 +98,13 @@ impl World {
             }
         }
         if let Some(ends_at) = ends_at {
-            self.notify_fast_path_of_plan_step(ends_at, step);
+            self.api_fast_path.expect_plan_step(&self.faults, &mut self.clients, ends_at, step);
             calendar.schedule(ends_at, Event::StepEnds);
         }
         if planned.lasts() {
             self.faults.activate(fault.clone());
         }
-        self.schedule_autoshift(now, &fault, true, calendar);
+        self.network.schedule_autoshift(&self.model, self.key, now, &fault, true, calendar);
         self.apply_effect(now, &fault, calendar);
         if planned.lasts() {
             self.sync_affected_pods(now, &fault, calendar);
@@ -117,7 +116,7 @@ impl World {
     pub(crate) fn end_expired_faults(&mut self, now: SimTime, calendar: &mut Calendar) {
         while let Some(fault) = self.faults.take_expired(now) {
             let cause = self.record_fault_end(now, &fault);
-            self.schedule_autoshift(now, &fault, false, calendar);
+            self.network.schedule_autoshift(&self.model, self.key, now, &fault, false, calendar);
             self.revert_effect(now, &fault, cause, calendar);
             self.sync_affected_pods(now, &fault, calendar);
             self.sync_dependencies(now, cause, calendar);
@@ -135,7 +134,7 @@ impl World {
                 self.zones.impair(Impairment { index: step, zone, latency: latency.clone(), loss: *loss });
             }
             (&Target::Zone(zone), ApiEndpointZonalShift) => {
-                self.set_control_plane_zonal_shift(now, zone, true, calendar);
+                self.nlb_handler().set_zonal_shift(now, zone, true, calendar);
                 if self.api.nlb.shifted() != Some(zone) {
                     self.faults.discard(step); // The zonal shift was rejected, because another zone is already shifted.
                 }
@@ -217,7 +216,7 @@ impl World {
             (&Target::Zone(zone), PartitionFromZones) => self.heal_zone_partition(now, zone, false, cause, calendar),
             (Target::Zone(_), ImpairZoneBoundary { .. }) => _ = self.zones.clear(step),
             (&Target::Zone(zone), ApiEndpointZonalShift) => {
-                self.set_control_plane_zonal_shift(now, zone, false, calendar)
+                self.nlb_handler().set_zonal_shift(now, zone, false, calendar)
             }
             (Target::Zone(_), ClusterZonalShift) => self.end_zonal_shift(now, step, calendar),
             (&Target::Zone(zone), TaintOutOfService) => {
@@ -225,10 +224,11 @@ impl World {
             }
 
             (Target::ApiServer(_) | Target::EtcdMembers(_), Stop) => {
-                fault
-                    .control_plane_processes
-                    .iter()
-                    .for_each(|process| self.revert_control_plane_fault(now, *process, calendar));
+                for &process in &fault.control_plane_processes {
+                    if !self.faults.is_process_held_down(process) {
+                        self.schedule_process_start(now, process, calendar);
+                    }
+                }
             }
             (Target::EtcdMembers(_), Partition) => {
                 let other = self.faults.etcd_partitions().last().map(|other| other.cause);
@@ -296,12 +296,6 @@ impl World {
         }
     }
 
-    fn revert_control_plane_fault(&mut self, now: SimTime, process: ControlPlaneProcess, calendar: &mut Calendar) {
-        if !self.faults.is_process_held_down(process) {
-            self.schedule_process_start(now, process, calendar);
-        }
-    }
-
     /// Updates the pods that `fault` affects, after that fault has begun or ended. Each pod gets the combined effect of
     /// all active faults.
     fn sync_affected_pods(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
@@ -323,11 +317,5 @@ impl World {
             let hosts = pods.iter().filter_map(|pod| self.cluster.pods[pod.index()].node).collect();
             self.on_memory_stress_changed(now, &hosts, calendar);
         }
-    }
-
-    /// Returns the active faults that affect a pod, the pod's volume, or the network, CPU, memory or disk of the pod's
-    /// node.
-    pub(crate) fn faults_on_pod(&self, pod: PodId) -> impl Iterator<Item = &ActiveFault> {
-        self.faults.affecting_pod(&self.cluster, pod)
     }
 }

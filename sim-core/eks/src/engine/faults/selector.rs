@@ -40,7 +40,7 @@ pub(super) struct Candidate<Id> {
 }
 
 /// Selects a fault's target nodes and pods from a read-only view of the cluster.
-pub(super) struct TargetSelector<'a> {
+pub(crate) struct TargetSelector<'a> {
     pub(super) model: &'a Model,
     pub(super) key: RunKey,
     pub(super) cluster: &'a ClusterState,

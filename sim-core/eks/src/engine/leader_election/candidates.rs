@@ -1,5 +1,6 @@
 //! Looks up the active leader of each component, and computes the times at which candidates renew or read the Lease.
 
+use crate::engine::api_server::fleet::ApiServerSpec;
 use crate::engine::api_server::state::ApiLayer;
 use crate::engine::leader_election::lease::CandidateState;
 use crate::ids::{ApiServerId, Component};
@@ -73,6 +74,12 @@ impl ApiLayer {
                 self.leases[component.index()].release(server);
             }
         }
+    }
+
+    /// Returns the size and Kubernetes version of the control plane instance that runs a component's leader. If the
+    /// component has no leader, returns the control plane's configured size and version.
+    pub(crate) fn leader_instance_spec(&self, component: Component) -> ApiServerSpec {
+        self.leader(component).map_or(self.fleet.spec(), |(server, _)| self.fleet.at(server).kind)
     }
 }
 

@@ -10,53 +10,23 @@
 
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
-use crate::engine::api_server::state::LeaderStartup;
+use crate::engine::api_server::state::{ApiLayer, LeaderStartup};
 use crate::engine::event::steps::CandidateStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::leader_election::candidates::{INITIAL_OFFSET_STREAM, candidate_draw_id};
 use crate::engine::leader_election::lease::CandidateState;
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, Component};
+use crate::model::Model;
 use crate::quantity::format_elapsed;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{SimTime, StreamId};
+use sim_kernel::{RunKey, SimTime, StreamId};
 
 const RESTART_TIME_STREAM: StreamId = StreamId::new("leadership/restart");
 const INFORMER_SYNC_STREAM: StreamId = StreamId::new("leadership/sync");
 const LIST_BACKOFF_STREAM: StreamId = StreamId::new("leadership/lists");
 
 impl World {
-    /// Returns a component's active leader and the leader's term (the number of leader transitions). Returns `None`
-    /// while the lease has no holder or the holder is still starting.
-    pub(crate) fn leader(&self, component: Component) -> Option<(ApiServerId, u32)> {
-        self.api.leader(component)
-    }
-
-    /// Starts the candidates that exist at time zero, each at a random point of its renewal or polling cycle.
-    pub(crate) fn start_leader_election(&mut self, calendar: &mut Calendar) {
-        for component in Component::ALL {
-            let (holder, _) = self.leader(component).expect("a run begins with leaders");
-            let period = self.model.parameters.leader_election.retry_period;
-            let until_renewal =
-                period.scaled(self.key.draw(INITIAL_OFFSET_STREAM, candidate_draw_id(component, holder), 0).uniform());
-            self.api.leases[component.index()].initialize_holder(holder, until_renewal, period);
-            for server in self.api_server_ids() {
-                let next = if server == holder {
-                    until_renewal
-                } else {
-                    self.api.initialize_standby_candidate(
-                        &self.model.parameters,
-                        self.key,
-                        component,
-                        server,
-                        period - until_renewal,
-                    )
-                };
-                calendar.schedule(SimTime::ZERO + next, Event::Candidate(component, server, 0, CandidateStep::Tries));
-            }
-        }
-    }
-
     /// Handles an event of a candidate. Ignores events that were scheduled before the candidate last started, stopped
     /// or acquired the lease.
     pub(crate) fn handle_candidate_event(
@@ -150,7 +120,7 @@ impl World {
             ordinal,
         ));
         calendar.schedule(now + startup_delay, Event::Candidate(component, server, generation, CandidateStep::Synced));
-        self.schedule_next_lease_attempt(now, component, server, calendar);
+        self.api.schedule_next_lease_attempt(&self.model, self.key, now, component, server, calendar);
     }
 
     /// Handles the outcome of the LIST requests that fill a new lease holder's informer caches. A failure is retried
@@ -230,7 +200,7 @@ impl World {
         match op {
             ApiOp::RenewLeadership(component, server) => {
                 if succeeded {
-                    self.schedule_next_lease_attempt(now, component, server, calendar);
+                    self.api.schedule_next_lease_attempt(&self.model, self.key, now, component, server, calendar);
                 } else {
                     self.on_leader_renewal_failed(now, component, server, cause, calendar);
                 }
@@ -245,12 +215,12 @@ impl World {
                         calendar,
                     );
                 } else {
-                    self.schedule_next_lease_attempt(now, component, server, calendar);
+                    self.api.schedule_next_lease_attempt(&self.model, self.key, now, component, server, calendar);
                 }
             }
             ApiOp::AcquireLeadership(component, server) => {
                 if matches!(self.api.leases[component.index()].state(server), CandidateState::Standby { .. }) {
-                    self.schedule_next_lease_attempt(now, component, server, calendar);
+                    self.api.schedule_next_lease_attempt(&self.model, self.key, now, component, server, calendar);
                 }
             }
             _ => unreachable!("only lease requests have this handler"),
@@ -277,7 +247,7 @@ impl World {
         // The retry is due one retry period after the failed attempt began. If that time has passed, retry immediately.
         let (_, last_attempt) = lease.last_try(server);
         let next = last_attempt + self.model.parameters.leader_election.retry_period;
-        self.schedule_lease_attempt_at(next.max(now), component, server, calendar);
+        self.api.schedule_lease_attempt_at(next.max(now), component, server, calendar);
     }
 
     fn step_down_as_leader(
@@ -321,33 +291,51 @@ impl World {
         cause: Cause,
     ) {
         self.apply_batched_lease_requests(now, component);
-        let was_leader = self.leader(component).is_some_and(|(leader, _)| leader == server);
+        let was_leader = self.api.leader(component).is_some_and(|(leader, _)| leader == server);
         self.api.leases[component.index()].stop(server, now, cause);
         let connection = self.api.loopback_connections[component.index()][server.index()];
         self.abandon_connection(now, connection);
-        self.open_loopback_connection(connection, server);
+        self.connections.connect_loopback(&self.api, connection, server);
         if was_leader {
             self.on_stopped_leading(component);
+        }
+    }
+}
+
+impl ApiLayer {
+    /// Starts the candidates that exist at time zero, each at a random point of its renewal or polling cycle.
+    pub(crate) fn start_leader_election(&mut self, model: &Model, key: RunKey, calendar: &mut Calendar) {
+        for component in Component::ALL {
+            let (holder, _) = self.leader(component).expect("a run begins with leaders");
+            let period = model.parameters.leader_election.retry_period;
+            let until_renewal =
+                period.scaled(key.draw(INITIAL_OFFSET_STREAM, candidate_draw_id(component, holder), 0).uniform());
+            self.leases[component.index()].initialize_holder(holder, until_renewal, period);
+            for server in self.server_ids() {
+                let next = if server == holder {
+                    until_renewal
+                } else {
+                    self.initialize_standby_candidate(&model.parameters, key, component, server, period - until_renewal)
+                };
+                calendar.schedule(SimTime::ZERO + next, Event::Candidate(component, server, 0, CandidateStep::Tries));
+            }
         }
     }
 
     /// Schedules a candidate's next attempt to renew or read the lease.
     fn schedule_next_lease_attempt(
-        &mut self,
+        &self,
+        model: &Model,
+        key: RunKey,
         now: SimTime,
         component: Component,
         server: ApiServerId,
         calendar: &mut Calendar,
     ) {
-        let lease = &self.api.leases[component.index()];
+        let lease = &self.leases[component.index()];
         if lease.state(server) != CandidateState::Down {
-            let delay = self.api.next_lease_attempt_delay(
-                &self.model.parameters,
-                self.key,
-                component,
-                server,
-                lease.last_try(server).0,
-            );
+            let delay =
+                self.next_lease_attempt_delay(&model.parameters, key, component, server, lease.last_try(server).0);
             self.schedule_lease_attempt_at(now + delay, component, server, calendar);
         }
     }
@@ -359,7 +347,7 @@ impl World {
         server: ApiServerId,
         calendar: &mut Calendar,
     ) {
-        let generation = self.api.leases[component.index()].generation(server);
+        let generation = self.leases[component.index()].generation(server);
         calendar.schedule(at, Event::Candidate(component, server, generation, CandidateStep::Tries));
     }
 }

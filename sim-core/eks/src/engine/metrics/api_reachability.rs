@@ -1,9 +1,11 @@
 //! Records when the API endpoint is unreachable from each client location. A location is a node group in one zone, or
 //! an external client.
 
+use crate::model::Model;
 use crate::plan::{Plan, ZoneId};
 use crate::record::{EndpointPath, NetworkSnapshot};
 use sim_kernel::SimTime;
+use std::collections::BTreeMap;
 
 /// Collects the reachability of the API endpoint from each client location (a node group in one zone, or an external
 /// client).
@@ -52,5 +54,16 @@ impl ReachabilityMetrics {
             initial_client_paths: Vec::new(),
             initial_private_clients: Vec::new(),
         }
+    }
+
+    pub(crate) fn blocked_host_set_count(&self) -> usize {
+        self.client_locations.iter().filter(|site| site.is_unreachable()).count()
+    }
+
+    /// Returns the zone of the failed NAT gateway for each blocked path whose cause is a NAT gateway failure. The map's
+    /// keys are indices into the list of blocked paths.
+    pub(crate) fn failed_nat_zones_by_blocked_path(&self, model: &Model) -> BTreeMap<usize, String> {
+        let blocked = self.client_locations.iter().filter(|history| !history.outages.is_empty()).enumerate();
+        blocked.filter_map(|(index, history)| Some((index, model.zone_name(history.failed_nat_zone?)))).collect()
     }
 }

@@ -4,6 +4,7 @@
 //! limited by its CPU. CoreDNS forwards uncached external names to the VPC resolver. The resolver has a packet rate
 //! limit per network interface, and silently drops the excess.
 
+use crate::engine::cluster::ClusterState;
 use crate::ids::{NodeId, PodId, WorkloadId};
 
 /// The capacity of a CoreDNS replica and of the VPC resolver.
@@ -160,6 +161,16 @@ impl CoreDns {
     /// Returns the pods that are endpoints.
     pub fn endpoints(&self) -> &[PodId] {
         &self.endpoints
+    }
+
+    /// Registers the CoreDNS endpoints at the start of the run.
+    pub(crate) fn register_initial_endpoints(&mut self, cluster: &ClusterState) {
+        let Some(deployment) = self.deployment() else { return };
+        for (pod, state) in (0..).map(PodId).zip(cluster.pods.iter()) {
+            if state.deployment == deployment && state.is_listed() {
+                self.update_endpoint(deployment, pod, true);
+            }
+        }
     }
 }
 

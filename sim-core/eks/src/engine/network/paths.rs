@@ -6,6 +6,7 @@
 //! in one zone.
 
 use super::needed_flows::{NeededFlow, Purpose};
+use crate::engine::cluster::ClusterState;
 use crate::engine::network::api_endpoint_dns::{Address, AddressOwner, Addresses};
 use crate::engine::network::path_failure::PathFailure;
 use crate::engine::network::view::NetworkView;
@@ -18,6 +19,7 @@ use crate::record::trace::DNS_PORT;
 use crate::record::trace::{BlockReason, Hop, NO_NAMES, Trace};
 use crate::record::{EndpointPath, Flow, InterfaceRecord, NetworkSnapshot, NodeGroupInZone, Path};
 use sim_kernel::{SimDuration, SimTime};
+use std::collections::BTreeSet;
 
 /// The maximum number of (node group, zone) pairs for which a network snapshot lists paths.
 const MAX_NODE_HOST_SETS: usize = 24;
@@ -494,6 +496,20 @@ impl NetworkView<'_> {
         let clients = (0..self.model.clients.len())
             .flat_map(|client_index| self.paths_from_external_client(self.vpc.client(client_index)));
         clients.chain(distinct.into_iter().flat_map(|(site, _)| self.paths_of_nodes(site))).collect()
+    }
+
+    /// Returns the paths from the API servers to the nodes that run admission webhook pods.
+    pub(super) fn paths_to_webhooks(&self, cluster: &ClusterState) -> Vec<Path> {
+        let mut paths = Vec::new();
+        for (index, webhook) in self.model.webhooks.iter().enumerate() {
+            let nodes = self.api.webhooks.pods(index).iter().filter_map(|pod| cluster.pods[pod.index()].node);
+            let sites: BTreeSet<SiteId> = nodes.map(|node| self.node_network(cluster).origin_of(node).site).collect();
+            let label = format!("webhook {}", webhook.name);
+            let path_to =
+                |site| self.path_between_hosts(Flow::Webhook, SiteId::CONTROL_PLANE, site, webhook.port, &label);
+            paths.extend(sites.into_iter().map(path_to));
+        }
+        paths
     }
 }
 

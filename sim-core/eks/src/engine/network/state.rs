@@ -4,6 +4,7 @@ use crate::cause::Cause;
 use crate::engine::clients::external::ExternalClientState;
 use crate::engine::ec2::api::Ec2Api;
 use crate::engine::kubelet::registry_rate_limits::RegistryRateLimiters;
+use crate::engine::metrics::timeline::Timeline;
 use crate::engine::network::api_endpoint_dns::{Address, AddressOwner, Addresses, Dns};
 use crate::engine::network::coredns::CoreDns;
 use crate::engine::network::interfaces::Interfaces;
@@ -13,10 +14,17 @@ use crate::engine::network::vpc_cni::AddressPool;
 use crate::engine::network::zonal_shift::ZonalShift;
 use crate::engine::network::zones::{Legs, Origin};
 use crate::engine::settings::{find_coredns_workload, registry_limits};
+use crate::ids::ApiServerId;
+use crate::model::Model;
 use crate::parameters::Parameters;
 use crate::plan::{Plan, ZoneId};
+use crate::record::{EventKind, Weight};
 use sim_kernel::{Distribution, RunKey, SimTime};
 use std::sync::LazyLock;
+
+/// The free addresses that an update needs in one subnet of each zone. EKS's errors ask for this, or for 5 in every
+/// subnet (aws/containers-roadmap, issue 1693). The lower demand is assumed.
+const ZONE_ADDRESSES_FOR_UPDATE: u64 = 2;
 
 /// The network state apart from the zones and the VPC.
 #[derive(Clone)]
@@ -121,6 +129,50 @@ impl Network {
                 Legs::over(origin.place, if zone == to { &zones[..1] } else { &zones })
             }
         }
+    }
+
+    /// Creates an interface for a new API server, if a control plane subnet has a free address.
+    pub(crate) fn attach_api_server_eni(
+        &mut self,
+        vpc: &Vpc,
+        timeline: &mut Timeline,
+        now: SimTime,
+        server: ApiServerId,
+        zone: ZoneId,
+        cause: Cause,
+    ) {
+        if self.interfaces.attach(vpc.network(), server, zone).is_none() {
+            timeline.record(now, Weight::Turn, cause, EventKind::InterfaceNoAddress, u64::from(server.0), || {
+                "a new API server gets no network interface in the VPC: the cluster subnets have no \
+                     free IP addresses"
+                    .to_owned()
+            });
+        }
+    }
+
+    /// Says why the control plane's subnets have too few free addresses for an update, if they have.
+    pub(crate) fn address_shortage_for_update(&self, model: &Model, vpc: &Vpc) -> Option<String> {
+        let (network, needed) = (vpc.network(), &model.parameters.endpoint);
+        let (mut total, mut by_zone) = (0, vec![0; model.cluster.zones.len()]);
+        for &subnet in &network.control_plane_subnets {
+            // The simulated nodes may hold fewer addresses than the real ones.
+            let observed = model.objects.vpc.free_addresses.iter().find(|it| it.0 == subnet);
+            let free = u64::from(self.interfaces.free_in(subnet).min(observed.map_or(u32::MAX, |it| it.1)));
+            let most = &mut by_zone[network.subnets[subnet].zone.index()];
+            (total, *most) = (total + free, free.max(*most));
+        }
+        if total < needed.addresses_for_update {
+            return Some(format!(
+                "the cluster subnets have {total} free IP addresses, but {} are required",
+                needed.addresses_for_update
+            ));
+        }
+        let least = ZONE_ADDRESSES_FOR_UPDATE.min(needed.addresses_for_update);
+        let zone = network.control_plane_zones().into_iter().find(|zone| by_zone[zone.index()] < least)?;
+        Some(format!(
+            "no cluster subnet in {} has the {least} free IP addresses that are required",
+            model.zone_name(zone)
+        ))
     }
 }
 

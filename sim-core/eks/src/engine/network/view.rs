@@ -1,15 +1,19 @@
 //! Checks whether a client can currently reach the API servers or an AWS service, and finds the hop that has failed.
 
+use crate::cause::Cause;
+use crate::engine::api_server::server::ApiServer;
 use crate::engine::api_server::state::ApiLayer;
 use crate::engine::clients::external::ExternalClientState;
+use crate::engine::cluster::ClusterState;
 use crate::engine::faults::state::{ActiveFault, Faults};
 use crate::engine::network::api_endpoint_dns::{Address, AddressOwner};
+use crate::engine::network::node_network::NodeNetwork;
 use crate::engine::network::path_failure::PathFailure;
 use crate::engine::network::state::Network;
 use crate::engine::network::vpc::{NetworkAcl, SiteId, SubnetRef, Target, Vpc};
 use crate::engine::network::zones::{Legs, NetworkLocation, Origin, Zones};
 use crate::fault::{self, Effect};
-use crate::ids::ApiServerId;
+use crate::ids::{ApiServerId, NodeId};
 use crate::model::Model;
 use crate::plan::{AwsService, ZoneId};
 
@@ -26,6 +30,11 @@ pub(crate) struct NetworkView<'a> {
 }
 
 impl<'a> NetworkView<'a> {
+    /// Returns the view of where the nodes of `cluster` are in this network.
+    pub(crate) fn node_network(&self, cluster: &'a ClusterState) -> NodeNetwork<'a> {
+        NodeNetwork { model: self.model, vpc: self.vpc, cluster, faults: self.faults }
+    }
+
     /// Returns the zone-to-zone segments of the path from a client through an endpoint address to an API server.
     #[inline]
     pub(crate) fn path_segments(&self, origin: Origin, through: Address, server: ApiServerId) -> Legs {
@@ -267,5 +276,47 @@ impl<'a> NetworkView<'a> {
             fault::Target::UpstreamDns => true,
             _ => false,
         })
+    }
+
+    /// Returns the timeline event that explains why a client gets no response from an address.
+    pub(crate) fn unreachable_address_cause(&self, origin: Origin, address: Address) -> Cause {
+        if let Some(partition) = self.faults.latest_node_partition().filter(|_| origin.is_isolated) {
+            return partition.cause;
+        }
+        if let Some(acl) = self.acl_denying_address(origin, address) {
+            return acl.cause;
+        }
+        let nat =
+            self.vpc.access_of(origin.site).public_nat.filter(|_| matches!(address.of(), AddressOwner::Balancer(_)));
+        let gateway_outage = |nat| self.zones.power_off_since(self.vpc.zone_of_nat(nat));
+        let gateway = nat.filter(|nat| !self.is_nat_up(*nat));
+        let gateway =
+            gateway.and_then(|nat| gateway_outage(nat).map_or(self.network.vpc_change_cause, |(_, cause)| cause));
+        let zone = self.network.zone_of_address(address);
+        let zone_outage = self.zones.power_off_since(zone).and_then(|(_, cause)| cause);
+        let interface_failure = match address.of() {
+            AddressOwner::Interface(_) => self.network.interfaces.zone_fault(zone).and_then(|(_, cause)| cause),
+            AddressOwner::Balancer(_) => None,
+        };
+        let is_behind = |server: &&ApiServer| self.api.nlb.cross_zone() || server.zone == zone;
+        let server_failure =
+            || self.api.servers.iter().filter(is_behind).find_map(ApiServer::down_since).and_then(|(_, cause)| cause);
+        let client_zone =
+            self.vpc.zone_of(origin.site).and_then(|client_zone| self.faults.latest_cause_by_zone[client_zone.index()]);
+        // The failed NAT gateway, interface or server may already have recovered. In that case, use the latest timeline
+        // event in the address's zone, or else in the client's zone.
+        gateway
+            .or(interface_failure)
+            .or(zone_outage)
+            .or_else(server_failure)
+            .or(self.faults.latest_cause_by_zone[zone.index()])
+            .or(client_zone)
+    }
+
+    /// Returns whether a node's subnet is cut off and the node can still reach the API endpoint. Such a node stays
+    /// Ready, so nothing evicts its unreachable pods.
+    pub(crate) fn stays_ready_behind_acl(&self, cluster: &ClusterState, node: NodeId) -> bool {
+        let nodes = self.node_network(cluster);
+        nodes.acl_of(node).is_some() && self.can_reach_endpoint(nodes.origin_of(node).site)
     }
 }

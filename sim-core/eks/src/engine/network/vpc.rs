@@ -11,7 +11,10 @@ mod network_acls;
 mod routing;
 
 use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
 use crate::engine::network::api_endpoint_dns::{Address, AddressOwner};
+use crate::engine::network::interfaces::Interfaces;
+use crate::ids::NodeId;
 use crate::model::Model;
 use crate::objects::VpcFacts;
 use crate::parameters::NetworkParameters;
@@ -573,6 +576,32 @@ impl Vpc {
             access.services_via_internet |= if self.has_endpoint(service) { 0 } else { bit };
         }
         access
+    }
+
+    /// Activates a regional NAT gateway in every zone that has nodes or EKS network interfaces at the start of the run.
+    pub(crate) fn activate_regional_nat_gateway(
+        &mut self,
+        model: &Model,
+        cluster: &ClusterState,
+        interfaces: &Interfaces,
+    ) {
+        if !model.cluster.network.regional_nat {
+            return;
+        }
+        let node_zones = (0..cluster.node_count()).map(|node| cluster.zone_of(NodeId(node)));
+        let interface_zones =
+            interfaces.all().filter(|(_, interface)| interface.exists).map(|(_, interface)| interface.zone);
+        let zones: Vec<ZoneId> = node_zones.chain(interface_zones).collect();
+        self.initialize_regional_nat(&zones);
+    }
+
+    pub(super) fn update_nat_fault_counts(&mut self, zone: Option<ZoneId>, fails: bool) {
+        for nat in 0..self.network().nat_gateways.len() {
+            let gateway_zone = self.network().nat_gateways[nat].zone;
+            if zone.is_none_or(|zone| zone == gateway_zone) {
+                self.update_nat_fault_count(nat, fails);
+            }
+        }
     }
 }
 

@@ -3,8 +3,12 @@
 //! manual shift takes precedence over an autoshift.
 
 use crate::cause::Cause;
-use crate::ids::NodeId;
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::pod::Pod;
+use crate::ids::{NodeId, PodId};
+use crate::model::Model;
 use crate::plan::ZoneId;
+use crate::spec::Spec;
 
 /// The zonal shift of a cluster.
 #[derive(Clone, Debug, Default)]
@@ -68,6 +72,24 @@ impl ZonalShift {
     /// Returns the nodes that the shift cordoned, and clears that list.
     pub fn take_cordoned_nodes(&mut self) -> Vec<NodeId> {
         std::mem::take(&mut self.cordoned_nodes)
+    }
+
+    /// Returns whether the EndpointSlice controller omits a ready pod because of a zonal shift. The pod is omitted only
+    /// if all of its Services have ready pods in other zones.
+    pub(crate) fn excludes_endpoint(&self, model: &Model, cluster: &ClusterState, pod: PodId) -> bool {
+        let Some(avoided_zone) = self.away_from() else { return false };
+        let is_in_avoided_zone = |pod: &Pod| pod.node.is_some_and(|node| cluster.zone_of(node) == avoided_zone);
+        let target = &cluster.pods[pod.index()];
+        let has_ready_pod_elsewhere = |workloads: &Vec<usize>| {
+            let mut pods = cluster.pods.iter();
+            pods.any(|pod| workloads.contains(&pod.deployment.index()) && pod.is_ready() && !is_in_avoided_zone(pod))
+        };
+        is_in_avoided_zone(target)
+            && Spec::of(model)
+                .workload(target.deployment.index())
+                .workloads_by_service()
+                .iter()
+                .all(has_ready_pod_elsewhere)
     }
 }
 

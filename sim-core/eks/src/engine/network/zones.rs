@@ -438,6 +438,14 @@ impl Zones {
     pub fn power_failure_count(&self, zone: ZoneId) -> u32 {
         self.power_failure_counts[zone.index()]
     }
+
+    pub(super) fn links_cut_by_partition(&self, zone: ZoneId, includes_internet: bool) -> Vec<NetworkLink> {
+        let mut links = self.links_from(zone);
+        if includes_internet {
+            links.push(NetworkLink::Internet(zone));
+        }
+        links
+    }
 }
 
 /// Returns whether a hop enters or leaves a zone.

@@ -102,11 +102,12 @@ impl World {
     pub(crate) fn pod_reaches_api_server(&self, pod: PodId, is_usable: &dyn Fn(ApiServerId) -> bool) -> bool {
         let state = &self.cluster.pods[pod.index()];
         // A pod in a subnet that is cut off may still reach an EKS network interface.
-        let runs_behind_acl = |node: NodeId| state.endpoint_status().answers && self.acl_of_node(node).is_some();
+        let runs_behind_acl =
+            |node: NodeId| state.endpoint_status().answers && self.node_network().acl_of(node).is_some();
         let Some(node) = state.node.filter(|node| state.endpoint_status().is_client || runs_behind_acl(*node)) else {
             return false;
         };
-        let origin = self.network_origin_of(node);
+        let origin = self.node_network().origin_of(node);
         let endpoints = self.network.interfaces.endpoints();
         let mut addresses = (0..endpoints.len()).filter_map(|nth| endpoints.nth(nth));
         let mut draw = self.key.draw(API_CALL_STREAM, 1 << 32 | u64::from(pod.0), 0);
@@ -116,7 +117,8 @@ impl World {
     /// Checks that an autoscaler's pods can resolve the DNS names of AWS endpoints. On failure, records the reason in
     /// the timeline and returns that timeline event as the error.
     fn check_autoscaler_dns(&mut self, now: SimTime, scaler: Scaler) -> Result<(), Cause> {
-        let failure = self.external_dns_failure(!scaler.pod_settings(&self.model).uses_node_dns);
+        let failure =
+            self.cluster_dns().external_lookup_failure(&self.traffic, !scaler.pod_settings(&self.model).uses_node_dns);
         let (Some((reason, cause)), Some(workload)) = (failure, scaler.workload(&self.model)) else { return Ok(()) };
         let text = || format!("{} cannot resolve AWS endpoints: {reason}", scaler.display_name(&self.model));
         Err(self
@@ -141,7 +143,8 @@ impl World {
 
     fn check_autoscaler_leader(&mut self, now: SimTime, scaler: Scaler) -> bool {
         let Some(workload) = scaler.workload(&self.model) else {
-            return scaler.config(&self.model).is_some() && self.leader(Component::CloudControllerManager).is_some();
+            return scaler.config(&self.model).is_some()
+                && self.api.leader(Component::CloudControllerManager).is_some();
         };
         let leader = self.leader_pod(now, scaler.into()).filter(|pod| self.pod_reaches_api_server(*pod, &|_| true));
         let holder = self.node_autoscaler.lease(scaler).holder().map(|pod| &self.cluster.pods[pod.index()]);
@@ -174,7 +177,7 @@ impl World {
     /// Returns the reason why an autoscaler's leader on `node` cannot reach AWS. If a failed NAT gateway is the cause,
     /// also returns the gateway's zone.
     fn unreachable_aws_reason(&self, scaler: Scaler, node: NodeId) -> Option<(String, Option<ZoneId>)> {
-        let site = self.network_origin_of(node).site;
+        let site = self.node_network().origin_of(node).site;
         if let Some(service) = self.network_view().first_unreachable_service(site, &scaler.aws_services()) {
             let reason = format!(
                 "AWS {} is unreachable: {}",
@@ -201,7 +204,7 @@ impl World {
         // EKS Auto Mode has no pod and needs no queue.
         let Some(node) = leader.and_then(|pod| self.cluster.pods[pod.index()].node) else { return true };
         let settings = &self.model.objects.node_autoscaling.karpenter;
-        let site = self.network_origin_of(node).site;
+        let site = self.node_network().origin_of(node).site;
         let routes = self.vpc.access_of(site);
         let has_internet = routes.internet && self.network_view().has_egress(site, routes.nat);
         !settings.lacks_interruption_queue && (settings.has_sqs_endpoint || has_internet)

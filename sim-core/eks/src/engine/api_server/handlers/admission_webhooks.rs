@@ -21,7 +21,7 @@ use crate::engine::event::steps::RequestStep;
 use crate::engine::metrics::timeline::Message;
 use crate::engine::world::World;
 use crate::fault::Target;
-use crate::ids::{ApiServerId, PodId};
+use crate::ids::ApiServerId;
 use crate::record::{EventKind, Weight};
 use crate::spec::Spec;
 use sim_kernel::{SimDuration, SimTime, StreamId};
@@ -78,7 +78,9 @@ impl World {
         let is_reachable = match self.api.webhooks.backend(webhook, fraction) {
             Backend::Outside => true,
             Backend::Nobody => false,
-            Backend::Pod(pod) => servers.any(|server| self.is_webhook_pod_reachable(webhook, server, pod)),
+            Backend::Pod(pod) => {
+                servers.any(|server| self.network_view().is_webhook_pod_reachable(&self.cluster, webhook, server, pod))
+            }
         };
         let delay = self.faults.added_delay(Target::Webhook(webhook));
         self.api.webhooks.call(webhook, delay, self.model.webhooks[webhook].timeout, is_reachable).answered
@@ -94,21 +96,17 @@ impl World {
         let round_trip = match self.api.webhooks.backend(webhook, fraction) {
             Backend::Outside => Some(SimDuration::ZERO),
             Backend::Nobody => return WebhookReply { answered: false, after: SimDuration::ZERO },
-            Backend::Pod(pod) if !self.is_webhook_pod_reachable(webhook, request.server, pod) => None,
+            Backend::Pod(pod)
+                if !self.network_view().is_webhook_pod_reachable(&self.cluster, webhook, request.server, pod) =>
+            {
+                None
+            }
             Backend::Pod(pod) => self
-                .pod_link_with_faults(pod)
+                .faults
+                .pod_link(&self.cluster, pod)
                 .draw_extra_round_trip_time(self.model.parameters.network.rto_min, &mut draw),
         };
         self.api.webhooks.call(webhook, latency + round_trip.unwrap_or_default(), config.timeout, round_trip.is_some())
-    }
-
-    /// Whether a webhook pod is serving, and reachable from an API server.
-    fn is_webhook_pod_reachable(&self, webhook: usize, server: ApiServerId, pod: PodId) -> bool {
-        let pod = &self.cluster.pods[pod.index()];
-        let pod_location = pod.node.map(|node| self.network_origin_of(node).site);
-        pod.endpoint_status().serving
-            && pod_location
-                .is_some_and(|pod_location| self.network_view().can_reach_webhook(webhook, server, pod_location))
     }
 
     fn record_webhook_failure(&mut self, now: SimTime, webhook: usize) -> Cause {

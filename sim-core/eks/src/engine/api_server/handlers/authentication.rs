@@ -10,26 +10,54 @@
 //! minutes. Administrators and CI systems use a new token for each command, so their tokens are never in the cache.
 
 use crate::api_op::{Caller, Outcome};
+use crate::engine::api_server::requests::Request;
+use crate::engine::api_server::state::ApiLayer;
+use crate::engine::clients::state::Clients;
+use crate::engine::etcd::state::EtcdCluster;
 use crate::engine::event::Calendar;
 use crate::engine::event::steps::RequestStep;
+use crate::engine::network::vpc::Vpc;
 use crate::engine::world::World;
 use crate::ids::ApiServerId;
-use sim_kernel::{SimDuration, SimTime, StreamId};
+use crate::model::Model;
+use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 
 const STS_LATENCY_STREAM: StreamId = StreamId::new("authentication/sts");
 
+/// Checks the credentials of callers against the token caches of the API servers.
+pub(super) struct Authenticator<'a> {
+    model: &'a Model,
+    key: RunKey,
+    vpc: &'a Vpc,
+    clients: &'a Clients,
+    etcd: &'a EtcdCluster,
+    api: &'a mut ApiLayer,
+}
+
 impl World {
+    #[inline]
+    pub(super) fn authenticator(&mut self) -> Authenticator<'_> {
+        Authenticator {
+            model: &self.model,
+            key: self.key,
+            vpc: &self.vpc,
+            clients: &self.clients,
+            etcd: &self.etcd,
+            api: &mut self.api,
+        }
+    }
+
     /// Authenticates a request that has arrived at its API server.
     pub(super) fn authenticate(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let request = self.requests.at(slot);
-        if self.can_authenticate_without_sts(now, request.caller, request.server) {
+        let Request { caller, server, .. } = *self.requests.at(slot);
+        if self.authenticator().can_authenticate_without_sts(now, caller, server) {
             return self.enter_flow_control(now, slot, calendar);
         }
         let parameters = &self.model.parameters.authentication;
         let latency =
             parameters.sts_latency.duration(&mut self.requests.rng_for_request(self.key, slot, STS_LATENCY_STREAM));
         let review = self.api.sts.review_token(latency, parameters.webhook_timeout);
-        let rejection = self.revoked_credentials_cause(now, self.requests.at(slot).caller);
+        let rejection = self.revoked_credentials_cause(now, caller);
         let cause = rejection.unwrap_or(self.api.sts.cause());
         let request = self.requests.at_mut(slot);
         request.trouble = request.trouble.or(cause);
@@ -37,6 +65,23 @@ impl World {
         calendar.schedule(now + review.after, self.requests.event_for_step(slot, step));
     }
 
+    /// Caches the token that STS has verified, and passes the request on to flow control.
+    pub(super) fn on_authenticated(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let request = self.requests.at(slot);
+        self.api.cache_token(&self.model.parameters, self.key, now, request.caller, request.server);
+        self.enter_flow_control(now, slot, calendar);
+    }
+
+    /// Responds with 401 to a caller whose token could not be verified.
+    pub(super) fn on_authentication_failed(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let cause = self.api.sts.cause();
+        let request = self.requests.at_mut(slot);
+        request.trouble = request.trouble.or(cause);
+        self.send_api_response(now, slot, Outcome::Unauthorized, calendar);
+    }
+}
+
+impl Authenticator<'_> {
     /// Whether an API server can authenticate a caller without calling STS.
     #[inline]
     fn can_authenticate_without_sts(&self, now: SimTime, caller: Caller, server: ApiServerId) -> bool {
@@ -77,22 +122,8 @@ impl World {
 
     /// Whether a client uses OIDC, whose tokens are verified by signature.
     fn uses_oidc(&self, caller: Caller) -> bool {
-        self.client_metrics_index(caller)
+        self.clients
+            .metrics_index(self.model, self.vpc, caller)
             .is_some_and(|index| self.model.clients.get(index).is_some_and(|client| client.oidc))
-    }
-
-    /// Caches the token that STS has verified, and passes the request on to flow control.
-    pub(super) fn on_authenticated(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let request = self.requests.at(slot);
-        self.api.cache_token(&self.model.parameters, self.key, now, request.caller, request.server);
-        self.enter_flow_control(now, slot, calendar);
-    }
-
-    /// Responds with 401 to a caller whose token could not be verified.
-    pub(super) fn on_authentication_failed(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let cause = self.api.sts.cause();
-        let request = self.requests.at_mut(slot);
-        request.trouble = request.trouble.or(cause);
-        self.send_api_response(now, slot, Outcome::Unauthorized, calendar);
     }
 }

@@ -4,13 +4,17 @@
 //! The checks are conservative. Every event forces a new check, unless [`cannot_change_control_plane`] lists the event
 //! as harmless. Every active fault disables the fast path, unless `health.rs` lists the fault as compatible.
 
-use crate::engine::api_server::fast_path::EtcdLayout;
+use crate::engine::api_server::fast_path::{EtcdLayout, FastPathState};
 use crate::engine::api_server::health::cannot_affect_requests;
+use crate::engine::clients::state::Clients;
+use crate::engine::etcd::state::EtcdCluster;
 use crate::engine::event::steps::{CandidateStep, EtcdStep, StorageStep, TargetStep};
 use crate::engine::event::{Calendar, Event};
+use crate::engine::faults::state::Faults;
 use crate::engine::world::World;
 use crate::fault::Action;
 use crate::metric_collection::is_api_latency_metric;
+use crate::model::Model;
 use crate::objects::fast_path_limits::{MAX_LATENCY, MAX_SLOW_STEP_FRACTION, MAX_STEP_DURATION, MIN_TIMEOUT};
 use crate::parameters::Parameters;
 use crate::plan::Change;
@@ -18,53 +22,6 @@ use sim_kernel::{Distribution, SimTime};
 use sim_study::Objective;
 
 impl World {
-    /// Initializes the fast path for API requests. It is disabled until the load has been measured for the first time.
-    ///
-    /// The fast path stays disabled for the whole run in these cases:
-    ///
-    /// - The user passed `--exact`.
-    /// - The user passed `--no-jitter`, which is meant for checking event times by hand.
-    /// - The approximations of the fast path could make an objective pass that should fail.
-    /// - The delay distributions and timeouts allow a request to fail by chance.
-    /// - etcd uses a journal instead of raft.
-    pub(crate) fn initialize_fast_path(&mut self) {
-        let parameters = &self.model.parameters;
-        let has_fast_disks =
-            self.etcd.raft.ids().all(|member| has_short_tail(self.etcd.wal_volumes.fsync_distribution(member)));
-        let cannot_fail_by_chance =
-            has_fast_disks && has_short_tailed_delays(parameters) && are_timeouts_long_enough(parameters);
-        let needs_exact_metrics = self.model.objectives.iter().any(objective_needs_full_simulation);
-        let is_exact = self.model.objects.exact || needs_exact_metrics || parameters.network.jitter == 0.0;
-        match !is_exact && cannot_fail_by_chance && !self.etcd.uses_journal_backend() {
-            true => self.api_fast_path.disable_fast_path(SimTime::ZERO),
-            false => self.api_fast_path.disable_fast_path_permanently(),
-        }
-        self.api_fast_path.clients.resize_with(self.clients.external_clients.len(), Default::default);
-    }
-
-    /// Tells the fast path that a fault or change from the scenario starts or ends at `at`. If this could affect API
-    /// requests, the requests that are in flight at that time are simulated step by step.
-    pub(crate) fn notify_fast_path_of_plan_step(&mut self, at: SimTime, step: u32) {
-        let is_harmless = match &self.faults.step(step).action {
-            Action::Fault(fault) => cannot_affect_requests(&fault.target, &fault.effect),
-            Action::Change(change) => affects_only_pods(change),
-        };
-        if !is_harmless {
-            self.api_fast_path.register_upcoming_disruption(at);
-            self.clients.sampling.expect_step(at, &self.faults.step(step).action);
-        }
-    }
-
-    /// Runs before every event. Returns whether the event may change the health or the routing of the control plane.
-    #[inline]
-    pub(crate) fn update_fast_path_before_event(&mut self, now: SimTime, event: &Event) -> bool {
-        let may_change = !cannot_change_control_plane(event);
-        if may_change {
-            self.api_fast_path.record_possible_change(now);
-        }
-        may_change
-    }
-
     /// Runs after every event. Stops batching leader Lease requests if one of the batched requests could fail. Each of
     /// these requests then gets its own event again.
     ///
@@ -79,7 +36,8 @@ impl World {
     ) {
         if self.api_fast_path.is_batching_lease_requests
             && (self.api_fast_path.is_fast_path_disabled(now)
-                || may_have_changed && !self.can_keep_batching_lease_requests(now))
+                || may_have_changed
+                    && !self.api_fast_path.can_keep_batching_lease_requests(self.control_plane_health(), now))
         {
             self.stop_batching_lease_requests(now, calendar);
         }
@@ -104,7 +62,7 @@ impl World {
         if !is_light || !self.control_plane_health().is_healthy(now) {
             return self.api_fast_path.disable_fast_path(now);
         }
-        for server in self.api_server_ids() {
+        for server in self.api.server_ids() {
             let is_healthy = self.control_plane_health().is_server_healthy(server);
             let lease_fan_out = self.api.lease_watch_delivery_cpu(&self.model.parameters, server);
             let server_state = &mut self.api_fast_path.servers[server.index()];
@@ -124,6 +82,54 @@ impl World {
             member_zones: members,
             connected_members: routes,
         });
+    }
+}
+
+impl FastPathState {
+    /// Initializes the fast path for API requests. It is disabled until the load has been measured for the first time.
+    ///
+    /// The fast path stays disabled for the whole run in these cases:
+    ///
+    /// - The user passed `--exact`.
+    /// - The user passed `--no-jitter`, which is meant for checking event times by hand.
+    /// - The approximations of the fast path could make an objective pass that should fail.
+    /// - The delay distributions and timeouts allow a request to fail by chance.
+    /// - etcd uses a journal instead of raft.
+    pub(crate) fn initialize(&mut self, model: &Model, etcd: &EtcdCluster, clients: &Clients) {
+        let parameters = &model.parameters;
+        let has_fast_disks = etcd.raft.ids().all(|member| has_short_tail(etcd.wal_volumes.fsync_distribution(member)));
+        let cannot_fail_by_chance =
+            has_fast_disks && has_short_tailed_delays(parameters) && are_timeouts_long_enough(parameters);
+        let needs_exact_metrics = model.objectives.iter().any(objective_needs_full_simulation);
+        let is_exact = model.objects.exact || needs_exact_metrics || parameters.network.jitter == 0.0;
+        match !is_exact && cannot_fail_by_chance && !etcd.uses_journal_backend() {
+            true => self.disable_fast_path(SimTime::ZERO),
+            false => self.disable_fast_path_permanently(),
+        }
+        self.clients.resize_with(clients.external_clients.len(), Default::default);
+    }
+
+    /// Tells the fast path that a fault or change from the scenario starts or ends at `at`. If this could affect API
+    /// requests, the requests that are in flight at that time are simulated step by step.
+    pub(crate) fn expect_plan_step(&mut self, faults: &Faults, clients: &mut Clients, at: SimTime, step: u32) {
+        let is_harmless = match &faults.step(step).action {
+            Action::Fault(fault) => cannot_affect_requests(&fault.target, &fault.effect),
+            Action::Change(change) => affects_only_pods(change),
+        };
+        if !is_harmless {
+            self.register_upcoming_disruption(at);
+            clients.sampling.expect_step(at, &faults.step(step).action);
+        }
+    }
+
+    /// Runs before every event. Returns whether the event may change the health or the routing of the control plane.
+    #[inline]
+    pub(crate) fn update_before_event(&mut self, now: SimTime, event: &Event) -> bool {
+        let may_change = !cannot_change_control_plane(event);
+        if may_change {
+            self.record_possible_change(now);
+        }
+        may_change
     }
 }
 

@@ -12,29 +12,53 @@
 //! enabled. `requests_without_events.rs` handles the requests that need no event at all.
 
 use crate::api_op::{ApiOp, Caller, Level, Resource, WorkKind};
-use crate::engine::api_server::fast_path::FastPathRequest;
 use crate::engine::api_server::fast_path::samples::{EtcdRead, RequestSample};
+use crate::engine::api_server::fast_path::{FastPathRequest, FastPathState};
 use crate::engine::api_server::flow_control::{Seat, Width, priority_level};
 use crate::engine::api_server::requests::{ClientPhase, Request};
+use crate::engine::api_server::state::ApiLayer;
 use crate::engine::clients::connections::ConnectionState;
 use crate::engine::clients::connections::NONE;
+use crate::engine::cluster::ClusterState;
+use crate::engine::etcd::state::EtcdCluster;
 use crate::engine::event::steps::RequestStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, RequestRef};
+use crate::model::Model;
 use crate::objects::fast_path_limits::{
     MAX_IN_FLIGHT_PER_CONNECTION, MAX_LATENCY, MAX_LISTED_PODS, MAX_SEAT_HOLD_TIME,
 };
 use sim_kernel::{SimDuration, SimTime};
 
+/// Decides which requests may take the fast path, and charges their load to the API servers and etcd.
+pub(super) struct FastPath<'a> {
+    model: &'a Model,
+    cluster: &'a ClusterState,
+    state: &'a mut FastPathState,
+    api: &'a mut ApiLayer,
+    etcd: &'a mut EtcdCluster,
+}
+
 impl World {
+    #[inline]
+    pub(super) fn fast_path(&mut self) -> FastPath<'_> {
+        FastPath {
+            model: &self.model,
+            cluster: &self.cluster,
+            state: &mut self.api_fast_path,
+            api: &mut self.api,
+            etcd: &mut self.etcd,
+        }
+    }
+
     /// Tries to handle a new request on the fast path, which reuses the latency of a recent request. Returns false if
     /// the request must be simulated step by step.
     #[inline]
     pub(super) fn try_fast_path(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) -> bool {
         let Request { caller, aim: op, connection, entity, ordinal, .. } = *self.requests.at(slot);
         if self.api_fast_path.is_fast_path_disabled(now)
-            || !self.is_eligible_for_fast_path(caller, op)
+            || !self.fast_path().is_eligible(caller, op)
             || !self.check_fast_path_enabled(now)
         {
             return false;
@@ -64,7 +88,7 @@ impl World {
         }
         let (arrives_at, endpoints) = (now + sample.client_to_server_latency, (caller, sample.server));
         let Some(authentication) =
-            self.try_authenticate_on_fast_path(MAX_LATENCY, arrives_at, endpoints, (entity, ordinal))
+            self.authenticator().try_authenticate_on_fast_path(MAX_LATENCY, arrives_at, endpoints, (entity, ordinal))
         else {
             return false;
         };
@@ -78,29 +102,6 @@ impl World {
         let due = if triggers_watchers(op) { served_at } else { served_at + sample.server_to_client_latency };
         calendar.schedule(due, Event::FastPathResponse(request_ref));
         true
-    }
-
-    /// Whether a request is eligible for the fast path. It must be a frequent kind of request that involves only a few
-    /// small objects. No webhook, ResourceQuota or full etcd database may be able to reject it.
-    #[inline]
-    pub(super) fn is_eligible_for_fast_path(&self, caller: Caller, op: ApiOp) -> bool {
-        let is_routine_op = match op {
-            ApiOp::RenewLease(_) | ApiOp::RenewLeadership(..) | ApiOp::ReadLeadership(..) => true,
-            ApiOp::ReportStatus(_) | ApiOp::BeginWatches(_) | ApiOp::ReadMetrics(_) => true,
-            ApiOp::Get(_) | ApiOp::Apply(_) => !self.etcd.is_runaway_client(caller),
-            ApiOp::List(_) => self.cluster.pod_objects() <= MAX_LISTED_PODS,
-            ApiOp::ReportReplicaSet(_) | ApiOp::ReportDeployment(_) | ApiOp::ReportDaemonSet(_) => true,
-            ApiOp::ReportPodStarted(_) | ApiOp::ReportPodReady(_) | ApiOp::ReportPodFinished(_) => true,
-            ApiOp::BindPod(..) | ApiOp::SubmitPod(_) | ApiOp::MarkPodNotReady(..) => true,
-            ApiOp::DeletePod(..) | ApiOp::DeleteReplica(..) | ApiOp::RemovePod(_) => true,
-            ApiOp::DeleteAnyPod(_) | ApiOp::DeleteFinishedPod(_) | ApiOp::ForceDeletePod(_) => true,
-            ApiOp::CreatePod(_) => self.model.objects.resource_quotas.is_empty(),
-            _ => false,
-        };
-        is_routine_op
-            && (op.work() != WorkKind::Write
-                || !self.etcd.database.is_nearly_full()
-                    && !self.api.webhooks.any_applies_to_request(&self.model, &self.cluster, op))
     }
 
     /// Returns the API server at the other end of the long-lived connection with index `slot`. Returns `None` unless
@@ -128,13 +129,19 @@ impl World {
         }
         let slot = request.slot;
         let Request { caller, aim: op, begun: started_at, cause, .. } = *self.requests.at(slot);
-        if self.api_fast_path.may_have_changed_since(started_at) && !self.can_fast_path_request_still_succeed(now, slot)
+        if self.api_fast_path.may_have_changed_since(started_at)
+            && !self.control_plane_health().can_fast_path_request_still_succeed(
+                &self.requests,
+                &self.connections,
+                now,
+                slot,
+            )
         {
             self.requests.at_mut(slot).passage = ClientPhase::Waits;
             return self.simulate_request_fully(now, slot, calendar);
         }
         let fast_path_request = self.api_fast_path.fast_path_request(slot);
-        self.record_fast_path_resource_usage(caller, op, &fast_path_request.sample);
+        self.fast_path().record_resource_usage(caller, op, &fast_path_request.sample);
         self.record_fast_path_server_metrics(started_at, caller, op, &fast_path_request, 1);
         if op.work() == WorkKind::Write {
             self.api_fast_path.writes_not_in_raft_log += 1;
@@ -154,38 +161,6 @@ impl World {
         }
     }
 
-    /// Whether an in-flight request on the fast path would still succeed. Called if the control plane may have changed
-    /// unexpectedly since the request was sent.
-    #[cold]
-    fn can_fast_path_request_still_succeed(&self, now: SimTime, slot: u32) -> bool {
-        let Request { server, connection, .. } = *self.requests.at(slot);
-        let is_silent = matches!(self.connections.at(connection).state, ConnectionState::Open { silent: Some(_), .. });
-        !is_silent
-            && self.api.has_server_run_since_send(&self.requests, slot)
-            && self.control_plane_health().is_healthy(now)
-            && self.control_plane_health().is_server_healthy(server)
-    }
-
-    /// Records the seats and the CPU time that a fast-path request would have used if fully simulated.
-    #[inline(always)]
-    pub(super) fn record_fast_path_resource_usage(&mut self, caller: Caller, op: ApiOp, sample: &RequestSample) {
-        self.api_fast_path.fast_path_request_count += 1;
-        let level = priority_level(&self.model.parameters, caller, op);
-        let server = &mut self.api.servers[sample.server.index()];
-        server.flow_control.record_uncontended_request(level, sample.service_time * u64::from(sample.seats));
-        server.cores.charge_wakeup_cpu(self.model.parameters.api_server.wake_up_cpu);
-        server.cores.record_uncontended_job(sample.cpu);
-        if let Some(cpu) = sample.handshake_cpu {
-            server.cores.record_uncontended_job(cpu);
-        }
-        if op.work() != WorkKind::Cached {
-            sample.etcd_cpu.into_iter().for_each(|(member, cpu)| self.etcd.cpus.record_uncontended_work(member, cpu));
-        }
-        if let Some(read) = sample.read_before_delete {
-            self.etcd.cpus.record_uncontended_work(read.member, read.cpu);
-        }
-    }
-
     /// Records the server-side metrics of `count` fast-path requests, as full simulation would.
     #[inline(always)]
     pub(super) fn record_fast_path_server_metrics(
@@ -202,7 +177,7 @@ impl World {
         self.metrics.flow.record_dispatches(arrived, level, SimDuration::ZERO, count);
         self.metrics.api_failure_causes.add_cpu_time(
             arrived,
-            self.client_metrics_index(caller),
+            self.clients.metrics_index(&self.model, &self.vpc, caller),
             op.class(),
             sample.cpu * count,
         );
@@ -271,6 +246,60 @@ impl World {
             true => samples.add(op.verb().0, sample),
             false => samples.clear_kind(op.verb().0),
         }
+    }
+}
+
+impl FastPath<'_> {
+    /// Whether a request is eligible for the fast path. It must be a frequent kind of request that involves only a few
+    /// small objects. No webhook, ResourceQuota or full etcd database may be able to reject it.
+    #[inline]
+    pub(super) fn is_eligible(&self, caller: Caller, op: ApiOp) -> bool {
+        let is_routine_op = match op {
+            ApiOp::RenewLease(_) | ApiOp::RenewLeadership(..) | ApiOp::ReadLeadership(..) => true,
+            ApiOp::ReportStatus(_) | ApiOp::BeginWatches(_) | ApiOp::ReadMetrics(_) => true,
+            ApiOp::Get(_) | ApiOp::Apply(_) => !self.etcd.is_runaway_client(caller),
+            ApiOp::List(_) => self.cluster.pod_objects() <= MAX_LISTED_PODS,
+            ApiOp::ReportReplicaSet(_) | ApiOp::ReportDeployment(_) | ApiOp::ReportDaemonSet(_) => true,
+            ApiOp::ReportPodStarted(_) | ApiOp::ReportPodReady(_) | ApiOp::ReportPodFinished(_) => true,
+            ApiOp::BindPod(..) | ApiOp::SubmitPod(_) | ApiOp::MarkPodNotReady(..) => true,
+            ApiOp::DeletePod(..) | ApiOp::DeleteReplica(..) | ApiOp::RemovePod(_) => true,
+            ApiOp::DeleteAnyPod(_) | ApiOp::DeleteFinishedPod(_) | ApiOp::ForceDeletePod(_) => true,
+            ApiOp::CreatePod(_) => self.model.objects.resource_quotas.is_empty(),
+            _ => false,
+        };
+        is_routine_op
+            && (op.work() != WorkKind::Write
+                || !self.etcd.database.is_nearly_full()
+                    && !self.api.webhooks.any_applies_to_request(self.model, self.cluster, op))
+    }
+
+    /// Records the seats and the CPU time that a fast-path request would have used if fully simulated.
+    #[inline(always)]
+    pub(super) fn record_resource_usage(&mut self, caller: Caller, op: ApiOp, sample: &RequestSample) {
+        self.state.fast_path_request_count += 1;
+        let level = priority_level(&self.model.parameters, caller, op);
+        let server = &mut self.api.servers[sample.server.index()];
+        server.flow_control.record_uncontended_request(level, sample.service_time * u64::from(sample.seats));
+        server.cores.charge_wakeup_cpu(self.model.parameters.api_server.wake_up_cpu);
+        server.cores.record_uncontended_job(sample.cpu);
+        if let Some(cpu) = sample.handshake_cpu {
+            server.cores.record_uncontended_job(cpu);
+        }
+        if op.work() != WorkKind::Cached {
+            sample.etcd_cpu.into_iter().for_each(|(member, cpu)| self.etcd.cpus.record_uncontended_work(member, cpu));
+        }
+        if let Some(read) = sample.read_before_delete {
+            self.etcd.cpus.record_uncontended_work(read.member, read.cpu);
+        }
+    }
+
+    /// Adds `count` fast-path writes to etcd's revisions and database size, as full simulation does for each commit.
+    #[inline(always)]
+    pub(super) fn record_etcd_writes(&mut self, now: SimTime, op: ApiOp, count: u64) {
+        let parameters = &self.model.parameters;
+        self.state.writes_not_in_raft_log += count;
+        self.etcd.watch_cache_lag.write(now, op.resource());
+        self.etcd.database.write((parameters.object_bytes.revision + op.object_bytes(parameters)) * count);
     }
 }
 

@@ -11,7 +11,8 @@
 
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::engine::api_server::fast_path::lease_request_batch::CompletedLeaseRequests;
-use crate::engine::api_server::fast_path::{FastPathRequest, SAMPLE_CHOICE_STREAM};
+use crate::engine::api_server::fast_path::{FastPathRequest, FastPathState, SAMPLE_CHOICE_STREAM};
+use crate::engine::api_server::health::ControlPlaneHealth;
 use crate::engine::event::Calendar;
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, Component};
@@ -115,12 +116,12 @@ impl World {
                 .lease_batch_mut(component, server)
                 .begin_batch(CompletedLeaseRequests { op, generation, sample, count: 1, last_request_at: now }, next);
             self.api_fast_path.is_batching_lease_requests = true;
-            self.record_fast_path_resource_usage(caller, op, &sample);
+            self.fast_path().record_resource_usage(caller, op, &sample);
             self.record_client_outcome(now + fast_path_request.latency(), now, caller, op, Outcome::Succeeded);
         } else {
             self.complete_request_without_events(now, caller, op, &fast_path_request);
         }
-        self.schedule_lease_attempt_at(next, component, server, calendar);
+        self.api.schedule_lease_attempt_at(next, component, server, calendar);
     }
 
     /// Applies a control plane component's batched Lease requests before the component sends another request. All
@@ -155,12 +156,12 @@ impl World {
             self.api_fast_path.lease_batch_mut(component, server).complete_next();
             // Each request takes its cost from a separately drawn sample. Using one sample for the whole batch would
             // exaggerate load peaks.
-            let (entity, ordinal) = self.next_request_rng_key(caller);
+            let (entity, ordinal) = self.callers().next_request_rng_key(caller);
             let samples = &self.api_fast_path.servers[server.index()].samples;
             let sample = *samples
                 .pick_random(completed.op.verb().0, 1, &mut self.key.draw(SAMPLE_CHOICE_STREAM, entity, ordinal))
                 .unwrap_or(&completed.sample);
-            self.record_fast_path_resource_usage(caller, completed.op, &sample);
+            self.fast_path().record_resource_usage(caller, completed.op, &sample);
             let lease = &mut self.api.leases[component.index()];
             lease.record_attempt(server, at);
             lease.renew(server, at);
@@ -182,27 +183,6 @@ impl World {
         }
     }
 
-    /// Whether all batched Lease requests, which run without events, would still succeed. Called after an event that
-    /// may have changed the control plane.
-    pub(super) fn can_keep_batching_lease_requests(&self, now: SimTime) -> bool {
-        let would_succeed = |component: Component, server: ApiServerId| {
-            let attempts = &self.api_fast_path.servers[server.index()].lease_batches[component.index()];
-            let Some(completed) = attempts.completed_requests().filter(|_| attempts.next_request_at().is_some()) else {
-                return true;
-            };
-            self.api.leases[component.index()].is_current(server, completed.generation)
-                && self.control_plane_health().is_server_healthy(server)
-                && self
-                    .leader(component)
-                    .is_some_and(|(holder, _)| self.control_plane_health().is_server_healthy(holder))
-        };
-        let servers = || (0..self.api_fast_path.servers.len() as u16).map(ApiServerId);
-        self.control_plane_health().is_healthy(now)
-            && Component::ALL
-                .into_iter()
-                .all(|component| servers().all(|server_id| would_succeed(component, server_id)))
-    }
-
     /// Stops batching leader Lease requests. From `now` on, every renewal and read has its own event.
     #[cold]
     pub(crate) fn stop_batching_lease_requests(&mut self, now: SimTime, calendar: &mut Calendar) {
@@ -216,9 +196,30 @@ impl World {
                 let is_current =
                     attempts.completed_requests().is_some_and(|completed| completed.generation == generation);
                 if let Some(next) = attempts.cancel().filter(|_| is_current) {
-                    self.schedule_lease_attempt_at(next, component, server, calendar);
+                    self.api.schedule_lease_attempt_at(next, component, server, calendar);
                 }
             }
         }
+    }
+}
+
+impl FastPathState {
+    /// Whether all batched Lease requests, which run without events, would still succeed. Called after an event that
+    /// may have changed the control plane.
+    pub(super) fn can_keep_batching_lease_requests(&self, health: ControlPlaneHealth<'_>, now: SimTime) -> bool {
+        let would_succeed = |component: Component, server: ApiServerId| {
+            let attempts = &self.servers[server.index()].lease_batches[component.index()];
+            let Some(completed) = attempts.completed_requests().filter(|_| attempts.next_request_at().is_some()) else {
+                return true;
+            };
+            health.api.leases[component.index()].is_current(server, completed.generation)
+                && health.is_server_healthy(server)
+                && health.api.leader(component).is_some_and(|(holder, _)| health.is_server_healthy(holder))
+        };
+        let servers = || (0..self.servers.len() as u16).map(ApiServerId);
+        health.is_healthy(now)
+            && Component::ALL
+                .into_iter()
+                .all(|component| servers().all(|server_id| would_succeed(component, server_id)))
     }
 }

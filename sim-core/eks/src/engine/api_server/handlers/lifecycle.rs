@@ -13,17 +13,18 @@ use crate::engine::api_server::authentication::TokenCache;
 use crate::engine::api_server::cores::CpuJob;
 use crate::engine::api_server::fleet::{ApiServerSpec, ServerInstanceState};
 use crate::engine::api_server::server::{ApiServer, Phase};
-use crate::engine::api_server::state::ComponentClient;
+use crate::engine::api_server::state::{ApiLayer, ComponentClient};
 use crate::engine::api_server::watchers::WatcherCounts;
+use crate::engine::cluster::ClusterState;
 use crate::engine::event::steps::{ControlPlaneProcess, ServerStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::settings::parameters_for_api_server;
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, Component};
-use crate::parameters::Parameters;
+use crate::model::Model;
 use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{SimDuration, SimTime, StreamId};
+use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 
 const FAILURE_DETECTION_STREAM: StreamId = StreamId::new("server/detection");
 const LAUNCH_TIME_STREAM: StreamId = StreamId::new("server/launch");
@@ -52,14 +53,6 @@ impl World {
         }
     }
 
-    /// Starts the initial LISTs from etcd, which a new API server process must finish before it is ready.
-    pub(crate) fn start_initial_lists(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
-        self.api.token_caches[server.index()].clear();
-        let objects = self.cluster.pod_objects() + 2 * u64::from(self.cluster.node_count());
-        let seconds = objects as f64 / self.model.parameters.control_plane.first_lists_per_s;
-        self.submit_cpu_job(now, server, CpuJob::Start, SimDuration::from_secs_f64(seconds), calendar);
-    }
-
     /// Marks an API server as ready after its initial LISTs. A server on a newly launched instance is also registered
     /// with the load balancer.
     pub(super) fn on_initial_lists_done(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
@@ -69,11 +62,11 @@ impl World {
         }
         if self.api.fleet.at(server).role == ServerInstanceState::Launching {
             self.api.fleet.set_role(server, ServerInstanceState::Serving);
-            self.register_nlb_target(now, server, calendar);
+            self.nlb_handler().register_target(now, server, calendar);
         }
         self.sync_api_server_enis(now, None, calendar);
         if self.api.fleet.restarting() == Some(server) {
-            self.schedule_next_server_restart(now, server, calendar);
+            self.api.schedule_next_server_restart(&self.model, now, server, calendar);
         }
     }
 
@@ -100,7 +93,7 @@ impl World {
         });
         self.faults.latest_cause_by_zone[zone.index()] = event.or(cause);
         if self.api.fleet.at(server).role == ServerInstanceState::Leaving {
-            self.deregister_nlb_target(now, server, calendar);
+            self.nlb_handler().deregister_target(now, server, calendar);
         }
         self.sync_api_server_enis(now, event.or(cause), calendar);
         let delay = self.model.parameters.control_plane.shutdown_delay;
@@ -111,7 +104,7 @@ impl World {
     fn on_shutdown_delay_over(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let until = now + self.model.parameters.control_plane.drain_timeout;
         if self.api.servers[server.index()].try_transition(Phase::Stopping, Phase::Draining { until }) {
-            self.send_goaway(now, server, calendar);
+            self.connections.send_goaway(self.network_view(), self.key, now, server, calendar);
             self.poll_server_drain(now, server, calendar);
         }
     }
@@ -181,22 +174,6 @@ impl World {
         self.detach_api_server_eni(now, server, cause, calendar);
     }
 
-    /// Schedules the event in which EKS detects that an API server's instance has failed.
-    pub(crate) fn schedule_server_failure_detection(
-        &mut self,
-        now: SimTime,
-        server: ApiServerId,
-        calendar: &mut Calendar,
-    ) {
-        let control_plane = &self.model.parameters.control_plane;
-        if control_plane.repair {
-            let generation = self.api.servers[server.index()].generation();
-            let draw = &mut self.key.draw(FAILURE_DETECTION_STREAM, u64::from(server.0), u64::from(generation));
-            let detected_at = now + control_plane.detection.duration(draw);
-            calendar.schedule(detected_at, Event::Server(server, generation, ServerStep::FoundDead));
-        }
-    }
-
     /// Replaces an instance that EKS has detected as failed.
     fn on_server_failure_detected(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let process = &self.api.servers[server.index()];
@@ -213,7 +190,7 @@ impl World {
                 self.replace_failed_api_server(now, server, instance.kind, cause, calendar);
             }
             ServerInstanceState::Serving | ServerInstanceState::Launching => {
-                self.schedule_server_failure_detection(now, server, calendar)
+                self.api.schedule_server_failure_detection(&self.model, self.key, now, server, calendar)
             } // all zones are down
         }
     }
@@ -243,7 +220,7 @@ impl World {
         );
         if let Some(new) = self.launch_api_server(now, zone, spec, event.or(cause), calendar) {
             self.api.fleet.replace(server, new);
-            self.deregister_nlb_target(now, server, calendar);
+            self.nlb_handler().deregister_target(now, server, calendar);
         }
     }
 
@@ -258,27 +235,22 @@ impl World {
         calendar: &mut Calendar,
     ) -> Option<ApiServerId> {
         let server = self.api.fleet.launch(spec)?;
-        let (parameters, members) = (self.parameters_for_server_spec(spec), self.etcd.raft.ids().count());
+        let (parameters, members) = (parameters_for_api_server(&self.model, spec), self.etcd.raft.ids().count());
         self.api.servers.push(ApiServer::launching(zone, members, &parameters, now, cause));
-        self.attach_api_server_eni(now, server, zone, cause);
+        self.network.attach_api_server_eni(&self.vpc, &mut self.metrics.timeline, now, server, zone, cause);
         self.api.token_caches.push(TokenCache::default());
         self.api.watchers.push(WatcherCounts::default());
         for component in Component::ALL {
             self.api.leases[component.index()].add_candidate();
             self.api.component_clients[component.index()].push(ComponentClient::default());
-            let loopback = self.open_loopback(component, server);
-            self.open_loopback_connection(loopback, server);
+            let loopback = self.connections.add_loopback(&self.api, component, server);
+            self.connections.connect_loopback(&self.api, loopback, server);
             self.api.loopback_connections[component.index()].push(loopback);
         }
         let draw = &mut self.key.draw(LAUNCH_TIME_STREAM, u64::from(server.0), 0);
         let delay = self.model.parameters.control_plane.launch_time.duration(draw);
         calendar.schedule(now + delay, Event::Start(ControlPlaneProcess::ApiServer(server), 0));
         Some(server)
-    }
-
-    /// Returns the simulation parameters, adjusted for an API server instance of the size and version `spec`.
-    pub(crate) fn parameters_for_server_spec(&self, spec: ApiServerSpec) -> Parameters {
-        parameters_for_api_server(&self.model, spec)
     }
 
     /// Starts a graceful rolling restart of all API servers.
@@ -297,14 +269,8 @@ impl World {
         if self.api.servers[server.index()].is_ready() {
             self.begin_server_shutdown(now, server, cause, calendar);
         } else {
-            self.schedule_next_server_restart(now, server, calendar);
+            self.api.schedule_next_server_restart(&self.model, now, server, calendar);
         }
-    }
-
-    fn schedule_next_server_restart(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
-        let generation = self.api.servers[server.index()].generation();
-        let gap = self.model.parameters.control_plane.restart_gap;
-        calendar.schedule(now + gap, Event::Server(server, generation, ServerStep::NextRestarts));
     }
 
     fn restart_next_server(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
@@ -314,5 +280,46 @@ impl World {
             let cause = self.faults.latest_cause_by_zone[self.api.servers[server.index()].zone.index()];
             self.restart_or_skip_server(now, next, cause, calendar);
         }
+    }
+}
+
+impl ApiLayer {
+    /// Starts the initial LISTs from etcd, which a new API server process must finish before it is ready.
+    pub(crate) fn start_initial_lists(
+        &mut self,
+        model: &Model,
+        cluster: &ClusterState,
+        now: SimTime,
+        server: ApiServerId,
+        calendar: &mut Calendar,
+    ) {
+        self.token_caches[server.index()].clear();
+        let objects = cluster.pod_objects() + 2 * u64::from(cluster.node_count());
+        let seconds = objects as f64 / model.parameters.control_plane.first_lists_per_s;
+        self.submit_cpu_job(now, server, CpuJob::Start, SimDuration::from_secs_f64(seconds), calendar);
+    }
+
+    /// Schedules the event in which EKS detects that an API server's instance has failed.
+    pub(crate) fn schedule_server_failure_detection(
+        &self,
+        model: &Model,
+        key: RunKey,
+        now: SimTime,
+        server: ApiServerId,
+        calendar: &mut Calendar,
+    ) {
+        let control_plane = &model.parameters.control_plane;
+        if control_plane.repair {
+            let generation = self.servers[server.index()].generation();
+            let draw = &mut key.draw(FAILURE_DETECTION_STREAM, u64::from(server.0), u64::from(generation));
+            let detected_at = now + control_plane.detection.duration(draw);
+            calendar.schedule(detected_at, Event::Server(server, generation, ServerStep::FoundDead));
+        }
+    }
+
+    fn schedule_next_server_restart(&self, model: &Model, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+        let generation = self.servers[server.index()].generation();
+        let gap = model.parameters.control_plane.restart_gap;
+        calendar.schedule(now + gap, Event::Server(server, generation, ServerStep::NextRestarts));
     }
 }

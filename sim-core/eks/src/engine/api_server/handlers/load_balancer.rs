@@ -11,15 +11,20 @@
 //! record expires.
 
 use crate::engine::api_server::health::{ControlPlaneHealth, HealthCheckResponse, health_check_draw_key};
+use crate::engine::api_server::state::ApiLayer;
 use crate::engine::event::steps::{NlbStep, TargetStep};
 use crate::engine::event::{Calendar, Event};
+use crate::engine::faults::state::Faults;
+use crate::engine::metrics::timeline::Timeline;
 use crate::engine::network::api_endpoint_dns::{AddressOwner, Addresses};
 use crate::engine::network::vpc::DnsView;
+use crate::engine::network::zones::Zones;
 use crate::engine::world::World;
 use crate::ids::ApiServerId;
+use crate::model::Model;
 use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{SimTime, StreamId};
+use sim_kernel::{RunKey, SimTime, StreamId};
 
 const DNS_HEALTH_CHECK_STREAM: StreamId = StreamId::new("nlb/address-check");
 const DNS_UPDATE_DELAY_STREAM: StreamId = StreamId::new("nlb/publication");
@@ -28,7 +33,29 @@ const HEALTH_CHECK_OFFSET_STREAM: StreamId = StreamId::new("nlb/check-phase");
 const REGISTRATION_DELAY_STREAM: StreamId = StreamId::new("nlb/registration");
 const DEREGISTRATION_DELAY_STREAM: StreamId = StreamId::new("nlb/deregistration");
 
+/// The handler that registers the NLB's targets, starts their health checks and schedules DNS updates.
+pub(crate) struct NlbHandler<'a> {
+    model: &'a Model,
+    key: RunKey,
+    zones: &'a Zones,
+    api: &'a mut ApiLayer,
+    faults: &'a mut Faults,
+    timeline: &'a mut Timeline,
+}
+
 impl World {
+    #[inline]
+    pub(crate) fn nlb_handler(&mut self) -> NlbHandler<'_> {
+        NlbHandler {
+            model: &self.model,
+            key: self.key,
+            zones: &self.zones,
+            api: &mut self.api,
+            faults: &mut self.faults,
+            timeline: &mut self.metrics.timeline,
+        }
+    }
+
     /// Returns a read-only view for checking the health of API servers and etcd members.
     #[inline]
     pub(crate) fn control_plane_health(&self) -> ControlPlaneHealth<'_> {
@@ -42,126 +69,11 @@ impl World {
         }
     }
 
-    /// Starts all NLB health checks at time zero, each at a random offset within its interval.
-    pub(crate) fn start_nlb_health_checks(&mut self, calendar: &mut Calendar) {
-        for node in self.api.nlb.zones().collect::<Vec<_>>() {
-            self.start_nlb_node_checks(SimTime::ZERO, node, calendar);
-        }
-    }
-
-    /// Starts an NLB node's health checks of all its targets.
-    fn start_nlb_node_checks(&mut self, now: SimTime, node: ZoneId, calendar: &mut Calendar) {
-        for server in self.api.nlb.targets_of(node).collect::<Vec<_>>() {
-            self.start_nlb_target_checks(now, node, server, calendar);
-        }
-    }
-
-    /// Starts an NLB node's health checks of one target, at a random offset within the interval.
-    fn start_nlb_target_checks(&mut self, now: SimTime, node: ZoneId, server: ApiServerId, calendar: &mut Calendar) {
-        let generation = self.api.nlb.restart_health_checks(node, server);
-        let offset = self
-            .key
-            .draw(HEALTH_CHECK_OFFSET_STREAM, health_check_draw_key(node, server), u64::from(generation))
-            .uniform();
-        let first = now + self.model.parameters.nlb.health_check_interval.scaled(offset);
-        calendar.schedule(first, Event::Target(server, node, generation, TargetStep::CheckBegins));
-    }
-
-    /// Registers an API server as an NLB target. After the registration delay, each NLB node that may route to the
-    /// server starts its health checks. If the server's zone had no NLB node, one is added. That new node also starts
-    /// to check the other targets.
-    pub(super) fn register_nlb_target(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
-        let zone = self.api.servers[server.index()].zone;
-        let is_new = !self.api.nlb.has_node(zone);
-        self.api.nlb.register(server, zone);
-        for node in self.api.nlb.nodes_of(server).collect::<Vec<_>>() {
-            let targets: Vec<ApiServerId> =
-                if is_new && node == zone { self.api.nlb.targets_of(node).collect() } else { vec![server] };
-            for target in targets {
-                let draw = &mut self.key.draw(REGISTRATION_DELAY_STREAM, health_check_draw_key(node, target), 0);
-                let delay = self.model.parameters.nlb.registration.duration(draw);
-                calendar.schedule(now + delay, Event::Target(target, node, 0, TargetStep::Registered));
-            }
-        }
-    }
-
     fn on_nlb_target_registered(&mut self, now: SimTime, server: ApiServerId, node: ZoneId, calendar: &mut Calendar) {
         if self.api.nlb.nodes_of(server).any(|checker| checker == node) && self.zones.has_power(node) {
             let generation = self.api.nlb.restart_health_checks(node, server);
             self.begin_nlb_health_check(now, server, node, generation, calendar);
         }
-    }
-
-    /// Deregisters an API server from the NLB. The server stops getting new connections after a propagation delay. If
-    /// connection termination is enabled, the server's open connections are reset after the deregistration delay.
-    pub(super) fn deregister_nlb_target(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
-        let nlb = &self.model.parameters.nlb;
-        let zone = self.api.servers[server.index()].zone;
-        let lag =
-            nlb.deregistration_lag.duration(&mut self.key.draw(DEREGISTRATION_DELAY_STREAM, u64::from(server.0), 0));
-        calendar.schedule(now + lag, Event::Target(server, zone, 0, TargetStep::Closed));
-        if nlb.deregistration_terminates {
-            calendar.schedule(now + nlb.deregistration_delay, Event::Target(server, zone, 0, TargetStep::Removed));
-        }
-    }
-
-    /// Starts a zonal shift of the control plane if `is_shifted_away` is true, and ends the shift otherwise. During a
-    /// shift, the zone's NLB address is removed from DNS.
-    pub(crate) fn set_control_plane_zonal_shift(
-        &mut self,
-        now: SimTime,
-        zone: ZoneId,
-        is_shifted_away: bool,
-        calendar: &mut Calendar,
-    ) {
-        let name = self.model.zone_name(zone);
-        match self.api.nlb.shifted() {
-            Some(other) if is_shifted_away && other != zone => {
-                let other = self.model.zone_name(other);
-                self.metrics.timeline.record(now, Weight::Turn, None, EventKind::NlbShiftRefused, zone, || {
-                    format!("zonal shift away from {name} is rejected: a shift away from {other} is already active")
-                });
-                return;
-            }
-            shifted if !is_shifted_away && shifted != Some(zone) => return, // no shift away from this zone is active
-            _ => {}
-        }
-        let (kind, text) =
-            if is_shifted_away { (EventKind::NlbShifted, "away from") } else { (EventKind::NlbShiftEnds, "back to") };
-        let event = self
-            .metrics
-            .timeline
-            .record(now, Weight::Turn, None, kind, zone, || format!("EKS shifts control plane traffic {text} {name}"));
-        self.faults.latest_cause_by_zone[zone.index()] = event;
-        self.api.nlb.shift(zone, is_shifted_away);
-        if self.api.nlb.has_node(zone) {
-            self.schedule_nlb_dns_update(now, zone, calendar);
-        }
-    }
-
-    /// Schedules the DNS health check that detects a failed NLB node.
-    pub(crate) fn on_nlb_node_down(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
-        let outages = self.zones.outages(zone);
-        let mut draw = self.key.draw(DNS_HEALTH_CHECK_STREAM, u64::from(zone.0), u64::from(outages));
-        let check = self.model.parameters.nlb.address_check.duration(&mut draw);
-        calendar.schedule(now + check, Event::Nlb(zone, outages, NlbStep::AddressDead));
-    }
-
-    /// Restarts the health checks of an NLB node that is reachable again, and schedules a DNS update.
-    pub(crate) fn on_nlb_node_up(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
-        if !self.zones.is_reachable_from_internet(zone) {
-            return;
-        }
-        self.api.nlb.mark_node_reachable(zone);
-        self.start_nlb_node_checks(now, zone, calendar);
-        self.schedule_nlb_dns_update(now, zone, calendar);
-    }
-
-    fn schedule_nlb_dns_update(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
-        let ordinal = self.api.nlb.count_dns_update(zone);
-        let mut draw = self.key.draw(DNS_UPDATE_DELAY_STREAM, u64::from(zone.0), u64::from(ordinal));
-        let delay = self.model.parameters.nlb.publication.duration(&mut draw);
-        calendar.schedule(now + delay, Event::Nlb(zone, 0, NlbStep::Published));
     }
 
     /// Handles an event of an NLB node. Ignores stale events.
@@ -178,7 +90,7 @@ impl World {
             NlbStep::AddressDead => {
                 if self.zones.outages(zone) == generation && !self.zones.is_reachable_from_internet(zone) {
                     self.api.nlb.mark_node_unreachable(zone);
-                    self.schedule_nlb_dns_update(now, zone, calendar);
+                    self.nlb_handler().schedule_dns_update(now, zone, calendar);
                 }
             }
             NlbStep::Published => self.publish_nlb_addresses(now),
@@ -204,7 +116,7 @@ impl World {
                 if self.api.nlb.has_node(node) {
                     // The server may have been the zone's only target. In that case, the zone's address is removed from
                     // DNS.
-                    self.schedule_nlb_dns_update(now, node, calendar);
+                    self.nlb_handler().schedule_dns_update(now, node, calendar);
                 }
             }
             TargetStep::Removed => {
@@ -278,7 +190,7 @@ impl World {
         let mut draw = self.key.draw(ROUTING_DELAY_STREAM, health_check_draw_key(node, server), u64::from(change));
         let lag = self.model.parameters.nlb.routing_lag.duration(&mut draw);
         calendar.schedule(now + lag, Event::Target(server, node, change, TargetStep::Routed));
-        self.schedule_nlb_dns_update(now, node, calendar);
+        self.nlb_handler().schedule_dns_update(now, node, calendar);
     }
 
     fn on_nlb_target_unhealthy(&mut self, now: SimTime, server: ApiServerId, node: ZoneId, calendar: &mut Calendar) {
@@ -326,6 +238,122 @@ impl World {
                 format!("the NLB address in {name} is added to DNS")
             });
         }
+    }
+}
+
+impl NlbHandler<'_> {
+    /// Starts all NLB health checks at time zero, each at a random offset within its interval.
+    pub(crate) fn start_health_checks(&mut self, calendar: &mut Calendar) {
+        for node in self.api.nlb.zones().collect::<Vec<_>>() {
+            self.start_node_checks(SimTime::ZERO, node, calendar);
+        }
+    }
+
+    /// Starts an NLB node's health checks of all its targets.
+    fn start_node_checks(&mut self, now: SimTime, node: ZoneId, calendar: &mut Calendar) {
+        for server in self.api.nlb.targets_of(node).collect::<Vec<_>>() {
+            self.start_target_checks(now, node, server, calendar);
+        }
+    }
+
+    /// Starts an NLB node's health checks of one target, at a random offset within the interval.
+    fn start_target_checks(&mut self, now: SimTime, node: ZoneId, server: ApiServerId, calendar: &mut Calendar) {
+        let generation = self.api.nlb.restart_health_checks(node, server);
+        let offset = self
+            .key
+            .draw(HEALTH_CHECK_OFFSET_STREAM, health_check_draw_key(node, server), u64::from(generation))
+            .uniform();
+        let first = now + self.model.parameters.nlb.health_check_interval.scaled(offset);
+        calendar.schedule(first, Event::Target(server, node, generation, TargetStep::CheckBegins));
+    }
+
+    /// Registers an API server as an NLB target. After the registration delay, each NLB node that may route to the
+    /// server starts its health checks. If the server's zone had no NLB node, one is added. That new node also starts
+    /// to check the other targets.
+    pub(super) fn register_target(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+        let zone = self.api.servers[server.index()].zone;
+        let is_new = !self.api.nlb.has_node(zone);
+        self.api.nlb.register(server, zone);
+        for node in self.api.nlb.nodes_of(server).collect::<Vec<_>>() {
+            let targets: Vec<ApiServerId> =
+                if is_new && node == zone { self.api.nlb.targets_of(node).collect() } else { vec![server] };
+            for target in targets {
+                let draw = &mut self.key.draw(REGISTRATION_DELAY_STREAM, health_check_draw_key(node, target), 0);
+                let delay = self.model.parameters.nlb.registration.duration(draw);
+                calendar.schedule(now + delay, Event::Target(target, node, 0, TargetStep::Registered));
+            }
+        }
+    }
+
+    /// Deregisters an API server from the NLB. The server stops getting new connections after a propagation delay. If
+    /// connection termination is enabled, the server's open connections are reset after the deregistration delay.
+    pub(super) fn deregister_target(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+        let nlb = &self.model.parameters.nlb;
+        let zone = self.api.servers[server.index()].zone;
+        let lag =
+            nlb.deregistration_lag.duration(&mut self.key.draw(DEREGISTRATION_DELAY_STREAM, u64::from(server.0), 0));
+        calendar.schedule(now + lag, Event::Target(server, zone, 0, TargetStep::Closed));
+        if nlb.deregistration_terminates {
+            calendar.schedule(now + nlb.deregistration_delay, Event::Target(server, zone, 0, TargetStep::Removed));
+        }
+    }
+
+    /// Starts a zonal shift of the control plane if `is_shifted_away` is true, and ends the shift otherwise. During a
+    /// shift, the zone's NLB address is removed from DNS.
+    pub(crate) fn set_zonal_shift(
+        &mut self,
+        now: SimTime,
+        zone: ZoneId,
+        is_shifted_away: bool,
+        calendar: &mut Calendar,
+    ) {
+        let name = self.model.zone_name(zone);
+        match self.api.nlb.shifted() {
+            Some(other) if is_shifted_away && other != zone => {
+                let other = self.model.zone_name(other);
+                self.timeline.record(now, Weight::Turn, None, EventKind::NlbShiftRefused, zone, || {
+                    format!("zonal shift away from {name} is rejected: a shift away from {other} is already active")
+                });
+                return;
+            }
+            shifted if !is_shifted_away && shifted != Some(zone) => return, // no shift away from this zone is active
+            _ => {}
+        }
+        let (kind, text) =
+            if is_shifted_away { (EventKind::NlbShifted, "away from") } else { (EventKind::NlbShiftEnds, "back to") };
+        let event = self
+            .timeline
+            .record(now, Weight::Turn, None, kind, zone, || format!("EKS shifts control plane traffic {text} {name}"));
+        self.faults.latest_cause_by_zone[zone.index()] = event;
+        self.api.nlb.shift(zone, is_shifted_away);
+        if self.api.nlb.has_node(zone) {
+            self.schedule_dns_update(now, zone, calendar);
+        }
+    }
+
+    /// Schedules the DNS health check that detects a failed NLB node.
+    pub(crate) fn on_node_down(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
+        let outages = self.zones.outages(zone);
+        let mut draw = self.key.draw(DNS_HEALTH_CHECK_STREAM, u64::from(zone.0), u64::from(outages));
+        let check = self.model.parameters.nlb.address_check.duration(&mut draw);
+        calendar.schedule(now + check, Event::Nlb(zone, outages, NlbStep::AddressDead));
+    }
+
+    /// Restarts the health checks of an NLB node that is reachable again, and schedules a DNS update.
+    pub(crate) fn on_node_up(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
+        if !self.zones.is_reachable_from_internet(zone) {
+            return;
+        }
+        self.api.nlb.mark_node_reachable(zone);
+        self.start_node_checks(now, zone, calendar);
+        self.schedule_dns_update(now, zone, calendar);
+    }
+
+    fn schedule_dns_update(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
+        let ordinal = self.api.nlb.count_dns_update(zone);
+        let mut draw = self.key.draw(DNS_UPDATE_DELAY_STREAM, u64::from(zone.0), u64::from(ordinal));
+        let delay = self.model.parameters.nlb.publication.duration(&mut draw);
+        calendar.schedule(now + delay, Event::Nlb(zone, 0, NlbStep::Published));
     }
 }
 

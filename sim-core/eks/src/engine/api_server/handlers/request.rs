@@ -11,20 +11,19 @@
 
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
-use crate::engine::api_server::requests::{ClientPhase, Request, ServerPhase};
-use crate::engine::clients::connections::{ConnectionOwner, ConnectionState};
-use crate::engine::clients::dial::draw_message_delay;
+use crate::engine::api_server::requests::{ClientPhase, Request, ServerPhase, is_counted_in_client_metrics};
+use crate::engine::clients::connections::ConnectionState;
 use crate::engine::clients::record_attempt;
 use crate::engine::event::steps::{ConnectionStep, RequestStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::requests::schedule::Attempt;
 use crate::engine::metrics::timeline::{InvolvedObjects, Message};
-use crate::engine::network::api_endpoint_dns::{Address, AddressOwner};
+use crate::engine::network::api_endpoint_dns::Address;
 use crate::engine::network::zones::{NetworkLocation, Origin};
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, RequestRef};
 use crate::record::{EventKind, Weight};
-use sim_kernel::{Draw, SimDuration, SimTime, StreamId};
+use sim_kernel::{SimDuration, SimTime, StreamId};
 
 const REQUEST_DELAY_STREAM: StreamId = StreamId::new("request/way-there");
 const RESPONSE_DELAY_STREAM: StreamId = StreamId::new("request/way-back");
@@ -42,12 +41,12 @@ impl World {
         calendar: &mut Calendar,
     ) {
         self.apply_batched_lease_requests_of_caller(now, caller);
-        let mut connection = self.ensure_main_connection(caller);
+        let mut connection = self.callers().ensure_main_connection(caller);
         // Further loopback connections would all lead to the same server.
         if !matches!(caller, Caller::Component(..)) {
             connection = self.connections.choose(now, connection, self.clients.has_stream_limit(&self.model, caller));
         }
-        let request_key = self.next_request_rng_key(caller);
+        let request_key = self.callers().next_request_rng_key(caller);
         let slot = self.requests.add(caller, op, request_key, connection, now);
         let stated_bytes = self.clients.open_loop_requests(&self.model, caller).and_then(|it| it.object_bytes);
         let body_bytes =
@@ -55,19 +54,12 @@ impl World {
         let request = self.requests.at_mut(slot);
         (request.cause, request.body_bytes) = (cause, body_bytes);
         self.requests.attach_to_connection(&mut self.connections, slot, connection);
-        if self.is_counted_in_client_metrics(caller) {
+        if is_counted_in_client_metrics(&self.etcd, caller) {
             self.metrics.requests.record_starts(now, op, self.clients.request_weight(caller, now));
         }
         if !self.try_fast_path(now, slot, calendar) {
             self.simulate_request_fully(now, slot, calendar);
         }
-    }
-
-    /// Whether the API client metrics count this caller's requests. The metrics exclude the node autoscalers. They also
-    /// exclude the clients that a fault starts in order to fill etcd with writes.
-    #[inline]
-    pub(crate) fn is_counted_in_client_metrics(&self, caller: Caller) -> bool {
-        !self.etcd.is_runaway_client(caller) && caller.as_autoscaler_lease_client().is_none()
     }
 
     /// Starts the full simulation of a request: step by step through the network, an API server and etcd.
@@ -149,14 +141,14 @@ impl World {
             return;
         }
         let caller = request.caller;
-        if self.record_send_and_detect_idle_timeout(now, slot) {
+        if self.connections.record_send_and_detect_idle_timeout(&self.model.parameters, now, request.connection) {
             return self.reset_idle_nlb_connection(now, slot, address, server, calendar);
         }
         let request = self.requests.at_mut(slot);
         (request.passage, request.standing) = (ClientPhase::Sent, ServerPhase::Arriving);
         request.server = server;
         request.server_life = self.api.servers[server.index()].generation();
-        let delay = self.draw_client_server_delay(
+        let delay = self.network_view().draw_client_server_delay(
             caller,
             origin,
             address,
@@ -164,19 +156,6 @@ impl World {
             &mut self.requests.rng_for_request(self.key, slot, REQUEST_DELAY_STREAM),
         );
         calendar.schedule(now + delay, self.requests.event_for_step(slot, RequestStep::Arrives));
-    }
-
-    /// Updates the last send time of a request's connection. Returns whether the load balancer had already dropped the
-    /// connection as idle.
-    fn record_send_and_detect_idle_timeout(&mut self, now: SimTime, slot: u32) -> bool {
-        let connection = self.connections.at_mut(self.requests.at(slot).connection);
-        let parameters = &self.model.parameters;
-        let idle = connection.silent_for(now, parameters.connection.read_idle);
-        connection.last_sent = now;
-        let ConnectionState::Open { through: address, .. } = connection.state else { return false };
-        let is_through_nlb = matches!(address.of(), AddressOwner::Balancer(_))
-            && !matches!(connection.owner, ConnectionOwner::Component(..));
-        is_through_nlb && idle > parameters.nlb.idle_timeout
     }
 
     /// Resets a connection that the load balancer has dropped after its idle timeout. The client sees the reset one
@@ -191,7 +170,7 @@ impl World {
     ) {
         let (caller, connection) = (self.requests.at(slot).caller, self.requests.at(slot).connection);
         let origin = self.connections.at(connection).origin;
-        let delay = self.draw_client_server_delay(
+        let delay = self.network_view().draw_client_server_delay(
             caller,
             origin,
             address,
@@ -203,24 +182,6 @@ impl World {
         });
         let reference = self.connections.handle_of(connection);
         calendar.schedule(now + delay * 2, Event::Connection(reference, ConnectionStep::Reset));
-    }
-
-    /// Draws the one-way network delay between a client and an API server. Control plane components use loopback, and
-    /// all other clients connect to the endpoint address `address`.
-    fn draw_client_server_delay(
-        &self,
-        caller: Caller,
-        origin: Origin,
-        address: Address,
-        server: ApiServerId,
-        draw: &mut Draw,
-    ) -> SimDuration {
-        if let Caller::Component(..) = caller {
-            return self.model.parameters.network.loopback.duration(draw);
-        }
-        let legs = self.network_view().path_segments(origin, address, server);
-        let delay = draw_message_delay(&self.model.parameters, &self.zones, &legs, address, draw);
-        self.zones.impaired(delay, &legs, draw)
     }
 
     /// Sends the response to a request. The response is discarded if the client has stopped waiting. If the network
@@ -236,7 +197,7 @@ impl World {
         let weight = self.clients.request_weight(caller, started_at);
         self.metrics.slo.record_responses(now, arrived, op, weight);
         if matches!(caller, Caller::Workload(_))
-            && let Some(client) = self.client_metrics_index(caller)
+            && let Some(client) = self.clients.metrics_index(&self.model, &self.vpc, caller)
         {
             self.metrics.clients.on_answered(now, arrived, client, weight);
         }
@@ -250,7 +211,7 @@ impl World {
             return self.requests.mark_response_stuck(&mut self.connections, now, slot);
         }
         request.passage = ClientPhase::AnswerSent;
-        let delay = self.draw_client_server_delay(
+        let delay = self.network_view().draw_client_server_delay(
             caller,
             connection.origin,
             address,
@@ -266,7 +227,7 @@ impl World {
         let Request { caller, server, connection, .. } = *Some(self.requests.at(slot)).filter(|it| it.is_awaited())?;
         let connection = self.connections.at(connection);
         let ConnectionState::Open { through: address, silent: None, .. } = connection.state else { return None };
-        Some(self.draw_client_server_delay(
+        Some(self.network_view().draw_client_server_delay(
             caller,
             connection.origin,
             address,
@@ -288,7 +249,7 @@ impl World {
         let request = self.requests.at_mut(slot);
         request.passage = ClientPhase::AnswerSent;
         let (caller, server) = (request.caller, request.server);
-        let delay = self.draw_client_server_delay(
+        let delay = self.network_view().draw_client_server_delay(
             caller,
             origin,
             address,
@@ -367,7 +328,7 @@ impl World {
             // GOAWAY and has no requests left.
             self.connections.remove(connection);
         }
-        if !self.is_counted_in_client_metrics(caller) {
+        if !is_counted_in_client_metrics(&self.etcd, caller) {
             return (caller, op, cause.or(failure_cause.filter(|_| outcome.is_error())));
         }
         if let (Caller::Kubelet(_), NetworkLocation::Zone(zone), Outcome::Succeeded) = (caller, location, outcome) {

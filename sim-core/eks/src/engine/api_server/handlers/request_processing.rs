@@ -12,7 +12,8 @@ use crate::engine::api_server::cores::CpuJob;
 use crate::engine::api_server::flow_control::{Admission, Seat, priority_level};
 use crate::engine::api_server::memory::watch_cache_memory;
 use crate::engine::api_server::request_costs::RequestCosts;
-use crate::engine::api_server::requests::{Request, ServerPhase};
+use crate::engine::api_server::requests::{Request, Requests, ServerPhase};
+use crate::engine::api_server::state::ApiLayer;
 use crate::engine::api_server::watchers::server_notifying_kubelet;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
@@ -110,7 +111,7 @@ impl World {
             ServerPhase::OnCores(seat) => self.requests.at_mut(slot).standing = ServerPhase::Cancelled(seat),
             ServerPhase::InEtcd(seat) => {
                 self.requests.at_mut(slot).standing = ServerPhase::Outside;
-                self.release_seats(now, slot, seat, calendar);
+                self.api.release_seats(&mut self.requests, now, slot, seat, calendar);
             }
         }
         self.requests.at_mut(slot).start_etcd_attempt();
@@ -123,7 +124,7 @@ impl World {
         let weight = self.clients.request_weight(caller, started_at);
         self.metrics.flow.record_dispatches(seat.since, seat.level, seat.waited, weight);
         self.requests.at_mut(slot).standing = ServerPhase::OnCores(seat);
-        if self.needs_uninitialized_watch_cache(slot) {
+        if self.api.needs_uninitialized_watch_cache(&self.model, &self.requests, slot) {
             return self.release_seats_and_reject_with_429(now, slot, calendar);
         }
         self.allocate_list_memory(now, slot, calendar);
@@ -134,24 +135,14 @@ impl World {
         if !self.etcd.is_runaway_client(caller) {
             self.metrics.api_failure_causes.add_cpu_time(
                 now,
-                self.client_metrics_index(caller),
+                self.clients.metrics_index(&self.model, &self.vpc, caller),
                 op.class(),
                 cpu * weight,
             );
         }
         let job = CpuJob::Request(self.requests.handle_of(slot));
         self.api.servers[server.index()].cores.charge_wakeup_cpu(self.model.parameters.api_server.wake_up_cpu);
-        self.submit_cpu_job(now, server, job, cpu, calendar);
-    }
-
-    /// Whether a request is a LIST or a watch that must be rejected because the watch cache is not initialized yet. The
-    /// paginated LISTs of `kubectl get` are never rejected, because the API server reads them from etcd.
-    fn needs_uninitialized_watch_cache(&self, slot: u32) -> bool {
-        let Request { aim: op, server, .. } = *self.requests.at(slot);
-        let reads_watch_cache = matches!(op.verb_kind(), Verb::List | Verb::Watch) && !matches!(op, ApiOp::List(_));
-        let cache = &self.api.servers[server.index()].watch_cache;
-        let rejects_until_filled = self.model.parameters.watch_cache.refuses_until_filled;
-        reads_watch_cache && !cache.is_filled() && rejects_until_filled.holds(self.api.fleet.at(server).kind.minor, 31)
+        self.api.submit_cpu_job(now, server, job, cpu, calendar);
     }
 
     /// Allocates memory for the response to a LIST. Schedules an OOM kill of the API server if there is not enough
@@ -184,7 +175,7 @@ impl World {
         let request = self.requests.at_mut(slot);
         request.retry_after = wait;
         if let ServerPhase::OnCores(seat) = std::mem::replace(&mut request.standing, ServerPhase::Outside) {
-            self.release_seats(now, slot, seat, calendar);
+            self.api.release_seats(&mut self.requests, now, slot, seat, calendar);
         }
         self.send_api_response(now, slot, Outcome::TooManyRequests, calendar);
     }
@@ -231,7 +222,7 @@ impl World {
             (parameters.watch_event_cpu, parameters.watch_batch_cpu, parameters.wake_up_cpu);
         let kubelet_server = server_notifying_kubelet(&self.cluster, &self.clients, op);
         let (resource, mut lagging) = (op.resource(), Vec::new());
-        for server in self.api_server_ids() {
+        for server in self.api.server_ids() {
             if !self.api.servers[server.index()].is_up() {
                 continue;
             }
@@ -249,7 +240,7 @@ impl World {
             if process.fan_out >= min_batch_cpu {
                 let cpu = std::mem::take(&mut process.fan_out);
                 process.pod_watches.on_fan_out_submitted(&process.watch_cache);
-                self.submit_cpu_job(now, server, CpuJob::FanOut, cpu, calendar);
+                self.api.submit_cpu_job(now, server, CpuJob::FanOut, cpu, calendar);
             }
         }
         for (worker, reason) in lagging {
@@ -275,19 +266,6 @@ impl World {
         self.dispatch_queued_requests(now, server, calendar);
     }
 
-    /// Releases the memory and seats of a finished request. If a write keeps seats for notifying its watchers,
-    /// schedules their release.
-    fn release_seats(&mut self, now: SimTime, slot: u32, seat: Seat, calendar: &mut Calendar) {
-        let request = self.requests.at_mut(slot);
-        let (server, memory) = (request.server, std::mem::take(&mut request.memory));
-        let process = &mut self.api.servers[server.index()];
-        process.memory.free(memory);
-        if let Some(hold_time) = process.flow_control.finish_request(now, seat) {
-            let event = Event::ReleaseFinalSeats(server, seat.level, seat.width.last, process.generation());
-            calendar.schedule(now + hold_time, event);
-        }
-    }
-
     /// Releases the seats that a finished write kept while its watchers were being notified.
     #[cold]
     pub(crate) fn release_final_seats(
@@ -305,19 +283,6 @@ impl World {
         }
     }
 
-    /// Submits a job to an API server's cores. [`World::on_core_timer`] runs the next step when the job has finished.
-    pub(crate) fn submit_cpu_job(
-        &mut self,
-        now: SimTime,
-        server: ApiServerId,
-        job: CpuJob,
-        cpu: SimDuration,
-        calendar: &mut Calendar,
-    ) {
-        self.api.servers[server.index()].cores.submit(now, job, cpu);
-        self.schedule_core_timers(server, calendar);
-    }
-
     /// Handles the timer of a CPU core, which fires when a job finishes or uses up its time slice.
     pub(crate) fn on_core_timer(
         &mut self,
@@ -328,19 +293,13 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let finished_job = self.api.servers[server.index()].cores.on_timer(now, core, generation);
-        self.schedule_core_timers(server, calendar);
+        self.api.schedule_core_timers(server, calendar);
         match finished_job {
             Some(CpuJob::Request(request)) => self.on_request_cpu_done(now, request, calendar),
             Some(CpuJob::Start) => self.on_initial_lists_done(now, server, calendar),
             Some(CpuJob::Handshake(connection)) => self.on_connection_established(now, connection, calendar),
             Some(CpuJob::FanOut) => self.api.servers[server.index()].pod_watches.on_fan_out_done(),
             None => {}
-        }
-    }
-
-    fn schedule_core_timers(&mut self, server: ApiServerId, calendar: &mut Calendar) {
-        while let Some(timer) = self.api.servers[server.index()].cores.pop_timer() {
-            calendar.schedule(timer.at, Event::Core(server, timer.core, timer.generation));
         }
     }
 
@@ -367,7 +326,7 @@ impl World {
             }
             ServerPhase::Cancelled(seat) => {
                 self.requests.at_mut(request.slot).standing = ServerPhase::Outside;
-                self.release_seats(now, request.slot, seat, calendar);
+                self.api.release_seats(&mut self.requests, now, request.slot, seat, calendar);
                 self.requests.free_if_over(request.slot);
                 self.dispatch_queued_requests(now, server, calendar);
             }
@@ -392,9 +351,43 @@ impl World {
             {
                 self.record_request_sample(now, slot, seat);
             }
-            self.release_seats(now, slot, seat, calendar);
+            self.api.release_seats(&mut self.requests, now, slot, seat, calendar);
             self.dispatch_queued_requests(now, server, calendar);
         }
         self.send_api_response(now, slot, outcome, calendar);
+    }
+}
+
+impl ApiLayer {
+    /// Releases the memory and seats of a finished request. If a write keeps seats for notifying its watchers,
+    /// schedules their release.
+    fn release_seats(&mut self, requests: &mut Requests, now: SimTime, slot: u32, seat: Seat, calendar: &mut Calendar) {
+        let request = requests.at_mut(slot);
+        let (server, memory) = (request.server, std::mem::take(&mut request.memory));
+        let process = &mut self.servers[server.index()];
+        process.memory.free(memory);
+        if let Some(hold_time) = process.flow_control.finish_request(now, seat) {
+            let event = Event::ReleaseFinalSeats(server, seat.level, seat.width.last, process.generation());
+            calendar.schedule(now + hold_time, event);
+        }
+    }
+
+    /// Submits a job to an API server's cores. [`World::on_core_timer`] runs the next step when the job has finished.
+    pub(crate) fn submit_cpu_job(
+        &mut self,
+        now: SimTime,
+        server: ApiServerId,
+        job: CpuJob,
+        cpu: SimDuration,
+        calendar: &mut Calendar,
+    ) {
+        self.servers[server.index()].cores.submit(now, job, cpu);
+        self.schedule_core_timers(server, calendar);
+    }
+
+    fn schedule_core_timers(&mut self, server: ApiServerId, calendar: &mut Calendar) {
+        while let Some(timer) = self.servers[server.index()].cores.pop_timer() {
+            calendar.schedule(timer.at, Event::Core(server, timer.core, timer.generation));
+        }
     }
 }

@@ -40,7 +40,7 @@ impl World {
         workload: WorkloadId,
     ) -> Option<SimTime> {
         let (controller, op) = (Controller::HorizontalPodAutoscaler, ApiOp::ReadMetrics(workload));
-        let (server, _) = self.leader(controller.component())?;
+        let (server, _) = self.api.leader(controller.component())?;
         let caller = Caller::Component(controller.component(), server);
         if !self.controllers.client(controller).can_send_immediately(now) {
             return None;
@@ -66,7 +66,7 @@ impl World {
         };
         let responded_at = self.complete_request_without_events(now, caller, op, &fast_path_request);
         if op.work() == WorkKind::Write {
-            self.record_fast_path_etcd_writes(now, op, 1);
+            self.fast_path().record_etcd_writes(now, op, 1);
             self.fan_out_to_watchers(now, caller, op, None, calendar);
         }
         self.on_external_command_response(responded_at, client, op, Outcome::Succeeded, None, calendar);
@@ -84,10 +84,11 @@ impl World {
         op: ApiOp,
     ) -> Option<FastPathRequest> {
         let may_get_goaway = self.model.parameters.connection.goaway_chance > 0.0;
-        if may_get_goaway || !self.check_fast_path_enabled(now) || !self.is_eligible_for_fast_path(caller, op) {
+        if may_get_goaway || !self.check_fast_path_enabled(now) || !self.fast_path().is_eligible(caller, op) {
             return None;
         }
-        let (connection, request_key) = (self.ensure_main_connection(caller), self.peek_request_rng_key(caller));
+        let (connection, request_key) =
+            (self.callers().ensure_main_connection(caller), self.callers().peek_request_rng_key(caller));
         let server =
             self.select_fast_path_server(now, connection, priority_level(&self.model.parameters, caller, op))?;
         let sample = self.api_fast_path.pick_sample(self.key, now, server, op, request_key)?;
@@ -105,14 +106,14 @@ impl World {
     /// command needs events.
     fn try_start_command_without_events(&mut self, now: SimTime, client: u32, op: ApiOp) -> Option<FastPathRequest> {
         let caller = Caller::External(client);
-        let is_routine = self.check_fast_path_enabled(now) && self.is_eligible_for_fast_path(caller, op);
+        let is_routine = self.check_fast_path_enabled(now) && self.fast_path().is_eligible(caller, op);
         if !is_routine
             || !self.check_command_served_immediately(now, client, op)
             || self.api_fast_path.check_sampling_interval(self.key, now)
         {
             return None;
         }
-        let request_key @ (entity, ordinal) = self.peek_request_rng_key(caller);
+        let request_key @ (entity, ordinal) = self.callers().peek_request_rng_key(caller);
         let samples = &self.api_fast_path.clients[client as usize].samples;
         let sample = *samples.pick_random(
             op.verb().0,
@@ -137,7 +138,7 @@ impl World {
     /// therefore expire at the same times with and without the fast path.
     fn check_command_served_immediately(&mut self, now: SimTime, client: u32, op: ApiOp) -> bool {
         let origin = self.clients.external_clients[client as usize].origin;
-        let addresses = self.resolve_api_endpoint(now, ConnectionOwner::External(client), origin);
+        let addresses = self.endpoint_resolver().resolve(now, ConnectionOwner::External(client), origin);
         let lookup = (addresses, self.api_fast_path.check_count);
         if self.api_fast_path.clients[client as usize].last_dns_lookup != lookup {
             let servers = self.network_view().reliably_reachable_servers(origin, addresses);
@@ -173,13 +174,13 @@ impl World {
         request_key: (u64, u64),
     ) -> Option<FastPathRequest> {
         let endpoints = (caller, sample.server);
-        let authentication = self.try_authenticate_on_fast_path(
+        let authentication = self.authenticator().try_authenticate_on_fast_path(
             MAX_LATENCY,
             now + sample.client_to_server_latency,
             endpoints,
             request_key,
         )?;
-        self.next_request_rng_key(caller);
+        self.callers().next_request_rng_key(caller);
         Some(FastPathRequest { sample, authentication_latency: authentication })
     }
 
@@ -194,7 +195,7 @@ impl World {
         fast_path_request: &FastPathRequest,
     ) -> SimTime {
         let responded_at = now + fast_path_request.latency();
-        self.record_fast_path_resource_usage(caller, op, &fast_path_request.sample);
+        self.fast_path().record_resource_usage(caller, op, &fast_path_request.sample);
         self.record_fast_path_successes(now, (now, caller, op), fast_path_request, 1);
         self.record_client_outcome(responded_at, now, caller, op, Outcome::Succeeded);
         responded_at
@@ -211,18 +212,9 @@ impl World {
     ) {
         self.record_fast_path_server_metrics(started_at, caller, op, fast_path_request, count);
         if op.work() == WorkKind::Write && op.resource() == Resource::Leases {
-            self.record_fast_path_etcd_writes(now, op, count);
+            self.fast_path().record_etcd_writes(now, op, count);
             self.api_fast_path.record_lease_fan_out(&self.model.parameters, &mut self.api, count);
         }
         self.metrics.requests.record_successes((started_at, fast_path_request.latency()), op, count);
-    }
-
-    /// Adds `count` fast-path writes to etcd's revisions and database size, as full simulation does for each commit.
-    #[inline(always)]
-    fn record_fast_path_etcd_writes(&mut self, now: SimTime, op: ApiOp, count: u64) {
-        let parameters = &self.model.parameters;
-        self.api_fast_path.writes_not_in_raft_log += count;
-        self.etcd.watch_cache_lag.write(now, op.resource());
-        self.etcd.database.write((parameters.object_bytes.revision + op.object_bytes(parameters)) * count);
     }
 }

@@ -10,12 +10,14 @@
 //! than the API servers.
 
 use crate::cause::Cause;
-use crate::engine::api_server::fleet::{ApiServerSpec, RollingUpdate, RollingUpdateReason, ServerInstanceState};
+use crate::engine::api_server::fleet::{ApiServerSpec, Fleet, RollingUpdate, RollingUpdateReason, ServerInstanceState};
 use crate::engine::ec2::auto_scaling_group::NodeGroup;
 use crate::engine::ec2::state::Ec2;
 use crate::engine::event::{Calendar, Event};
-use crate::engine::metrics::timeline::{InvolvedObjects, Message};
-use crate::engine::settings::control_plane_scaling_step;
+use crate::engine::metrics::timeline::{InvolvedObjects, Message, Timeline};
+use crate::engine::network::state::Network;
+use crate::engine::network::vpc::Vpc;
+use crate::engine::settings::{control_plane_scaling_step, parameters_for_api_server};
 use crate::engine::world::World;
 use crate::ids::ApiServerId;
 use crate::ids::GroupId;
@@ -37,17 +39,26 @@ fn max_kubelet_version_skew(kubelet: u32) -> u32 {
     if kubelet < 25 { 2 } else { 3 }
 }
 
+/// The handler that schedules, rejects and records updates of the control plane.
+pub(crate) struct ControlPlaneUpdates<'a> {
+    pub(super) model: &'a Model,
+    pub(super) key: RunKey,
+    vpc: &'a Vpc,
+    network: &'a Network,
+    fleet: &'a mut Fleet,
+    timeline: &'a mut Timeline,
+}
+
 impl World {
-    /// Schedules the upgrade that EKS forces when the cluster's Kubernetes version reaches end of support. Nothing is
-    /// scheduled if that upgrade is due before the start of the run or after its end.
-    pub(crate) fn schedule_forced_upgrade(&mut self, calendar: &mut Calendar) {
-        let (version, parameters) = (self.model.cluster.version, &self.model.parameters);
-        let from = Support::forced_from(version, parameters.control_plane.extended_support);
-        let Some(days) = from.map(|from| from.days_since(parameters.cost.date)) else { return };
-        let at = i128::from(days) * 86_400_000_000_000
-            + i128::from(forced_upgrade_delay(&self.model.parameters, self.key, 0).as_nanos());
-        if let Some(at) = u64::try_from(at).ok().map(SimTime::from_nanos).filter(|at| *at < self.model.end()) {
-            calendar.schedule(at, Event::SupportEnded(0));
+    #[inline]
+    pub(crate) fn control_plane_updates(&mut self) -> ControlPlaneUpdates<'_> {
+        ControlPlaneUpdates {
+            model: &self.model,
+            key: self.key,
+            vpc: &self.vpc,
+            network: &self.network,
+            fleet: &mut self.api.fleet,
+            timeline: &mut self.metrics.timeline,
         }
     }
 
@@ -94,34 +105,21 @@ impl World {
         let text = format!("control plane upgrade to 1.{} begins", spec.minor);
         if self.try_start_control_plane_update(now, RollingUpdateReason::Upgrade, spec, text, calendar) {
             for group in 0..self.ec2.node_groups().len() {
-                self.record_missing_ami(now, GroupId(group as _), spec.minor);
+                self.ec2.record_missing_ami(
+                    &self.model,
+                    &mut self.metrics.timeline,
+                    now,
+                    GroupId(group as _),
+                    spec.minor,
+                );
             }
         }
-    }
-
-    /// Returns whether the AMI family of a group's nodes ends before the version `minor`, and records that. Nodes that
-    /// already run a version without published AMIs have a custom one.
-    pub(crate) fn record_missing_ami(&mut self, now: SimTime, group: GroupId, minor: u32) -> bool {
-        let (planned, state) = (&self.model.cluster.node_groups[group.index()], &self.ec2.node_groups()[group.index()]);
-        let is_missing = state.instance_count() > 0
-            && planned.ami.is_published_for(state.kubelet)
-            && !planned.ami.is_published_for(minor);
-        if is_missing {
-            let text = || {
-                format!(
-                    "node group {} cannot be updated to 1.{minor}, for which Amazon Linux 2 has no AMI",
-                    planned.name
-                )
-            };
-            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::GroupNoAmi, group, text);
-        }
-        is_missing
     }
 
     /// Starts a change of the control plane's tier.
     pub(crate) fn start_tier_change(&mut self, now: SimTime, tier: Tier, calendar: &mut Calendar) {
         if self.api.fleet.spec().tier == tier {
-            self.reject_update_if_blocked(now, Some("the control plane is already on this tier"));
+            self.control_plane_updates().reject_if_blocked(now, Some("the control plane is already on this tier"));
             return;
         }
         let (size, limit) = (
@@ -157,49 +155,12 @@ impl World {
         text: String,
         calendar: &mut Calendar,
     ) -> bool {
-        if self.reject_update_if_blocked(now, None) {
+        if self.control_plane_updates().reject_if_blocked(now, None) {
             return false;
         }
-        let cause = self.record_control_plane_update_start(now, text);
+        let cause = self.control_plane_updates().record_start(now, text);
         self.start_server_rolling_update(now, reason, spec, cause, calendar);
         true
-    }
-
-    /// Returns whether EKS rejects a control plane update, and records any rejection in the timeline. These are the
-    /// reasons for a rejection:
-    ///
-    /// - Another update is in progress.
-    /// - The update would change nothing. The caller signals this case by passing a message in `no_change`.
-    /// - The cluster subnets have too few free IP addresses for the network interfaces of the new API servers.
-    pub(crate) fn reject_update_if_blocked(&mut self, now: SimTime, no_change: Option<&str>) -> bool {
-        let is_rolling = self.api.fleet.roll().is_some();
-        let reason = match (is_rolling || self.vpc.update().is_some(), no_change) {
-            (true, _) if self.vpc.update().is_none() => "another update is still replacing the API servers".to_owned(),
-            (true, _) => "an endpoint access update is in progress".to_owned(),
-            (false, Some(no_change_reason)) => no_change_reason.to_owned(),
-            (false, None) => match self.address_shortage_for_update() {
-                Some(shortage) => shortage,
-                None => return false,
-            },
-        };
-        let subject = u64::from(self.api.fleet.rolls()) + 1;
-        let is_busy = is_rolling || self.vpc.update().is_some();
-        let mut message = Message::from(format!("control plane update is rejected: {reason}"));
-        let kind = if !is_busy && no_change.is_some() {
-            EventKind::ControlPlaneUnchanged
-        } else {
-            EventKind::ControlPlaneRefused
-        };
-        if !is_busy && no_change.is_none() {
-            message = message.with_reason(SUBNET_IS_FULL);
-        }
-        self.metrics.timeline.record(now, Weight::Turn, None, kind, subject, || message);
-        true
-    }
-
-    pub(crate) fn record_control_plane_update_start(&mut self, now: SimTime, text: String) -> Cause {
-        let subject = u64::from(self.api.fleet.rolls()) + 1;
-        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneUpdate, subject, || text)
     }
 
     /// Starts a rolling update by launching all new instances.
@@ -220,7 +181,7 @@ impl World {
             .collect();
         let count = match spec.tier == self.api.fleet.spec().tier {
             true => self.api.fleet.desired_count(),
-            false => self.parameters_for_server_spec(spec).api_server.count as usize,
+            false => parameters_for_api_server(&self.model, spec).api_server.count as usize,
         };
         let zones = self.api.pick_zones_for_update(&self.zones, &old, count);
         let new: Vec<ApiServerId> =
@@ -229,10 +190,15 @@ impl World {
             let text = || {
                 "control plane update is canceled: a run can simulate at most 65,535 API server instances".to_owned()
             };
-            self.record_rolling_update_event(now, cause, EventKind::ControlPlaneNoInstance, text);
+            self.control_plane_updates().record_rolling_update_event(
+                now,
+                cause,
+                EventKind::ControlPlaneNoInstance,
+                text,
+            );
             return new.into_iter().for_each(|server| self.api.fleet.set_role(server, ServerInstanceState::Gone));
         }
-        self.store_and_schedule_rolling_update(
+        self.control_plane_updates().store_and_schedule_rolling_update(
             RollingUpdate {
                 reason,
                 kind: spec,
@@ -247,14 +213,6 @@ impl World {
             count,
             calendar,
         );
-    }
-
-    /// Registers a rolling update that ends with `desired` instances, and schedules the shutdown of the first old
-    /// instance.
-    fn store_and_schedule_rolling_update(&mut self, update: RollingUpdate, desired: usize, calendar: &mut Calendar) {
-        let next = update.next_removal();
-        let generation = self.api.fleet.begin_roll(update, desired);
-        calendar.schedule(next, Event::RollingReplacement(generation));
     }
 
     /// Takes the next step of the rolling update: it removes an old instance, completes the update, rolls the update
@@ -292,7 +250,7 @@ impl World {
         if self.api.servers[old.index()].listens() {
             self.begin_server_shutdown(now, old, cause, calendar);
         } else {
-            self.deregister_nlb_target(now, old, calendar);
+            self.nlb_handler().deregister_target(now, old, calendar);
             self.terminate_server_instance(now, old, cause, calendar);
         }
         let update = self.api.fleet.roll_mut().expect("an update is in progress");
@@ -310,7 +268,7 @@ impl World {
         }
         self.update_control_plane_price(now);
         if !self.etcd.uses_journal_backend() {
-            let parameters = self.parameters_for_server_spec(self.api.fleet.spec());
+            let parameters = parameters_for_api_server(&self.model, self.api.fleet.spec());
             self.etcd.database.set_quota((parameters.etcd.quota_gb * BYTES_PER_GB) as u64);
         }
         let summary = match update.reason {
@@ -319,9 +277,12 @@ impl World {
             RollingUpdateReason::Scaling => "control plane scaling completes".to_owned(),
             RollingUpdateReason::Access => "API server replacement for the endpoint access update completes".to_owned(),
         };
-        let cause = self.record_rolling_update_event(now, update.cause, EventKind::ControlPlaneUpdated, move || {
-            format!("{summary} after {}", format_elapsed(elapsed))
-        });
+        let cause = self.control_plane_updates().record_rolling_update_event(
+            now,
+            update.cause,
+            EventKind::ControlPlaneUpdated,
+            move || format!("{summary} after {}", format_elapsed(elapsed)),
+        );
         if update.reason == RollingUpdateReason::Upgrade {
             self.schedule_ami_discovery(now, cause, calendar);
         }
@@ -345,9 +306,12 @@ impl World {
     fn roll_back_servers(&mut self, now: SimTime, calendar: &mut Calendar) {
         self.api.fleet.roll_mut().expect("an update is in progress").returning = true;
         let Some(update) = self.api.fleet.end_roll() else { return };
-        let cause = self.record_rolling_update_event(now, update.cause, EventKind::ControlPlaneReturns, || {
-            "EKS rolls back the control plane update: the new API servers did not become healthy".to_owned()
-        });
+        let cause = self.control_plane_updates().record_rolling_update_event(
+            now,
+            update.cause,
+            EventKind::ControlPlaneReturns,
+            || "EKS rolls back the control plane update: the new API servers did not become healthy".to_owned(),
+        );
         let (serving, failed): (Vec<ApiServerId>, Vec<ApiServerId>) =
             update.new.iter().partition(|server| self.api.fleet.at(**server).role == ServerInstanceState::Serving);
         for server in failed {
@@ -359,7 +323,68 @@ impl World {
             zones.into_iter().filter_map(|zone| self.launch_api_server(now, zone, spec, cause, calendar)).collect();
         let rollback =
             RollingUpdate { kind: spec, began: now, old: serving, new, removed: 0, returning: false, cause, ..update };
-        self.store_and_schedule_rolling_update(rollback, self.api.fleet.desired_count(), calendar);
+        let desired = self.api.fleet.desired_count();
+        self.control_plane_updates().store_and_schedule_rolling_update(rollback, desired, calendar);
+    }
+}
+
+impl ControlPlaneUpdates<'_> {
+    /// Schedules the upgrade that EKS forces when the cluster's Kubernetes version reaches end of support. Nothing is
+    /// scheduled if that upgrade is due before the start of the run or after its end.
+    pub(crate) fn schedule_forced_upgrade(&self, calendar: &mut Calendar) {
+        let (version, parameters) = (self.model.cluster.version, &self.model.parameters);
+        let from = Support::forced_from(version, parameters.control_plane.extended_support);
+        let Some(days) = from.map(|from| from.days_since(parameters.cost.date)) else { return };
+        let at = i128::from(days) * 86_400_000_000_000
+            + i128::from(forced_upgrade_delay(&self.model.parameters, self.key, 0).as_nanos());
+        if let Some(at) = u64::try_from(at).ok().map(SimTime::from_nanos).filter(|at| *at < self.model.end()) {
+            calendar.schedule(at, Event::SupportEnded(0));
+        }
+    }
+
+    /// Returns whether EKS rejects a control plane update, and records any rejection in the timeline. These are the
+    /// reasons for a rejection:
+    ///
+    /// - Another update is in progress.
+    /// - The update would change nothing. The caller signals this case by passing a message in `no_change`.
+    /// - The cluster subnets have too few free IP addresses for the network interfaces of the new API servers.
+    pub(crate) fn reject_if_blocked(&mut self, now: SimTime, no_change: Option<&str>) -> bool {
+        let is_rolling = self.fleet.roll().is_some();
+        let reason = match (is_rolling || self.vpc.update().is_some(), no_change) {
+            (true, _) if self.vpc.update().is_none() => "another update is still replacing the API servers".to_owned(),
+            (true, _) => "an endpoint access update is in progress".to_owned(),
+            (false, Some(no_change_reason)) => no_change_reason.to_owned(),
+            (false, None) => match self.network.address_shortage_for_update(self.model, self.vpc) {
+                Some(shortage) => shortage,
+                None => return false,
+            },
+        };
+        let subject = u64::from(self.fleet.rolls()) + 1;
+        let is_busy = is_rolling || self.vpc.update().is_some();
+        let mut message = Message::from(format!("control plane update is rejected: {reason}"));
+        let kind = if !is_busy && no_change.is_some() {
+            EventKind::ControlPlaneUnchanged
+        } else {
+            EventKind::ControlPlaneRefused
+        };
+        if !is_busy && no_change.is_none() {
+            message = message.with_reason(SUBNET_IS_FULL);
+        }
+        self.timeline.record(now, Weight::Turn, None, kind, subject, || message);
+        true
+    }
+
+    pub(crate) fn record_start(&mut self, now: SimTime, text: String) -> Cause {
+        let subject = u64::from(self.fleet.rolls()) + 1;
+        self.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneUpdate, subject, || text)
+    }
+
+    /// Registers a rolling update that ends with `desired` instances, and schedules the shutdown of the first old
+    /// instance.
+    fn store_and_schedule_rolling_update(&mut self, update: RollingUpdate, desired: usize, calendar: &mut Calendar) {
+        let next = update.next_removal();
+        let generation = self.fleet.begin_roll(update, desired);
+        calendar.schedule(next, Event::RollingReplacement(generation));
     }
 
     fn record_rolling_update_event(
@@ -369,8 +394,8 @@ impl World {
         kind: EventKind,
         text: impl FnOnce() -> String,
     ) -> Cause {
-        let subject = u64::from(self.api.fleet.rolls());
-        self.metrics.timeline.record(now, Weight::Turn, cause, kind, subject, text).or(cause)
+        let subject = u64::from(self.fleet.rolls());
+        self.timeline.record(now, Weight::Turn, cause, kind, subject, text).or(cause)
     }
 }
 

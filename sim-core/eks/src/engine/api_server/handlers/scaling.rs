@@ -4,6 +4,7 @@
 //! Scaling: evaluate CPU, seats and node count -> undersized, or long oversized -> rolling update to another size
 //! ```
 
+use super::rolling_update::ControlPlaneUpdates;
 use crate::engine::api_server::fleet::{ApiServerSpec, RollingUpdateReason};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::settings::control_plane_scaling_step;
@@ -15,15 +16,6 @@ use sim_kernel::{SimTime, StreamId};
 const EVALUATION_OFFSET_STREAM: StreamId = StreamId::new("scaling/phase");
 
 impl World {
-    /// Schedules the first evaluation of control plane scaling, at a random offset within the evaluation period.
-    pub(crate) fn start_control_plane_scaling(&mut self, calendar: &mut Calendar) {
-        let scaling = &self.model.parameters.scaling;
-        if scaling.enabled {
-            let offset = self.key.draw(EVALUATION_OFFSET_STREAM, 0, 0).uniform();
-            calendar.schedule(SimTime::ZERO + scaling.period.scaled(offset), Event::Scaling);
-        }
-    }
-
     /// Evaluates the load, and scales the control plane if needed. Only the standard tier scales, and only while no
     /// other update is in progress.
     #[cold]
@@ -55,5 +47,16 @@ impl World {
             cause,
             calendar,
         );
+    }
+}
+
+impl ControlPlaneUpdates<'_> {
+    /// Schedules the first evaluation of control plane scaling, at a random offset within the evaluation period.
+    pub(crate) fn start_scaling(&self, calendar: &mut Calendar) {
+        let scaling = &self.model.parameters.scaling;
+        if scaling.enabled {
+            let offset = self.key.draw(EVALUATION_OFFSET_STREAM, 0, 0).uniform();
+            calendar.schedule(SimTime::ZERO + scaling.period.scaled(offset), Event::Scaling);
+        }
     }
 }

@@ -8,6 +8,7 @@
 
 use crate::api_op::{ApiOp, Caller};
 use crate::engine::clients::connections::ConnectionOwner;
+use crate::engine::clients::load_generator::pod_submitter_origin;
 use crate::engine::cluster::pod::PodObjectState;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
@@ -27,8 +28,11 @@ impl World {
     pub(crate) fn start_churn(&mut self, calendar: &mut Calendar) {
         if self.model.churn > 0.0 {
             if self.model.pod_trace.is_none() {
-                self.clients.load_generator.connection =
-                    self.open_initial_connection(ConnectionOwner::Submitter, self.pod_submitter_origin(), calendar);
+                self.clients.load_generator.connection = self.open_initial_connection(
+                    ConnectionOwner::Submitter,
+                    pod_submitter_origin(&self.model),
+                    calendar,
+                );
             }
             calendar.schedule(deletion_time(&self.model, self.key, 0), Event::Churn(0));
         }

@@ -11,12 +11,11 @@
 //! The periodic pings of the HTTP/2 health check are not simulated as individual events. Instead, when a fault breaks a
 //! network path, the time at which the health check would fail is computed and scheduled.
 
-use crate::api_op::{Caller, Outcome};
+use crate::api_op::Outcome;
 use crate::cause::Cause;
 use crate::engine::api_server::cores::CpuJob;
-use crate::engine::api_server::server::ApiServer;
-use crate::engine::clients::connections::NONE;
 use crate::engine::clients::connections::{ConnectionOwner, ConnectionState, Peer};
+use crate::engine::clients::connections::{Connections, NONE};
 use crate::engine::clients::dial::{
     ENDPOINT_CHOICE_SUBSTREAM, GOAWAY_DELAY_SUBSTREAM, RESET_DELAY_SUBSTREAM, dns_resolver_index,
     next_syn_retransmission, rng_key_of_owner,
@@ -25,41 +24,41 @@ use crate::engine::event::steps::ConnectionStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Message;
 use crate::engine::network::api_endpoint_dns::{Address, AddressOwner, Addresses};
-use crate::engine::network::vpc::SiteId;
-use crate::engine::network::zones::{NetworkLocation, Origin};
+use crate::engine::network::state::Network;
+use crate::engine::network::view::NetworkView;
+use crate::engine::network::vpc::Vpc;
+use crate::engine::network::zones::{NetworkLocation, Origin, Zones};
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, Component, ConnectionRef};
+use crate::model::Model;
 use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{Draw, SimTime, StreamId};
+use sim_kernel::{Draw, RunKey, SimTime, StreamId};
 use sim_traffic::Dial;
 
 const SERVER_CHOICE_STREAM: StreamId = StreamId::new("connection/target");
 const INITIAL_CONNECTION_STREAM: StreamId = StreamId::new("connection/first");
 
+/// Looks up the addresses of the API endpoint for a client, and updates the cache of the client's DNS resolver.
+pub(crate) struct EndpointResolver<'a> {
+    model: &'a Model,
+    key: RunKey,
+    zones: &'a Zones,
+    vpc: &'a Vpc,
+    connections: &'a Connections,
+    network: &'a mut Network,
+}
+
 impl World {
-    /// Returns a caller's main connection. An external client gets a new connection for each request.
     #[inline]
-    pub(crate) fn ensure_main_connection(&mut self, caller: Caller) -> u32 {
-        match caller {
-            Caller::Kubelet(node) => self.clients.kubelets[node.index()].connection,
-            Caller::Component(component, server) => self.api.loopback_connections[component.index()][server.index()],
-            Caller::Submitter(_) | Caller::Churn(_) => self.clients.load_generator.connection,
-            Caller::Workload(worker) => match caller.as_autoscaler_lease_client() {
-                Some(client) => self.node_autoscaler.leader_candidate(client).connection,
-                None => {
-                    self.clients.in_cluster_processes[self.clients.workers[worker as usize].process as usize].connection
-                }
-            },
-            Caller::External(client) => {
-                let (origin, requests) = (
-                    self.clients.external_clients[client as usize].origin,
-                    self.clients.external_clients[client as usize].requests,
-                );
-                let slot = self.connections.add(ConnectionOwner::External(client), origin);
-                self.connections.at_mut(slot).number = requests + 1;
-                slot
-            }
+    pub(crate) fn endpoint_resolver(&mut self) -> EndpointResolver<'_> {
+        EndpointResolver {
+            model: &self.model,
+            key: self.key,
+            zones: &self.zones,
+            vpc: &self.vpc,
+            connections: &self.connections,
+            network: &mut self.network,
         }
     }
 
@@ -98,16 +97,7 @@ impl World {
             preferred.and_then(|preferred| (0..ATTEMPTS_MAX).filter_map(attempt).find(|(_, it)| *it == preferred));
         let Some((address, server)) = to_preferred.or_else(|| attempt(0)) else { return slot };
         let reference = self.connections.open(slot, address, server, (0, 0));
-        self.start_read_idle_timer(SimTime::ZERO, reference, calendar);
-        slot
-    }
-
-    /// Opens the loopback connection of a component on an API server instance.
-    pub(crate) fn open_loopback(&mut self, component: Component, server: ApiServerId) -> u32 {
-        let zone = self.api.servers[server.index()].zone;
-        let slot = self.connections.add(ConnectionOwner::Component(component, server), control_plane_origin(zone));
-        let address = Address::balancer(zone);
-        self.connections.transition(slot, ConnectionState::Open { through: address, server, silent: None });
+        start_read_idle_timer(&self.model, SimTime::ZERO, reference, calendar);
         slot
     }
 
@@ -137,14 +127,14 @@ impl World {
         let slot = connection.slot;
         match step {
             ConnectionStep::Resolved => {
-                let addresses = self.resolve_dial_addresses(now, slot);
+                let addresses = self.endpoint_resolver().resolve_dial_addresses(now, slot);
                 self.try_next_address(now, slot, now, addresses, Outcome::DialFailed, calendar);
             }
             ConnectionStep::AddressSilent => self.on_dial_timeout(now, slot, calendar),
             ConnectionStep::AddressRefused => self.on_dial_refused(now, slot, calendar),
             ConnectionStep::Opened => self.on_handshake_round_trips_done(now, slot, calendar),
             ConnectionStep::HandshakeSilent => self.on_handshake_timeout(now, slot, calendar),
-            ConnectionStep::ReadIdle => self.on_read_idle_timer(now, slot, calendar),
+            ConnectionStep::ReadIdle => self.connections.on_read_idle_timer(&self.model, now, slot, calendar),
             ConnectionStep::GivenUp => self.close_dead_connection(
                 now,
                 slot,
@@ -158,32 +148,6 @@ impl World {
             ConnectionStep::GoAway => self.on_goaway(now, slot, calendar),
             ConnectionStep::Resumed => self.resume_connection(now, slot, true, calendar),
         }
-    }
-
-    /// Returns the addresses to dial. A pod gets a single address, because the kube-proxy rules on its node pick one
-    /// endpoint of the `kubernetes` Service.
-    fn resolve_dial_addresses(&mut self, now: SimTime, slot: u32) -> Addresses {
-        let connection = self.connections.at(slot);
-        if matches!(connection.owner, ConnectionOwner::Workload(_)) {
-            let endpoints = self.network.interfaces.endpoints();
-            let draw = &mut self.connections.rng_for_dial(self.key, slot, ENDPOINT_CHOICE_SUBSTREAM);
-            let chosen = (!endpoints.is_empty()).then(|| endpoints.nth(draw.below(endpoints.len()))).flatten();
-            return chosen.map_or(Addresses::default(), |address| Addresses::default().with(address));
-        }
-        self.resolve_api_endpoint(now, connection.owner, connection.origin)
-    }
-
-    /// Resolves the endpoint's DNS name with a client's resolver.
-    pub(crate) fn resolve_api_endpoint(
-        &mut self,
-        now: SimTime,
-        owner: ConnectionOwner,
-        Origin { place: location, site, .. }: Origin,
-    ) -> Addresses {
-        let is_isolated =
-            matches!(location, NetworkLocation::Zone(zone) if !self.zones.passes((NetworkLocation::Internet(0), zone)));
-        let (resolver, view) = (dns_resolver_index(&self.model, owner, location), self.vpc.view(site));
-        self.network.dns.resolve(resolver, now, view, is_isolated)
     }
 
     /// Dials one of the `untried` addresses. If no address is left, the dial fails with `last_outcome`, which is the
@@ -319,7 +283,7 @@ impl World {
         let cause = if is_blocked {
             self.network.cause_of_unreachable_endpoint(origin.site)
         } else {
-            self.unreachable_address_cause(origin, address)
+            self.network_view().unreachable_address_cause(origin, address)
         };
         self.connections.at_mut(slot).cause = cause;
         let (kind, subject) = match is_blocked {
@@ -362,41 +326,6 @@ impl World {
         self.try_next_address(now, slot, since, untried, Outcome::Refused, calendar);
     }
 
-    /// Returns the timeline event that explains why a client gets no response from an address.
-    pub(crate) fn unreachable_address_cause(&self, origin: Origin, address: Address) -> Cause {
-        if let Some(partition) = self.latest_node_partition().filter(|_| origin.is_isolated) {
-            return partition.cause;
-        }
-        if let Some(acl) = self.network_view().acl_denying_address(origin, address) {
-            return acl.cause;
-        }
-        let nat =
-            self.vpc.access_of(origin.site).public_nat.filter(|_| matches!(address.of(), AddressOwner::Balancer(_)));
-        let gateway_outage = |nat| self.zones.power_off_since(self.vpc.zone_of_nat(nat));
-        let gateway = nat.filter(|nat| !self.network_view().is_nat_up(*nat));
-        let gateway =
-            gateway.and_then(|nat| gateway_outage(nat).map_or(self.network.vpc_change_cause, |(_, cause)| cause));
-        let zone = self.network.zone_of_address(address);
-        let zone_outage = self.zones.power_off_since(zone).and_then(|(_, cause)| cause);
-        let interface_failure = match address.of() {
-            AddressOwner::Interface(_) => self.network.interfaces.zone_fault(zone).and_then(|(_, cause)| cause),
-            AddressOwner::Balancer(_) => None,
-        };
-        let is_behind = |server: &&ApiServer| self.api.nlb.cross_zone() || server.zone == zone;
-        let server_failure =
-            || self.api.servers.iter().filter(is_behind).find_map(ApiServer::down_since).and_then(|(_, cause)| cause);
-        let client_zone =
-            self.vpc.zone_of(origin.site).and_then(|client_zone| self.faults.latest_cause_by_zone[client_zone.index()]);
-        // The failed NAT gateway, interface or server may already have recovered. In that case, use the latest timeline
-        // event in the address's zone, or else in the client's zone.
-        gateway
-            .or(interface_failure)
-            .or(zone_outage)
-            .or_else(server_failure)
-            .or(self.faults.latest_cause_by_zone[zone.index()])
-            .or(client_zone)
-    }
-
     /// Queues the API server's CPU work for a TLS handshake, once the handshake's network round trips are done. If the
     /// server has failed in the meantime, the dial times out or is refused instead.
     fn on_handshake_round_trips_done(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
@@ -430,7 +359,7 @@ impl World {
         let parameters = &self.model.parameters.connection;
         let cpu = self.connections.draw_handshake_cpu_time(&self.model.parameters, self.key, slot);
         calendar.schedule(now + parameters.tls_timeout, Event::Connection(reference, ConnectionStep::HandshakeSilent));
-        self.submit_cpu_job(now, server, CpuJob::Handshake(reference), cpu, calendar);
+        self.api.submit_cpu_job(now, server, CpuJob::Handshake(reference), cpu, calendar);
     }
 
     /// Opens a connection once the API server has done the CPU work of the TLS handshake, and sends the waiting
@@ -459,7 +388,7 @@ impl World {
             let connection = self.connections.at_mut(slot);
             connection.last_read = now;
             connection.cause = None;
-            self.start_read_idle_timer(now, reference, calendar);
+            start_read_idle_timer(&self.model, now, reference, calendar);
             for request in self.requests.indices_on_connection(&self.connections, slot) {
                 self.send_request_on_connection(now, request, calendar);
             }
@@ -538,25 +467,6 @@ impl World {
                 let timers = &self.model.parameters.connection;
                 let at = connection.health_check_deadline(now, timers.read_idle, timers.ping_timeout);
                 calendar.schedule(at, Event::Connection(self.connections.handle_of(slot), ConnectionStep::GivenUp));
-            }
-        }
-    }
-
-    /// Resets the unresponsive connections to a load balancer node or API server that has recovered. The remote end has
-    /// lost the state of these connections, so it responds to their packets with a TCP reset.
-    pub(crate) fn reset_connections_to_recovered_peers(
-        &mut self,
-        now: SimTime,
-        has_recovered: impl Fn(Address, ApiServerId) -> bool,
-        calendar: &mut Calendar,
-    ) {
-        for slot in 0..self.connections.slots() {
-            let connection = self.connections.at(slot);
-            let ConnectionState::Open { through: address, server, silent: Some(_) } = connection.state else {
-                continue;
-            };
-            if has_recovered(address, server) && self.network_view().is_path_up(connection.origin, address, server) {
-                calendar.schedule(now, Event::Connection(self.connections.handle_of(slot), ConnectionStep::Reset));
             }
         }
     }
@@ -668,20 +578,6 @@ impl World {
         }
     }
 
-    /// Sends GOAWAY on all connections of an API server that has stopped listening.
-    pub(crate) fn send_goaway(&mut self, now: SimTime, target: ApiServerId, calendar: &mut Calendar) {
-        for slot in 0..self.connections.slots() {
-            let connection = self.connections.at(slot);
-            let ConnectionState::Open { through: address, server, silent: None } = connection.state else { continue };
-            if matches!(connection.owner, ConnectionOwner::Component(..)) || server != target {
-                continue;
-            }
-            let draw = &mut self.connections.rng_for_dial(self.key, slot, GOAWAY_DELAY_SUBSTREAM);
-            let delay = self.network_view().one_way_delay(connection.origin, address, server, draw);
-            calendar.schedule(now + delay, Event::Connection(self.connections.handle_of(slot), ConnectionStep::GoAway));
-        }
-    }
-
     /// Handles a GOAWAY from the API server. The client opens a new connection immediately, because the GOAWAY ends its
     /// watches. Requests in flight finish on the old connection.
     pub(crate) fn on_goaway(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
@@ -702,32 +598,6 @@ impl World {
         self.dial(now, next, calendar);
     }
 
-    /// Starts the HTTP/2 read-idle timer of a connection, if the run simulates these timers explicitly.
-    pub(crate) fn start_read_idle_timer(&mut self, now: SimTime, reference: ConnectionRef, calendar: &mut Calendar) {
-        if self.model.modes.explicit_read_idle {
-            calendar.schedule(
-                now + self.model.parameters.connection.read_idle,
-                Event::Connection(reference, ConnectionStep::ReadIdle),
-            );
-        }
-    }
-
-    fn on_read_idle_timer(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
-        let timers = &self.model.parameters.connection;
-        let reference = self.connections.handle_of(slot);
-        let connection = self.connections.at_mut(slot);
-        let ConnectionState::Open { silent, .. } = connection.state else { return };
-        if now < connection.last_read + timers.read_idle {
-            let next = connection.last_read + timers.read_idle;
-            return calendar.schedule(next, Event::Connection(reference, ConnectionStep::ReadIdle));
-        }
-        if silent.is_some() {
-            return calendar.schedule(now + timers.ping_timeout, Event::Connection(reference, ConnectionStep::GivenUp));
-        }
-        connection.last_read = now; // the ping succeeds
-        calendar.schedule(now + timers.read_idle, Event::Connection(reference, ConnectionStep::ReadIdle));
-    }
-
     /// Closes the connections of a client that has died, and abandons the client's requests. This includes requests that
     /// are still finishing on an earlier connection after a GOAWAY.
     pub(crate) fn abandon_connection(&mut self, now: SimTime, slot: u32) {
@@ -742,6 +612,93 @@ impl World {
         if let Some(previous) = previous.filter(|previous| self.connections.at(previous.slot).retired) {
             self.abandon_connection(now, previous.slot);
         }
+    }
+}
+
+impl Connections {
+    /// Resets the unresponsive connections to a load balancer node or API server that has recovered. The remote end has
+    /// lost the state of these connections, so it responds to their packets with a TCP reset.
+    pub(crate) fn reset_to_recovered_peers(
+        &self,
+        view: NetworkView<'_>,
+        now: SimTime,
+        has_recovered: impl Fn(Address, ApiServerId) -> bool,
+        calendar: &mut Calendar,
+    ) {
+        for slot in 0..self.slots() {
+            let connection = self.at(slot);
+            let ConnectionState::Open { through: address, server, silent: Some(_) } = connection.state else {
+                continue;
+            };
+            if has_recovered(address, server) && view.is_path_up(connection.origin, address, server) {
+                calendar.schedule(now, Event::Connection(self.handle_of(slot), ConnectionStep::Reset));
+            }
+        }
+    }
+
+    /// Sends GOAWAY on all connections of an API server that has stopped listening.
+    pub(crate) fn send_goaway(
+        &self,
+        view: NetworkView<'_>,
+        key: RunKey,
+        now: SimTime,
+        target: ApiServerId,
+        calendar: &mut Calendar,
+    ) {
+        for slot in 0..self.slots() {
+            let connection = self.at(slot);
+            let ConnectionState::Open { through: address, server, silent: None } = connection.state else { continue };
+            if matches!(connection.owner, ConnectionOwner::Component(..)) || server != target {
+                continue;
+            }
+            let draw = &mut self.rng_for_dial(key, slot, GOAWAY_DELAY_SUBSTREAM);
+            let delay = view.one_way_delay(connection.origin, address, server, draw);
+            calendar.schedule(now + delay, Event::Connection(self.handle_of(slot), ConnectionStep::GoAway));
+        }
+    }
+
+    fn on_read_idle_timer(&mut self, model: &Model, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let timers = &model.parameters.connection;
+        let reference = self.handle_of(slot);
+        let connection = self.at_mut(slot);
+        let ConnectionState::Open { silent, .. } = connection.state else { return };
+        if now < connection.last_read + timers.read_idle {
+            let next = connection.last_read + timers.read_idle;
+            return calendar.schedule(next, Event::Connection(reference, ConnectionStep::ReadIdle));
+        }
+        if silent.is_some() {
+            return calendar.schedule(now + timers.ping_timeout, Event::Connection(reference, ConnectionStep::GivenUp));
+        }
+        connection.last_read = now; // the ping succeeds
+        calendar.schedule(now + timers.read_idle, Event::Connection(reference, ConnectionStep::ReadIdle));
+    }
+}
+
+impl EndpointResolver<'_> {
+    /// Returns the addresses to dial. A pod gets a single address, because the kube-proxy rules on its node pick one
+    /// endpoint of the `kubernetes` Service.
+    fn resolve_dial_addresses(&mut self, now: SimTime, slot: u32) -> Addresses {
+        let connection = self.connections.at(slot);
+        if matches!(connection.owner, ConnectionOwner::Workload(_)) {
+            let endpoints = self.network.interfaces.endpoints();
+            let draw = &mut self.connections.rng_for_dial(self.key, slot, ENDPOINT_CHOICE_SUBSTREAM);
+            let chosen = (!endpoints.is_empty()).then(|| endpoints.nth(draw.below(endpoints.len()))).flatten();
+            return chosen.map_or(Addresses::default(), |address| Addresses::default().with(address));
+        }
+        self.resolve(now, connection.owner, connection.origin)
+    }
+
+    /// Resolves the endpoint's DNS name with a client's resolver.
+    pub(crate) fn resolve(
+        &mut self,
+        now: SimTime,
+        owner: ConnectionOwner,
+        Origin { place: location, site, .. }: Origin,
+    ) -> Addresses {
+        let is_isolated =
+            matches!(location, NetworkLocation::Zone(zone) if !self.zones.passes((NetworkLocation::Internet(0), zone)));
+        let (resolver, view) = (dns_resolver_index(self.model, owner, location), self.vpc.view(site));
+        self.network.dns.resolve(resolver, now, view, is_isolated)
     }
 }
 
@@ -765,11 +722,6 @@ fn send_waiting_requests(world: &mut World, now: SimTime, dialed: u32, calendar:
     }
 }
 
-/// Returns the network location of a control plane component that runs in `zone`.
-fn control_plane_origin(zone: ZoneId) -> Origin {
-    Origin::new(NetworkLocation::Zone(zone), SiteId::CONTROL_PLANE)
-}
-
 /// Returns the label for a kind of client in timeline messages, and the key that deduplicates these messages.
 fn client_label_and_dedup_key(owner: ConnectionOwner) -> (&'static str, u64) {
     match owner {
@@ -779,5 +731,15 @@ fn client_label_and_dedup_key(owner: ConnectionOwner) -> (&'static str, u64) {
         ConnectionOwner::Submitter => ("the pod trace client", 3),
         ConnectionOwner::Workload(_) if owner.autoscaler_pod().is_some() => ("a node autoscaler", 5),
         ConnectionOwner::Workload(_) => ("a workload", 4),
+    }
+}
+
+/// Starts the HTTP/2 read-idle timer of a connection, if the run simulates these timers explicitly.
+pub(crate) fn start_read_idle_timer(model: &Model, now: SimTime, reference: ConnectionRef, calendar: &mut Calendar) {
+    if model.modes.explicit_read_idle {
+        calendar.schedule(
+            now + model.parameters.connection.read_idle,
+            Event::Connection(reference, ConnectionStep::ReadIdle),
+        );
     }
 }

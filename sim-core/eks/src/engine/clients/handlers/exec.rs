@@ -13,15 +13,15 @@ use crate::cause::Cause;
 use crate::engine::api_server::requests::Requests;
 use crate::engine::clients::connections::{ConnectionOwner, ConnectionState};
 use crate::engine::clients::dial::draw_handshake_duration;
+use crate::engine::clients::exec_streams::Streams;
 use crate::engine::cluster::ClusterState;
 use crate::engine::event::steps::{RequestStep, StreamStep};
 use crate::engine::event::{Calendar, Event};
+use crate::engine::metrics::timeline::Timeline;
 use crate::engine::network::api_endpoint_dns::AddressOwner;
-use crate::engine::network::vpc::SiteId;
-use crate::engine::network::vpc::Target;
 use crate::engine::world::World;
-use crate::ids::{ApiServerId, NodeId};
-use crate::plan::Network;
+use crate::ids::NodeId;
+use crate::model::Model;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 
@@ -58,10 +58,10 @@ impl World {
             return self.finish_request_on_server(now, slot, Outcome::Succeeded, calendar);
         };
         let timeout = self.model.parameters.exec.dial_timeout;
-        if let Some(reason) = self.describe_kubelet_dial_failure(server, node) {
+        if let Some(reason) = self.network_view().describe_kubelet_dial_failure(&self.cluster, server, node) {
             let (cause, site) = (
                 self.network.vpc_change_cause.or(self.cluster.nodes[node.index()].story),
-                self.network_origin_of(node).site,
+                self.node_network().origin_of(node).site,
             );
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ExecUnreached, u64::from(site.0), || {
                 format!("kubectl exec fails because the API server cannot reach the kubelet: {reason}")
@@ -73,38 +73,6 @@ impl World {
         let one_way = legs.iter().map(|leg| self.zones.clear_delay(*leg, &mut draw)).sum();
         let handshake_time = draw_handshake_duration(&self.model.parameters, &self.zones, &legs, one_way, &mut draw);
         calendar.schedule(now + handshake_time, self.requests.event_for_step(slot, RequestStep::StreamOpens(node)));
-    }
-
-    /// Returns the reason why an API server cannot open a connection to a kubelet, or `None` if the server can connect.
-    fn describe_kubelet_dial_failure(&self, server: ApiServerId, node: NodeId) -> Option<String> {
-        let site = self.network_origin_of(node).site;
-        if let Some(closed) =
-            self.vpc.trace_connection(SiteId::CONTROL_PLANE, Target::Host(site, Network::KUBELET_PORT)).closed
-        {
-            return Some(closed.to_string());
-        }
-        self.describe_kubelet_path_failure(server, node)
-    }
-
-    /// Describes the failure or network partition between an API server and a kubelet. Returns `None` if the path
-    /// works.
-    fn describe_kubelet_path_failure(&self, server: ApiServerId, node: NodeId) -> Option<String> {
-        let (zone, node_zone) =
-            (self.model.zone_name(self.api.servers[server.index()].zone), self.cluster.zone_of(node));
-        let Some(interface) =
-            self.network.interfaces.of(server).filter(|interface| self.network_view().is_interface_up(*interface))
-        else {
-            return Some(format!("the network interface of the API server in {zone} is unreachable"));
-        };
-        let name = self.model.zone_name(node_zone);
-        if !self.cluster.nodes[node.index()].is_running() {
-            return Some(format!("the node in {name} is down"));
-        }
-        if let Some(acl) = self.network_view().acl_denying_interface(interface, self.network_origin_of(node).site) {
-            return Some(format!("a network ACL in {} drops the packets", self.model.zone_name(acl.disruption.zone)));
-        }
-        let reaches = self.zones.reaches(self.network.interfaces.at(interface).zone, node_zone);
-        (!reaches).then(|| format!("a network partition isolates {name}"))
     }
 
     /// Opens an exec stream once the kubelet has accepted it, and completes the `kubectl exec` request.
@@ -149,14 +117,20 @@ impl World {
             let (server, server_generation) = stream.server;
             let process = &self.api.servers[server.index()];
             if process.generation() != server_generation && !process.is_silent() {
-                self.disconnect_exec_stream(now, slot, cause, DisconnectReason::ServerStopped);
+                self.clients.exec_streams.disconnect(
+                    &mut self.metrics.timeline,
+                    now,
+                    slot,
+                    cause,
+                    DisconnectReason::ServerStopped,
+                );
                 continue;
             }
             let is_reachable = process.generation() == server_generation
                 && self.network_view().is_path_up(stream.origin, stream.through, server)
                 && self.cluster.nodes[stream.node.0.index()].generation() == stream.node.1
                 // Routes and security groups are not checked, because they only affect new connections.
-                && self.describe_kubelet_path_failure(server, stream.node.0).is_none();
+                && self.network_view().describe_kubelet_path_failure(&self.cluster, server, stream.node.0).is_none();
             match (is_reachable, stream.silent) {
                 (false, None) => {
                     self.clients.exec_streams.set_silent(slot, Some((now, cause)));
@@ -170,29 +144,39 @@ impl World {
             }
         }
     }
+}
 
-    fn disconnect_exec_stream(&mut self, now: SimTime, slot: u32, cause: Cause, reason: DisconnectReason) {
-        self.clients.exec_streams.close(slot, now, true);
-        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ExecBroken, reason as u64, || {
-            format!("kubectl exec session is disconnected: {}", reason.description())
-        });
-    }
-
+impl Streams {
     /// Handles a timer of a `kubectl exec` stream. Ignores the timer if that stream has been closed.
-    pub(crate) fn handle_exec_stream_event(&mut self, now: SimTime, slot: u32, generation: u32, step: StreamStep) {
-        let Some(stream) = self.clients.exec_streams.at(slot, generation).copied() else { return };
+    pub(crate) fn handle_event(
+        &mut self,
+        model: &Model,
+        timeline: &mut Timeline,
+        now: SimTime,
+        slot: u32,
+        generation: u32,
+        step: StreamStep,
+    ) {
+        let Some(stream) = self.at(slot, generation).copied() else { return };
         let hang = stream.silent;
         match step {
-            StreamStep::Ends if hang.is_none() => self.clients.exec_streams.close(slot, now, false),
+            StreamStep::Ends if hang.is_none() => self.close(slot, now, false),
             StreamStep::Ends => {} // the stream hangs, so the user is still waiting for output
-            StreamStep::Idle => self.disconnect_exec_stream(now, slot, None, DisconnectReason::IdleTimeout),
+            StreamStep::Idle => self.disconnect(timeline, now, slot, None, DisconnectReason::IdleTimeout),
             StreamStep::GivenUp => {
-                let timeout = self.model.parameters.network.tcp_give_up;
+                let timeout = model.parameters.network.tcp_give_up;
                 if let Some((_, cause)) = hang.filter(|(since, _)| now.saturating_since(*since) >= timeout) {
-                    self.disconnect_exec_stream(now, slot, cause, DisconnectReason::TcpTimeout);
+                    self.disconnect(timeline, now, slot, cause, DisconnectReason::TcpTimeout);
                 }
             }
         }
+    }
+
+    fn disconnect(&mut self, timeline: &mut Timeline, now: SimTime, slot: u32, cause: Cause, reason: DisconnectReason) {
+        self.close(slot, now, true);
+        timeline.record(now, Weight::Step, cause, EventKind::ExecBroken, reason as u64, || {
+            format!("kubectl exec session is disconnected: {}", reason.description())
+        });
     }
 }
 

@@ -9,24 +9,47 @@
 //! `worker_watches.rs` has the informers of the clients that watch.
 
 use crate::api_op::{ApiOp, Caller, InClusterCall, Outcome, User};
-use crate::engine::clients::connections::{ConnectionOwner, ConnectionState};
+use crate::engine::api_server::state::ApiLayer;
+use crate::engine::clients::connections::{ConnectionOwner, ConnectionState, Connections};
 use crate::engine::clients::in_cluster::{Process, call_of, is_operator, rng_key_of_worker};
 use crate::engine::clients::informer::{NextInformerRequest, draw_watch_timeout};
 use crate::engine::clients::operator_pod::was_drained;
+use crate::engine::clients::state::Clients;
 use crate::engine::event::steps::ApiClientStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, Component, NodeId};
+use crate::model::Model;
 use crate::objects::ApiRequests;
 use crate::plan::{Change, WorkloadCall};
 use crate::record::{EventKind, Weight};
-use sim_kernel::{SimTime, StreamId};
+use sim_kernel::{RunKey, SimTime, StreamId};
 
 const START_DELAY_STREAM: StreamId = StreamId::new("workload/start");
 const FIRST_REQUEST_OFFSET_STREAM: StreamId = StreamId::new("workload/phase");
 const BACKOFF_JITTER_STREAM: StreamId = StreamId::new("workload/pause");
 
+/// The handler that schedules the requests of the workers of in-cluster clients, and opens and stops their watches.
+pub(super) struct ClientWorkers<'a> {
+    pub(super) model: &'a Model,
+    pub(super) key: RunKey,
+    pub(super) connections: &'a Connections,
+    pub(super) api: &'a mut ApiLayer,
+    pub(super) clients: &'a mut Clients,
+}
+
 impl World {
+    #[inline]
+    pub(super) fn client_workers(&mut self) -> ClientWorkers<'_> {
+        ClientWorkers {
+            model: &self.model,
+            key: self.key,
+            connections: &self.connections,
+            api: &mut self.api,
+            clients: &mut self.clients,
+        }
+    }
+
     /// Starts the in-cluster clients that are running at time zero. Each worker sends its first request at a random
     /// time within its request interval.
     pub(crate) fn start_in_cluster_clients(&mut self, calendar: &mut Calendar) {
@@ -44,8 +67,8 @@ impl World {
                 }
                 let process = self.clients.add_process(&self.model, client, node);
                 self.clients.draw_senders(&model, self.key, process, (index, processes));
-                let origin = self.network_origin_of(node);
-                if !self.is_client_deployed(SimTime::ZERO, client) {
+                let origin = self.node_network().origin_of(node);
+                if !is_client_deployed(&self.model, SimTime::ZERO, client) {
                     self.clients.in_cluster_processes[process as usize].connection =
                         self.connections.add(ConnectionOwner::Workload(process), origin);
                     continue;
@@ -57,34 +80,10 @@ impl World {
                 self.clients.in_cluster_processes[process as usize].connection = connection;
                 self.clients.in_cluster_processes[process as usize].start();
                 for worker in self.clients.workers_of_process(process) {
-                    self.start_worker_at_time_zero(worker, calendar);
+                    self.client_workers().start_at_time_zero(worker, calendar);
                 }
             }
         }
-    }
-
-    fn start_worker_at_time_zero(&mut self, worker: u32, calendar: &mut Calendar) {
-        let fraction = self.key.draw(FIRST_REQUEST_OFFSET_STREAM, u64::from(worker), 0).uniform();
-        let process = self.clients.workers[worker as usize].process;
-        let state = &self.clients.in_cluster_processes[process as usize];
-        let workload = &self.model.workloads[state.client as usize];
-        if let Some(interval) = self.clients.draw_open_loop_interval(&self.model, self.key, worker, true) {
-            let due = Event::InClusterClient(worker, state.generation(), ApiClientStep::Due);
-            return calendar.schedule(SimTime::ZERO + interval, due);
-        }
-        if workload.does != WorkloadCall::Watch {
-            let first = SimTime::ZERO
-                + workload.interval.scaled(fraction)
-                + self.clients.draw_think_time(&self.model.parameters, self.key, worker);
-            return calendar.schedule(first, Event::InClusterClient(worker, state.generation(), ApiClientStep::Due));
-        }
-        let ConnectionState::Open { server, .. } = self.connections.at(state.connection).state else { return };
-        self.clients.workers[worker as usize].informer.record_list(SimTime::ZERO);
-        let generation = self.open_worker_watch(SimTime::ZERO, worker, server);
-        let ends_at = SimTime::ZERO
-            + draw_watch_timeout(&self.model.parameters, self.key, rng_key_of_worker(worker), generation)
-                .scaled(fraction);
-        calendar.schedule(ends_at, Event::InClusterClient(worker, generation, ApiClientStep::WatchEnded));
     }
 
     /// Starts the in-cluster clients on a node whose network has become ready. These are the clients that run on every
@@ -98,7 +97,7 @@ impl World {
                     continue; // a client with a fixed number of replicas moves only when it is evicted
                 }
                 let process = self.clients.add_process(&self.model, client, node);
-                let origin = self.network_origin_of(node);
+                let origin = self.node_network().origin_of(node);
                 self.clients.in_cluster_processes[process as usize].connection =
                     self.connections.add(ConnectionOwner::Workload(process), origin);
             }
@@ -106,7 +105,7 @@ impl World {
         for index in 0..self.clients.processes_by_node.get(node.index()).map_or(0, Vec::len) {
             let process = self.clients.processes_by_node[node.index()][index];
             let state = &self.clients.in_cluster_processes[process as usize];
-            if !state.is_running() && self.is_client_deployed(now, state.client) {
+            if !state.is_running() && is_client_deployed(&self.model, now, state.client) {
                 self.start_client_process(now, process, calendar);
             }
         }
@@ -126,13 +125,6 @@ impl World {
             }
             self.stop_client_process(now, process);
         }
-    }
-
-    /// Returns whether an in-cluster client is deployed at `now`. If a scenario step starts the client, the client is
-    /// deployed only from that step's time.
-    fn is_client_deployed(&self, now: SimTime, client: u32) -> bool {
-        let starts_client = |change: &Change| *change == Change::StartWorkload { workload: client as usize };
-        self.model.steps.iter().all(|step| step.at <= now || !starts_client(&step.change))
     }
 
     /// Starts the processes of an in-cluster client, except on nodes whose network is down. `step_index` is the index
@@ -191,7 +183,7 @@ impl World {
         }
         self.abandon_connection(now, self.clients.in_cluster_processes[process as usize].connection);
         for worker in self.clients.workers_of_process(process) {
-            self.stop_worker_watch(worker, None);
+            self.client_workers().stop_watch(worker, None);
             self.clients.workers[worker as usize].informer.lag = None;
             super::outage_metrics::log_stopped_worker(self, now, worker);
         }
@@ -280,29 +272,56 @@ impl World {
                 let process = self.clients.workers[worker as usize].process as usize;
                 let interval =
                     self.model.workloads[self.clients.in_cluster_processes[process].client as usize].interval;
-                self.schedule_worker_request(now + interval, worker, calendar);
+                self.client_workers().schedule_request(now + interval, worker, calendar);
             }
             (Outcome::TooManyRequests, _) if informer.try_count_retry(self.model.parameters.informer.retries) => {
-                self.schedule_worker_request(now + self.clients.current_retry_after, worker, calendar);
+                let retry_at = now + self.clients.current_retry_after;
+                self.client_workers().schedule_request(retry_at, worker, calendar);
             }
-            _ => self.retry_worker_request(now, worker, calendar),
+            _ => self.client_workers().retry_request(now, worker, calendar),
         }
+    }
+}
+
+impl ClientWorkers<'_> {
+    fn start_at_time_zero(&mut self, worker: u32, calendar: &mut Calendar) {
+        let fraction = self.key.draw(FIRST_REQUEST_OFFSET_STREAM, u64::from(worker), 0).uniform();
+        let process = self.clients.workers[worker as usize].process;
+        let state = &self.clients.in_cluster_processes[process as usize];
+        let workload = &self.model.workloads[state.client as usize];
+        if let Some(interval) = self.clients.draw_open_loop_interval(self.model, self.key, worker, true) {
+            let due = Event::InClusterClient(worker, state.generation(), ApiClientStep::Due);
+            return calendar.schedule(SimTime::ZERO + interval, due);
+        }
+        if workload.does != WorkloadCall::Watch {
+            let first = SimTime::ZERO
+                + workload.interval.scaled(fraction)
+                + self.clients.draw_think_time(&self.model.parameters, self.key, worker);
+            return calendar.schedule(first, Event::InClusterClient(worker, state.generation(), ApiClientStep::Due));
+        }
+        let ConnectionState::Open { server, .. } = self.connections.at(state.connection).state else { return };
+        self.clients.workers[worker as usize].informer.record_list(SimTime::ZERO);
+        let generation = self.open_watch(SimTime::ZERO, worker, server);
+        let ends_at = SimTime::ZERO
+            + draw_watch_timeout(&self.model.parameters, self.key, rng_key_of_worker(worker), generation)
+                .scaled(fraction);
+        calendar.schedule(ends_at, Event::InClusterClient(worker, generation, ApiClientStep::WatchEnded));
     }
 
     /// Schedules the retry of a worker's failed request. A client that is configured without backoff retries
     /// immediately.
-    pub(super) fn retry_worker_request(&mut self, now: SimTime, worker: u32, calendar: &mut Calendar) {
+    pub(super) fn retry_request(&mut self, now: SimTime, worker: u32, calendar: &mut Calendar) {
         let process = self.clients.workers[worker as usize].process as usize;
         if !self.model.workloads[self.clients.in_cluster_processes[process].client as usize].back_off {
-            return self.schedule_worker_request(now, worker, calendar);
+            return self.schedule_request(now, worker, calendar);
         }
         let backoff = &mut self.clients.workers[worker as usize].informer.backoff;
         let fraction = self.key.draw(BACKOFF_JITTER_STREAM, u64::from(worker), backoff.failures()).uniform();
         let delay = backoff.record_failure(now, fraction, &self.model.parameters.informer);
-        self.schedule_worker_request(now + delay, worker, calendar);
+        self.schedule_request(now + delay, worker, calendar);
     }
 
-    fn schedule_worker_request(&mut self, at: SimTime, worker: u32, calendar: &mut Calendar) {
+    fn schedule_request(&mut self, at: SimTime, worker: u32, calendar: &mut Calendar) {
         let generation =
             self.clients.in_cluster_processes[self.clients.workers[worker as usize].process as usize].generation();
         let think_time = self.clients.draw_think_time(&self.model.parameters, self.key, worker);
@@ -321,12 +340,12 @@ pub(crate) fn replace_evicted_operators(world: &mut World, now: SimTime, leader:
         if !is_deleted {
             continue;
         }
-        let is_deployed = world.is_client_deployed(now, client);
+        let is_deployed = is_client_deployed(&world.model, now, client);
         world.stop_client_process(now, process);
-        match world.leader(Component::Scheduler).and_then(|_| world.clients.node_for_operator(&world.cluster)) {
+        match world.api.leader(Component::Scheduler).and_then(|_| world.clients.node_for_operator(&world.cluster)) {
             Some(node) => {
                 world.clients.move_operator(index, node);
-                world.connections.at_mut(connection).origin = world.network_origin_of(node);
+                world.connections.at_mut(connection).origin = world.node_network().origin_of(node);
                 if is_deployed {
                     world.start_client_process(now, process, calendar);
                 }
@@ -367,4 +386,11 @@ pub(super) fn update_sampling(world: &mut World, now: SimTime, calendar: &mut Ca
             calendar.schedule(now + interval, Event::InClusterClient(worker, generation, ApiClientStep::Due));
         }
     }
+}
+
+/// Returns whether an in-cluster client is deployed at `now`. If a scenario step starts the client, the client is
+/// deployed only from that step's time.
+fn is_client_deployed(model: &Model, now: SimTime, client: u32) -> bool {
+    let starts_client = |change: &Change| *change == Change::StartWorkload { workload: client as usize };
+    model.steps.iter().all(|step| step.at <= now || !starts_client(&step.change))
 }

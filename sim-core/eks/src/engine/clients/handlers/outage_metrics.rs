@@ -20,7 +20,7 @@ impl World {
         op: ApiOp,
         outcome: Outcome,
     ) {
-        let metrics_index = self.client_metrics_index(caller);
+        let metrics_index = self.clients.metrics_index(&self.model, &self.vpc, caller);
         if let Some(metrics_index) = metrics_index {
             let weight = self.clients.request_weight(caller, started_at);
             self.metrics.clients.record_attempts(now, started_at, metrics_index, outcome, weight);
@@ -66,20 +66,6 @@ impl World {
             if let (Caller::Workload(_), Some(metrics_index)) = (caller, metrics_index) {
                 self.metrics.clients.record_outage(metrics_index, duration);
             }
-        }
-    }
-
-    /// Returns the caller's index in the per-client metrics. These metrics list the external clients first, and then
-    /// the in-cluster clients. Returns `None` for any other kind of caller.
-    #[inline]
-    pub(crate) fn client_metrics_index(&self, caller: Caller) -> Option<usize> {
-        match caller {
-            Caller::External(client) => {
-                Some(self.vpc.kind_of(self.clients.external_clients[client as usize].origin.site))
-            }
-            Caller::Workload(_) if caller.as_autoscaler_lease_client().is_some() => None,
-            Caller::Workload(worker) => Some(self.model.clients.len() + self.clients.client_of_worker(worker)),
-            _ => None,
         }
     }
 
@@ -210,7 +196,7 @@ fn log_missed(world: &mut World, caller: Caller, class: ClientClass, missed: Mis
         return;
     }
     world.metrics.requests.logs[class as usize].record_not_served(missed, weight);
-    if let Some(client) = world.client_metrics_index(caller) {
+    if let Some(client) = world.clients.metrics_index(&world.model, &world.vpc, caller) {
         world.metrics.clients.logs[client].record_not_served(missed, weight);
     } else if let Caller::Kubelet(node) = caller {
         for due_at in missed.times() {

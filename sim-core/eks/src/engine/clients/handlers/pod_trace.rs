@@ -13,6 +13,7 @@
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
 use crate::engine::clients::connections::ConnectionOwner;
+use crate::engine::clients::load_generator::pod_submitter_origin;
 use crate::engine::cluster::pod::{Owner as PodOwner, Pod, PodChange, PodObjectState};
 use crate::engine::event::steps::PodStep;
 use crate::engine::event::{Calendar, Event};
@@ -28,7 +29,7 @@ impl World {
         let model = self.model.clone();
         let Some(first) = model.pod_trace.as_ref().and_then(|trace| trace.rows.first()) else { return };
         let connection =
-            self.open_initial_connection(ConnectionOwner::Submitter, self.pod_submitter_origin(), calendar);
+            self.open_initial_connection(ConnectionOwner::Submitter, pod_submitter_origin(&self.model), calendar);
         self.clients
             .load_generator
             .initialize(connection, model.pod_trace.as_ref().map_or(0, |trace| trace.rows.len()));
@@ -116,7 +117,7 @@ impl World {
         if !outcome.is_error() || matches!(caller, Caller::Churn(_)) {
             return; // the load test client that deletes pods does not retry
         }
-        let (entity, ordinal) = self.next_request_rng_key(caller);
+        let (entity, ordinal) = self.callers().next_request_rng_key(caller);
         let jitter = self.key.draw(RETRY_JITTER_STREAM, entity, ordinal).uniform();
         let retry_at = now + self.model.parameters.pod_trace.retry_backoff.scaled(1.0 + jitter);
         match op {

@@ -11,15 +11,18 @@
 //! informer has its own seat, backoff and watch timeout.
 
 use crate::api_op::{ApiOp, Caller, Outcome, Resource};
-use crate::engine::clients::connections::{ConnectionOwner, ConnectionState};
+use crate::engine::api_server::state::ApiLayer;
+use crate::engine::clients::connections::{ConnectionOwner, ConnectionState, Connections};
 use crate::engine::clients::informer::{NextInformerRequest, draw_watch_timeout, last_bookmark_time};
-use crate::engine::cluster::WatchedObject;
+use crate::engine::clients::state::Clients;
+use crate::engine::cluster::{ClusterState, WatchedObject};
 use crate::engine::event::steps::WatchStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{Component, NodeId};
+use crate::model::Model;
 use crate::objects::go_clients::KUBELET_INFORMERS;
-use sim_kernel::{SimDuration, SimTime, StreamId};
+use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 
 const HEARTBEAT_WATCH_DELAY_STREAM: StreamId = StreamId::new("watch/heartbeat");
 const POD_WATCH_DELAY_STREAM: StreamId = StreamId::new("watch/pod");
@@ -30,18 +33,25 @@ const BACKOFF_JITTER_STREAM: StreamId = StreamId::new("watches/pause");
 /// The resources that a kubelet and its node's kube-proxy watch.
 const RESOURCES_WATCHED_BY_NODES: [Resource; 3] = [Resource::Pods, Resource::Nodes, Resource::EndpointSlices];
 
+/// The handler that starts and stops the kubelets' watches, and backs off after a failure.
+pub(crate) struct KubeletWatches<'a> {
+    model: &'a Model,
+    key: RunKey,
+    connections: &'a Connections,
+    api: &'a mut ApiLayer,
+    clients: &'a mut Clients,
+}
+
 impl World {
-    /// Opens a kubelet's watches at time zero. The first watch timeout is shortened at random, to keep the kubelets
-    /// from renewing their watches all at once.
-    pub(crate) fn start_kubelet_watches(&mut self, node: NodeId, calendar: &mut Calendar) {
-        let kubelet = &mut self.clients.kubelets[node.index()];
-        let ConnectionState::Open { server, .. } = self.connections.at(kubelet.connection).state else { return };
-        kubelet.informer.record_list(SimTime::ZERO);
-        let generation = kubelet.informer.start_watches(server);
-        self.api.watchers[server.index()].kubelets += 1;
-        let time = draw_watch_timeout(&self.model.parameters, self.key, u64::from(node.0), generation);
-        let remaining = time.scaled(self.key.draw(FIRST_TIMEOUT_OFFSET_STREAM, u64::from(node.0), 0).uniform());
-        calendar.schedule(SimTime::ZERO + remaining, Event::Watches(node, generation, WatchStep::Ended));
+    #[inline]
+    pub(crate) fn kubelet_watches(&mut self) -> KubeletWatches<'_> {
+        KubeletWatches {
+            model: &self.model,
+            key: self.key,
+            connections: &self.connections,
+            api: &mut self.api,
+            clients: &mut self.clients,
+        }
     }
 
     /// Sends the next LIST or watch request of a kubelet's informers.
@@ -86,7 +96,7 @@ impl World {
             if !matches!(connection.state, ConnectionState::Open { silent: None, .. }) {
                 return; // the connection hangs, so the kubelet only notices when the connection fails
             }
-            self.stop_kubelet_watches(node, Some(now));
+            self.kubelet_watches().stop(node, Some(now));
         }
         self.send_kubelet_list_or_watch(now, node, calendar);
     }
@@ -115,7 +125,7 @@ impl World {
                 let retry_at = now + self.clients.current_retry_after;
                 calendar.schedule(retry_at, Event::Watches(node, generation, WatchStep::Again));
             }
-            _ => self.back_off_kubelet_watch(now, node, calendar),
+            _ => self.kubelet_watches().back_off(now, node, calendar),
         }
     }
 
@@ -126,29 +136,13 @@ impl World {
         let cache = &self.api.servers[server.index()].watch_cache;
         if !RESOURCES_WATCHED_BY_NODES.iter().all(|resource| cache.can_resume(*resource, synced_until)) {
             kubelet.informer.stop_watches(None); // the resource version is too old
-            return self.back_off_kubelet_watch(now, node, calendar);
+            return self.kubelet_watches().back_off(now, node, calendar);
         }
         let generation = kubelet.informer.start_watches(server);
         self.api.watchers[server.index()].kubelets += 1;
         let ends_at = now + draw_watch_timeout(&self.model.parameters, self.key, u64::from(node.0), generation);
         calendar.schedule(ends_at, Event::Watches(node, generation, WatchStep::Ended));
         self.on_kubelet_relisted(now, node, calendar);
-    }
-
-    fn back_off_kubelet_watch(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let informer = &mut self.clients.kubelets[node.index()].informer;
-        let fraction = self.key.draw(BACKOFF_JITTER_STREAM, u64::from(node.0), informer.backoff.failures()).uniform();
-        let delay = informer.backoff.record_failure(now, fraction, &self.model.parameters.informer);
-        let generation = informer.generation();
-        calendar.schedule(now + delay, Event::Watches(node, generation, WatchStep::Again));
-    }
-
-    /// Stops a kubelet's watches. `synced_until` is the time up to which the kubelet has received all changes. `None`
-    /// forces a relist.
-    pub(crate) fn stop_kubelet_watches(&mut self, node: NodeId, synced_until: Option<SimTime>) {
-        if let Some(server) = self.clients.kubelets[node.index()].informer.stop_watches(synced_until) {
-            self.api.watchers[server.index()].kubelets -= 1;
-        }
     }
 
     /// Ends the watches on a lost connection. After a TCP reset, the client resumes the watches. After an HTTP/2 health
@@ -169,16 +163,16 @@ impl World {
                 let synced_until = was_reset.then(|| {
                     last_bookmark_time(&self.model.parameters, self.key, now, u64::from(node.0), path_failed_at)
                 });
-                self.stop_kubelet_watches(node, synced_until);
+                self.kubelet_watches().stop(node, synced_until);
                 if was_reset {
                     self.send_kubelet_list_or_watch(now, node, calendar);
                 } else {
-                    self.back_off_kubelet_watch(now, node, calendar);
+                    self.kubelet_watches().back_off(now, node, calendar);
                 }
             }
             ConnectionOwner::Workload(_) if owner.autoscaler_pod().is_some() => {}
             ConnectionOwner::Workload(process) => {
-                self.end_process_watches(now, process, path_failed_at, was_reset, calendar)
+                self.client_workers().end_process_watches(now, process, path_failed_at, was_reset, calendar)
             }
             _ => {}
         }
@@ -201,33 +195,72 @@ impl World {
         };
         let mut draw = self.key.draw(stream, entity, ordinal);
         let latency = self.model.parameters.api_server.watch_delay.duration(&mut draw);
-        let lag = latency + self.watch_delay_in_api_server(object, draw.uniform());
+        let lag = latency
+            + watch_delay_in_api_server(&self.model, &self.api, &self.clients, &self.cluster, object, draw.uniform());
         if !matches!(object, WatchedObject::Heartbeat(_)) {
             self.metrics.inner.record_watch_lag(lag);
         }
         lag
     }
+}
 
-    /// Returns the time that a watch event waits in the API server. The event first waits for a free CPU core. It then
-    /// waits while the server sends the same change to other watchers. `fraction` is the fraction of all watchers that
-    /// receive the change before this one.
-    fn watch_delay_in_api_server(&self, object: WatchedObject, fraction: f64) -> SimDuration {
-        let leader_of = |component| self.leader(component).map(|(server, _)| server);
-        let (server, resource) = match object {
-            WatchedObject::Heartbeat(_) => (leader_of(Component::ControllerManager), Resource::Leases),
-            // Pod events trigger most controller syncs, so every controller event is treated as a pod event.
-            WatchedObject::WorkQueueKey(controller, _) => (leader_of(controller.component()), Resource::Pods),
-            WatchedObject::Pod(pod) => {
-                let node = self.cluster.pods[pod.index()].node;
-                let kubelet = node.and_then(|node| self.clients.kubelets.get(node.index()));
-                let server = kubelet.and_then(|kubelet| kubelet.informer.server());
-                (server.or_else(|| leader_of(Component::Scheduler)), Resource::Pods)
-            }
-        };
-        server.map_or(SimDuration::ZERO, |server| {
-            let cpu_per_event = self.model.parameters.api_server.watch_event_cpu;
-            let cores = &self.api.servers[server.index()].cores;
-            cores.wait() + cores.fan_out_delay(cpu_per_event, self.api.watcher_count(resource, server), fraction)
-        })
+impl KubeletWatches<'_> {
+    /// Opens a kubelet's watches at time zero. The first watch timeout is shortened at random, to keep the kubelets
+    /// from renewing their watches all at once.
+    pub(crate) fn start(&mut self, node: NodeId, calendar: &mut Calendar) {
+        let kubelet = &mut self.clients.kubelets[node.index()];
+        let ConnectionState::Open { server, .. } = self.connections.at(kubelet.connection).state else { return };
+        kubelet.informer.record_list(SimTime::ZERO);
+        let generation = kubelet.informer.start_watches(server);
+        self.api.watchers[server.index()].kubelets += 1;
+        let time = draw_watch_timeout(&self.model.parameters, self.key, u64::from(node.0), generation);
+        let remaining = time.scaled(self.key.draw(FIRST_TIMEOUT_OFFSET_STREAM, u64::from(node.0), 0).uniform());
+        calendar.schedule(SimTime::ZERO + remaining, Event::Watches(node, generation, WatchStep::Ended));
     }
+
+    fn back_off(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        let informer = &mut self.clients.kubelets[node.index()].informer;
+        let fraction = self.key.draw(BACKOFF_JITTER_STREAM, u64::from(node.0), informer.backoff.failures()).uniform();
+        let delay = informer.backoff.record_failure(now, fraction, &self.model.parameters.informer);
+        let generation = informer.generation();
+        calendar.schedule(now + delay, Event::Watches(node, generation, WatchStep::Again));
+    }
+
+    /// Stops a kubelet's watches. `synced_until` is the time up to which the kubelet has received all changes. `None`
+    /// forces a relist.
+    pub(crate) fn stop(&mut self, node: NodeId, synced_until: Option<SimTime>) {
+        if let Some(server) = self.clients.kubelets[node.index()].informer.stop_watches(synced_until) {
+            self.api.watchers[server.index()].kubelets -= 1;
+        }
+    }
+}
+
+/// Returns the time that a watch event waits in the API server. The event first waits for a free CPU core. It then
+/// waits while the server sends the same change to other watchers. `fraction` is the fraction of all watchers that
+/// receive the change before this one.
+fn watch_delay_in_api_server(
+    model: &Model,
+    api: &ApiLayer,
+    clients: &Clients,
+    cluster: &ClusterState,
+    object: WatchedObject,
+    fraction: f64,
+) -> SimDuration {
+    let leader_of = |component| api.leader(component).map(|(server, _)| server);
+    let (server, resource) = match object {
+        WatchedObject::Heartbeat(_) => (leader_of(Component::ControllerManager), Resource::Leases),
+        // Pod events trigger most controller syncs, so every controller event is treated as a pod event.
+        WatchedObject::WorkQueueKey(controller, _) => (leader_of(controller.component()), Resource::Pods),
+        WatchedObject::Pod(pod) => {
+            let node = cluster.pods[pod.index()].node;
+            let kubelet = node.and_then(|node| clients.kubelets.get(node.index()));
+            let server = kubelet.and_then(|kubelet| kubelet.informer.server());
+            (server.or_else(|| leader_of(Component::Scheduler)), Resource::Pods)
+        }
+    };
+    server.map_or(SimDuration::ZERO, |server| {
+        let cpu_per_event = model.parameters.api_server.watch_event_cpu;
+        let cores = &api.servers[server.index()].cores;
+        cores.wait() + cores.fan_out_delay(cpu_per_event, api.watcher_count(resource, server), fraction)
+    })
 }

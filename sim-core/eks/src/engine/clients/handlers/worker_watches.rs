@@ -6,7 +6,7 @@
 //!  '-- backoff <- the connection times out, or a resume gets 410 Gone
 //! ```
 
-use super::in_cluster::update_sampling;
+use super::in_cluster::{ClientWorkers, update_sampling};
 use crate::api_op::Resource;
 use crate::cause::Cause;
 use crate::engine::api_server::pod_watches::{Delivery, LagReason, PodWatch};
@@ -35,24 +35,13 @@ impl World {
             && self.clients.slow_reader(&self.model, worker).is_none()
             && PodWatch::new(lag.replay_started_at, synced_until, None, cache).overflows(now, 0, cache)
         {
-            self.stop_worker_watch(worker, Some(lag.replay_started_at));
+            self.client_workers().stop_watch(worker, Some(lag.replay_started_at));
             record_lag(self, now, worker, LagReason::ServerBehind, lag.origin);
             return self.send_worker_request(now, worker, calendar);
         }
-        let generation = self.open_worker_watch(now, worker, server);
+        let generation = self.client_workers().open_watch(now, worker, server);
         let ends_at = now + draw_watch_timeout(&self.model.parameters, self.key, rng_key_of_worker(worker), generation);
         calendar.schedule(ends_at, Event::InClusterClient(worker, generation, ApiClientStep::WatchEnded));
-    }
-
-    /// Opens a worker's watch, and returns its generation.
-    pub(super) fn open_worker_watch(&mut self, now: SimTime, worker: u32, server: ApiServerId) -> u32 {
-        let reader = self.clients.slow_reader(&self.model, worker);
-        let informer = &mut self.clients.workers[worker as usize].informer;
-        let process = &mut self.api.servers[server.index()];
-        let watch = PodWatch::new(now, informer.synced_until().unwrap_or(now), reader, &process.watch_cache);
-        process.pod_watches.open(worker, watch);
-        self.api.watchers[server.index()].workloads += 1;
-        informer.start_watches(server)
     }
 
     /// Lets the API server end a worker's watch, which the worker then resumes. `lag` has the reason and the cause of the
@@ -73,7 +62,7 @@ impl World {
         let Delivery { synced_until, read_at } =
             server.pod_watches.of_worker(worker).delivery(now, &server.watch_cache);
         let last_sent_at = now + server.cores.wait();
-        self.stop_worker_watch(worker, Some(synced_until));
+        self.client_workers().stop_watch(worker, Some(synced_until));
         match lag {
             Some((reason, cause)) => record_lag(self, now, worker, reason, cause),
             None if read_at > now => self.clients.workers[worker as usize].informer.lag = Some(Lag::default()),
@@ -83,10 +72,23 @@ impl World {
         let resume = Event::InClusterClient(worker, process_of(self, worker).generation(), ApiClientStep::Turn);
         calendar.schedule(read_at.max(last_sent_at), resume);
     }
+}
+
+impl ClientWorkers<'_> {
+    /// Opens a worker's watch, and returns its generation.
+    pub(super) fn open_watch(&mut self, now: SimTime, worker: u32, server: ApiServerId) -> u32 {
+        let reader = self.clients.slow_reader(self.model, worker);
+        let informer = &mut self.clients.workers[worker as usize].informer;
+        let process = &mut self.api.servers[server.index()];
+        let watch = PodWatch::new(now, informer.synced_until().unwrap_or(now), reader, &process.watch_cache);
+        process.pod_watches.open(worker, watch);
+        self.api.watchers[server.index()].workloads += 1;
+        informer.start_watches(server)
+    }
 
     /// Stops a worker's watch. `synced_until` is the time up to which the worker has received all changes. `None`
     /// forces a relist.
-    pub(super) fn stop_worker_watch(&mut self, worker: u32, synced_until: Option<SimTime>) {
+    pub(super) fn stop_watch(&mut self, worker: u32, synced_until: Option<SimTime>) {
         if let Some(server) = self.clients.workers[worker as usize].informer.stop_watches(synced_until) {
             self.api.servers[server.index()].pod_watches.close(worker);
             self.api.watchers[server.index()].workloads -= 1;
@@ -113,8 +115,8 @@ impl World {
                     Some(last_bookmark_time(&self.model.parameters, self.key, now, entity, path_failed_at))
                 }
             };
-            self.stop_worker_watch(worker, synced_until);
-            self.retry_worker_request(now, worker, calendar);
+            self.stop_watch(worker, synced_until);
+            self.retry_request(now, worker, calendar);
         }
     }
 }
@@ -139,7 +141,7 @@ fn record_lag(world: &mut World, now: SimTime, worker: u32, reason: LagReason, o
 
 /// Handles the 410 that a worker gets if the watch cache no longer has the changes that it has missed.
 fn list_again(world: &mut World, now: SimTime, worker: u32, calendar: &mut Calendar) {
-    world.stop_worker_watch(worker, None);
+    world.client_workers().stop_watch(worker, None);
     let client = world.clients.client_of_worker(worker);
     if let Some(lag) = &mut world.clients.workers[worker as usize].informer.lag {
         let name = &world.model.workloads[client].name;
@@ -150,5 +152,5 @@ fn list_again(world: &mut World, now: SimTime, worker: u32, calendar: &mut Calen
         world.clients.sampling.pause_through(now);
         update_sampling(world, now, calendar);
     }
-    world.retry_worker_request(now, worker, calendar);
+    world.client_workers().retry_request(now, worker, calendar);
 }

@@ -11,11 +11,11 @@
 
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
-use crate::engine::api_server::fleet::ApiServerSpec;
 use crate::engine::cluster::WatchedObject;
 use crate::engine::controllers::state::client_qps_and_burst;
 use crate::engine::controllers::timeline_events::EventRecorder;
 use crate::engine::event::{Calendar, Event};
+use crate::engine::settings::parameters_for_api_server;
 use crate::engine::world::World;
 use crate::ids::{Component, Controller, ReplicaSetId, VolumeId, WorkloadId};
 use sim_kernel::SimTime;
@@ -25,7 +25,7 @@ impl World {
     /// inherit no state from the previous leader. At time 0, each periodic timer starts at a random point in its
     /// period.
     pub(crate) fn on_started_leading(&mut self, now: SimTime, component: Component, calendar: &mut Calendar) {
-        let Some((_, generation)) = self.leader(component) else { return };
+        let Some((_, generation)) = self.api.leader(component) else { return };
         self.on_stopped_leading(component);
         match component {
             Component::ControllerManager => {
@@ -52,7 +52,7 @@ impl World {
     pub(crate) fn on_stopped_leading(&mut self, component: Component) {
         let is_affected =
             |controller: &Controller| controller.component() == component && *controller != Controller::Drain;
-        let parameters = self.parameters_for_server_spec(self.leader_instance_spec(component));
+        let parameters = parameters_for_api_server(&self.model, self.api.leader_instance_spec(component));
         for controller in Controller::ALL.into_iter().filter(is_affected) {
             let (rate, burst) = client_qps_and_burst(&parameters, controller);
             self.controllers.clients[controller.index()].clear(rate, burst);
@@ -61,12 +61,6 @@ impl World {
         if component == Component::ControllerManager {
             self.controllers.pods_to_mark_unready.clear();
         }
-    }
-
-    /// Returns the size and Kubernetes version of the control plane instance that runs a component's leader. If the
-    /// component has no leader, returns the control plane's configured size and version.
-    pub(crate) fn leader_instance_spec(&self, component: Component) -> ApiServerSpec {
-        self.leader(component).map_or(self.api.fleet.spec(), |(server, _)| self.api.fleet.at(server).kind)
     }
 
     /// Updates the cluster state after etcd has committed a write.
@@ -230,7 +224,7 @@ impl World {
             ApiOp::BindPod(pod, node) => self.on_binding_failed(now, pod, node, calendar),
             _ => {
                 let controller = op.controller().expect("the request is a controller's");
-                if self.leader(controller.component()).is_some() || controller == Controller::Drain {
+                if self.api.leader(controller.component()).is_some() || controller == Controller::Drain {
                     self.controllers.clients[controller.index()].retry_after_delay(now, (op, cause));
                 }
             }
@@ -241,7 +235,7 @@ impl World {
     /// controller has no leader.
     pub(crate) fn queue_controller_request(&mut self, now: SimTime, op: ApiOp, cause: Cause, calendar: &mut Calendar) {
         let controller = op.controller().expect("the request is a controller's");
-        if self.leader(controller.component()).is_some() || controller == Controller::Drain {
+        if self.api.leader(controller.component()).is_some() || controller == Controller::Drain {
             self.controllers.clients[controller.index()].push((op, cause));
             self.send_queued_controller_requests(now, controller, calendar);
         }
@@ -264,7 +258,7 @@ impl World {
 
     fn send_queued_controller_requests(&mut self, now: SimTime, controller: Controller, calendar: &mut Calendar) {
         let component = controller.component();
-        let Some((server, generation)) = self.leader(component) else { return };
+        let Some((server, generation)) = self.api.leader(component) else { return };
         while let Some((op, cause)) = self.controllers.clients[controller.index()].next(now) {
             self.send_api_request(now, Caller::Component(component, server), op, cause, calendar);
         }
@@ -281,7 +275,7 @@ impl World {
         key: u32,
         calendar: &mut Calendar,
     ) {
-        let Some((_, generation)) = self.leader(controller.component()) else { return };
+        let Some((_, generation)) = self.api.leader(controller.component()) else { return };
         if self.controllers.work_queues[controller.index()].mark_event_in_flight(key) {
             let observed_at = now + self.draw_watch_delay(WatchedObject::WorkQueueKey(controller, key));
             calendar.schedule(observed_at, Event::Work(controller, key, generation));
@@ -298,7 +292,7 @@ impl World {
         at: SimTime,
         calendar: &mut Calendar,
     ) {
-        let Some((_, generation)) = self.leader(controller.component()).filter(|_| at > now) else { return };
+        let Some((_, generation)) = self.api.leader(controller.component()).filter(|_| at > now) else { return };
         let next = self.controllers.delayed_syncs.entry((controller.index(), key)).or_insert((now, generation));
         if next.1 != generation || next.0 <= now || next.0 > at {
             *next = (at, generation);
@@ -351,7 +345,7 @@ impl World {
         succeeded: bool,
         calendar: &mut Calendar,
     ) {
-        if self.leader(controller.component()).is_none() {
+        if self.api.leader(controller.component()).is_none() {
             return;
         }
         if let Some(backoff) = self.controllers.work_queues[controller.index()].mark_done(key, succeeded) {
@@ -365,7 +359,7 @@ impl World {
 
     /// Returns whether a component's current leader has the given `generation`. Each new leader has a new generation.
     pub(crate) fn is_current_leader(&self, component: Component, generation: u32) -> bool {
-        self.leader(component).is_some_and(|(_, current)| current == generation)
+        self.api.leader(component).is_some_and(|(_, current)| current == generation)
     }
 
     /// Returns the recorder of the controllers' timeline events.

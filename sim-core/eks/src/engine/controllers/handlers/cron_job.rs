@@ -31,7 +31,9 @@ impl World {
         let state = &self.controllers.cron_jobs.states[index];
         let (policy, deadline, latest) =
             (state.spec.concurrency_policy, state.spec.starting_deadline, state.latest_job);
-        let Some(due) = state.due_job.filter(|_| self.leader(Component::ControllerManager).is_some()) else { return };
+        let Some(due) = state.due_job.filter(|_| self.api.leader(Component::ControllerManager).is_some()) else {
+            return;
+        };
         let scheduled = self.model.job_spec(due).map_or(now, |spec| spec.created);
         if deadline.is_some_and(|deadline| now > scheduled + deadline) {
             self.controllers.cron_jobs.states[index].due_job = None;

@@ -67,7 +67,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         for pod in self.cluster.services[workload.index()].record_slice_written(slice) {
-            let is_excluded = self.is_excluded_by_zonal_shift(pod)
+            let is_excluded = self.network.zonal_shift().excludes_endpoint(&self.model, &self.cluster, pod)
                 || self.controllers.is_inactive_blue_green_pod(&self.cluster.pods[pod.index()]);
             let shared_key = self.controllers.blue_green_switch_random_key(workload);
             let state = &mut self.cluster.pods[pod.index()];
@@ -136,8 +136,8 @@ impl World {
             server.is_up() && !self.api.servers_with_stale_cache.contains(&id) && self.zones.reaches(zone, server.zone)
         };
         self.cluster.nodes[node.index()].has_network()
-            && !self.is_node_isolated(node)
-            && self.api_server_ids().any(serves_watches)
+            && !self.faults.is_node_isolated(node)
+            && self.api.server_ids().any(serves_watches)
     }
 
     /// Returns the zones whose kube-proxies receive no updates. Unless a zone is partitioned, the result is either all

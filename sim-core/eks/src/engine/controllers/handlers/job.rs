@@ -226,7 +226,7 @@ impl World {
     /// Notifies the Job controller after the delay `jobs.batch_period`. The delay lets one sync handle several pod
     /// changes.
     fn notify_job_controller_batched(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
-        let Some((_, generation)) = self.leader(JOB_CONTROLLER.component()) else { return };
+        let Some((_, generation)) = self.api.leader(JOB_CONTROLLER.component()) else { return };
         if self.controllers.work_queues[JOB_CONTROLLER.index()].mark_event_in_flight(id.0) {
             let observed_at =
                 now + self.draw_watch_delay(crate::engine::cluster::WatchedObject::WorkQueueKey(JOB_CONTROLLER, id.0));

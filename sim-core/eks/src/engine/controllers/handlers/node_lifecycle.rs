@@ -99,7 +99,7 @@ impl World {
     /// Ends the current check of all nodes (the monitor pass) if the workers are idle. The zones' disruption states are
     /// updated first. If that update queues taint removals, the pass continues until the workers are idle again.
     fn finish_node_health_check_if_idle(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let Some((_, generation)) = self.leader(CONTROLLER_MANAGER) else { return };
+        let Some((_, generation)) = self.api.leader(CONTROLLER_MANAGER) else { return };
         if !self.controllers.work_queues[NODE_LIFECYCLE_CONTROLLER.index()].is_idle() {
             return;
         }
@@ -185,7 +185,7 @@ impl World {
     /// Queues a node for the NoExecute taint right after the node was marked Unknown. By default, this happens only in
     /// Kubernetes 1.34 and later. In earlier versions, the node is queued by the next periodic check of all nodes.
     fn queue_taint_immediately_if_enabled(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let Some((server, _)) = self.leader(CONTROLLER_MANAGER) else { return };
+        let Some((server, _)) = self.api.leader(CONTROLLER_MANAGER) else { return };
         let is_immediate = self.model.parameters.node_lifecycle.taints_at_once;
         if is_immediate.holds(self.api.fleet.at(server).kind.minor, 34) {
             self.controllers.node_lifecycle.queue_for_tainting(node);
@@ -224,7 +224,9 @@ impl World {
         };
         let path_cause = match connection.state {
             ConnectionState::Open { silent: Some((_, cause)), .. } => cause,
-            ConnectionState::Dialing { address, .. } => self.unreachable_address_cause(connection.origin, address),
+            ConnectionState::Dialing { address, .. } => {
+                self.network_view().unreachable_address_cause(connection.origin, address)
+            }
             _ => None,
         };
         path_cause.or(connection.cause).or(self.api.sts.cause())
@@ -325,7 +327,7 @@ impl World {
 
     /// Schedules a poll of the queues of nodes to taint, for the next time at which a queued node can be tainted.
     pub(super) fn schedule_taint_poll(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let Some((_, generation)) = self.leader(CONTROLLER_MANAGER) else { return };
+        let Some((_, generation)) = self.api.leader(CONTROLLER_MANAGER) else { return };
         let Some(due) = self.controllers.node_lifecycle.next_taint(now) else { return };
         if self.controllers.next_taint_poll.is_none_or(|set| set > due) {
             self.controllers.next_taint_poll = Some(due);

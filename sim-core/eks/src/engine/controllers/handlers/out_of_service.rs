@@ -45,7 +45,7 @@ impl World {
             // Report that no node matches only when adding the taint. By the time the taint is removed, the tainted
             // nodes may have been replaced already.
             if add {
-                self.record_step_without_effect(
+                self.metrics.timeline.record_step_without_effect(
                     now,
                     step_index,
                     "the out-of-service taint is not applied: the zone has no matching NotReady node",
@@ -102,7 +102,7 @@ impl World {
         };
         let pods: Vec<PodId> = pods.filter(is_target).collect();
         if pods.is_empty() {
-            return self.record_step_without_effect(
+            return self.metrics.timeline.record_step_without_effect(
                 now,
                 step_index,
                 "force deletion has no effect: no pod is Terminating",

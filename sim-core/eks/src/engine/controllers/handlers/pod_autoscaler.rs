@@ -128,7 +128,7 @@ impl World {
             HpaDefaults::from_parameters(&self.model.parameters),
         );
         self.controllers.pod_autoscalers[workload.index()].finish_sync(end, replicas, defaults);
-        let Some((_, generation)) = self.leader(HPA_CONTROLLER.component()) else { return };
+        let Some((_, generation)) = self.api.leader(HPA_CONTROLLER.component()) else { return };
         let next_sync = end + self.model.parameters.hpa.sync_period;
         calendar.schedule(next_sync, Event::Work(HPA_CONTROLLER, workload.0, generation));
     }

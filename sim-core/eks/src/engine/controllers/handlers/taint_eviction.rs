@@ -94,7 +94,7 @@ impl World {
     ) {
         let taints =
             self.controllers.taint_eviction.no_execute_taints(&self.model, &self.cluster, &self.scheduler, node);
-        if taints.is_empty() || self.leader(Controller::TaintEviction.component()).is_none() {
+        if taints.is_empty() || self.api.leader(Controller::TaintEviction.component()).is_none() {
             return self.controllers.taint_eviction.cancel_evictions_on_node(node);
         }
         let mut deadlines = Vec::new();
@@ -117,7 +117,7 @@ impl World {
     /// Deletes a node's pods whose tolerations have expired.
     pub(crate) fn on_toleration_expired(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let due = self.controllers.taint_eviction.take_pods_due_for_eviction(now, node);
-        if self.leader(Controller::TaintEviction.component()).is_some() {
+        if self.api.leader(Controller::TaintEviction.component()).is_some() {
             due.into_iter().for_each(|pod| self.delete_pod_for_taints(now, node, pod, calendar));
         }
     }

@@ -130,7 +130,8 @@ impl World {
             }
             Reconciliation::Wait(node, until) => {
                 self.controller_event_recorder().record_wait_for_force_detach(now, id, node);
-                if let Some((_, generation)) = self.leader(ATTACH_DETACH_CONTROLLER.component()).filter(|_| until > now)
+                if let Some((_, generation)) =
+                    self.api.leader(ATTACH_DETACH_CONTROLLER.component()).filter(|_| until > now)
                 {
                     calendar.schedule(until, Event::Work(ATTACH_DETACH_CONTROLLER, id.0, generation));
                 }
@@ -289,7 +290,7 @@ impl World {
         let ordinal = volume.next_draw();
         let time = distribution.duration(&mut self.key.draw(OPERATION_TIME_STREAM, entity, ordinal));
         let (zone, is_ebs_operation) = (volume.zone, !matches!(step, VolumeStep::Mounted | VolumeStep::Unmounted));
-        let delay = if is_ebs_operation { self.ebs_delay(zone) } else { SimDuration::ZERO };
+        let delay = if is_ebs_operation { self.faults.ebs_delay(zone) } else { SimDuration::ZERO };
         calendar.schedule(now + time + delay, Event::Volume(id, generation, step));
     }
 

@@ -222,7 +222,7 @@ impl World {
         self.controllers.on_node_added(launch.zone);
         self.kubelets.on_instance_added(&self.model, node, launch.group);
         self.network.on_node_added();
-        self.allocate_node_address(node);
+        self.ipam().allocate_node_address(node);
         node
     }
 
@@ -238,7 +238,7 @@ impl World {
         self.bill.stop_instance_billing(now, node);
         self.metrics.cluster_mut().on_instance_terminated(node);
         self.kill_node_processes(now, node, was_running);
-        self.release_node_addresses(node);
+        self.ipam().release_node_addresses(node);
         if self.cluster.nodes[node.index()].ready().is_some_and(|ready| ready != Ready::True) {
             self.controllers.queue_node_deletion(node);
         }

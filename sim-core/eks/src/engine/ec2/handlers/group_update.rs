@@ -41,13 +41,14 @@ impl World {
     ) {
         let is_in_progress = |update: &GroupUpdate| update.group == group && update.phase() != Phase::Ended;
         if self.ec2.node_group_updates.iter().any(is_in_progress) {
-            return self.record_step_without_effect(
+            return self.metrics.timeline.record_step_without_effect(
                 now,
                 index,
                 "node group update is rejected: another update is in progress",
             );
         }
-        if self.record_missing_ami(now, group, self.api.fleet.spec().minor) {
+        if self.ec2.record_missing_ami(&self.model, &mut self.metrics.timeline, now, group, self.api.fleet.spec().minor)
+        {
             return;
         }
         let is_member = |node: &Node| node.group == group && is_in_service(node);

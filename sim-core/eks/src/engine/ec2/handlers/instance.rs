@@ -364,7 +364,7 @@ impl World {
             self.update_pod(now, pod, Pod::mark_containers_lost);
             self.on_stateful_pod_lost(now, pod, self.cluster.nodes[node.index()].story);
         }
-        self.release_all_pod_addresses(now, node);
+        self.ipam().release_all_pod_addresses(now, node);
         self.cluster.volumes.on_kubelet_lost(node);
         self.kubelets.discard_image_pulls(node);
     }

@@ -27,7 +27,8 @@ impl World {
     /// notices immediately.
     pub(crate) fn start_spot_reclaim(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         let nodes: Vec<NodeId> = fault.nodes.keys().copied().collect();
-        let (step, count, all) = (fault.step_index, nodes.len(), self.fault_candidate_node_count(fault));
+        let (step, count, all) =
+            (fault.step_index, nodes.len(), self.fault_target_selector().candidate_node_count(fault));
         if fault.ends_at.is_none() {
             return self.send_interruption_notices(now, step, &nodes, all, calendar);
         }

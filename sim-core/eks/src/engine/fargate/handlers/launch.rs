@@ -61,7 +61,7 @@ impl World {
 
     /// Delivers the watch event for a new Fargate pod to the Fargate scheduler.
     pub(crate) fn on_fargate_pod_created(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
-        if let Some((_, generation)) = self.leader(CLOUD_CONTROLLER_MANAGER) {
+        if let Some((_, generation)) = self.api.leader(CLOUD_CONTROLLER_MANAGER) {
             let observed_at = now + self.draw_watch_delay(WatchedObject::Pod(pod));
             calendar.schedule(observed_at, Event::Fargate(generation, FargateStep::Hears(pod)));
         }
@@ -118,7 +118,7 @@ impl World {
 
     /// Launches micro-VMs for as many queued pods as the rate limits allow.
     fn launch_queued_micro_vms(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let Some((_, generation)) = self.leader(CLOUD_CONTROLLER_MANAGER) else { return };
+        let Some((_, generation)) = self.api.leader(CLOUD_CONTROLLER_MANAGER) else { return };
         loop {
             let pods = &self.cluster.pods;
             let is_pending = |pod: PodId| {
@@ -173,7 +173,7 @@ impl World {
         self.cluster.nodes[node.index()].mark_booting();
         let mib_per_second = f64::from(self.model.objects.instances.fargate_unpack_rate) * size.milli_cpu as f64 / 1e3;
         self.kubelets.limit_image_unpacking(node, mib_per_second * crate::quantity::BYTES_PER_MIB);
-        self.allocate_node_address(node);
+        self.ipam().allocate_node_address(node);
         self.reserve_pod_resources(now, pod, node);
         self.cluster.pods[pod.index()].node = Some(node);
         let parameters = &self.model.parameters.fargate;
@@ -202,7 +202,7 @@ impl World {
 
     /// Delivers the watch event for a Ready micro-VM to the Fargate scheduler.
     pub(crate) fn on_micro_vm_ready(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let Some((_, generation)) = self.leader(CLOUD_CONTROLLER_MANAGER) else { return };
+        let Some((_, generation)) = self.api.leader(CLOUD_CONTROLLER_MANAGER) else { return };
         if let Some(pod) = self.fargate.launcher.pod_of(node) {
             let observed_at = now + self.draw_watch_delay(WatchedObject::Pod(pod));
             calendar.schedule(observed_at, Event::Fargate(generation, FargateStep::NodeReady(node)));

@@ -27,7 +27,11 @@ impl World {
     #[inline(never)]
     pub(crate) fn start_fargate_patching(&mut self, now: SimTime, index: u32, calendar: &mut Calendar) {
         if self.fargate.patching.is_under_way() {
-            return self.record_step_without_effect(now, index, "Fargate OS patching is already in progress");
+            return self.metrics.timeline.record_step_without_effect(
+                now,
+                index,
+                "Fargate OS patching is already in progress",
+            );
         }
         let mut zones: BTreeMap<_, Vec<NodeId>> = BTreeMap::new();
         for node in (0..self.cluster.node_count()).map(NodeId).filter(|node| is_running_micro_vm(&self.cluster, *node))

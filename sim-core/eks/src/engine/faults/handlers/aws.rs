@@ -7,7 +7,7 @@ use crate::engine::world::World;
 use crate::fault::{Effect, Target};
 use crate::plan::{AwsService, ZoneId};
 use crate::record::{EventKind, Weight};
-use sim_kernel::{SimDuration, SimTime, StreamId};
+use sim_kernel::{SimTime, StreamId};
 
 const AWS_ERROR_STREAM: StreamId = StreamId::new("disturbance/aws-error");
 
@@ -71,11 +71,5 @@ impl World {
             .or(ebs_outage(zone))
             .or(self.network_view().aws_service_outage(AwsService::Ec2))
             .map(|fault| fault.cause)
-    }
-
-    /// Returns the delay that faults add to each EBS operation in a zone.
-    pub(crate) fn ebs_delay(&self, zone: Option<ZoneId>) -> SimDuration {
-        let in_zone = zone.map_or(SimDuration::ZERO, |zone| self.faults.added_delay(Target::Ebs(Some(zone))));
-        self.faults.added_delay(Target::Ebs(None)) + in_zone
     }
 }

@@ -8,11 +8,9 @@
 
 use crate::cause::Cause;
 use crate::engine::api_server::fleet::ServerInstanceState;
-use crate::engine::clients::connections::ConnectionState;
 use crate::engine::event::steps::{CandidateStep, ControlPlaneProcess};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::InvolvedObjects;
-use crate::engine::network::api_endpoint_dns::Address;
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, Component, MemberId};
 use crate::objects::EtcdFailure;
@@ -33,9 +31,9 @@ impl World {
         self.stop_instances_in_zone(now, zone, cause, calendar);
         self.stop_external_clients_in_zone(now, zone);
         if self.api.nlb.has_node(zone) {
-            self.on_nlb_node_down(now, zone, calendar);
+            self.nlb_handler().on_node_down(now, zone, calendar);
         }
-        for server in self.api_servers_in_zone(zone) {
+        for server in self.api.servers_in_zone(zone) {
             self.stop_api_server(now, server, cause, calendar);
         }
         for member in self.etcd.members_in_zone(zone) {
@@ -50,19 +48,24 @@ impl World {
         self.zones.regain_power(zone);
         self.update_failed_zones(now);
         self.restart_instances_in_zone(now, zone, cause, calendar);
-        for server in self.api_servers_in_zone(zone) {
+        for server in self.api.servers_in_zone(zone) {
             if self.api.fleet.at(server).role == ServerInstanceState::Serving {
                 self.schedule_process_start(now, ControlPlaneProcess::ApiServer(server), calendar);
             }
         }
         if self.api.nlb.has_node(zone) {
-            self.on_nlb_node_up(now, zone, calendar);
+            self.nlb_handler().on_node_up(now, zone, calendar);
         }
         for member in self.etcd.members_in_zone(zone) {
             self.schedule_process_start(now, ControlPlaneProcess::EtcdMember(member), calendar);
         }
         let is_server_up: Vec<bool> = self.api.servers.iter().map(|server| server.is_up()).collect();
-        self.reset_connections_to_recovered_peers(now, |_, server| is_server_up[server.index()], calendar);
+        self.connections.reset_to_recovered_peers(
+            self.network_view(),
+            now,
+            |_, server| is_server_up[server.index()],
+            calendar,
+        );
         self.sync_api_server_enis(now, cause, calendar);
         self.schedule_nat_reroutes(now, calendar);
         self.resume_hanging_dials(now, calendar);
@@ -112,7 +115,7 @@ impl World {
         self.requests.drop_all_from_server(in_flight);
         self.mark_connections_on_failed_paths(now, cause, calendar);
         self.sync_api_server_enis(now, cause, calendar);
-        self.schedule_server_failure_detection(now, server, calendar);
+        self.api.schedule_server_failure_detection(&self.model, self.key, now, server, calendar);
     }
 
     /// Crashes an API server process. Its instance and the other control plane components keep running. The kernel
@@ -191,7 +194,7 @@ impl World {
                 match self.zones.has_power(process.zone) {
                     _ if is_stale => {}
                     true => self.start_api_server(now, server, calendar),
-                    false => self.schedule_server_failure_detection(now, server, calendar),
+                    false => self.api.schedule_server_failure_detection(&self.model, self.key, now, server, calendar),
                 }
             }
             ControlPlaneProcess::EtcdMember(member) => {
@@ -226,27 +229,22 @@ impl World {
         if self.etcd.is_load_balanced() {
             self.etcd_links().dial_load_balancer(now, server, calendar);
         }
-        self.reset_connections_to_recovered_peers(now, |_, other| other == server, calendar);
+        self.connections.reset_to_recovered_peers(self.network_view(), now, |_, other| other == server, calendar);
         self.resume_hanging_dials(now, calendar);
-        self.start_initial_lists(now, server, calendar);
+        self.api.start_initial_lists(&self.model, &self.cluster, now, server, calendar);
         if !is_reboot {
             // Only the API server process restarted. The other components on its instance kept running and reconnect by
             // themselves.
             return;
         }
         for component in Component::ALL {
-            self.open_loopback_connection(self.api.loopback_connections[component.index()][server.index()], server);
+            self.connections.connect_loopback(
+                &self.api,
+                self.api.loopback_connections[component.index()][server.index()],
+                server,
+            );
             let generation = self.api.leases[component.index()].generation(server);
             calendar.schedule(now, Event::Candidate(component, server, generation, CandidateStep::Restarted));
         }
-    }
-
-    /// Opens a control plane component's localhost connection to the API server on the same instance, if that server is
-    /// up. `slot` is the connection's index.
-    pub(crate) fn open_loopback_connection(&mut self, slot: u32, server: ApiServerId) {
-        let process = &self.api.servers[server.index()];
-        let open = ConnectionState::Open { through: Address::balancer(process.zone), server, silent: None };
-        let state = if process.is_up() { open } else { ConnectionState::Closed };
-        self.connections.transition(slot, state);
     }
 }

@@ -131,7 +131,8 @@ impl World {
                 self.fault_target_selector().selects_node(node, fault) && now >= fault.started_at + time_until_expiry
             }
             (&Target::ExternalClient(client), Effect::RevokeCredentials { .. }, Caller::External(_)) => {
-                !self.etcd.is_runaway_client(caller) && self.client_metrics_index(caller) == Some(client)
+                !self.etcd.is_runaway_client(caller)
+                    && self.clients.metrics_index(&self.model, &self.vpc, caller) == Some(client)
             }
             _ => false,
         };

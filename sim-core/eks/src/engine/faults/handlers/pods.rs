@@ -12,11 +12,6 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    /// Returns whether a pod is blocked on the I/O of its volume.
-    pub(crate) fn is_pod_blocked_on_volume(&self, pod: PodId) -> bool {
-        self.faults_on_pod(pod).any(|fault| fault.effect == Effect::StallDisk)
-    }
-
     pub(super) fn apply_pod_fault(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         for pod in fault.affected_pods(&self.cluster) {
             let state = &mut self.cluster.pods[pod.index()];
@@ -41,15 +36,20 @@ impl World {
     /// Keeps a starting container from becoming Ready while its volume is stalled or its readiness probe times out.
     /// Returns whether the readiness was postponed.
     pub(crate) fn postpone_readiness_if_blocked(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
-        if self.faults_on_pod(pod).next().is_none() {
+        if self.faults.affecting_pod(&self.cluster, pod).next().is_none() {
             return false;
         }
         let state = &self.cluster.pods[pod.index()];
         let server = self.traffic.server_of(state.deployment);
         let retry_after = match server.and_then(|(traffic, index)| traffic.model.traffic.servers[index].readiness_probe)
         {
-            _ if self.is_pod_blocked_on_volume(pod) => self.model.parameters.volumes.stuck_retry,
-            Some(probe) if self.draw_probe_network_delay(now, pod).is_none_or(|delay| delay > probe.timeout) => {
+            _ if self.faults.is_pod_blocked_on_volume(&self.cluster, pod) => self.model.parameters.volumes.stuck_retry,
+            Some(probe)
+                if self
+                    .faults
+                    .draw_probe_network_delay(&self.model, self.key, &self.cluster, now, pod)
+                    .is_none_or(|delay| delay > probe.timeout) =>
+            {
                 probe.period
             }
             _ => return false,
@@ -62,7 +62,7 @@ impl World {
     pub(crate) fn restart_if_crash_looping(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
         let state = &self.cluster.pods[pod.index()];
         let crashes = |fault: &&ActiveFault| fault.effect == Effect::CrashLoop;
-        let Some(fault) = self.faults_on_pod(pod).find(crashes) else { return false };
+        let Some(fault) = self.faults.affecting_pod(&self.cluster, pod).find(crashes) else { return false };
         let condition = if fault.step_index == SNAPSHOT_FAULT_STEP_INDEX { "not Ready" } else { "in CrashLoopBackOff" };
         let cause = fault.cause;
         let text = || format!("{} pod is {condition}", self.model.workload_name(state.deployment.index()));

@@ -7,9 +7,10 @@
 
 use crate::engine::api_server::server::ApiServer;
 use crate::engine::event::{Calendar, Event};
+use crate::engine::faults::state::Faults;
 use crate::engine::world::World;
 use crate::fault::{Action, FaultOrChange};
-use crate::ids::{ApiServerId, GroupId, WorkloadId};
+use crate::ids::{GroupId, WorkloadId};
 use crate::plan::{Change, StorageChange};
 use crate::record::{EventKind, Weight};
 use crate::spec::Spec;
@@ -20,24 +21,16 @@ impl World {
     pub(crate) fn start_plan_steps(&mut self, calendar: &mut Calendar) {
         self.metrics.cluster_mut().reload_fault_times(&self.model, &self.model.objects);
         for index in (0..).map_while(|position| self.faults.step_index_at(position)).collect::<Vec<_>>() {
-            self.notify_fast_path_of_plan_step(self.faults.step(index).start, index);
+            self.api_fast_path.expect_plan_step(&self.faults, &mut self.clients, self.faults.step(index).start, index);
         }
-        self.schedule_plan_step(0, calendar);
-    }
-
-    /// Schedules the plan step at `position` in the order of start times. Only one step is scheduled at a time, and
-    /// each step schedules the next. Steps that start at the same instant therefore keep their order.
-    fn schedule_plan_step(&mut self, position: u32, calendar: &mut Calendar) {
-        if let Some(index) = self.faults.step_index_at(position) {
-            calendar.schedule(self.faults.step(index).start, Event::Step(position));
-        }
+        self.faults.schedule_plan_step(0, calendar);
     }
 
     /// Applies the planned fault or change that is due. Faults that expire at the same instant are ended first.
     #[cold]
     pub(crate) fn handle_plan_step_event(&mut self, now: SimTime, position: u32, calendar: &mut Calendar) {
         let index = self.faults.step_index_at(position).expect("only steps that exist are scheduled");
-        self.schedule_plan_step(position + 1, calendar);
+        self.faults.schedule_plan_step(position + 1, calendar);
         self.end_expired_faults(now, calendar);
         self.try_apply_plan_step(now, index, calendar);
     }
@@ -47,7 +40,7 @@ impl World {
         let index = self.faults.add_step(FaultOrChange::from_change(&self.model, now, change));
         self.api_fast_path.record_possible_change(now);
         self.stop_batching_lease_requests(now, calendar);
-        self.notify_fast_path_of_plan_step(now, index);
+        self.api_fast_path.expect_plan_step(&self.faults, &mut self.clients, now, index);
         self.try_apply_plan_step(now, index, calendar);
     }
 
@@ -61,7 +54,7 @@ impl World {
             return;
         }
         let is_behind = self.faults.scale_order.enqueue(index, &step);
-        if is_behind || step.is_api_write && !self.is_api_writable() {
+        if is_behind || step.is_api_write && !self.control_plane_health().is_api_writable() {
             return self.schedule_plan_step_retry(now, index, &step, calendar);
         }
         self.faults.scale_order.on_applied(index);
@@ -86,7 +79,7 @@ impl World {
         let text = || format!("{}: the API server rejects writes, and kubectl keeps retrying", step.description);
         let server_failure = self.api.servers.iter().find_map(ApiServer::down_since).and_then(|(_, cause)| cause);
         let cause = server_failure.or_else(|| self.etcd.failure_cause());
-        if !self.is_api_writable() {
+        if !self.control_plane_health().is_api_writable() {
             self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::ChangeRefused, u64::from(index), text);
         }
         calendar.schedule(now + self.model.parameters.ci.retry_backoff, Event::RetryPlanStep(index));
@@ -122,7 +115,7 @@ impl World {
                 self.set_cpu_load(now, index, workload(deployment), milli_cpu)
             }
             Change::SetPriority { deployment, priority } => {
-                self.record_change(now, index, change);
+                self.metrics.timeline.record_change(&self.model, now, index, change);
                 self.set_workload_priority(now, workload(deployment), priority);
             }
             Change::ForceDeletePods { deployment } => {
@@ -134,7 +127,11 @@ impl World {
             Change::ScaleNodeGroup { node_group, .. } | Change::UpdateNodeGroup { node_group, .. }
                 if self.ec2.node_groups()[node_group].deletion_drain_timeout().is_some() =>
             {
-                self.record_step_without_effect(now, index, "change has no effect: the node group has been deleted")
+                self.metrics.timeline.record_step_without_effect(
+                    now,
+                    index,
+                    "change has no effect: the node group has been deleted",
+                )
             }
             Change::ScaleNodeGroup { node_group, desired, min, max } => {
                 let deletion = Spec::of(&self.model).node_group_deletion(self.faults.step(index).start, change);
@@ -152,7 +149,11 @@ impl World {
             Change::NewAmi { node_pool } => {
                 self.on_new_ami(now, node_pool.map(group), None);
                 if node_pool.is_none() && self.karpenter.drifted.is_empty() {
-                    self.record_step_without_effect(now, index, "change has no effect: no node follows the latest AMI");
+                    self.metrics.timeline.record_step_without_effect(
+                        now,
+                        index,
+                        "change has no effect: no node follows the latest AMI",
+                    );
                 }
             }
             Change::PatchFargate => self.start_fargate_patching(now, index, calendar),
@@ -163,30 +164,22 @@ impl World {
     /// Sets a model parameter for the rest of this run. The model is copied first, so other runs are not affected.
     fn set_parameter(&mut self, now: SimTime, index: u32, change: &Change, (path, value): (&str, &str)) {
         match Change::PARAMETERS.contains(&path) && Arc::make_mut(&mut self.model).parameters.set(path, value).is_ok() {
-            true => self.record_change(now, index, change),
-            false => self.record_step_without_effect(
+            true => self.metrics.timeline.record_change(&self.model, now, index, change),
+            false => self.metrics.timeline.record_step_without_effect(
                 now,
                 index,
                 "change has no effect: the parameter cannot be set to this value during a run",
             ),
         }
     }
+}
 
-    fn record_change(&mut self, now: SimTime, index: u32, change: &Change) {
-        self.metrics
-            .timeline
-            .record(now, Weight::Turn, None, EventKind::ChangeMade, u64::from(index), || self.model.describe(change));
-    }
-
-    /// Returns whether the API accepts writes: an API server is up, and etcd has quorum.
-    fn is_api_writable(&self) -> bool {
-        let is_serving = |server: ApiServerId| {
-            let process = &self.api.servers[server.index()];
-            process.is_up() && !process.is_silent()
-        };
-        let (members, members_up) =
-            (self.etcd.raft.ids().count(), self.control_plane_health().running_etcd_member_count());
-        self.api_server_ids().any(is_serving)
-            && if self.etcd.uses_journal_backend() { members_up > 0 } else { 2 * members_up > members }
+impl Faults {
+    /// Schedules the plan step at `position` in the order of start times. Only one step is scheduled at a time, and
+    /// each step schedules the next. Steps that start at the same instant therefore keep their order.
+    fn schedule_plan_step(&self, position: u32, calendar: &mut Calendar) {
+        if let Some(index) = self.step_index_at(position) {
+            calendar.schedule(self.step(index).start, Event::Step(position));
+        }
     }
 }

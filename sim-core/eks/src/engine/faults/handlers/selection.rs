@@ -1,9 +1,11 @@
 //! Selects the nodes, pods, volumes, API servers and etcd members that a fault acts on.
 
 use crate::engine::api_server::fleet::ServerInstanceState;
+use crate::engine::api_server::state::ApiLayer;
+use crate::engine::etcd::state::EtcdCluster;
 use crate::engine::event::steps::ControlPlaneProcess;
 use crate::engine::faults::selector::TargetSelector;
-use crate::engine::faults::state::ActiveFault;
+use crate::engine::faults::state::{ActiveFault, Faults};
 use crate::engine::world::World;
 use crate::fault::Effect::Partition;
 use crate::fault::{Effect, EtcdMemberSelector, Fault, Prerequisite, Target};
@@ -15,85 +17,8 @@ use crate::spec::Spec;
 const NO_RUNNING_TARGET_MESSAGE: &str = "fault has no effect: none of its targets is running";
 
 impl World {
-    pub(super) fn fault_target_selector(&self) -> TargetSelector<'_> {
+    pub(crate) fn fault_target_selector(&self) -> TargetSelector<'_> {
         TargetSelector { model: &self.model, key: self.key, cluster: &self.cluster }
-    }
-
-    /// Selects the fault's targets, or returns the reason why there are none.
-    pub(super) fn select_fault_targets(&self, fault: &mut ActiveFault) -> Result<(), &'static str> {
-        let selector = self.fault_target_selector();
-        let (is_found, reason) = match fault.target {
-            Target::Nodes(choice) | Target::Kubelets(choice) => {
-                let nodes =
-                    selector.draw_targets(fault, selector.candidate_nodes(fault, choice), choice.share, choice.count);
-                fault.nodes.extend(nodes.iter().map(|node| (*node, self.cluster.nodes[node.index()].generation())));
-                (!nodes.is_empty(), NO_RUNNING_TARGET_MESSAGE)
-            }
-            Target::Pods(choice) => {
-                let pods = selector.draw_targets(fault, selector.candidate_pods(choice), choice.share, choice.count);
-                let states = pods.iter().map(|pod| &self.cluster.pods[pod.index()]);
-                fault.pods.extend(states.map(|pod| (pod.entity(), pod.generation())));
-                (!pods.is_empty(), NO_RUNNING_TARGET_MESSAGE)
-            }
-            Target::Volumes(choice) => {
-                let pods = selector.draw_targets(fault, selector.candidate_pods(choice), choice.share, choice.count);
-                fault.volumes.extend(pods.iter().filter_map(|pod| self.cluster.volumes.of(*pod)));
-                (!fault.volumes.is_empty(), NO_RUNNING_TARGET_MESSAGE)
-            }
-            Target::ApiServer(zone) => {
-                fault
-                    .control_plane_processes
-                    .extend(self.select_target_api_server(zone, &fault.effect).map(ControlPlaneProcess::ApiServer));
-                (!fault.control_plane_processes.is_empty(), "fault has no effect: no matching API server is running")
-            }
-            Target::EtcdMembers(members) => {
-                fault.control_plane_processes = self.select_target_etcd_members(members, &fault.effect);
-                (!fault.control_plane_processes.is_empty(), "fault has no effect: no etcd member matches")
-            }
-            Target::EtcdDatabase => (
-                self.etcd.runaway_clients.iter().any(|runaway| runaway.step == fault.step_index),
-                "fault has no effect: the scenario has no client that fills etcd",
-            ),
-            _ => return Ok(()),
-        };
-        if is_found { Ok(()) } else { Err(reason) }
-    }
-
-    /// Returns the number of nodes from which a fault's targets are drawn.
-    pub(crate) fn fault_candidate_node_count(&self, fault: &ActiveFault) -> usize {
-        if let Target::Nodes(choice) = fault.target {
-            self.fault_target_selector().candidate_nodes(fault, choice).len()
-        } else {
-            0
-        }
-    }
-
-    fn select_target_api_server(&self, zone: Option<ZoneId>, effect: &Effect) -> Option<ApiServerId> {
-        let leader = || self.leader(Component::ControllerManager).map(|(server, _)| server).into_iter().collect();
-        let candidates = zone.map_or_else(leader, |zone| self.api_servers_in_zone(zone));
-        let is_running = |server: &ApiServerId| self.api.servers[server.index()].is_up();
-        let can_recover = |server: &ApiServerId| {
-            effect.is_reversible()
-                && self.api.fleet.at(*server).role == ServerInstanceState::Serving
-                && !self.faults.terminated_api_servers.contains(server)
-        };
-        candidates.iter().copied().find(is_running).or_else(|| candidates.iter().copied().find(can_recover))
-    }
-
-    fn select_target_etcd_members(&self, members: EtcdMemberSelector, effect: &Effect) -> Vec<ControlPlaneProcess> {
-        let (raft, leader) = (&self.etcd.raft, self.etcd.raft.leader());
-        let selected: Vec<_> = match members {
-            EtcdMemberSelector::Leader => leader.into_iter().collect(),
-            EtcdMemberSelector::Follower => {
-                raft.ids().filter(|id| raft.is_up(*id) && Some(*id) != leader).take(1).collect()
-            }
-            // A zone can have two members: its own, and the replacement for another zone's member. A partition affects
-            // both.
-            EtcdMemberSelector::InZone(zone) if *effect == Partition => self.etcd.members_in_zone(zone),
-            EtcdMemberSelector::InZone(zone) => self.etcd.preferred_member_in_zone(zone).into_iter().collect(),
-            EtcdMemberSelector::All => raft.ids().collect(),
-        };
-        selected.into_iter().map(ControlPlaneProcess::EtcdMember).collect()
     }
 
     /// Returns whether the run has what a fault needs to have any effect.
@@ -146,6 +71,57 @@ impl World {
     }
 }
 
+impl TargetSelector<'_> {
+    /// Selects the fault's targets, or returns the reason why there are none.
+    pub(super) fn select_targets(
+        &self,
+        api: &ApiLayer,
+        etcd: &EtcdCluster,
+        faults: &Faults,
+        fault: &mut ActiveFault,
+    ) -> Result<(), &'static str> {
+        let (is_found, reason) = match fault.target {
+            Target::Nodes(choice) | Target::Kubelets(choice) => {
+                let nodes = self.draw_targets(fault, self.candidate_nodes(fault, choice), choice.share, choice.count);
+                fault.nodes.extend(nodes.iter().map(|node| (*node, self.cluster.nodes[node.index()].generation())));
+                (!nodes.is_empty(), NO_RUNNING_TARGET_MESSAGE)
+            }
+            Target::Pods(choice) => {
+                let pods = self.draw_targets(fault, self.candidate_pods(choice), choice.share, choice.count);
+                let states = pods.iter().map(|pod| &self.cluster.pods[pod.index()]);
+                fault.pods.extend(states.map(|pod| (pod.entity(), pod.generation())));
+                (!pods.is_empty(), NO_RUNNING_TARGET_MESSAGE)
+            }
+            Target::Volumes(choice) => {
+                let pods = self.draw_targets(fault, self.candidate_pods(choice), choice.share, choice.count);
+                fault.volumes.extend(pods.iter().filter_map(|pod| self.cluster.volumes.of(*pod)));
+                (!fault.volumes.is_empty(), NO_RUNNING_TARGET_MESSAGE)
+            }
+            Target::ApiServer(zone) => {
+                fault.control_plane_processes.extend(
+                    select_target_api_server(api, faults, zone, &fault.effect).map(ControlPlaneProcess::ApiServer),
+                );
+                (!fault.control_plane_processes.is_empty(), "fault has no effect: no matching API server is running")
+            }
+            Target::EtcdMembers(members) => {
+                fault.control_plane_processes = select_target_etcd_members(etcd, members, &fault.effect);
+                (!fault.control_plane_processes.is_empty(), "fault has no effect: no etcd member matches")
+            }
+            Target::EtcdDatabase => (
+                etcd.runaway_clients.iter().any(|runaway| runaway.step == fault.step_index),
+                "fault has no effect: the scenario has no client that fills etcd",
+            ),
+            _ => return Ok(()),
+        };
+        if is_found { Ok(()) } else { Err(reason) }
+    }
+
+    /// Returns the number of nodes from which a fault's targets are drawn.
+    pub(crate) fn candidate_node_count(&self, fault: &ActiveFault) -> usize {
+        if let Target::Nodes(choice) = fault.target { self.candidate_nodes(fault, choice).len() } else { 0 }
+    }
+}
+
 /// Returns whether some step does more than keep instances or pods from starting.
 fn has_active_step(spec: Spec<'_>) -> bool {
     let only_blocks = |fault: Fault| {
@@ -168,4 +144,41 @@ pub(super) fn describe_missing(prerequisite: Prerequisite<'_>) -> String {
         _ => "there is no traffic".to_owned(),
     };
     format!("fault has no effect: {reason}")
+}
+
+fn select_target_api_server(
+    api: &ApiLayer,
+    faults: &Faults,
+    zone: Option<ZoneId>,
+    effect: &Effect,
+) -> Option<ApiServerId> {
+    let leader = || api.leader(Component::ControllerManager).map(|(server, _)| server).into_iter().collect();
+    let candidates = zone.map_or_else(leader, |zone| api.servers_in_zone(zone));
+    let is_running = |server: &ApiServerId| api.servers[server.index()].is_up();
+    let can_recover = |server: &ApiServerId| {
+        effect.is_reversible()
+            && api.fleet.at(*server).role == ServerInstanceState::Serving
+            && !faults.terminated_api_servers.contains(server)
+    };
+    candidates.iter().copied().find(is_running).or_else(|| candidates.iter().copied().find(can_recover))
+}
+
+fn select_target_etcd_members(
+    etcd: &EtcdCluster,
+    members: EtcdMemberSelector,
+    effect: &Effect,
+) -> Vec<ControlPlaneProcess> {
+    let (raft, leader) = (&etcd.raft, etcd.raft.leader());
+    let selected: Vec<_> = match members {
+        EtcdMemberSelector::Leader => leader.into_iter().collect(),
+        EtcdMemberSelector::Follower => {
+            raft.ids().filter(|id| raft.is_up(*id) && Some(*id) != leader).take(1).collect()
+        }
+        // A zone can have two members: its own, and the replacement for another zone's member. A partition affects
+        // both.
+        EtcdMemberSelector::InZone(zone) if *effect == Partition => etcd.members_in_zone(zone),
+        EtcdMemberSelector::InZone(zone) => etcd.preferred_member_in_zone(zone).into_iter().collect(),
+        EtcdMemberSelector::All => raft.ids().collect(),
+    };
+    selected.into_iter().map(ControlPlaneProcess::EtcdMember).collect()
 }

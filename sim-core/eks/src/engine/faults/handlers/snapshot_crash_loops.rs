@@ -32,7 +32,7 @@ impl World {
             let (Some(node), Some(workload)) = (node, index.find(&observed.workload)) else { continue };
             let mut pods = self.cluster.nodes[node.index()].pods().iter().copied();
             let is_match = |pod: &PodId| {
-                self.faults_on_pod(*pod).next().is_none()
+                self.faults.affecting_pod(&self.cluster, *pod).next().is_none()
                     && self.cluster.pods[pod.index()].deployment.index() == workload
             };
             let Some(pod) = pods.find(is_match) else { continue };

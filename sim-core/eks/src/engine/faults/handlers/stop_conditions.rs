@@ -7,7 +7,10 @@
 //! Planned changes, such as rollouts, still take place. Resources that a fault has destroyed are not restored.
 
 use crate::engine::event::{Calendar, Event};
+use crate::engine::faults::state::Faults;
+use crate::engine::traffic::simulations::TrafficSimulations;
 use crate::engine::world::World;
+use crate::model::Model;
 use crate::plan::{StopCondition, StopMetric};
 use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
@@ -30,7 +33,9 @@ impl World {
     pub(crate) fn check_stop_condition(&mut self, now: SimTime, index: u32, calendar: &mut Calendar) {
         let condition = self.model.stop_conditions[index as usize];
         let value = match condition.metric {
-            StopMetric::Requests => self.sample_request_success_rate(now, index as usize),
+            StopMetric::Requests => {
+                self.faults.sample_request_success_rate(&self.model, &mut self.traffic, now, index as usize)
+            }
             StopMetric::Replicas => self.metrics.cluster().replica_availability(),
         };
         match self.faults.stop_condition_alarms[index as usize]
@@ -39,13 +44,6 @@ impl World {
             true => self.abort_fault_injection(now, condition, calendar),
             false => calendar.schedule(now + condition.period, Event::StopCondition(index)),
         }
-    }
-
-    fn sample_request_success_rate(&mut self, now: SimTime, alarm: usize) -> Option<f64> {
-        let flows = &self.traffic.stated.as_mut()?.simulation.at(now).flows()[..self.model.traffic.sources.len()];
-        let windows = || flows.iter().flat_map(|flow| &flow.windows);
-        let [succeeded, failed] = [Counts::answered, Counts::failed].map(|count| windows().map(count).sum());
-        self.faults.stop_condition_alarms[alarm].sample_success_rate(succeeded, failed)
     }
 
     fn abort_fault_injection(&mut self, now: SimTime, condition: StopCondition, calendar: &mut Calendar) {
@@ -67,5 +65,20 @@ impl World {
             self.metrics.cluster_mut().reload_fault_times(&self.model, &self.model.objects);
         }
         self.end_expired_faults(now, calendar);
+    }
+}
+
+impl Faults {
+    fn sample_request_success_rate(
+        &mut self,
+        model: &Model,
+        traffic: &mut TrafficSimulations,
+        now: SimTime,
+        alarm: usize,
+    ) -> Option<f64> {
+        let flows = &traffic.stated.as_mut()?.simulation.at(now).flows()[..model.traffic.sources.len()];
+        let windows = || flows.iter().flat_map(|flow| &flow.windows);
+        let [succeeded, failed] = [Counts::answered, Counts::failed].map(|count| windows().map(count).sum());
+        self.stop_condition_alarms[alarm].sample_success_rate(succeeded, failed)
     }
 }

@@ -5,9 +5,12 @@ use crate::cause::Cause;
 use crate::engine::event::steps::ControlPlaneProcess;
 use crate::engine::faults::messages::{FaultMessages, TimelineMessage};
 use crate::engine::faults::state::ActiveFault;
+use crate::engine::metrics::timeline::Timeline;
 use crate::engine::world::World;
 use crate::fault::Effect::*;
 use crate::fault::Target;
+use crate::model::Model;
+use crate::plan::Change;
 use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
@@ -32,12 +35,6 @@ impl World {
             _ => fault.cause,
         };
         self.record_fault_event(now, fault, cause, message)
-    }
-
-    /// Records that a planned fault or change has no effect. `text` gives the reason.
-    pub(crate) fn record_step_without_effect(&mut self, now: SimTime, step: u32, text: &str) {
-        let text = || text.to_owned();
-        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::FaultNoTarget, u64::from(step), text);
     }
 
     /// Records a fault's timeline event. If the fault targets a zone or the VPC, later failures in that zone or VPC
@@ -69,5 +66,17 @@ impl World {
             }
             _ => self.metrics.timeline.record(now, Weight::Turn, cause, kind, u64::from(fault.step_index), || text),
         }
+    }
+}
+
+impl Timeline {
+    /// Records that a planned fault or change has no effect. `text` gives the reason.
+    pub(crate) fn record_step_without_effect(&mut self, now: SimTime, step: u32, text: &str) {
+        let text = || text.to_owned();
+        self.record(now, Weight::Turn, None, EventKind::FaultNoTarget, u64::from(step), text);
+    }
+
+    pub(super) fn record_change(&mut self, model: &Model, now: SimTime, index: u32, change: &Change) {
+        self.record(now, Weight::Turn, None, EventKind::ChangeMade, u64::from(index), || model.describe(change));
     }
 }

@@ -34,11 +34,11 @@ impl World {
                 self.start_kubelet(SimTime::ZERO, node, None, calendar);
                 continue;
             }
-            let origin = self.network_origin_of(node);
+            let origin = self.node_network().origin_of(node);
             let connection = self.open_initial_connection(ConnectionOwner::Kubelet(node), origin, calendar);
             self.clients.kubelets.push(Kubelet::new(connection));
             self.clients.kubelets[node.index()].initialize_as_running();
-            self.start_kubelet_watches(node, calendar);
+            self.kubelet_watches().start(node, calendar);
             let phase = |stream, period: SimDuration| period.scaled(self.key.draw(stream, u64::from(id), 0).uniform());
             let first_renewal =
                 SimTime::ZERO + phase(FIRST_LEASE_RENEWAL_OFFSET_STREAM, parameters.lease_renew_interval);
@@ -51,7 +51,7 @@ impl World {
 
     /// Starts a kubelet process. The kubelet registers its Node object, or renews its lease if the Node already exists.
     pub(crate) fn start_kubelet(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
-        let origin = self.network_origin_of(node);
+        let origin = self.node_network().origin_of(node);
         while self.clients.kubelets.len() <= node.index() {
             let owner = ConnectionOwner::Kubelet(NodeId(self.clients.kubelets.len() as u32));
             let connection = self.connections.add(owner, origin);
@@ -78,7 +78,7 @@ impl World {
         kubelet.stop(now);
         let connection = kubelet.connection;
         self.abandon_connection(now, connection);
-        self.stop_kubelet_watches(node, None);
+        self.kubelet_watches().stop(node, None);
         self.stop_in_cluster_clients_on_node(now, node);
     }
 
@@ -102,7 +102,7 @@ impl World {
     /// An API server is stale if it cannot reach any etcd member that is in contact with the etcd leader. A stale
     /// server keeps its watches open but sends no events. It sends the missed events when it recovers.
     pub(crate) fn update_stale_api_servers(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let stale = self.api_server_ids().filter(|server| !self.is_receiving_etcd_commits(*server)).collect();
+        let stale = self.api.server_ids().filter(|server| !self.is_receiving_etcd_commits(*server)).collect();
         let before = std::mem::replace(&mut self.api.servers_with_stale_cache, stale);
         for server in
             before.into_iter().filter(|server| !self.api.servers_with_stale_cache.contains(server)).collect::<Vec<_>>()

@@ -147,7 +147,7 @@ impl World {
     }
 
     fn request_from_ecr(&mut self, now: SimTime, node: NodeId, is_cached: bool) -> Result<(), PullError> {
-        let site = self.network_origin_of(node).site;
+        let site = self.node_network().origin_of(node).site;
         if let Some(service) = self.unreachable_ecr_service(site) {
             return Err(PullError::AwsServiceUnreachable(service));
         }
@@ -169,7 +169,7 @@ impl World {
     /// Returns the NAT gateway, if any, through which a node reaches registries on the internet. Returns an error if
     /// the node cannot reach them.
     fn check_route_to_internet_registries(&self, node: NodeId) -> Result<Option<u8>, PullError> {
-        let site = self.network_origin_of(node).site;
+        let site = self.node_network().origin_of(node).site;
         let routes = self.vpc.access_of(site);
         let has_internet_route = routes.internet && self.network_view().has_egress(site, routes.nat);
         if has_internet_route && self.faults.registry_outage().is_none() {
@@ -301,7 +301,8 @@ impl World {
         let parameters = &self.model.parameters.image;
         let mut failed_nat_zone = None;
         if error == PullError::InternetUnreachable && outage.is_none() {
-            failed_nat_zone = self.network_view().failed_nat_zone_for_internet(self.network_origin_of(node).site);
+            failed_nat_zone =
+                self.network_view().failed_nat_zone_for_internet(self.node_network().origin_of(node).site);
         }
         let (subject, text) = match error {
             PullError::AwsServiceUnreachable(service) => {
@@ -337,7 +338,7 @@ impl World {
                 (2, "ECR throttles the account's image pulls (429)".to_owned())
             }
             PullError::TooManyRequests(_) => {
-                let nat = self.vpc.access_of(self.network_origin_of(node).site).nat;
+                let nat = self.vpc.access_of(self.node_network().origin_of(node).site).nat;
                 let owner = nat.map_or("a node", |_| "the shared NAT gateway");
                 let (pulls, period) = (parameters.public_pulls, parameters.public_period);
                 let text = format!(

@@ -135,7 +135,7 @@ impl World {
                 None => self.start_cni_pod(now, pod, node, calendar),
             };
         }
-        if !self.assign_pod_address(now, pod, node, calendar) {
+        if !self.ipam().assign_pod_address(now, pod, node, calendar) {
             return;
         }
         let state = &mut self.cluster.pods[pod.index()];

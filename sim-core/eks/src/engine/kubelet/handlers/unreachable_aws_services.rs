@@ -19,7 +19,7 @@ impl World {
     /// Returns the first AWS service that the VPC CNI pod needs and cannot reach from its node.
     pub(super) fn unreachable_aws_service_for_cni(&self, pod: PodId, node: NodeId) -> Option<AwsService> {
         let state = &self.cluster.pods[pod.index()];
-        let site = self.network_origin_of(node).site;
+        let site = self.node_network().origin_of(node).site;
         let image = (self.kubelets.images.own(state.deployment), state.revision);
         let has_image = self.cluster.nodes[node.index()].has_image(image);
         let unreachable_ec2 = self.network_view().first_unreachable_service(site, &[AwsService::Ec2]);
@@ -43,7 +43,7 @@ impl World {
 
     /// Records that a pod on `node` is waiting for an unreachable AWS service.
     pub(super) fn record_unreachable_aws_service(&mut self, now: SimTime, node: NodeId, service: AwsService) -> Cause {
-        let site = self.network_origin_of(node).site;
+        let site = self.node_network().origin_of(node).site;
         let explanation = self.network_view().service_unreachable_reason(site, service);
         let (nodes, name) = (self.vpc.site(site).name.clone(), service.name());
         let nat_gateway = self.network_view().failed_nat_zone_for_service(site, service);

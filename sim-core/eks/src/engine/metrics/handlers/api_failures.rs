@@ -3,6 +3,7 @@
 
 use crate::api_op::{Caller, Outcome};
 use crate::cause::Cause;
+use crate::engine::api_server::requests::is_counted_in_client_metrics;
 use crate::engine::clients::connections::ConnectionState;
 use crate::engine::metrics::api_failure_causes::ApiFailureKey;
 use crate::engine::network::api_endpoint_dns::Address;
@@ -21,7 +22,7 @@ impl World {
         let request = self.requests.at(slot);
         let (caller, op, started_at) = (request.caller, request.aim, request.begun);
         if !self.metrics.api_failure_causes.should_count_request(started_at)
-            || !self.is_counted_in_client_metrics(caller)
+            || !is_counted_in_client_metrics(&self.etcd, caller)
         {
             return;
         }
@@ -35,7 +36,7 @@ impl World {
                     || self.network_view().failed_nat_zone_for_address(origin, *address).is_some())
         });
         let kind = ApiFailureKey {
-            client: self.client_metrics_index(caller),
+            client: self.clients.metrics_index(&self.model, &self.vpc, caller),
             class: op.class(),
             level: op.flow_schema(caller).level(),
             outcome,

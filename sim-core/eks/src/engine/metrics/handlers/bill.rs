@@ -2,6 +2,7 @@
 
 use crate::engine::cluster::pod::PodObjectState;
 use crate::engine::scheduler::framework::PodKey;
+use crate::engine::settings::parameters_for_api_server;
 use crate::engine::world::World;
 use crate::ids::{ImageId, NodeId, PodId, WorkloadId};
 use crate::plan::{AwsService, KubernetesVersion, Registry, Support};
@@ -44,7 +45,7 @@ impl World {
     /// is in extended support.
     pub(crate) fn update_control_plane_price(&mut self, now: SimTime) {
         let kind = self.api.fleet.spec();
-        let parameters = self.parameters_for_server_spec(kind);
+        let parameters = parameters_for_api_server(&self.model, kind);
         let version = KubernetesVersion { minor: kind.minor, ..self.model.cluster.version };
         let is_extended = Support::of(version, parameters.cost.date).is_extended();
         let control_plane = &parameters.control_plane;
@@ -78,7 +79,7 @@ impl World {
         }
         let image = self.kubelets.images().image(image);
         let uses_endpoint = image.registry == Registry::Ecr && self.vpc.has_endpoint(AwsService::S3);
-        if let Some(nat) = self.vpc.access_of(self.network_origin_of(node).site).nat.filter(|_| !uses_endpoint) {
+        if let Some(nat) = self.vpc.access_of(self.node_network().origin_of(node).site).nat.filter(|_| !uses_endpoint) {
             let crosses_zones = self.vpc.zone_of_nat(nat) != self.cluster.zone_of(node);
             self.bill.add_image_pull(
                 now,
@@ -90,7 +91,8 @@ impl World {
 
     /// Updates the bill with whether an instance's NAT gateway is in another zone, which incurs cross-zone charges.
     pub(crate) fn update_instance_nat_billing(&mut self, now: SimTime, node: NodeId) {
-        let (zone, nat) = (self.cluster.zone_of(node), self.vpc.access_of(self.network_origin_of(node).site).nat);
+        let (zone, nat) =
+            (self.cluster.zone_of(node), self.vpc.access_of(self.node_network().origin_of(node).site).nat);
         self.bill.set_instance_nat(now, node, nat.map(|nat| self.vpc.zone_of_nat(nat) != zone));
     }
 

@@ -140,7 +140,7 @@ impl World {
                 _ => WaitPhase::Queued,
             };
         };
-        let awaits_detection = pod.is_cut_off && !self.stays_ready_behind_acl(node);
+        let awaits_detection = pod.is_cut_off && !self.network_view().stays_ready_behind_acl(&self.cluster, node);
         let node = &self.cluster.nodes[node.index()];
         let is_unknown = node.ready() == Some(Ready::Unknown);
         if node.is_deleted() {

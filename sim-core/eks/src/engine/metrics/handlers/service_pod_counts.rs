@@ -98,13 +98,16 @@ impl World {
     }
 
     fn is_pod_reachable(&self, pod: PodId, node: NodeId) -> bool {
-        let is_partitioned = self.faults.can_affect_pods() && self.pod_link_with_faults(pod).loss >= 1.0;
+        let is_partitioned = self.faults.can_affect_pods() && self.faults.pod_link(&self.cluster, pod).loss >= 1.0;
         !is_partitioned && self.can_requests_reach_node(node)
     }
 
     fn can_requests_reach_node(&self, node: NodeId) -> bool {
         let host = &self.cluster.nodes[node.index()];
-        let is_partitioned = self.faults.can_affect_pods() && self.is_node_isolated(node);
-        host.has_network() && !self.zones.is_isolated(host.zone) && !is_partitioned && self.acl_of_node(node).is_none()
+        let is_partitioned = self.faults.can_affect_pods() && self.faults.is_node_isolated(node);
+        host.has_network()
+            && !self.zones.is_isolated(host.zone)
+            && !is_partitioned
+            && self.node_network().acl_of(node).is_none()
     }
 }

@@ -9,14 +9,18 @@
 //! In EKS Auto Mode, each node runs its own CoreDNS, and every node is assumed to get the same load.
 
 use crate::cause::Cause;
-use crate::engine::faults::handlers::add_fault_to_link;
-use crate::engine::faults::state::ActiveFault;
+use crate::engine::cluster::ClusterState;
+use crate::engine::faults::effects::add_fault_to_link;
+use crate::engine::faults::state::{ActiveFault, Faults};
 use crate::engine::metrics::coredns::LookupRates;
-use crate::engine::network::coredns::{DnsSettings, OfferedLoad, QueryOutcome, Replica, serve_repeated};
+use crate::engine::network::coredns::{CoreDns, DnsSettings, OfferedLoad, QueryOutcome, Replica, serve_repeated};
+use crate::engine::network::node_network::NodeNetwork;
 use crate::engine::network::pod_link_quality::PodLink;
+use crate::engine::traffic::simulations::TrafficSimulations;
 use crate::engine::world::World;
 use crate::fault::{Effect, Target};
-use crate::ids::{NodeId, PodId};
+use crate::ids::NodeId;
+use crate::model::Model;
 use crate::parameters::CorednsParameters;
 use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
@@ -45,96 +49,24 @@ pub fn dns_settings(parameters: &CorednsParameters) -> DnsSettings {
     DnsSettings { capacity: parameters.core_rate * parameters.cores, packets: parameters.resolver_packets as f64 }
 }
 
+/// A read-only view for computing the load, delay and loss of DNS queries.
+pub(crate) struct ClusterDns<'a> {
+    model: &'a Model,
+    cluster: &'a ClusterState,
+    faults: &'a Faults,
+    coredns: &'a CoreDns,
+    nodes: NodeNetwork<'a>,
+}
+
 impl World {
-    /// Registers the CoreDNS endpoints at the start of the run.
-    pub(crate) fn start_coredns(&mut self) {
-        let Some(deployment) = self.network.coredns.deployment() else { return };
-        for (pod, state) in (0..).map(PodId).zip(self.cluster.pods.iter()) {
-            if state.deployment == deployment && state.is_listed() {
-                self.network.coredns.update_endpoint(deployment, pod, true);
-            }
-        }
-    }
-
-    /// Returns the CoreDNS parameters, adjusted for active faults. If the upstream resolver is down, all forwarded
-    /// packets are dropped. The cache hit rate is then also zero, because the cached external names soon expire.
-    fn effective_coredns_parameters(&self) -> Cow<'_, CorednsParameters> {
-        let configured = &self.model.parameters.coredns;
-        match self.faults.find(Target::UpstreamDns, Effect::Stop) {
-            Some(_) => Cow::Owned(CorednsParameters { resolver_packets: 0, cache_hits: 0.0, ..configured.clone() }),
-            None => Cow::Borrowed(configured),
-        }
-    }
-
-    /// Returns the endpoints of the CoreDNS Deployment. A cluster without that Deployment (EKS Auto Mode) has one
-    /// CoreDNS on each node instead. A per-node CoreDNS always counts as running: it fails only together with its node,
-    /// and then no client is left to notice.
-    fn dns_replicas(&self) -> Vec<Replica> {
-        if self.network.coredns.deployment().is_none() {
-            let nodes = self.cluster.nodes.iter().filter(|node| node.has_network()).count().max(1) as u32;
-            return (0..nodes).map(|node| Replica { node: NodeId(node), answers: true }).collect();
-        }
-        let replicas = self.network.coredns.endpoints().iter().filter_map(|pod| {
-            let state = &self.cluster.pods[pod.index()];
-            let node = state.node?;
-            Some(Replica { node, answers: state.endpoint_status().answers && self.acl_of_node(node).is_none() })
-        });
-        replicas.collect()
-    }
-
-    /// Returns the number of serving pods, excluding CoreDNS pods. Returns `None` if the cluster has no DNS server.
-    fn dns_client_count(&self) -> Option<u32> {
-        let coredns_pods = match self.network.coredns.deployment() {
-            Some(coredns) => self.cluster.deployments[coredns.index()].serving,
-            None if Spec::of(&self.model).has_node_local_dns() => 0,
-            None => return None,
-        };
-        Some(self.cluster.deployments.iter().map(|deployment| deployment.serving).sum::<u32>() - coredns_pods)
-    }
-
-    /// Returns the CoreDNS endpoints, and their utilization and query loss under `lookups` lookups per second.
-    fn evaluate_dns_load(&self, lookups: f64) -> (Vec<Replica>, QueryOutcome) {
-        let parameters = &self.effective_coredns_parameters();
-        let replicas = self.dns_replicas();
-        let (mut initial_load, attempts) = (offered(lookups, parameters), parameters.client_attempts as u32);
-        initial_load.queries += self
-            .traffic
-            .stated
-            .as_ref()
-            .map_or(0.0, |traffic| traffic.dns_load.queries_per_second(&self.model.parameters.coredns));
-        let outcome = serve_repeated(initial_load, &replicas, &dns_settings(parameters), attempts);
-        (replicas, outcome.with_network_loss(self.dns_delay_and_loss().loss))
-    }
-
-    /// Returns the delay and packet loss that faults add to a DNS query, averaged over the running replicas. A response
-    /// that arrives after the client's timeout counts as lost.
-    pub(crate) fn dns_delay_and_loss(&self) -> PodLink {
-        if !self.faults.can_affect_pods() && self.faults.with_target(Target::ClusterDns).next().is_none() {
-            return PodLink::default();
-        }
-        let replicas = self
-            .network
-            .coredns
-            .endpoints()
-            .iter()
-            .filter(|pod| self.cluster.pods[pod.index()].endpoint_status().answers);
-        let links: Vec<PodLink> =
-            replicas.map(|pod| self.apply_dns_faults_to_link(self.pod_link_with_faults(*pod))).collect();
-        if links.is_empty() {
-            return self.apply_dns_faults_to_link(PodLink::default());
-        }
-        PodLink {
-            delay: links.iter().map(|link| link.delay).sum::<SimDuration>() / links.len() as u64,
-            loss: links.iter().map(|link| link.loss).sum::<f64>() / links.len() as f64,
-        }
-    }
-
-    fn apply_dns_faults_to_link(&self, link: PodLink) -> PodLink {
-        let link = self.faults.with_target(Target::ClusterDns).fold(link, add_fault_to_link);
-        if link.delay > self.model.parameters.coredns.client_timeout {
-            PodLink::default().with_added_loss(1.0)
-        } else {
-            link
+    #[inline]
+    pub(crate) fn cluster_dns(&self) -> ClusterDns<'_> {
+        ClusterDns {
+            model: &self.model,
+            cluster: &self.cluster,
+            faults: &self.faults,
+            coredns: &self.network.coredns,
+            nodes: self.node_network(),
         }
     }
 
@@ -142,7 +74,7 @@ impl World {
     pub(crate) fn on_dns_fault_changed(&mut self, now: SimTime) {
         /// Cluster DNS is assumed to be down if no more than this fraction of lookups succeed, after retries.
         const DOWN_SUCCESS_RATE_MAX: f64 = 0.5;
-        let loss = self.apply_dns_faults_to_link(PodLink::default()).loss;
+        let loss = self.cluster_dns().apply_faults_to_link(PodLink::default()).loss;
         let timed_out: f64 = (0..self.model.parameters.coredns.client_attempts as u32).map(|_| loss).product();
         let success_rate = (1.0 - timed_out) * (1.0 - self.faults.error_rate(Target::ClusterDns));
         let is_upstream_failing = self.faults.find(Target::UpstreamDns, Effect::Stop).is_some();
@@ -150,63 +82,10 @@ impl World {
         collector.set_dns_failing(now, success_rate <= DOWN_SUCCESS_RATE_MAX, is_upstream_failing, workloads);
     }
 
-    /// Returns the fraction of lookups that get an error response.
-    pub(crate) fn dns_error_rate(&self) -> f64 {
-        let expired = self.traffic.stated.as_ref().map_or(0.0, |traffic| traffic.dns_load.expired_fraction);
-        1.0 - (1.0 - expired) * (1.0 - self.faults.error_rate(Target::ClusterDns))
-    }
-
-    /// Returns the network fault that drops DNS queries, if any.
-    fn fault_dropping_dns_queries(&self) -> Option<&ActiveFault> {
-        let listed = self.network.coredns.endpoints();
-        let on_replicas = listed.iter().flat_map(|pod| self.faults_on_pod(*pod));
-        let mut network_fault = self.faults.with_target(Target::ClusterDns).chain(on_replicas);
-        let has_loss = || {
-            self.dns_delay_and_loss().loss > 0.0
-                || listed.iter().any(|pod| self.pod_link_with_faults(*pod).drops_all_packets())
-        };
-        network_fault
-            .find(|fault| matches!(fault.effect, Effect::Delay(_) | Effect::PacketLoss(_) | Effect::Partition))
-            .filter(|_| has_loss())
-    }
-
-    /// Returns the current CoreDNS utilization and query loss.
-    pub(crate) fn current_dns_query_outcome(&self) -> QueryOutcome {
-        let Some(clients) = self.dns_client_count() else {
-            return QueryOutcome::default().with_network_loss(self.dns_delay_and_loss().loss);
-        };
-        let lookups = f64::from(clients) * self.model.parameters.coredns.names_per_second;
-        self.evaluate_dns_load(lookups.max(1.0)).1
-    }
-
-    /// Checks whether a pod is unable to resolve names outside the cluster. If so, returns an explanation and the
-    /// timeline event that caused the failure. Partial query loss does not count, because the pod's retries overcome
-    /// it.
-    pub(crate) fn external_dns_failure(&self, uses_cluster_dns: bool) -> Option<(&'static str, Cause)> {
-        /// If at least this fraction of lookups fail, retries are assumed not to help.
-        const TOTAL_FAILURE_THRESHOLD: f64 = 0.99;
-        if let Some(fault) = self.faults.find(Target::UpstreamDns, Effect::Stop) {
-            return Some(("DNS queries for names outside the cluster fail", fault.cause));
-        }
-        if !uses_cluster_dns
-            || self.current_dns_query_outcome().lost_upstream().max(self.faults.error_rate(Target::ClusterDns))
-                < TOTAL_FAILURE_THRESHOLD
-        {
-            return None;
-        }
-        Some(match self.faults.with_target(Target::ClusterDns).next().or_else(|| self.fault_dropping_dns_queries()) {
-            Some(fault) => ("its dnsPolicy is ClusterFirst, and cluster DNS fails", fault.cause),
-            None => {
-                let cause = self.network.coredns.deployment().and_then(|id| self.cluster.deployments[id.index()].story);
-                ("its dnsPolicy is ClusterFirst, and no CoreDNS pod answers", cause)
-            }
-        })
-    }
-
     /// Updates the DNS metrics, and adds a timeline event if query loss has begun or ended. Runs once per metrics time
     /// window.
     pub(crate) fn sample_dns_metrics(&mut self, now: SimTime) {
-        let Some(clients) = self.dns_client_count() else { return };
+        let Some(clients) = self.cluster_dns().client_count() else { return };
         // Round `now` down to the start of the metrics window. This function runs at the first event in the window,
         // whose time depends on which events the simulator skips for speed. Rounding keeps the results independent of
         // that.
@@ -216,13 +95,13 @@ impl World {
             return; // no serving pod sends queries
         }
         let lookups = f64::from(clients) * self.model.parameters.coredns.names_per_second;
-        let (replicas, outcome) = self.evaluate_dns_load(lookups);
-        let lookups = split_lookups(lookups, &self.effective_coredns_parameters());
-        let (delay, errors) = (self.dns_delay_and_loss().delay, self.dns_error_rate());
+        let (replicas, outcome) = self.cluster_dns().evaluate_load(&self.traffic, lookups);
+        let lookups = split_lookups(lookups, &self.cluster_dns().effective_parameters());
+        let (delay, errors) = (self.cluster_dns().delay_and_loss().delay, self.cluster_dns().error_rate(&self.traffic));
         // A fault that drops queries also multiplies them, because clients retry.
         let is_overloaded = (outcome.dropped > 0.0 || outcome.utilization > 1.0)
             && self.faults.find(Target::UpstreamDns, Effect::Stop).is_none()
-            && self.fault_dropping_dns_queries().is_none();
+            && self.cluster_dns().fault_dropping_queries().is_none();
         if self.metrics.coredns.detect_lasting_overload(now, is_overloaded) {
             let limit = match outcome.dropped > 0.0 {
                 true => "exceeds the VPC resolver's packet limit per network interface",
@@ -234,9 +113,9 @@ impl World {
         let Some(is_losing) = self.metrics.coredns.sample(now, lookups, outcome, delay, errors) else { return };
         let running = replicas.iter().filter(|replica| replica.answers).count();
         let upstream = self.faults.find(Target::UpstreamDns, Effect::Stop).map(|fault| fault.cause);
-        let network_fault = self.fault_dropping_dns_queries().map(|fault| fault.cause);
+        let network_fault = self.cluster_dns().fault_dropping_queries().map(|fault| fault.cause);
         let last_change = self.network.coredns.deployment().and_then(|id| self.cluster.deployments[id.index()].story);
-        let acl = replicas.iter().find_map(|replica| self.acl_of_node(replica.node)).map(|acl| acl.cause);
+        let acl = replicas.iter().find_map(|replica| self.node_network().acl_of(replica.node)).map(|acl| acl.cause);
         let cause = upstream.or(network_fault).or(acl).unwrap_or(last_change);
         self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::DnsLoses, u64::from(is_losing), || {
             match is_losing {
@@ -260,5 +139,141 @@ impl World {
                 false => "CoreDNS resolves all queries again".to_owned(),
             }
         });
+    }
+}
+
+impl<'a> ClusterDns<'a> {
+    /// Returns the CoreDNS parameters, adjusted for active faults. If the upstream resolver is down, all forwarded
+    /// packets are dropped. The cache hit rate is then also zero, because the cached external names soon expire.
+    fn effective_parameters(&self) -> Cow<'a, CorednsParameters> {
+        let configured = &self.model.parameters.coredns;
+        match self.faults.find(Target::UpstreamDns, Effect::Stop) {
+            Some(_) => Cow::Owned(CorednsParameters { resolver_packets: 0, cache_hits: 0.0, ..configured.clone() }),
+            None => Cow::Borrowed(configured),
+        }
+    }
+
+    /// Returns the endpoints of the CoreDNS Deployment. A cluster without that Deployment (EKS Auto Mode) has one
+    /// CoreDNS on each node instead. A per-node CoreDNS always counts as running: it fails only together with its node,
+    /// and then no client is left to notice.
+    fn replicas(&self) -> Vec<Replica> {
+        if self.coredns.deployment().is_none() {
+            let nodes = self.cluster.nodes.iter().filter(|node| node.has_network()).count().max(1) as u32;
+            return (0..nodes).map(|node| Replica { node: NodeId(node), answers: true }).collect();
+        }
+        let replicas = self.coredns.endpoints().iter().filter_map(|pod| {
+            let state = &self.cluster.pods[pod.index()];
+            let node = state.node?;
+            Some(Replica { node, answers: state.endpoint_status().answers && self.nodes.acl_of(node).is_none() })
+        });
+        replicas.collect()
+    }
+
+    /// Returns the number of serving pods, excluding CoreDNS pods. Returns `None` if the cluster has no DNS server.
+    fn client_count(&self) -> Option<u32> {
+        let coredns_pods = match self.coredns.deployment() {
+            Some(coredns) => self.cluster.deployments[coredns.index()].serving,
+            None if Spec::of(self.model).has_node_local_dns() => 0,
+            None => return None,
+        };
+        Some(self.cluster.deployments.iter().map(|deployment| deployment.serving).sum::<u32>() - coredns_pods)
+    }
+
+    /// Returns the CoreDNS endpoints, and their utilization and query loss under `lookups` lookups per second.
+    fn evaluate_load(&self, traffic: &TrafficSimulations, lookups: f64) -> (Vec<Replica>, QueryOutcome) {
+        let parameters = &self.effective_parameters();
+        let replicas = self.replicas();
+        let (mut initial_load, attempts) = (offered(lookups, parameters), parameters.client_attempts as u32);
+        initial_load.queries += traffic
+            .stated
+            .as_ref()
+            .map_or(0.0, |traffic| traffic.dns_load.queries_per_second(&self.model.parameters.coredns));
+        let outcome = serve_repeated(initial_load, &replicas, &dns_settings(parameters), attempts);
+        (replicas, outcome.with_network_loss(self.delay_and_loss().loss))
+    }
+
+    /// Returns the delay and packet loss that faults add to a DNS query, averaged over the running replicas. A response
+    /// that arrives after the client's timeout counts as lost.
+    pub(crate) fn delay_and_loss(&self) -> PodLink {
+        if !self.faults.can_affect_pods() && self.faults.with_target(Target::ClusterDns).next().is_none() {
+            return PodLink::default();
+        }
+        let replicas =
+            self.coredns.endpoints().iter().filter(|pod| self.cluster.pods[pod.index()].endpoint_status().answers);
+        let links: Vec<PodLink> =
+            replicas.map(|pod| self.apply_faults_to_link(self.faults.pod_link(self.cluster, *pod))).collect();
+        if links.is_empty() {
+            return self.apply_faults_to_link(PodLink::default());
+        }
+        PodLink {
+            delay: links.iter().map(|link| link.delay).sum::<SimDuration>() / links.len() as u64,
+            loss: links.iter().map(|link| link.loss).sum::<f64>() / links.len() as f64,
+        }
+    }
+
+    fn apply_faults_to_link(&self, link: PodLink) -> PodLink {
+        let link = self.faults.with_target(Target::ClusterDns).fold(link, add_fault_to_link);
+        if link.delay > self.model.parameters.coredns.client_timeout {
+            PodLink::default().with_added_loss(1.0)
+        } else {
+            link
+        }
+    }
+
+    /// Returns the fraction of lookups that get an error response.
+    pub(crate) fn error_rate(&self, traffic: &TrafficSimulations) -> f64 {
+        let expired = traffic.stated.as_ref().map_or(0.0, |traffic| traffic.dns_load.expired_fraction);
+        1.0 - (1.0 - expired) * (1.0 - self.faults.error_rate(Target::ClusterDns))
+    }
+
+    /// Returns the network fault that drops DNS queries, if any.
+    fn fault_dropping_queries(&self) -> Option<&'a ActiveFault> {
+        let listed = self.coredns.endpoints();
+        let on_replicas = listed.iter().flat_map(|pod| self.faults.affecting_pod(self.cluster, *pod));
+        let mut network_fault = self.faults.with_target(Target::ClusterDns).chain(on_replicas);
+        let has_loss = || {
+            self.delay_and_loss().loss > 0.0
+                || listed.iter().any(|pod| self.faults.pod_link(self.cluster, *pod).drops_all_packets())
+        };
+        network_fault
+            .find(|fault| matches!(fault.effect, Effect::Delay(_) | Effect::PacketLoss(_) | Effect::Partition))
+            .filter(|_| has_loss())
+    }
+
+    /// Returns the current CoreDNS utilization and query loss.
+    pub(crate) fn current_query_outcome(&self, traffic: &TrafficSimulations) -> QueryOutcome {
+        let Some(clients) = self.client_count() else {
+            return QueryOutcome::default().with_network_loss(self.delay_and_loss().loss);
+        };
+        let lookups = f64::from(clients) * self.model.parameters.coredns.names_per_second;
+        self.evaluate_load(traffic, lookups.max(1.0)).1
+    }
+
+    /// Checks whether a pod is unable to resolve names outside the cluster. If so, returns an explanation and the
+    /// timeline event that caused the failure. Partial query loss does not count, because the pod's retries overcome
+    /// it.
+    pub(crate) fn external_lookup_failure(
+        &self,
+        traffic: &TrafficSimulations,
+        uses_cluster_dns: bool,
+    ) -> Option<(&'static str, Cause)> {
+        /// If at least this fraction of lookups fail, retries are assumed not to help.
+        const TOTAL_FAILURE_THRESHOLD: f64 = 0.99;
+        if let Some(fault) = self.faults.find(Target::UpstreamDns, Effect::Stop) {
+            return Some(("DNS queries for names outside the cluster fail", fault.cause));
+        }
+        if !uses_cluster_dns
+            || self.current_query_outcome(traffic).lost_upstream().max(self.faults.error_rate(Target::ClusterDns))
+                < TOTAL_FAILURE_THRESHOLD
+        {
+            return None;
+        }
+        Some(match self.faults.with_target(Target::ClusterDns).next().or_else(|| self.fault_dropping_queries()) {
+            Some(fault) => ("its dnsPolicy is ClusterFirst, and cluster DNS fails", fault.cause),
+            None => {
+                let cause = self.coredns.deployment().and_then(|id| self.cluster.deployments[id.index()].story);
+                ("its dnsPolicy is ClusterFirst, and no CoreDNS pod answers", cause)
+            }
+        })
     }
 }

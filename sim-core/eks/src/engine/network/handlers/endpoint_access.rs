@@ -30,14 +30,14 @@ impl World {
     /// Starts an update of the endpoint's access mode.
     pub(crate) fn update_endpoint_access(&mut self, now: SimTime, target: &EndpointAccess, calendar: &mut Calendar) {
         let before = self.vpc.network().access.clone();
-        if self.reject_update_if_blocked(
+        if self.control_plane_updates().reject_if_blocked(
             now,
             (!before.differs(target)).then_some("the endpoint already has this access configuration"),
         ) {
             return;
         }
         let text = format!("endpoint access update from {before} to {target} begins");
-        let cause = self.record_control_plane_update_start(now, text);
+        let cause = self.control_plane_updates().record_start(now, text);
         let duration =
             self.api.fleet.draw_update_duration(&self.model.parameters, self.key, RollingUpdateReason::Access);
         let fraction = self.key.draw(DNS_SWITCH_TIME_STREAM, u64::from(self.api.fleet.rolls()), 0).uniform();

@@ -7,10 +7,11 @@
 //!
 //! The failover to another zone is an assumption. AWS does not document it.
 
-use crate::engine::clients::connections::ConnectionState;
+use crate::engine::clients::connections::{ConnectionState, Connections};
 use crate::engine::event::steps::{ConnectionStep, NatStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::network::api_endpoint_dns::AddressOwner;
+use crate::engine::network::vpc::Vpc;
 use crate::engine::world::World;
 use crate::ids::NodeId;
 use crate::plan::ZoneId;
@@ -21,22 +22,6 @@ const EXPANSION_TIME_STREAM: StreamId = StreamId::new("nat/expansion");
 const REROUTE_TIME_STREAM: StreamId = StreamId::new("nat/reroute");
 
 impl World {
-    /// Activates a regional NAT gateway in every zone that has nodes or EKS network interfaces at the start of the run.
-    pub(crate) fn activate_regional_nat_gateway(&mut self) {
-        if !self.model.cluster.network.regional_nat {
-            return;
-        }
-        let node_zones = (0..self.cluster.node_count()).map(|node| self.cluster.zone_of(NodeId(node)));
-        let interface_zones = self
-            .network
-            .interfaces
-            .all()
-            .filter(|(_, interface)| interface.exists)
-            .map(|(_, interface)| interface.zone);
-        let zones: Vec<ZoneId> = node_zones.chain(interface_zones).collect();
-        self.vpc.initialize_regional_nat(&zones);
-    }
-
     /// Starts to expand a regional NAT gateway to the zone of a new instance. Does nothing if the gateway already
     /// covers that zone.
     pub(crate) fn expand_regional_nat(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
@@ -96,23 +81,10 @@ impl World {
         );
         let cause = self.record_vpc_change(now, None, EventKind::NatReroutes, u64::from(nat), text);
         if was_down {
-            self.reset_nat_connections(now, zone, calendar);
+            reset_nat_connections(&self.vpc, &self.connections, now, zone, calendar);
         }
         self.mark_connections_on_failed_paths(now, cause, calendar);
         self.resume_hanging_dials(now, calendar);
-    }
-
-    /// Resets a zone's connections to the public API endpoint after a NAT gateway failover. The new gateway has no NAT
-    /// state for those connections.
-    fn reset_nat_connections(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
-        for slot in 0..self.connections.slots() {
-            let connection = self.connections.at(slot);
-            let ConnectionState::Open { through, .. } = connection.state else { continue };
-            let is_public = matches!(through.of(), AddressOwner::Balancer(_));
-            if is_public && self.vpc.zone_of(connection.origin.site) == Some(zone) {
-                calendar.schedule(now, Event::Connection(self.connections.handle_of(slot), ConnectionStep::Reset));
-            }
-        }
     }
 
     /// Updates the cross-zone data transfer billing of a zone's instances after their NAT route has changed.
@@ -121,6 +93,19 @@ impl World {
             if self.cluster.zone_of(node) == zone {
                 self.update_instance_nat_billing(now, node);
             }
+        }
+    }
+}
+
+/// Resets a zone's connections to the public API endpoint after a NAT gateway failover. The new gateway has no NAT
+/// state for those connections.
+fn reset_nat_connections(vpc: &Vpc, connections: &Connections, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
+    for slot in 0..connections.slots() {
+        let connection = connections.at(slot);
+        let ConnectionState::Open { through, .. } = connection.state else { continue };
+        let is_public = matches!(through.of(), AddressOwner::Balancer(_));
+        if is_public && vpc.zone_of(connection.origin.site) == Some(zone) {
+            calendar.schedule(now, Event::Connection(connections.handle_of(slot), ConnectionStep::Reset));
         }
     }
 }

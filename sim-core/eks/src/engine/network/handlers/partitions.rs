@@ -13,12 +13,12 @@
 use crate::cause::Cause;
 use crate::engine::api_server::requests::ClientPhase;
 use crate::engine::clients::connections::{ConnectionOwner, ConnectionState};
+use crate::engine::clients::start_read_idle_timer;
 use crate::engine::event::steps::ConnectionStep;
 use crate::engine::event::{Calendar, Event};
-use crate::engine::network::zones::NetworkLink;
 use crate::engine::world::World;
 use crate::plan::ZoneId;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::SimTime;
 
 impl World {
     /// Partitions a zone from the other zones, and also from the internet if `includes_internet` is set.
@@ -30,25 +30,17 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        for link in self.links_cut_by_partition(zone, includes_internet) {
+        for link in self.zones.links_cut_by_partition(zone, includes_internet) {
             self.zones.cut(link);
         }
         self.on_zone_connectivity_changed(now);
         if includes_internet && self.api.nlb.has_node(zone) {
-            self.on_nlb_node_down(now, zone, calendar);
+            self.nlb_handler().on_node_down(now, zone, calendar);
         }
         self.mark_connections_on_failed_paths(now, cause, calendar);
         self.sync_api_server_enis(now, cause, calendar);
         self.etcd_links().on_partition(now, calendar);
         self.update_etcd_connectivity(now, cause, calendar);
-    }
-
-    fn links_cut_by_partition(&self, zone: ZoneId, includes_internet: bool) -> Vec<NetworkLink> {
-        let mut links = self.zones.links_from(zone);
-        if includes_internet {
-            links.push(NetworkLink::Internet(zone));
-        }
-        links
     }
 
     /// Heals the partition of a zone.
@@ -60,12 +52,12 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        for link in self.links_cut_by_partition(zone, includes_internet) {
+        for link in self.zones.links_cut_by_partition(zone, includes_internet) {
             self.zones.heal(link);
         }
         self.on_zone_connectivity_changed(now);
         if includes_internet && self.api.nlb.has_node(zone) {
-            self.on_nlb_node_up(now, zone, calendar);
+            self.nlb_handler().on_node_up(now, zone, calendar);
         }
         for slot in 0..self.connections.slots() {
             self.resume_connection_if_path_is_up(now, slot, calendar);
@@ -90,8 +82,9 @@ impl World {
         let closes_at = connection.health_check_deadline(since, timers.read_idle, timers.ping_timeout);
         let ping = Some(closes_at - timers.ping_timeout).filter(|ping| *ping <= now);
         let sent = connection.unanswered.into_iter().chain(ping).min();
-        let resumes_at =
-            sent.map_or(now, |sent| self.zones.next_retransmission_at(sent, self.mean_connection_delay(slot), now));
+        let resumes_at = sent.map_or(now, |sent| {
+            self.zones.next_retransmission_at(sent, self.network_view().mean_connection_delay(connection), now)
+        });
         let is_known = self.connections.is_known(slot, self.network_view().remote_restart_counts(through, server));
         if resumes_at >= closes_at {
             return;
@@ -107,16 +100,6 @@ impl World {
         }
     }
 
-    fn mean_connection_delay(&self, slot: u32) -> SimDuration {
-        let connection = self.connections.at(slot);
-        let ConnectionState::Open { through, server, .. } = connection.state else { return SimDuration::ZERO };
-        self.network_view()
-            .path_segments(connection.origin, through, server)
-            .iter()
-            .map(|leg| self.zones.mean_of(*leg))
-            .sum()
-    }
-
     /// Resumes a hung connection once a retransmission gets through. `receives_data` is true if the client also
     /// receives data, which restarts its read idle timeout.
     pub(crate) fn resume_connection(&mut self, now: SimTime, slot: u32, receives_data: bool, calendar: &mut Calendar) {
@@ -126,9 +109,9 @@ impl World {
             return; // The path has been partitioned again.
         }
         let (owner, origin) = (connection.owner, connection.origin);
-        let retransmit_at = connection
-            .unheard
-            .map(|since| self.zones.next_retransmission_at(since, self.mean_connection_delay(slot), now));
+        let retransmit_at = connection.unheard.map(|since| {
+            self.zones.next_retransmission_at(since, self.network_view().mean_connection_delay(connection), now)
+        });
         let handle = self.connections.transition(slot, ConnectionState::Open { through, server, silent: None });
         let connection = self.connections.at_mut(slot);
         (connection.cause, connection.unanswered, connection.unheard) = (None, None, None);
@@ -136,7 +119,7 @@ impl World {
             connection.last_read = now;
         }
         let last_read = connection.last_read;
-        self.start_read_idle_timer(last_read, handle, calendar);
+        start_read_idle_timer(&self.model, last_read, handle, calendar);
         for request in self.requests.indices_on_connection(&self.connections, slot) {
             match self.requests.at(request).passage {
                 ClientPhase::Waits => self.send_request_on_connection(now, request, calendar),

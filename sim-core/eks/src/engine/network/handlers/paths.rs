@@ -1,11 +1,10 @@
-//! Creates the read-only [`NetworkView`] of the simulation, and lists all network paths of the cluster.
+//! Creates the read-only views [`NetworkView`] and [`NodeNetwork`], and lists all network paths of the cluster.
 
 use crate::engine::network::needed_flows::needed_flows;
+use crate::engine::network::node_network::NodeNetwork;
 use crate::engine::network::view::NetworkView;
-use crate::engine::network::vpc::SiteId;
 use crate::engine::world::World;
-use crate::record::{Flow, Path};
-use std::collections::BTreeSet;
+use crate::record::Path;
 
 impl World {
     #[inline]
@@ -21,6 +20,11 @@ impl World {
         }
     }
 
+    #[inline]
+    pub(crate) fn node_network(&self) -> NodeNetwork<'_> {
+        NodeNetwork { model: &self.model, vpc: &self.vpc, cluster: &self.cluster, faults: &self.faults }
+    }
+
     /// Returns the current state of every network path.
     pub fn paths(&self) -> Vec<Path> {
         let (view, mut paths) = (self.network_view(), Vec::new());
@@ -31,7 +35,7 @@ impl World {
                 paths.extend(view.paths_of_nodes(site));
             }
         }
-        paths.extend(self.paths_to_webhooks());
+        paths.extend(view.paths_to_webhooks(&self.cluster));
         paths.extend(view.node_host_sets().filter_map(|site| view.paths_to_other_nodes(site)).flatten());
         paths.extend(view.paths_from_bastions());
         for flow in needed_flows(&self.model, &self.vpc) {
@@ -41,21 +45,6 @@ impl World {
             {
                 paths.push(path);
             }
-        }
-        paths
-    }
-
-    /// Returns the paths from the API servers to the nodes that run admission webhook pods.
-    fn paths_to_webhooks(&self) -> Vec<Path> {
-        let mut paths = Vec::new();
-        for (index, webhook) in self.model.webhooks.iter().enumerate() {
-            let nodes = self.api.webhooks.pods(index).iter().filter_map(|pod| self.cluster.pods[pod.index()].node);
-            let sites: BTreeSet<SiteId> = nodes.map(|node| self.network_origin_of(node).site).collect();
-            let label = format!("webhook {}", webhook.name);
-            let path_to = |site| {
-                self.network_view().path_between_hosts(Flow::Webhook, SiteId::CONTROL_PLANE, site, webhook.port, &label)
-            };
-            paths.extend(sites.into_iter().map(path_to));
         }
         paths
     }

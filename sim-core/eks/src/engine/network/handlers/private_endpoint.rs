@@ -14,73 +14,25 @@
 //! endpoint changes after the watch delay, even on a node that cannot reach the API.
 
 use crate::cause::Cause;
-use crate::control_plane_placement::CONTROL_PLANE_ZONES;
 use crate::engine::api_server::server::ApiServer;
 use crate::engine::event::steps::InterfaceStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::network::api_endpoint_dns::Address;
-use crate::engine::network::vpc::{DnsView, SiteId};
-use crate::engine::network::zones::{NetworkLocation, Origin};
+use crate::engine::network::view::NetworkView;
+use crate::engine::network::vpc::DnsView;
+use crate::engine::network::zones::Zones;
 use crate::engine::world::World;
-use crate::ids::{ApiServerId, NodeId};
+use crate::ids::ApiServerId;
 use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
-use crate::spec::Spec;
-use sim_kernel::{SimDuration, SimTime, StreamId};
+use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 
 const FAILURE_DETECTION_STREAM: StreamId = StreamId::new("interface/reaction");
 const DNS_UPDATE_DELAY_STREAM: StreamId = StreamId::new("interface/naming");
 const ENDPOINT_LEASE_AGE_STREAM: StreamId = StreamId::new("interface/lease");
 const ENDPOINT_PROPAGATION_STREAM: StreamId = StreamId::new("interface/endpoint");
 
-/// The free addresses that an update needs in one subnet of each zone. EKS's errors ask for this, or for 5 in every subnet
-/// (aws/containers-roadmap, issue 1693). The lower demand is assumed.
-const ZONE_ADDRESSES_FOR_UPDATE: u64 = 2;
-
 impl World {
-    /// Creates an interface for a new API server, if a control plane subnet has a free address.
-    pub(crate) fn attach_api_server_eni(&mut self, now: SimTime, server: ApiServerId, zone: ZoneId, cause: Cause) {
-        if self.network.interfaces.attach(self.vpc.network(), server, zone).is_none() {
-            self.metrics.timeline.record(
-                now,
-                Weight::Turn,
-                cause,
-                EventKind::InterfaceNoAddress,
-                u64::from(server.0),
-                || {
-                    "a new API server gets no network interface in the VPC: the cluster subnets have no \
-                     free IP addresses"
-                        .to_owned()
-                },
-            );
-        }
-    }
-
-    /// Says why the control plane's subnets have too few free addresses for an update, if they have.
-    pub(crate) fn address_shortage_for_update(&self) -> Option<String> {
-        let (network, needed) = (self.vpc.network(), &self.model.parameters.endpoint);
-        let (mut total, mut by_zone) = (0, vec![0; self.model.cluster.zones.len()]);
-        for &subnet in &network.control_plane_subnets {
-            // The simulated nodes may hold fewer addresses than the real ones.
-            let observed = self.model.objects.vpc.free_addresses.iter().find(|it| it.0 == subnet);
-            let free = u64::from(self.network.interfaces.free_in(subnet).min(observed.map_or(u32::MAX, |it| it.1)));
-            let most = &mut by_zone[network.subnets[subnet].zone.index()];
-            (total, *most) = (total + free, free.max(*most));
-        }
-        if total < needed.addresses_for_update {
-            return Some(format!(
-                "the cluster subnets have {total} free IP addresses, but {} are required",
-                needed.addresses_for_update
-            ));
-        }
-        let least = ZONE_ADDRESSES_FOR_UPDATE.min(needed.addresses_for_update);
-        let zone = network.control_plane_zones().into_iter().find(|zone| by_zone[zone.index()] < least)?;
-        Some(format!(
-            "no cluster subnet in {} has the {least} free IP addresses that are required",
-            self.model.zone_name(zone)
-        ))
-    }
-
     /// Records a VPC change in the timeline, and returns the recorded event. Connections that are blocked later cite
     /// this event as their cause.
     pub(crate) fn record_vpc_change(
@@ -128,67 +80,19 @@ impl World {
             let is_working = self.network_view().is_interface_serving(slot);
             let interface = self.network.interfaces.at(slot);
             let renews_lease =
-                interface.exists && self.renews_endpoint_lease(&self.api.servers[interface.server.index()]);
+                interface.exists && renews_endpoint_lease(&self.zones, &self.api.servers[interface.server.index()]);
             if renews_lease != interface.serves {
                 let interface = self.network.interfaces.at_mut(slot);
                 (interface.serves, interface.leases) = (renews_lease, interface.leases + 1);
-                self.schedule_endpoint_update(now, slot, renews_lease, calendar);
+                self.network_view().schedule_endpoint_update(self.key, now, slot, renews_lease, calendar);
             }
             if is_working != self.network.interfaces.at(slot).works {
                 let interface = self.network.interfaces.at_mut(slot);
                 (interface.works, interface.turns) = (is_working, interface.turns + 1);
                 interface.cause = if is_working { interface.cause } else { cause };
-                self.schedule_dns_update(now, slot, is_working, calendar);
+                self.network_view().schedule_dns_update(self.key, now, slot, is_working, calendar);
             }
         }
-    }
-
-    /// Returns whether an API server renews its lease on the endpoints of the `kubernetes` Service. A renewal is a
-    /// write to etcd (`leaseEndpointReconciler`), so it fails in a zone that is partitioned from all others.
-    fn renews_endpoint_lease(&self, server: &ApiServer) -> bool {
-        server.is_ready() && !self.zones.is_isolated(server.zone)
-    }
-
-    /// Schedules the event that adds an interface's address to the private DNS record, or removes it. The delay is
-    /// short when a server starts or stops gracefully. The delay is longer after a failure, because EKS must first
-    /// detect the failure. `slot` is the index of the interface.
-    fn schedule_dns_update(&mut self, now: SimTime, slot: usize, is_working: bool, calendar: &mut Calendar) {
-        let interface = self.network.interfaces.at(slot);
-        let is_graceful =
-            self.network_view().is_interface_reachable(slot) && self.api.servers[interface.server.index()].listens();
-        let (entity, generation) = (slot as u64, u64::from(interface.turns));
-        let endpoint = &self.model.parameters.endpoint;
-        let (distribution, stream) = match is_working || is_graceful {
-            true => (&endpoint.interface_naming, DNS_UPDATE_DELAY_STREAM),
-            false => (&endpoint.interface_reaction, FAILURE_DETECTION_STREAM),
-        };
-        let at = now + distribution.duration(&mut self.key.draw(stream, entity, generation));
-        let step = if is_working { InterfaceStep::Named } else { InterfaceStep::Unnamed };
-        calendar.schedule(at, Event::Interface(slot as u8, interface.turns, step));
-    }
-
-    /// Schedules the event that adds an interface's address to the endpoints of the `kubernetes` Service, or removes
-    /// it.
-    ///
-    /// An API server that stops gracefully removes its own address. A failed or partitioned server stays listed until
-    /// its endpoint lease expires. A running server renews the lease even if its interface has failed.
-    fn schedule_endpoint_update(&mut self, now: SimTime, slot: usize, renews_lease: bool, calendar: &mut Calendar) {
-        let interface = self.network.interfaces.at(slot);
-        let (entity, generation) = (slot as u64, u64::from(interface.leases));
-        let (parameters, endpoint) = (&self.model.parameters, &self.model.parameters.endpoint);
-        let propagation = parameters.pod.endpoint_propagation.duration(&mut self.key.draw(
-            ENDPOINT_PROPAGATION_STREAM,
-            entity,
-            generation,
-        ));
-        let since_renewal =
-            endpoint.lease_renewal.scaled(self.key.draw(ENDPOINT_LEASE_AGE_STREAM, entity, generation).uniform());
-        let lease_left = endpoint.lease_ttl.as_nanos().saturating_sub(since_renewal.as_nanos());
-        let server = &self.api.servers[interface.server.index()];
-        let is_immediate = renews_lease || server.listens() && !self.zones.is_isolated(server.zone);
-        let lease = SimDuration::from_nanos(if is_immediate { 0 } else { lease_left });
-        let step = if renews_lease { InterfaceStep::Joins } else { InterfaceStep::Leaves };
-        calendar.schedule(now + lease + propagation, Event::Interface(slot as u8, interface.leases, step));
     }
 
     /// Applies a scheduled update of the DNS record or the `kubernetes` Service. The update is skipped if the interface
@@ -202,7 +106,7 @@ impl World {
             return;
         }
         // Only a running API server that reaches etcd can remove an endpoint.
-        let has_ready_server = self.api.servers.iter().any(|server| self.renews_endpoint_lease(server));
+        let has_ready_server = self.api.servers.iter().any(|server| renews_endpoint_lease(&self.zones, server));
         let interface = self.network.interfaces.at_mut(slot);
         match step {
             InterfaceStep::Named => interface.is_named = true,
@@ -232,23 +136,60 @@ impl World {
         let kind = if added.is_empty() { EventKind::DnsPrivateWithdrawn } else { EventKind::DnsPrivateListed };
         self.metrics.timeline.record(now, Weight::Step, cause, kind, slot as u64, || format!("{text} {action}"));
     }
+}
 
-    /// Returns the network location of a node.
-    pub(crate) fn network_origin_of(&self, node: NodeId) -> Origin {
-        let state = &self.cluster.nodes[node.index()];
-        let (zones, _) = self.model.cluster.places_of(state.group.index());
-        let nth = zones.iter().position(|zone| *zone == state.zone).expect("a node is in a zone of its group");
-        let site = self.vpc.nodes(state.group.index(), nth);
-        Origin { place: NetworkLocation::Zone(state.zone), site, is_isolated: self.is_node_isolated(node) }
+impl NetworkView<'_> {
+    /// Schedules the event that adds an interface's address to the private DNS record, or removes it. The delay is
+    /// short when a server starts or stops gracefully. The delay is longer after a failure, because EKS must first
+    /// detect the failure. `slot` is the index of the interface.
+    fn schedule_dns_update(&self, key: RunKey, now: SimTime, slot: usize, is_working: bool, calendar: &mut Calendar) {
+        let interface = self.network.interfaces.at(slot);
+        let is_graceful = self.is_interface_reachable(slot) && self.api.servers[interface.server.index()].listens();
+        let (entity, generation) = (slot as u64, u64::from(interface.turns));
+        let endpoint = &self.model.parameters.endpoint;
+        let (distribution, stream) = match is_working || is_graceful {
+            true => (&endpoint.interface_naming, DNS_UPDATE_DELAY_STREAM),
+            false => (&endpoint.interface_reaction, FAILURE_DETECTION_STREAM),
+        };
+        let at = now + distribution.duration(&mut key.draw(stream, entity, generation));
+        let step = if is_working { InterfaceStep::Named } else { InterfaceStep::Unnamed };
+        calendar.schedule(at, Event::Interface(slot as u8, interface.turns, step));
     }
 
-    /// Returns the network location of the simulated client that creates pods through the API. No fault should affect
-    /// this client. The client is therefore placed in the control plane's network, in a zone that the scenario never
-    /// targets.
-    pub(crate) fn pod_submitter_origin(&self) -> Origin {
-        let is_targeted =
-            |zone: &ZoneId| Spec::of(&self.model).steps().any(|step| step.zone_of_zonal_step() == Some(*zone));
-        let zone = (0..CONTROL_PLANE_ZONES).map(ZoneId).find(|zone| !is_targeted(zone)).unwrap_or(ZoneId(0));
-        Origin::new(NetworkLocation::Zone(zone), SiteId::CONTROL_PLANE)
+    /// Schedules the event that adds an interface's address to the endpoints of the `kubernetes` Service, or removes
+    /// it.
+    ///
+    /// An API server that stops gracefully removes its own address. A failed or partitioned server stays listed until
+    /// its endpoint lease expires. A running server renews the lease even if its interface has failed.
+    fn schedule_endpoint_update(
+        &self,
+        key: RunKey,
+        now: SimTime,
+        slot: usize,
+        renews_lease: bool,
+        calendar: &mut Calendar,
+    ) {
+        let interface = self.network.interfaces.at(slot);
+        let (entity, generation) = (slot as u64, u64::from(interface.leases));
+        let (parameters, endpoint) = (&self.model.parameters, &self.model.parameters.endpoint);
+        let propagation = parameters.pod.endpoint_propagation.duration(&mut key.draw(
+            ENDPOINT_PROPAGATION_STREAM,
+            entity,
+            generation,
+        ));
+        let since_renewal =
+            endpoint.lease_renewal.scaled(key.draw(ENDPOINT_LEASE_AGE_STREAM, entity, generation).uniform());
+        let lease_left = endpoint.lease_ttl.as_nanos().saturating_sub(since_renewal.as_nanos());
+        let server = &self.api.servers[interface.server.index()];
+        let is_immediate = renews_lease || server.listens() && !self.zones.is_isolated(server.zone);
+        let lease = SimDuration::from_nanos(if is_immediate { 0 } else { lease_left });
+        let step = if renews_lease { InterfaceStep::Joins } else { InterfaceStep::Leaves };
+        calendar.schedule(now + lease + propagation, Event::Interface(slot as u8, interface.leases, step));
     }
+}
+
+/// Returns whether an API server renews its lease on the endpoints of the `kubernetes` Service. A renewal is a
+/// write to etcd (`leaseEndpointReconciler`), so it fails in a zone that is partitioned from all others.
+fn renews_endpoint_lease(zones: &Zones, server: &ApiServer) -> bool {
+    server.is_ready() && !zones.is_isolated(server.zone)
 }

@@ -6,13 +6,14 @@
 //!
 //! Reachability is checked once per metrics window, so a shorter outage may be missed.
 
-use crate::engine::metrics::api_reachability::LocationReachability;
+use crate::engine::metrics::api_clients::ClientMetrics;
+use crate::engine::metrics::api_reachability::{LocationReachability, ReachabilityMetrics};
+use crate::engine::network::view::NetworkView;
 use crate::engine::network::vpc::SiteId;
 use crate::engine::world::World;
 use crate::plan::EndpointAccess;
 use crate::record::{BlockedPath, ClientReachability, EndpointPath, NetworkRecord, NetworkSnapshot};
 use sim_kernel::SimTime;
-use std::collections::BTreeMap;
 
 impl World {
     /// Runs the first check of which hosts can reach the API endpoint. `keeps_snapshots` enables network snapshots.
@@ -27,7 +28,7 @@ impl World {
         if keeps_snapshots {
             let snapshot = self.network_view().snapshot(SimTime::ZERO, "at the start of the run");
             self.metrics.ways.snapshots = vec![snapshot];
-            self.metrics.ways.peak_blocked_locations = self.blocked_host_set_count();
+            self.metrics.ways.peak_blocked_locations = self.metrics.ways.blocked_host_set_count();
         }
     }
 
@@ -54,17 +55,13 @@ impl World {
             }
             self.record_reachability(now, index, site, is_reachable);
         }
-        let blocked_sites = self.blocked_host_set_count();
+        let blocked_sites = self.metrics.ways.blocked_host_set_count();
         if self.metrics.ways.keeps_snapshots && blocked_sites > self.metrics.ways.peak_blocked_locations {
             let snapshot = self.network_view().snapshot(now, "when the most network paths were blocked");
             self.metrics.ways.peak_blocked_locations = blocked_sites;
             self.metrics.ways.snapshots.truncate(1);
             self.metrics.ways.snapshots.push(snapshot);
         }
-    }
-
-    fn blocked_host_set_count(&self) -> usize {
-        self.metrics.ways.client_locations.iter().filter(|site| site.is_unreachable()).count()
     }
 
     fn record_reachability(&mut self, now: SimTime, index: usize, site: SiteId, is_reachable: bool) {
@@ -95,59 +92,6 @@ impl World {
         }
     }
 
-    /// Returns each external client's request statistics, and its path to the endpoint at the start and at the end of
-    /// the run.
-    pub(crate) fn external_client_records(&self) -> Vec<ClientReachability> {
-        let last = self.network_view().endpoint_path_per_client();
-        let first = if self.metrics.ways.initial_client_paths.is_empty() {
-            &last
-        } else {
-            &self.metrics.ways.initial_client_paths
-        };
-        let clients = self.model.clients.iter().zip(first).zip(&last).enumerate();
-        let to_record =
-            |(kind, ((client, first), last)): (usize, ((&crate::plan::Client, &EndpointPath), &EndpointPath))| {
-                let count = self.metrics.clients.of(kind);
-                ClientReachability {
-                    name: client.name.clone(),
-                    place: self.model.cluster.network.describe_place(&client.place),
-                    count: client.count,
-                    way_at_start: first.clone(),
-                    way_at_end: last.clone(),
-                    succeeded: count.succeeded,
-                    failed: count.failed,
-                    latency_s: count.latency_s(0.5).zip(count.latency_s(0.99)).map(|(p50, p99)| [p50, p99]),
-                    outage_s: count.outage.as_secs_f64(),
-                }
-            };
-        clients.map(to_record).collect()
-    }
-
-    /// Returns the periods in which the API endpoint was unreachable, for each affected external client and for each
-    /// affected node group in a zone.
-    pub(crate) fn blocked_paths(&self) -> Vec<BlockedPath> {
-        let sites = self.vpc.sites().skip(1).zip(&self.metrics.ways.client_locations);
-        let blocked = sites.filter(|(_, history)| !history.outages.is_empty());
-        let to_record =
-            |((site, hosts), history): ((SiteId, &crate::engine::network::vpc::Site), &LocationReachability)| {
-                BlockedPath {
-                    from: hosts.name.clone(),
-                    nodes: self.network_view().node_group_of_hosts(site),
-                    closed: history.outages.clone(),
-                    why: history.last_outage_reason.clone(),
-                }
-            };
-        blocked.map(to_record).collect()
-    }
-
-    /// Returns the zone of the failed NAT gateway for each blocked path whose cause is a NAT gateway failure. The map's
-    /// keys are indices into [`World::blocked_paths`].
-    pub(crate) fn failed_nat_zones_by_blocked_path(&self) -> BTreeMap<usize, String> {
-        let blocked =
-            self.metrics.ways.client_locations.iter().filter(|history| !history.outages.is_empty()).enumerate();
-        blocked.filter_map(|(index, history)| Some((index, self.model.zone_name(history.failed_nat_zone?)))).collect()
-    }
-
     /// Returns the network snapshots. Adds a final snapshot if the network has changed since the previous one.
     pub(crate) fn take_network_snapshots(&mut self, now: SimTime) -> Option<NetworkRecord> {
         if !self.metrics.ways.keeps_snapshots || self.metrics.ways.is_disabled {
@@ -175,5 +119,53 @@ impl NetworkSnapshot {
             && self.nat_lives == other.nat_lives
             && self.dark == other.dark
             && paths(self) == paths(other)
+    }
+}
+
+impl NetworkView<'_> {
+    /// Returns each external client's request statistics, and its path to the endpoint at the start and at the end of
+    /// the run.
+    pub(crate) fn external_client_records(
+        &self,
+        reachability: &ReachabilityMetrics,
+        client_metrics: &ClientMetrics,
+    ) -> Vec<ClientReachability> {
+        let last = self.endpoint_path_per_client();
+        let first =
+            if reachability.initial_client_paths.is_empty() { &last } else { &reachability.initial_client_paths };
+        let clients = self.model.clients.iter().zip(first).zip(&last).enumerate();
+        let to_record =
+            |(kind, ((client, first), last)): (usize, ((&crate::plan::Client, &EndpointPath), &EndpointPath))| {
+                let count = client_metrics.of(kind);
+                ClientReachability {
+                    name: client.name.clone(),
+                    place: self.model.cluster.network.describe_place(&client.place),
+                    count: client.count,
+                    way_at_start: first.clone(),
+                    way_at_end: last.clone(),
+                    succeeded: count.succeeded,
+                    failed: count.failed,
+                    latency_s: count.latency_s(0.5).zip(count.latency_s(0.99)).map(|(p50, p99)| [p50, p99]),
+                    outage_s: count.outage.as_secs_f64(),
+                }
+            };
+        clients.map(to_record).collect()
+    }
+
+    /// Returns the periods in which the API endpoint was unreachable, for each affected external client and for each
+    /// affected node group in a zone.
+    pub(crate) fn blocked_paths(&self, reachability: &ReachabilityMetrics) -> Vec<BlockedPath> {
+        let sites = self.vpc.sites().skip(1).zip(&reachability.client_locations);
+        let blocked = sites.filter(|(_, history)| !history.outages.is_empty());
+        let to_record =
+            |((site, hosts), history): ((SiteId, &crate::engine::network::vpc::Site), &LocationReachability)| {
+                BlockedPath {
+                    from: hosts.name.clone(),
+                    nodes: self.node_group_of_hosts(site),
+                    closed: history.outages.clone(),
+                    why: history.last_outage_reason.clone(),
+                }
+            };
+        blocked.map(to_record).collect()
     }
 }

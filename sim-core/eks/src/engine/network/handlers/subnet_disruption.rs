@@ -31,7 +31,6 @@
 
 use crate::cause::Cause;
 use crate::engine::event::Calendar;
-use crate::engine::network::vpc::{NetworkAcl, SubnetRef};
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::objects::SubnetDisruption;
@@ -48,11 +47,11 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let nodes = (0..self.cluster.node_count()).map(NodeId);
-        let connected: Vec<NodeId> = nodes.filter(|node| self.acl_of_node(*node).is_none()).collect();
+        let connected: Vec<NodeId> = nodes.filter(|node| self.node_network().acl_of(*node).is_none()).collect();
         self.vpc.add_acl(&self.model.cluster, step, disruption, cause);
         self.network.vpc_change_cause = cause;
         for node in connected {
-            if self.acl_of_node(node).is_some() && self.cluster.nodes[node.index()].is_running() {
+            if self.node_network().acl_of(node).is_some() && self.cluster.nodes[node.index()].is_running() {
                 self.cluster.nodes[node.index()].story = cause;
             }
         }
@@ -78,21 +77,5 @@ impl World {
             self.update_pod(now, pod, |_| {});
         }
         self.sync_network_acls_to_traffic(now);
-    }
-
-    pub(crate) fn subnet_of_node(&self, node: NodeId) -> Option<SubnetRef> {
-        self.vpc.subnet_of_hosts(self.network_origin_of(node).site)
-    }
-
-    /// Returns the network ACL with which a fault cuts off a node's subnet, if any.
-    #[inline]
-    pub(crate) fn acl_of_node(&self, node: NodeId) -> Option<&NetworkAcl> {
-        self.vpc.has_acls().then(|| self.vpc.acl_of(self.subnet_of_node(node)?)).flatten()
-    }
-
-    /// Returns whether a node's subnet is cut off and the node can still reach the API endpoint. Such a node stays
-    /// Ready, so nothing evicts its unreachable pods.
-    pub(crate) fn stays_ready_behind_acl(&self, node: NodeId) -> bool {
-        self.acl_of_node(node).is_some() && self.network_view().can_reach_endpoint(self.network_origin_of(node).site)
     }
 }

@@ -11,7 +11,7 @@ use crate::cause::Cause;
 use crate::engine::event::Calendar;
 use crate::engine::world::World;
 use crate::fault::Target;
-use crate::plan::{AwsService, Rule, ZoneId};
+use crate::plan::{AwsService, Rule};
 use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
@@ -47,7 +47,7 @@ impl World {
         calendar: &mut Calendar,
     ) {
         match *target {
-            Target::NatGateways(zone) => self.update_nat_fault_count(zone, fails),
+            Target::NatGateways(zone) => self.vpc.update_nat_fault_counts(zone, fails),
             Target::ControlPlaneInterfaces(zone) => {
                 self.update_interface_fault_count(now, zone, fails, cause, calendar)
             }
@@ -89,15 +89,6 @@ impl World {
             self.record_clients_without_api_access(now);
         }
         self.on_vpc_paths_changed(now, cause, calendar);
-    }
-
-    fn update_nat_fault_count(&mut self, zone: Option<ZoneId>, fails: bool) {
-        for nat in 0..self.vpc.network().nat_gateways.len() {
-            let gateway_zone = self.vpc.network().nat_gateways[nat].zone;
-            if zone.is_none_or(|zone| zone == gateway_zone) {
-                self.vpc.update_nat_fault_count(nat, fails);
-            }
-        }
     }
 
     /// Starts a cluster deletion by a tool such as eksctl, which must first reach the Kubernetes API to drain the

@@ -49,7 +49,7 @@ pub(crate) struct Ipam<'a> {
 }
 
 impl World {
-    fn ipam(&mut self) -> Ipam<'_> {
+    pub(crate) fn ipam(&mut self) -> Ipam<'_> {
         Ipam {
             model: &self.model,
             key: self.key,
@@ -60,66 +60,9 @@ impl World {
         }
     }
 
-    /// Starts the VPC CNI on every node that exists at the start of the run. Also starts the kubelet's sandbox retries
-    /// for each pod that has no IP address at that time.
-    pub(crate) fn start_address_pools(&mut self, calendar: &mut Calendar) {
-        for node in (0..self.cluster.node_count()).map(NodeId) {
-            if self.cluster.nodes[node.index()].has_network() && self.has_address_pool(node) {
-                let pods = self.cluster.nodes[node.index()].pods().iter().copied();
-                let waiting: Vec<PodId> = pods
-                    .filter(|pod| self.cluster.lacks_initial_address(&self.model, &self.cluster.pods[pod.index()]))
-                    .collect();
-                for pod in waiting {
-                    self.ipam().start_sandbox_retries(SimTime::ZERO, pod, node);
-                }
-                self.ipam().schedule_pool_reconcile(SimTime::ZERO, node, calendar);
-            }
-            let subnet = self.ipam().subnet_of(node);
-            self.ipam().record_subnet_usage(subnet);
-        }
-    }
-
-    fn pods_use_ipv4(&self) -> bool {
-        self.model.pods_use_vpc_ipv4()
-    }
-
-    /// Returns whether the VPC CNI keeps a pool of pod IP addresses on a node. Fargate nodes and IPv6 clusters have no
-    /// pool.
-    fn has_address_pool(&self, node: NodeId) -> bool {
-        self.pods_use_ipv4() && !self.is_micro_vm(node)
-    }
-
-    /// Allocates the primary address of a new instance.
-    pub(crate) fn allocate_node_address(&mut self, node: NodeId) {
-        let subnet = self.ipam().subnet_of(node);
-        self.network.interfaces.take(subnet, 1);
-        self.ipam().record_subnet_usage(subnet);
-    }
-
-    /// Frees all addresses of a terminated instance.
-    pub(crate) fn release_node_addresses(&mut self, node: NodeId) {
-        let (subnet, settings) = (self.ipam().subnet_of(node), self.ipam().pool_settings_of(node));
-        let pool = &mut self.network.ip_address_pools[node.index()];
-        self.network.interfaces.give_back(subnet, pool.addresses_of_subnet(&settings));
-        *pool = AddressPool::new(SimTime::ZERO);
-    }
-
-    /// Unassigns the IP addresses of all pods on a failed instance. An allocation that EC2 has already granted is still
-    /// added to the node's pool.
-    pub(crate) fn release_all_pod_addresses(&mut self, now: SimTime, node: NodeId) {
-        let settings = self.ipam().pool_settings_of(node);
-        let pool = &mut self.network.ip_address_pools[node.index()];
-        if let Some(pending) = pool.coming.take() {
-            pool.increase_pool(now, pending, &settings);
-        }
-        for pod in pool.unassign_all() {
-            self.ipam().clear_pod_waiting_for_address(pod);
-        }
-    }
-
     /// Starts the VPC CNI on a node. The CNI allocates its first addresses before the node's network becomes ready.
     pub(crate) fn start_vpc_cni(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        if !self.has_address_pool(node) {
+        if !self.ipam().has_address_pool(node) {
             return;
         }
         let settings = self.ipam().pool_settings_of(node);
@@ -129,51 +72,6 @@ impl World {
                 self.network.ip_address_pools[node.index()].increase_pool(now, granted, &settings);
             }
         }
-        self.ipam().schedule_pool_reconcile(now, node, calendar);
-    }
-
-    /// Assigns an IP address to a starting pod. Returns false if the pod needs an address and none is free.
-    pub(crate) fn assign_pod_address(
-        &mut self,
-        now: SimTime,
-        pod: PodId,
-        node: NodeId,
-        calendar: &mut Calendar,
-    ) -> bool {
-        let state = &self.cluster.pods[pod.index()];
-        if state.eni.is_some() || self.cluster.uses_host_network(state) || !self.has_address_pool(node) {
-            return true;
-        }
-        let settings = self.ipam().pool_settings_of(node);
-        let eni = self.network.ip_address_pools[node.index()].assign(now, &settings);
-        let state = &mut self.cluster.pods[pod.index()];
-        state.eni = eni;
-        match (eni.is_some(), state.lacks_address) {
-            (true, true) => {
-                self.network.ip_address_pools[node.index()].remove_waiting_pod(pod);
-                self.ipam().clear_pod_waiting_for_address(pod);
-            }
-            (false, false) => self.ipam().start_sandbox_retries(now, pod, node),
-            _ => {}
-        }
-        self.ipam().schedule_pool_reconcile(now, node, calendar);
-        eni.is_some()
-    }
-
-    /// Releases the address of a stopped or deleted pod. The address can be reused after its cooldown period.
-    pub(crate) fn release_pod_address(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
-        let state = &mut self.cluster.pods[pod.index()];
-        let is_deleted = state.object() == PodObjectState::Gone;
-        let is_stopped = matches!(state.containers(), Containers::Absent | Containers::Stopped);
-        if let Some(node) = state.node.filter(|_| is_deleted && state.lacks_address) {
-            self.network.ip_address_pools[node.index()].remove_waiting_pod(pod);
-            self.ipam().clear_pod_waiting_for_address(pod);
-        }
-        let state = &mut self.cluster.pods[pod.index()];
-        let Some(node) = state.node.filter(|_| is_deleted || is_stopped) else { return };
-        let Some(eni) = state.eni.take() else { return };
-        let settings = self.ipam().pool_settings_of(node);
-        self.network.ip_address_pools[node.index()].unassign(now, eni, &settings);
         self.ipam().schedule_pool_reconcile(now, node, calendar);
     }
 
@@ -221,7 +119,7 @@ impl World {
             PoolChange::Interface { .. } => Ec2Action::CreateInterface,
             _ => Ec2Action::AssignAddresses,
         };
-        let site = self.network_origin_of(node).site;
+        let site = self.node_network().origin_of(node).site;
         if self.network_view().first_unreachable_service(site, &[AwsService::Ec2]).is_some() {
             self.record_ec2_unreachable(now, site, subnet);
             self.ipam().back_off_ec2_calls(now, node);
@@ -272,6 +170,104 @@ impl World {
 }
 
 impl Ipam<'_> {
+    /// Starts the VPC CNI on every node that exists at the start of the run. Also starts the kubelet's sandbox retries
+    /// for each pod that has no IP address at that time.
+    pub(crate) fn start_address_pools(&mut self, calendar: &mut Calendar) {
+        for node in (0..self.cluster.node_count()).map(NodeId) {
+            if self.cluster.nodes[node.index()].has_network() && self.has_address_pool(node) {
+                let pods = self.cluster.nodes[node.index()].pods().iter().copied();
+                let waiting: Vec<PodId> = pods
+                    .filter(|pod| self.cluster.lacks_initial_address(self.model, &self.cluster.pods[pod.index()]))
+                    .collect();
+                for pod in waiting {
+                    self.start_sandbox_retries(SimTime::ZERO, pod, node);
+                }
+                self.schedule_pool_reconcile(SimTime::ZERO, node, calendar);
+            }
+            let subnet = self.subnet_of(node);
+            self.record_subnet_usage(subnet);
+        }
+    }
+
+    /// Returns whether the VPC CNI keeps a pool of pod IP addresses on a node. Fargate nodes and IPv6 clusters have no
+    /// pool.
+    fn has_address_pool(&self, node: NodeId) -> bool {
+        self.model.pods_use_vpc_ipv4() && !self.cluster.is_micro_vm(node)
+    }
+
+    /// Allocates the primary address of a new instance.
+    pub(crate) fn allocate_node_address(&mut self, node: NodeId) {
+        let subnet = self.subnet_of(node);
+        self.network.interfaces.take(subnet, 1);
+        self.record_subnet_usage(subnet);
+    }
+
+    /// Frees all addresses of a terminated instance.
+    pub(crate) fn release_node_addresses(&mut self, node: NodeId) {
+        let (subnet, settings) = (self.subnet_of(node), self.pool_settings_of(node));
+        let pool = &mut self.network.ip_address_pools[node.index()];
+        self.network.interfaces.give_back(subnet, pool.addresses_of_subnet(&settings));
+        *pool = AddressPool::new(SimTime::ZERO);
+    }
+
+    /// Unassigns the IP addresses of all pods on a failed instance. An allocation that EC2 has already granted is still
+    /// added to the node's pool.
+    pub(crate) fn release_all_pod_addresses(&mut self, now: SimTime, node: NodeId) {
+        let settings = self.pool_settings_of(node);
+        let pool = &mut self.network.ip_address_pools[node.index()];
+        if let Some(pending) = pool.coming.take() {
+            pool.increase_pool(now, pending, &settings);
+        }
+        for pod in pool.unassign_all() {
+            self.clear_pod_waiting_for_address(pod);
+        }
+    }
+
+    /// Assigns an IP address to a starting pod. Returns false if the pod needs an address and none is free.
+    pub(crate) fn assign_pod_address(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        node: NodeId,
+        calendar: &mut Calendar,
+    ) -> bool {
+        let state = &self.cluster.pods[pod.index()];
+        if state.eni.is_some() || self.cluster.uses_host_network(state) || !self.has_address_pool(node) {
+            return true;
+        }
+        let settings = self.pool_settings_of(node);
+        let eni = self.network.ip_address_pools[node.index()].assign(now, &settings);
+        let state = &mut self.cluster.pods[pod.index()];
+        state.eni = eni;
+        match (eni.is_some(), state.lacks_address) {
+            (true, true) => {
+                self.network.ip_address_pools[node.index()].remove_waiting_pod(pod);
+                self.clear_pod_waiting_for_address(pod);
+            }
+            (false, false) => self.start_sandbox_retries(now, pod, node),
+            _ => {}
+        }
+        self.schedule_pool_reconcile(now, node, calendar);
+        eni.is_some()
+    }
+
+    /// Releases the address of a stopped or deleted pod. The address can be reused after its cooldown period.
+    pub(crate) fn release_pod_address(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+        let state = &mut self.cluster.pods[pod.index()];
+        let is_deleted = state.object() == PodObjectState::Gone;
+        let is_stopped = matches!(state.containers(), Containers::Absent | Containers::Stopped);
+        if let Some(node) = state.node.filter(|_| is_deleted && state.lacks_address) {
+            self.network.ip_address_pools[node.index()].remove_waiting_pod(pod);
+            self.clear_pod_waiting_for_address(pod);
+        }
+        let state = &mut self.cluster.pods[pod.index()];
+        let Some(node) = state.node.filter(|_| is_deleted || is_stopped) else { return };
+        let Some(eni) = state.eni.take() else { return };
+        let settings = self.pool_settings_of(node);
+        self.network.ip_address_pools[node.index()].unassign(now, eni, &settings);
+        self.schedule_pool_reconcile(now, node, calendar);
+    }
+
     fn pool_settings_of(&self, node: NodeId) -> PoolSettings {
         address_pool_settings(self.model, self.cluster.nodes[node.index()].offering)
     }

@@ -13,18 +13,21 @@
 
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::Instance;
 use crate::engine::cluster::pod::Pod;
 use crate::engine::event::steps::KarpenterStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::state::ActiveFault;
+use crate::engine::metrics::Metrics;
+use crate::engine::network::state::Network;
 use crate::engine::world::World;
 use crate::fault::{Effect, Target};
 use crate::ids::{NodeId, PodId, WorkloadId};
+use crate::model::Model;
 use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
-use crate::spec::Spec;
-use sim_kernel::{SimTime, StreamId};
+use sim_kernel::{RunKey, SimTime, StreamId};
 
 const AUTOSHIFT_DELAY_STREAM: StreamId = StreamId::new("zonal-shift/noticed");
 const KARPENTER_POLL_STREAM: StreamId = StreamId::new("zonal-shift/heard");
@@ -34,7 +37,7 @@ impl World {
     pub(crate) fn start_zonal_shift(&mut self, now: SimTime, step: u32, zone: ZoneId, calendar: &mut Calendar) {
         let before = self.network.zonal_shift.away_from();
         if !self.network.zonal_shift.start_manual_shift(zone, step) {
-            return self.record_step_without_effect(
+            return self.metrics.timeline.record_step_without_effect(
                 now,
                 step,
                 "zonal shift is rejected: another shift is already active",
@@ -48,38 +51,6 @@ impl World {
         let before = self.network.zonal_shift.away_from();
         self.network.zonal_shift.end_manual_shift(step);
         self.apply_zonal_shift(now, before, None, calendar);
-    }
-
-    /// Schedules the start or end of an autoshift. AWS reacts some minutes after a zone-wide fault starts or ends.
-    pub(crate) fn schedule_autoshift(
-        &mut self,
-        now: SimTime,
-        fault: &ActiveFault,
-        is_fault_start: bool,
-        calendar: &mut Calendar,
-    ) {
-        use Effect::{ImpairZoneBoundary, Partition, PartitionFromZones, Stop};
-        let (&Target::Zone(zone), Stop | Partition | PartitionFromZones | ImpairZoneBoundary { .. }) =
-            (&fault.target, &fault.effect)
-        else {
-            return;
-        };
-        if !self.model.cluster.zonal_shift || !self.model.parameters.zonal_shift.autoshift {
-            return;
-        }
-        let step = fault.step_index;
-        let parameters = &self.model.parameters.zonal_shift;
-        let distribution = if is_fault_start { &parameters.detection } else { &parameters.recovery };
-        let delay = distribution.duration(&mut self.key.draw(
-            AUTOSHIFT_DELAY_STREAM,
-            u64::from(step),
-            u64::from(is_fault_start),
-        ));
-        match is_fault_start {
-            true => self.network.zonal_shift.add_zone_fault(zone, step),
-            false => self.network.zonal_shift.remove_zone_fault(step),
-        }
-        calendar.schedule(now + delay, Event::Autoshift(zone));
     }
 
     /// Starts an autoshift if `zone` is impaired, or ends the zone's autoshift if the zone has recovered.
@@ -154,42 +125,65 @@ impl World {
             }
         }
     }
+}
 
+impl Network {
+    /// Schedules the start or end of an autoshift. AWS reacts some minutes after a zone-wide fault starts or ends.
+    pub(crate) fn schedule_autoshift(
+        &mut self,
+        model: &Model,
+        key: RunKey,
+        now: SimTime,
+        fault: &ActiveFault,
+        is_fault_start: bool,
+        calendar: &mut Calendar,
+    ) {
+        use Effect::{ImpairZoneBoundary, Partition, PartitionFromZones, Stop};
+        let (&Target::Zone(zone), Stop | Partition | PartitionFromZones | ImpairZoneBoundary { .. }) =
+            (&fault.target, &fault.effect)
+        else {
+            return;
+        };
+        if !model.cluster.zonal_shift || !model.parameters.zonal_shift.autoshift {
+            return;
+        }
+        let step = fault.step_index;
+        let parameters = &model.parameters.zonal_shift;
+        let distribution = if is_fault_start { &parameters.detection } else { &parameters.recovery };
+        let delay =
+            distribution.duration(&mut key.draw(AUTOSHIFT_DELAY_STREAM, u64::from(step), u64::from(is_fault_start)));
+        match is_fault_start {
+            true => self.zonal_shift.add_zone_fault(zone, step),
+            false => self.zonal_shift.remove_zone_fault(step),
+        }
+        calendar.schedule(now + delay, Event::Autoshift(zone));
+    }
+}
+
+impl Metrics {
     /// Marks a workload's scale-up as finished if every desired replica is either serving, or is Ready but removed from
     /// the endpoints by a zonal shift. A scale-up cannot make the removed pods serve, so it does not wait for them.
-    pub(crate) fn finish_scale_up_during_zonal_shift(&mut self, now: SimTime, workload: WorkloadId) {
-        let Some(avoided_zone) = self.network.zonal_shift.away_from() else { return };
-        if !self.metrics.cluster().is_scaling_up(workload) {
+    pub(crate) fn finish_scale_up_during_zonal_shift(
+        &mut self,
+        network: &Network,
+        cluster: &ClusterState,
+        now: SimTime,
+        workload: WorkloadId,
+    ) {
+        let Some(avoided_zone) = network.zonal_shift.away_from() else { return };
+        if !self.cluster().is_scaling_up(workload) {
             return;
         }
         let is_shifted_away = |pod: &&Pod| {
             pod.deployment == workload
                 && pod.is_ready()
                 && !pod.endpoint_status().listed
-                && pod.node.is_some_and(|node| self.cluster.zone_of(node) == avoided_zone)
+                && pod.node.is_some_and(|node| cluster.zone_of(node) == avoided_zone)
         };
-        let shifted_away = self.cluster.pods.iter().filter(is_shifted_away).count() as u32;
-        let deployment = &self.cluster.deployments[workload.index()];
+        let shifted_away = cluster.pods.iter().filter(is_shifted_away).count() as u32;
+        let deployment = &cluster.deployments[workload.index()];
         if deployment.serving + shifted_away >= deployment.desired_replicas() {
-            self.metrics.cluster_mut().finish_scale_up(now, workload);
+            self.cluster_mut().finish_scale_up(now, workload);
         }
-    }
-
-    /// Returns whether the EndpointSlice controller omits a ready pod because of a zonal shift. The pod is omitted only
-    /// if all of its Services have ready pods in other zones.
-    pub(crate) fn is_excluded_by_zonal_shift(&self, pod: PodId) -> bool {
-        let Some(avoided_zone) = self.network.zonal_shift.away_from() else { return false };
-        let is_in_avoided_zone = |pod: &Pod| pod.node.is_some_and(|node| self.cluster.zone_of(node) == avoided_zone);
-        let target = &self.cluster.pods[pod.index()];
-        let has_ready_pod_elsewhere = |workloads: &Vec<usize>| {
-            let mut pods = self.cluster.pods.iter();
-            pods.any(|pod| workloads.contains(&pod.deployment.index()) && pod.is_ready() && !is_in_avoided_zone(pod))
-        };
-        is_in_avoided_zone(target)
-            && Spec::of(&self.model)
-                .workload(target.deployment.index())
-                .workloads_by_service()
-                .iter()
-                .all(has_ready_pod_elsewhere)
     }
 }

@@ -41,7 +41,7 @@ impl World {
             let client = owner.lease_client(&self.model, &self.cluster.pods[pod.index()]);
             let connection = self.open_initial_connection(
                 ConnectionOwner::Workload(client.caller_id()),
-                self.network_origin_of(node),
+                self.node_network().origin_of(node),
                 calendar,
             );
             let role = match pod == leader {
@@ -84,9 +84,11 @@ impl World {
         let (connection, requests) = match self.node_autoscaler.leader_candidate_of_pod(pod) {
             Some(previous) if previous.container_generation == generation => return,
             Some(previous) => (previous.connection, previous.request_count),
-            None => {
-                (self.connections.add(ConnectionOwner::Workload(client.caller_id()), self.network_origin_of(node)), 0)
-            }
+            None => (
+                self.connections
+                    .add(ConnectionOwner::Workload(client.caller_id()), self.node_network().origin_of(node)),
+                0,
+            ),
         };
         self.abandon_connection(now, connection);
         let candidate = LeaderCandidate::new(owner, client, (pod, generation), node, connection);

@@ -28,7 +28,7 @@ impl World {
     /// Starts the scheduler on a newly elected leader. It queues all unscheduled pods and forgets the pods that the
     /// previous leader had assumed.
     pub(crate) fn start_scheduler(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let Some((server, generation)) = self.leader(SCHEDULER) else { return };
+        let Some((server, generation)) = self.api.leader(SCHEDULER) else { return };
         let flush_period = self.model.parameters.scheduler.backoff_flush;
         let phase =
             LeaderTimer::SchedulerQueueFlush.first_tick_time(&self.model, self.key, now, flush_period, generation);
@@ -52,7 +52,7 @@ impl World {
         if self.cluster.pods[pod.index()].has_fargate_profile() {
             return self.on_fargate_pod_created(now, pod, calendar);
         }
-        if let Some((_, generation)) = self.leader(SCHEDULER) {
+        if let Some((_, generation)) = self.api.leader(SCHEDULER) {
             let observed_at = now + self.draw_watch_delay(WatchedObject::Pod(pod));
             calendar.schedule(observed_at, Event::UnscheduledPodObserved(pod, generation));
         }
@@ -142,7 +142,7 @@ impl World {
         change: UnschedulableReasons,
         calendar: &mut Calendar,
     ) {
-        if self.leader(SCHEDULER).is_some() {
+        if self.api.leader(SCHEDULER).is_some() {
             let flush_at = self.scheduler.queue.move_all_to_active_or_backoff(now, change);
             self.schedule_queue_flush(flush_at, calendar);
             self.schedule_next_pod(now, calendar);
@@ -150,7 +150,7 @@ impl World {
     }
 
     fn schedule_queue_flush(&self, flush_at: Option<SimTime>, calendar: &mut Calendar) {
-        if let (Some(at), Some((_, generation))) = (flush_at, self.leader(SCHEDULER)) {
+        if let (Some(at), Some((_, generation))) = (flush_at, self.api.leader(SCHEDULER)) {
             calendar.schedule(at, Event::Scheduler(generation, SchedulerTimer::Look));
         }
     }
@@ -178,7 +178,7 @@ impl World {
 
     /// Starts the next pod's cycle, unless one is in progress.
     fn schedule_next_pod(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let Some((_, generation)) = self.leader(SCHEDULER) else { return };
+        let Some((_, generation)) = self.api.leader(SCHEDULER) else { return };
         while let Some(queued) = self.scheduler.queue.pop(now) {
             let state = &self.cluster.pods[queued.pod.index()];
             if state.object() != PodObjectState::Pending || state.node.is_some() {
@@ -264,7 +264,8 @@ impl World {
     /// Forgets the assumed node of a pod whose binding failed, and retries the pod after a backoff.
     pub(crate) fn on_binding_failed(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
-        if state.object() == PodObjectState::Pending && state.node == Some(node) && self.leader(SCHEDULER).is_some() {
+        if state.object() == PodObjectState::Pending && state.node == Some(node) && self.api.leader(SCHEDULER).is_some()
+        {
             self.forget_assumed_pod(now, pod);
             let flush_at = self.scheduler.queue.back_off(
                 now,

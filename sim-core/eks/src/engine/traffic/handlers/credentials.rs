@@ -37,7 +37,7 @@ impl World {
         let (timeout, retry_delay) = (parameters.server.credentials_timeout, parameters.server.credentials_retry);
         let review = self.api.sts.review_token(parameters.authentication.sts_latency.duration(draw), timeout);
         let (delay, failure) =
-            match self.network_view().first_unreachable_service(self.network_origin_of(node).site, &[service]) {
+            match self.network_view().first_unreachable_service(self.node_network().origin_of(node).site, &[service]) {
                 Some(_) => (
                     timeout + retry_delay,
                     Some((self.network.vpc_change_cause, format!("it cannot reach {}", service.name()))),

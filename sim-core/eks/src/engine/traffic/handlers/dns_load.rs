@@ -24,7 +24,8 @@ impl World {
         dns_load.lookups_per_second =
             (total - std::mem::replace(&mut dns_load.total_lookups, total)) as f64 / period.as_secs_f64();
         let previous = std::mem::take(&mut dns_load.replicas);
-        let excess = (self.current_dns_query_outcome().utilization - 1.0) * dns_settings(coredns).capacity;
+        let excess = (self.cluster_dns().current_query_outcome(&self.traffic).utilization - 1.0)
+            * dns_settings(coredns).capacity;
         for pod in self.network.coredns.endpoints().to_vec() {
             let state = &self.cluster.pods[pod.index()];
             let Some(node) = state.node.filter(|_| state.containers() == Containers::Running) else { continue };

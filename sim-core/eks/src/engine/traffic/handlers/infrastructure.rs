@@ -38,7 +38,7 @@ impl World {
             || traffic.keeps_unknown_nodes_as_targets && host.ready() == Some(Ready::Unknown);
         let state = sim_traffic::Node {
             zone: sim_traffic::ZoneId(host.zone.0),
-            reachable: host.has_network() && !self.is_node_isolated(node),
+            reachable: host.has_network() && !self.faults.is_node_isolated(node),
             watching: host.is_running() && self.is_kube_proxy_connected(node),
             eligible: is_healthy
                 && !host.is_excluded_from_load_balancers()
@@ -78,11 +78,12 @@ impl World {
         }
         let away = self.network.zonal_shift().away_from().filter(|_| self.model.parameters.elb.zonal_shift);
         states.push(Change::ZonalShift(away.map(|zone| sim_traffic::ZoneId(zone.0))));
-        let time = self.zones.mean(ZoneId(0), ZoneId(1)) * 2 + self.dns_delay_and_loss().delay;
-        states.push(Change::Dns { loss: self.current_dns_query_outcome().lost_by_replicas, time });
-        states.push(Change::DnsErrors(self.dns_error_rate()));
+        let time = self.zones.mean(ZoneId(0), ZoneId(1)) * 2 + self.cluster_dns().delay_and_loss().delay;
+        states
+            .push(Change::Dns { loss: self.cluster_dns().current_query_outcome(&self.traffic).lost_by_replicas, time });
+        states.push(Change::DnsErrors(self.cluster_dns().error_rate(&self.traffic)));
         let (in_tree, out_of_tree) = (
-            self.leader(Component::CloudControllerManager).is_some() && !self.faults.is_lb_controller_stopped(),
+            self.api.leader(Component::CloudControllerManager).is_some() && !self.faults.is_lb_controller_stopped(),
             self.is_lb_controller_working(now, kind),
         );
         let lacks_addresses = self.traffic[kind].lacks_subnet_addresses;

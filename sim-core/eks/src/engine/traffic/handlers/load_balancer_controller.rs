@@ -90,7 +90,7 @@ impl World {
     }
 
     fn can_reach_elb_api(&self, node: NodeId) -> bool {
-        let site = self.network_origin_of(node).site;
+        let site = self.node_network().origin_of(node).site;
         self.network_view().first_unreachable_service(site, &[AwsService::Elasticloadbalancing]).is_none()
     }
 }

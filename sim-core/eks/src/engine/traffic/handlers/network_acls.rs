@@ -21,7 +21,7 @@ impl World {
             members.push((balancers, Some(self.vpc.subnet_of_load_balancers(zone))));
         }
         for node in (0..self.cluster.node_count()).map(NodeId) {
-            members.push((SubnetMember::Node(sim_traffic::NodeId(node.0)), self.subnet_of_node(node)));
+            members.push((SubnetMember::Node(sim_traffic::NodeId(node.0)), self.node_network().subnet_of(node)));
         }
         for dependency in &self.dependencies {
             for server in &dependency.traffic_servers {
@@ -45,7 +45,7 @@ impl World {
                 now,
                 kind,
                 SubnetMember::Node(sim_traffic::NodeId(node.0)),
-                self.subnet_of_node(node),
+                self.node_network().subnet_of(node),
             );
         }
     }

@@ -40,7 +40,8 @@ impl World {
         }
         // The load balancer's node in the same zone may still reach such a pod.
         let mut nodes = traffic.pods.values().filter(|pod| pod.server_index == server).map(|pod| pod.node);
-        let is_cut_off = |node| self.zones.is_isolated(self.cluster.zone_of(node)) || self.acl_of_node(node).is_some();
+        let is_cut_off =
+            |node| self.zones.is_isolated(self.cluster.zone_of(node)) || self.node_network().acl_of(node).is_some();
         nodes.any(is_cut_off).then_some(Cause::Network)
     }
 }

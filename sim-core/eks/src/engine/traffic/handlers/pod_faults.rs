@@ -16,7 +16,7 @@ impl World {
     /// Updates a pod in the traffic simulation after a fault on the pod, its node or its volume has begun or ended.
     pub(crate) fn on_serving_pod_fault_changed(&mut self, now: SimTime, pod: PodId, cause: Cause) {
         for kind in self.traffic.kinds_with(pod) {
-            let active_cause = self.faults_on_pod(pod).last().and_then(|fault| fault.cause);
+            let active_cause = self.faults.affecting_pod(&self.cluster, pod).last().and_then(|fault| fault.cause);
             let server = self.traffic[kind].pods[&pod].server_index;
             let exit_cause = &mut self.traffic[kind].last_pod_exit_causes[server];
             *exit_cause = active_cause.or(exit_cause.filter(|exit_cause| Some(*exit_cause) != cause));
@@ -30,11 +30,13 @@ impl World {
             return;
         }
         let (delay_sum, success_rate) =
-            self.faults_on_pod(pod).fold((SimDuration::ZERO, 1.0), |sum, fault| match fault.effect {
-                Effect::DegradeRequests { errors, delay, .. } => (sum.0 + delay, sum.1 * (1.0 - errors)),
-                _ => sum,
+            self.faults.affecting_pod(&self.cluster, pod).fold((SimDuration::ZERO, 1.0), |sum, fault| {
+                match fault.effect {
+                    Effect::DegradeRequests { errors, delay, .. } => (sum.0 + delay, sum.1 * (1.0 - errors)),
+                    _ => sum,
+                }
             });
-        let (link, id) = (self.pod_link_with_faults(pod), sim_traffic::PodId(pod.0));
+        let (link, id) = (self.faults.pod_link(&self.cluster, pod), sim_traffic::PodId(pod.0));
         let simulation = &mut self.traffic[kind].simulation;
         simulation.change(now, Change::PodLink { pod: id, delay: link.delay, loss: link.loss });
         simulation.change(now, Change::PodDelay(id, delay_sum));
@@ -46,8 +48,8 @@ impl World {
     pub(super) fn probe_delays(&self, now: SimTime, kind: TrafficKind) -> BTreeMap<PodId, Option<SimDuration>> {
         let affected = self.faults.can_fail_probes().then(|| &self.traffic[kind]);
         let pods = affected.into_iter().flat_map(|traffic| traffic.pods.keys().copied());
-        pods.filter(|pod| self.faults_on_pod(*pod).next().is_some())
-            .map(|pod| (pod, self.draw_probe_network_delay(now, pod)))
+        pods.filter(|pod| self.faults.affecting_pod(&self.cluster, *pod).next().is_some())
+            .map(|pod| (pod, self.faults.draw_probe_network_delay(&self.model, self.key, &self.cluster, now, pod)))
             .collect()
     }
 

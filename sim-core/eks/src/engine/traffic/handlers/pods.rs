@@ -46,7 +46,7 @@ impl World {
         let (before, endpoint) = entry.unwrap_or((Process::Gone, Endpoint::Absent));
         let process = match (object, containers) {
             (PodObjectState::Gone, _) | (_, Containers::Stopped) => Process::Gone,
-            (_, Containers::Running) if self.is_pod_blocked_on_volume(pod) => Process::Frozen,
+            (_, Containers::Running) if self.faults.is_pod_blocked_on_volume(&self.cluster, pod) => Process::Frozen,
             (_, Containers::Running) => Process::Serving,
             (_, Containers::Stopping) => before,
             (_, Containers::Started)
@@ -61,7 +61,7 @@ impl World {
         if before == Process::Gone && process != Process::Gone {
             self.add_pod_to_traffic(now, (kind, server), pod, node);
         }
-        if self.faults_on_pod(pod).next().is_some() {
+        if self.faults.affecting_pod(&self.cluster, pod).next().is_some() {
             self.sync_pod_faults_to_traffic(now, kind, pod);
         }
         let [was_up, is_up] = [before, process].map(|process| matches!(process, Process::Serving | Process::Frozen));

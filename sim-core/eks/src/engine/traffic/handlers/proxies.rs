@@ -105,7 +105,8 @@ impl World {
         let sets = self.cluster.deployments[workload.index()].replica_sets().iter();
         let pods = sets.flat_map(|set| self.cluster.replica_sets[set.index()].pods());
         let running = pods.filter(|pod| {
-            self.cluster.pods[pod.index()].containers() == Containers::Running && !self.is_pod_blocked_on_volume(**pod)
+            self.cluster.pods[pod.index()].containers() == Containers::Running
+                && !self.faults.is_pod_blocked_on_volume(&self.cluster, **pod)
         });
         running
             .filter_map(|pod| self.cluster.pods[pod.index()].node)
@@ -115,10 +116,13 @@ impl World {
 
     fn can_nodes_connect(&self, from: NodeId, to: NodeId) -> bool {
         let [from_zone, to_zone] = [from, to].map(|node| self.cluster.nodes[node.index()].zone);
-        let is_partitioned = self.is_node_isolated(from)
-            || self.is_node_isolated(to)
+        let is_partitioned = self.faults.is_node_isolated(from)
+            || self.faults.is_node_isolated(to)
             || self.vpc.has_acls()
-                && self.vpc.acl_between(self.subnet_of_node(from), self.subnet_of_node(to)).is_some();
+                && self
+                    .vpc
+                    .acl_between(self.node_network().subnet_of(from), self.node_network().subnet_of(to))
+                    .is_some();
         from == to || !is_partitioned && self.zones.passes((NetworkLocation::Zone(from_zone), to_zone))
     }
 

@@ -130,7 +130,12 @@ impl World {
         let entry = &self.traffic[kind].pods[&pod];
         match entry.ejected_by {
             Some(_) => self.overload_cause(kind, entry.server_index),
-            None => self.faults_on_pod(pod).last().and_then(|fault| fault.cause).or(self.faults.latest_cause),
+            None => self
+                .faults
+                .affecting_pod(&self.cluster, pod)
+                .last()
+                .and_then(|fault| fault.cause)
+                .or(self.faults.latest_cause),
         }
     }
 

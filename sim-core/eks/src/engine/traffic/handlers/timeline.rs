@@ -1,6 +1,7 @@
 //! Timeline events for load balancer changes and client-visible failures.
 
 use crate::cause::Cause;
+use crate::engine::dependencies::state::latest_dependency_event;
 use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
@@ -126,7 +127,7 @@ impl World {
                     matches!(failed, Failed::ZoneDark | Failed::Network | Failed::BalancerUnreachable | Failed::Dns);
                 let (cause, reason) = match model.dependency_of_server(service.index()) {
                     Some(dependency) => {
-                        let cause = self.latest_dependency_event(service.index());
+                        let cause = latest_dependency_event(&self.model, &self.dependencies, service.index());
                         (cause.or(latest_fault), dependency_failure_in_words(failed, &dependency.name))
                     }
                     None => {

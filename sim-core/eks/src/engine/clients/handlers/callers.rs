@@ -1,11 +1,62 @@
-//! The seeds of the random numbers for API requests. A request is identified by a pair `(entity, ordinal)`, which is
-//! called its key. `entity` identifies the caller, and `ordinal` is the number of requests that the caller has sent.
+//! The callers of the API: their connections, and the seeds of their requests' random numbers.
+//!
+//! A request is identified by a pair `(entity, ordinal)`, which is called its key. `entity` identifies the caller, and
+//! `ordinal` is the number of requests that the caller has sent.
 
 use crate::api_op::Caller;
+use crate::engine::api_server::state::ApiLayer;
+use crate::engine::clients::connections::{ConnectionOwner, Connections};
 use crate::engine::clients::in_cluster::rng_key_of_worker;
+use crate::engine::clients::state::Clients;
+use crate::engine::node_autoscaling::autoscaler::NodeAutoscaler;
 use crate::engine::world::World;
 
+/// Looks up the connection and the request counter of a caller, in the component that owns that caller.
+pub(crate) struct Callers<'a> {
+    api: &'a mut ApiLayer,
+    clients: &'a mut Clients,
+    node_autoscaler: &'a mut NodeAutoscaler,
+    connections: &'a mut Connections,
+}
+
 impl World {
+    #[inline]
+    pub(crate) fn callers(&mut self) -> Callers<'_> {
+        Callers {
+            api: &mut self.api,
+            clients: &mut self.clients,
+            node_autoscaler: &mut self.node_autoscaler,
+            connections: &mut self.connections,
+        }
+    }
+}
+
+impl Callers<'_> {
+    /// Returns a caller's main connection. An external client gets a new connection for each request.
+    #[inline]
+    pub(crate) fn ensure_main_connection(&mut self, caller: Caller) -> u32 {
+        match caller {
+            Caller::Kubelet(node) => self.clients.kubelets[node.index()].connection,
+            Caller::Component(component, server) => self.api.loopback_connections[component.index()][server.index()],
+            Caller::Submitter(_) | Caller::Churn(_) => self.clients.load_generator.connection,
+            Caller::Workload(worker) => match caller.as_autoscaler_lease_client() {
+                Some(client) => self.node_autoscaler.leader_candidate(client).connection,
+                None => {
+                    self.clients.in_cluster_processes[self.clients.workers[worker as usize].process as usize].connection
+                }
+            },
+            Caller::External(client) => {
+                let (origin, requests) = (
+                    self.clients.external_clients[client as usize].origin,
+                    self.clients.external_clients[client as usize].requests,
+                );
+                let slot = self.connections.add(ConnectionOwner::External(client), origin);
+                self.connections.at_mut(slot).number = requests + 1;
+                slot
+            }
+        }
+    }
+
     /// Counts a new request of the caller. Returns the key that seeds the request's random numbers: a number for the
     /// caller, and the request's sequence number.
     #[inline]
