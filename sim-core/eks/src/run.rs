@@ -29,7 +29,7 @@ use crate::engine::event::Calendar;
 use crate::engine::metrics::bottlenecks::{Resource, ResourceDemand};
 use crate::engine::metrics::costs::RunCost;
 use crate::engine::metrics::cpu::cpu_results;
-use crate::engine::metrics::handlers::workload_usage::WorkloadUsage;
+use crate::engine::metrics::handlers::workload_usage::{WorkloadUsage, collect_workload_usage};
 use crate::engine::metrics::last_available_pod::last_available_pods_by_metric;
 use crate::engine::metrics::requests::RequestMeasurements;
 use crate::engine::metrics::traffic;
@@ -332,7 +332,7 @@ impl Run {
         let network = world.take_network_snapshots(now);
         let creation = world.creation_record();
         let drain_blockers = world.drain_blockers(now);
-        world.record_blocked_daemon_pods(now);
+        world.metrics.record_blocked_daemon_pods(&world.model, &world.cluster, now);
         let events = world.metrics.timeline.details(&world.model);
         let (timeline, dropped_event_count) = std::mem::take(&mut world.metrics.timeline).into_facts();
         let lacked_capacity = timeline.iter().any(|event| event.is(EventKind::GroupNoCapacity));
@@ -462,7 +462,8 @@ impl Run {
     /// monitoring system would report. Workloads that neither use CPU nor receive requests are omitted.
     pub fn workload_usage(&mut self) -> BTreeMap<String, WorkloadUsage> {
         let now = self.simulation.now();
-        self.simulation.model.0.collect_workload_usage(now)
+        let world = &mut self.simulation.model.0;
+        collect_workload_usage(&world.model, &world.zones, &mut world.traffic, world.cpu.as_deref_mut(), now)
     }
 
     /// Returns a label that lists the control plane components in the zones affected by faults. The result also holds

@@ -26,6 +26,7 @@ pub(crate) mod pod;
 pub(crate) mod pod_table;
 
 use crate::cause::Cause;
+use crate::engine::cluster::node::Instance;
 use crate::engine::controllers::daemon_set::DaemonSet;
 use crate::engine::controllers::deployment::Deployment;
 use crate::engine::controllers::endpoint_slice::Service;
@@ -287,6 +288,19 @@ impl ClusterState {
         let stateful = self.stateful_sets.iter().map(|set| (set.deployment.index(), set.rollout_start_time()));
         let deployments = self.deployments.iter().map(Deployment::rollout_requested_at).enumerate();
         deployments.chain(stateful).filter_map(|(workload, start)| Some((workload, start?)))
+    }
+
+    /// Records when and why a StatefulSet pod failed or was removed. Does nothing for other pods.
+    pub(super) fn record_stateful_pod_loss(&mut self, now: SimTime, pod: PodId, cause: Cause) {
+        if let Some(set) = self.stateful_set_of(pod) {
+            set.record_pod_loss(pod, now, cause);
+        }
+    }
+
+    /// Returns whether a node has been cordoned for removal, and its instance is not terminated yet.
+    pub(super) fn is_awaiting_termination(&self, node: NodeId) -> bool {
+        let state = &self.nodes[node.index()];
+        state.is_cordoned() && state.instance() != Instance::Terminated
     }
 }
 

@@ -24,13 +24,13 @@
 //!
 //! Entry points:
 //!
-//! - `on_started_leading` and `on_stopped_leading`, from leader election;
+//! - `on_started_leading` and `Controllers::on_stopped_leading`, from leader election;
 //! - `on_cluster_write_committed` and `on_controller_or_kubelet_response`, from the API server;
 //! - `on_replica_changed` and the `on_daemon_pod_*` and `on_job_pod_*` handlers, when a pod changes;
 //! - `queue_controller_request`, `request_pod_deletion` and `request_eviction`, for components that send requests;
 //! - `scale_workload`, `start_workload_rollout`, `drain_nodes`, `add_node_taint` and the like, for scenario steps;
-//! - the `wait_for_volume_*` functions, from the scheduler and the kubelet;
-//! - the `handle_*_event` functions, for the controllers' timers;
+//! - `volume_operations` and the `wait_for_volume_*` functions, from the scheduler and the kubelet;
+//! - `controller_timers` and the `handle_*_event` functions, for the controllers' timers;
 //! - `budget_view` and `daemon_set_view`, for read-only queries.
 
 mod argo_rollout;

@@ -17,13 +17,13 @@
 //! | `health_check` | a group's unhealthy instances, and the pace of their replacement |
 //! | `capacity` | whether a launch would succeed, and why not |
 //! | `group_members` | which instances are in service, and which to remove |
-//! | `boot` | boot times by AMI and instance family |
+//! | `boot` | boot times by AMI and instance family, and the termination delay |
 //! | `group_update` | the state of a managed node group update |
 //! | `api` | throttling of the VPC CNI's calls to EC2 |
 //!
 //! Entry points: `handle_instance_event`, `reconcile_node_group`, `set_desired_size`, `request_instance`,
-//! `terminate_instance`, `stop_instance`, `on_node_registered`, `on_node_status_updated`, `start_node_group_update` and
-//! `start_spot_reclaim`.
+//! `terminate_instance`, `stop_instance`, `on_node_registered`, `on_node_status_updated`, `start_spot_reclaim`,
+//! and the handlers `group_updates`, `instance_timers` and `node_startup`.
 //!
 //! # Boot, termination and rebalancing
 //!

@@ -26,6 +26,7 @@
 //! | `memory`, `node_memory` | usage, leaks, eviction and OOM kill ranking, hangs, restart backoff |
 //! | `root_volume` | the space that images and pods take, image garbage collection, eviction ranking |
 //! | `cpu`, `cpu_demand` | CPU sharing and accounting, and a workload's CPU demand |
+//! | `timeline_events` | the timeline events of CPU shortages and taint evictions |
 //! | `handlers` | the event handlers, including disk pressure and graceful shutdown |
 //!
 //! Entry points: `start_kubelet`, `stop_kubelet`, `handle_kubelet_event` and `on_kubelet_response` for heartbeats;
@@ -56,4 +57,5 @@ pub(crate) mod registry_rate_limits;
 pub(crate) mod root_volume;
 mod startup_probes;
 pub(crate) mod state;
+mod timeline_events;
 mod view;

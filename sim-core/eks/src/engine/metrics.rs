@@ -24,7 +24,7 @@
 //! | `handlers` | measurements that read several components |
 //!
 //! Components call the collectors directly, most often `Timeline::record`. The main entry points of `handlers` are
-//! `update_pod_wait_phase`, `sample_service_pod_counts`, `count_api_failure`, `start_billing`, `reserve_pod_resources`,
+//! `update_pod_wait_phase`, `sample_service_pod_counts`, `count_api_failure`, `start_billing`, `billing`,
 //! `correct_metrics_for_unfinished_waits` and `workload_usage`.
 
 pub(crate) mod affected_zone_latency;

@@ -14,7 +14,7 @@
 //! | `zones.rs`, `regions.rs`, `pod_link_quality.rs` | latencies, power failures, partitions and packet loss |
 //! | `vpc.rs`, `vpc/`, `security_groups.rs` | routes, NAT gateways, security groups, network ACLs and endpoint access |
 //! | `view.rs`, `path_failure.rs`, `paths.rs` | reachability at one instant, and its description |
-//! | `node_network.rs` | the location, subnet and network ACL of a node |
+//! | `node_network.rs` | the location, subnet, network ACL and reachability of a node |
 //! | `interfaces.rs`, `api_endpoint_dns.rs` | the EKS network interfaces and the endpoint's DNS records |
 //! | `vpc_cni.rs`, `coredns.rs`, `zonal_shift.rs` | address pools, cluster DNS and zonal shifts |
 //! | `initial_addresses.rs` | the addresses of the nodes and pods when a run starts |

@@ -24,7 +24,8 @@
 //! Entry points:
 //!
 //! - `start_scheduler`, when a new leader is elected.
-//! - `initialize_new_pod` and `notify_scheduler`, when a pod is created.
+//! - `pod_admission` and `notify_scheduler`, when a pod is created.
+//! - `Scheduler::reserve_pod_resources` and `release_pod_resources`, when a pod takes or leaves a node.
 //! - `handle_scheduler_event`, when a scheduler timer fires.
 //! - `on_node_schedulable` and `requeue_unschedulable_pods`, when a cluster event may make pods schedulable.
 //! - `on_pod_bound` and `on_binding_failed`, when a binding request completes.

@@ -21,10 +21,11 @@
 //! | `load_history` | the values of an HPA's custom and external metrics |
 //! | `dns_load` | the query backlog and record expiry of CoreDNS replicas |
 //! | `aggregation` | whether traffic may be extrapolated from a sample of requests, or thinned |
+//! | `causes` | the timeline events that explain failed requests, failed probes and the exits of pods |
 //! | `handlers` | the event handlers, which exchange state between the cluster and the traffic simulation |
 //!
-//! Entry points: `start_traffic`, `handle_traffic_event`, `sync_pod_to_traffic`, `sync_endpoint_to_traffic`,
-//! `sync_node_to_traffic`, `sync_infrastructure_to_traffic` and `run_pre_stop_hook`.
+//! Entry points: `start_traffic`, `handle_traffic_event`, `sync_pod_to_traffic`, `sync_node_to_traffic`,
+//! `sync_infrastructure_to_traffic`, and `traffic_link` for a pod's endpoint, faults and preStop hook.
 //!
 //! # Failures and their parameters
 //!
@@ -55,6 +56,7 @@
 //! The groups `service_nlb` and `classic_lb` have the same timers as `alb`; `nlb` is the API server load balancer.
 
 mod aggregation;
+mod causes;
 mod dns_load;
 mod fail_open;
 mod handlers;

@@ -194,10 +194,10 @@ impl World {
         self.api.webhooks.initialize(&self.model, &self.cluster);
         self.network.coredns.register_initial_endpoints(&self.cluster);
         self.start_initial_image_pulls(calendar);
-        self.schedule_daemon_set_creations(calendar);
+        self.controller_timers().schedule_daemon_set_creations(calendar);
         self.start_cluster_creation(calendar);
-        self.schedule_job_creations(calendar);
-        self.start_scheduling_gates(calendar);
+        self.controller_timers().schedule_job_creations(calendar);
+        self.pod_admission().start_scheduling_gates(calendar);
         self.start_memory_tracking(calendar);
         self.start_disk_tracking(calendar);
         self.start_snapshot_crash_loops(calendar);
@@ -406,7 +406,7 @@ impl World {
             Event::PortClosed(pod, generation) => {
                 self.metrics.on_port_closed(&self.cluster, &self.zones, now, pod, generation)
             }
-            Event::SidecarExit(pod, generation) => self.on_sidecar_exit(now, pod, generation),
+            Event::SidecarExit(pod, generation) => self.traffic_link().on_sidecar_exit(now, pod, generation),
             Event::Traffic(step) => self.handle_traffic_event(now, step, calendar),
             Event::StoreFailoverEnds => self.sync_outages_to_traffic(now, calendar),
             Event::DependencyTimer(index) => self.advance_dependency(now, index as usize, calendar),

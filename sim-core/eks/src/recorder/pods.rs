@@ -204,16 +204,19 @@ impl SchedulerMessages {
         let key = (pod.deployment, volume_zone);
         let index = match self.latest_by_workload_and_zone.get(&key).copied() {
             Some((at, index)) if at == now => return index,
-            known => match (world.latest_scheduling_failure_message(now, id), known) {
-                (Some(text), _) => self.intern(text),
-                // The engine has no current message for this pod: it stores only one message per workload, and none for
-                // DaemonSets. Computing a message runs the scheduler's filters on every node, which is slow. Reuse the
-                // previous message instead.
-                (None, Some((_, index))) => index,
-                (None, None) => {
-                    self.intern(&world.scheduler.cache().failed_scheduling_message(PodKey::of(pod), volume_zone))
+            known => {
+                let latest = world.metrics.latest_scheduling_failure_message(&world.model, &world.cluster, now, id);
+                match (latest, known) {
+                    (Some(text), _) => self.intern(text),
+                    // The engine has no current message for this pod: it stores only one message per workload, and none
+                    // for DaemonSets. Computing a message runs the scheduler's filters on every node, which is slow.
+                    // Reuse the previous message instead.
+                    (None, Some((_, index))) => index,
+                    (None, None) => {
+                        self.intern(&world.scheduler.cache().failed_scheduling_message(PodKey::of(pod), volume_zone))
+                    }
                 }
-            },
+            }
         };
         self.latest_by_workload_and_zone.insert(key, (now, index));
         index

@@ -152,6 +152,24 @@ impl ControlPlaneHealth<'_> {
         self.api.server_ids().any(is_serving)
             && if self.etcd.uses_journal_backend() { members_up > 0 } else { 2 * members_up > members }
     }
+
+    /// Returns whether an API server receives the writes that etcd commits. While etcd has no leader, nothing is
+    /// committed. The server then misses no writes, so the result is true.
+    pub(crate) fn is_receiving_etcd_commits(&self, server: ApiServerId) -> bool {
+        let zone = self.api.servers[server.index()].zone;
+        if self.etcd.uses_journal_backend() {
+            return !self.zones.partitioned_zones().contains(zone);
+        }
+        let Some(leader) = self.etcd.raft.leader().filter(|_| self.etcd.raft.vacant_since().is_none()) else {
+            return true;
+        };
+        let follows_leader = |member: MemberId| match self.etcd.raft.role(member) {
+            MemberRole::Leads => member == leader,
+            MemberRole::Follows(followed) => followed == leader && self.etcd.raft.is_linked(member, leader),
+            MemberRole::Down | MemberRole::Leaderless => false,
+        };
+        self.etcd.raft.ids().any(|member| self.zones.reaches(zone, self.etcd.zone_of(member)) && follows_leader(member))
+    }
 }
 
 /// Returns a number that identifies a pair of an NLB node and a target. It keys the random draws of their health

@@ -13,6 +13,7 @@ use crate::engine::network::vpc::{SiteId, Vpc};
 use crate::engine::network::zones::{NetworkLocation, Origin, Zones};
 use crate::engine::node_autoscaling::lease_owner::LeaseOwner;
 use crate::engine::settings::etcd_filling_clients;
+use crate::ids::NodeId;
 use crate::model::Model;
 use crate::plan::{ExternalClient, Plan, WorkloadCall, ZoneId};
 use sim_kernel::{Lane, SimDuration};
@@ -100,6 +101,11 @@ impl Clients {
             Caller::Workload(worker) => Some(model.clients.len() + self.client_of_worker(worker)),
             _ => None,
         }
+    }
+
+    /// Returns whether a node's kubelet is running. In this model, kube-proxy runs exactly when the kubelet does.
+    pub(crate) fn is_kubelet_running(&self, node: NodeId) -> bool {
+        self.kubelets.get(node.index()).is_some_and(Kubelet::is_running)
     }
 }
 

@@ -9,15 +9,13 @@ use crate::engine::cluster::WatchedObject;
 use crate::engine::cluster::pod::{Owner, Pod, PodChange, PodObjectState};
 use crate::engine::event::steps::PodStep;
 use crate::engine::event::{Calendar, Event};
-use crate::engine::metrics::last_available_pod;
-use crate::engine::metrics::recovery::AvailabilityWait;
 use crate::engine::network::pod_link_quality::PodLink;
 use crate::engine::scheduler::framework::PodKey;
 use crate::engine::scheduler::queue::UnschedulableReasons;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::plan::ZoneId;
-use crate::record::{EventKind, LastPod, Weight};
+use crate::record::{EventKind, Weight};
 use crate::spec::Spec;
 use sim_kernel::SimTime;
 
@@ -122,38 +120,14 @@ impl World {
         let (deployments, metrics) = (&self.cluster.deployments, self.metrics.cluster_mut());
         metrics.on_endpoint_changed(zone, before, after);
         if metrics.on_pod_status_changed(now, deployment, deployments, before, after, is_voluntary_disruption) {
-            self.record_workloads_recovered(now, cause);
+            self.metrics.record_workloads_recovered(now, cause);
         }
         if after.serving != before.serving {
             self.metrics.on_pod_serving_changed(&self.cluster, &self.zones, now, pod, after.serving);
         }
         if after.serving && !before.serving {
             self.metrics.finish_scale_up_during_zonal_shift(&self.network, &self.cluster, now, deployment);
-            self.save_startup_times_if_slowest(now, pod);
-        }
-    }
-
-    /// Records that all workloads have their desired replicas available again.
-    pub(crate) fn record_workloads_recovered(&mut self, now: SimTime, cause: Cause) {
-        let text = match self.metrics.cluster().replica_availability().is_some_and(|share| share < 1.0) {
-            true => "the replicas that the fault took down are available again",
-            false => "all workloads have their desired replicas available again",
-        };
-        self.metrics.timeline.record(now, Weight::Outcome, cause, EventKind::WorkloadWhole, (), || text.to_owned());
-    }
-
-    /// Saves the startup timestamps of a pod that has just started serving, if the pod completes the longest recovery
-    /// or scale-up so far.
-    fn save_startup_times_if_slowest(&mut self, now: SimTime, pod: PodId) {
-        let workload = self.cluster.pods[pod.index()].deployment.index();
-        for wait in
-            [AvailabilityWait::Recovery, AvailabilityWait::ScaleUp, AvailabilityWait::WorkloadRecovery(workload)]
-        {
-            if let Some(since) = self.metrics.cluster().start_of_longest_wait_ending_at(wait, now) {
-                let startup =
-                    last_available_pod::pod_startup_progress(&self.model, &self.cluster.pods[pod.index()], since);
-                self.metrics.set_last_pod_of_longest_wait(wait, LastPod { serves: Some(now), ..startup });
-            }
+            self.metrics.save_startup_times_if_slowest(&self.model, &self.cluster, now, pod);
         }
     }
 
@@ -204,7 +178,7 @@ impl World {
             (PodChange::Deleted, Some(node)) => self.scheduler.cache_mut().mark_terminating(key, node),
             (PodChange::Finished, Some(node)) => {
                 self.scheduler.cache_mut().mark_terminating(key, node);
-                self.release_pod_resources(now, pod, node);
+                self.scheduler.release_pod_resources(&self.cluster, &mut self.bill, now, pod, node);
                 self.continue_node_drain(now, node, calendar);
             }
             (PodChange::Gone(previous), _) => self.remove_pod_from_node(now, pod, previous, calendar),
@@ -233,7 +207,7 @@ impl World {
             self.scheduler.cache_mut().mark_terminating(key, node);
         }
         if previous != PodObjectState::Finished {
-            self.release_pod_resources(now, pod, node);
+            self.scheduler.release_pod_resources(&self.cluster, &mut self.bill, now, pod, node);
         }
         self.cluster.nodes[node.index()].remove_pod(pod);
         self.continue_node_drain(now, node, calendar);
@@ -261,7 +235,7 @@ impl World {
             PodChange::Finished => self.release_volume_of_finished_pod(now, pod, calendar),
             PodChange::Gone(_) => {
                 self.ipam().release_pod_address(now, pod, calendar);
-                self.clear_pull_progress(pod);
+                self.kubelets.clear_pull_progress(&mut self.metrics, pod);
                 self.kubelets.forget_pod(pod);
             }
             _ => {}

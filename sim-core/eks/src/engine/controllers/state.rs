@@ -2,6 +2,7 @@
 
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
+use crate::engine::api_server::state::ApiLayer;
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::Ready;
 use crate::engine::cluster::pod::{Pod, ZoneSet};
@@ -17,7 +18,8 @@ use crate::engine::controllers::pod_gc::PodGc;
 use crate::engine::controllers::quotas::Quotas;
 use crate::engine::controllers::taint_eviction::TaintEviction;
 use crate::engine::controllers::work_queue::WorkQueue;
-use crate::ids::{Controller, NodeId, PodId, WorkloadId};
+use crate::engine::settings::parameters_for_api_server;
+use crate::ids::{Component, Controller, NodeId, PodId, WorkloadId};
 use crate::model::Model;
 use crate::objects::{Rollout, UpdateStrategy};
 use crate::parameters::Parameters;
@@ -198,6 +200,21 @@ impl Controllers {
     pub(super) fn pod_available_at(&self, now: SimTime, pod: &Pod) -> Option<SimTime> {
         let since = pod.ready_since.filter(|_| pod.is_ready())?;
         Some(since + self.rollout_settings_of(pod.deployment).min_ready).filter(|at| *at > now)
+    }
+
+    /// Drops the queued requests and work queue keys of a component that has lost its leader.
+    pub(crate) fn on_stopped_leading(&mut self, model: &Model, api: &ApiLayer, component: Component) {
+        let is_affected =
+            |controller: &Controller| controller.component() == component && *controller != Controller::Drain;
+        let parameters = parameters_for_api_server(model, api.leader_instance_spec(component));
+        for controller in Controller::ALL.into_iter().filter(is_affected) {
+            let (rate, burst) = client_qps_and_burst(&parameters, controller);
+            self.clients[controller.index()].clear(rate, burst);
+            self.work_queues[controller.index()].clear();
+        }
+        if component == Component::ControllerManager {
+            self.pods_to_mark_unready.clear();
+        }
     }
 }
 

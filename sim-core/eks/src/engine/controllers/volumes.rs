@@ -137,7 +137,7 @@ impl Volume {
 
     /// Returns the volume's size in GiB, if all pods of a workload share one claim for it. Returns `None` if the volume
     /// comes from a StatefulSet's `volumeClaimTemplates`.
-    pub(super) fn shared_claim_gib(&self) -> Option<u64> {
+    pub(crate) fn shared_claim_gib(&self) -> Option<u64> {
         self.shared_claim_gib
     }
 

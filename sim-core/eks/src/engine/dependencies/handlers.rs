@@ -71,7 +71,7 @@ impl World {
             }
             self.dependencies[index].record_transition(&self.model, &mut self.metrics.timeline, now, index, transition);
         }
-        self.sync_dependency_traffic(now, index);
+        self.traffic.sync_dependency(&self.zones, now, &mut self.dependencies[index]);
         let tracked = &mut self.dependencies[index];
         if let Some(at) = tracked.state.next_change_at(now, spec).filter(|at| tracked.timer_expires_at != Some(*at)) {
             tracked.timer_expires_at = Some(at);

@@ -1,7 +1,11 @@
-//! The time from an instance's launch until its kubelet registers, by AMI family and instance family.
+//! The time from an instance's launch until its kubelet registers, by AMI family and instance family, and the
+//! extra time that some instances take to terminate.
 //!
 //! Not modelled: custom AMIs and user data scripts. Set `node_group.boot_time` to account for them.
 
+use crate::engine::cluster::ClusterState;
+use crate::ids::NodeId;
+use crate::model::Model;
 use crate::parameters::NodeGroupParameters;
 use crate::plan::AmiFamily;
 use sim_kernel::{Draw, SimDuration};
@@ -31,6 +35,12 @@ fn has_instance_store(family: &str) -> bool {
     let category = category_of(family);
     let attributes = family[category.len()..].trim_start_matches(|c: char| c.is_ascii_digit());
     matches!(category, "d" | "h" | "i" | "im" | "is") || attributes.contains('d')
+}
+
+/// Returns how much longer than `node_group.terminate_time` a node's instance takes to terminate.
+pub(crate) fn termination_delay_of(model: &Model, cluster: &ClusterState, node: NodeId) -> SimDuration {
+    let offering = model.cluster.find_offering(cluster.nodes[node.index()].offering);
+    offering.map_or(SimDuration::ZERO, |offering| model.objects.instances.termination_delay(offering))
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use crate::engine::cluster::node::Node;
 use crate::engine::ec2::auto_scaling_group::{AtRiskInstance, NodeGroup};
 use crate::engine::ec2::group_update::GroupUpdate;
 use crate::engine::metrics::timeline::Timeline;
-use crate::ids::GroupId;
+use crate::ids::{GroupId, NodeId};
 use crate::model::Model;
 use crate::plan::{Plan, ZoneId};
 use crate::record::{Balance, EventKind, Weight};
@@ -116,6 +116,11 @@ impl Ec2 {
             timeline.record(now, Weight::Turn, None, EventKind::GroupNoAmi, group, text);
         }
         is_missing
+    }
+
+    /// Returns whether a managed node group update is draining `node`.
+    pub(crate) fn is_being_drained_by_group_update(&self, node: NodeId) -> bool {
+        self.node_group_updates.iter().any(|update| update.is_draining(node))
     }
 }
 

@@ -311,7 +311,7 @@ impl World {
         let pods = fault.affected_pods(&self.cluster);
         for &pod in &pods {
             self.update_pod(now, pod, |_| {});
-            self.on_serving_pod_fault_changed(now, pod, fault.cause);
+            self.traffic_link().on_pod_fault_changed(now, pod, fault.cause);
         }
         if fault.effect.consumes_memory() {
             let hosts = pods.iter().filter_map(|pod| self.cluster.pods[pod.index()].node).collect();

@@ -1,13 +1,19 @@
 //! The memory of a node and its pods, as the eviction manager and the OOM killer see it.
 
-use super::memory::{MemoryConsumer, MemoryUsage, outruns_eviction, to_kill, used};
+use super::memory::{MemoryConsumer, MemoryUsage, PressureMonitor, outruns_eviction, to_kill, used};
 use super::view::KubeletView;
+use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Containers, Pod, PodObjectState};
+use crate::engine::faults::state::Faults;
+use crate::engine::kubelet::state::Kubelets;
 use crate::ids::{NodeId, PodId, WorkloadId};
-use sim_kernel::{SimTime, StreamId};
+use crate::model::Model;
+use sim_kernel::{RunKey, SimTime, StreamId};
 
 const FIRST_EVICTION_CHECK_OFFSET_STREAM: StreamId = StreamId::new("memory/look-phase");
 const HANG_STREAM: StreamId = StreamId::new("memory/hang");
+const LEAK_RATE_JITTER_STREAM: StreamId = StreamId::new("memory/growth");
 
 /// A mebibyte, in bytes.
 pub(super) const MIB: u64 = 1 << 20;
@@ -95,6 +101,57 @@ impl KubeletView<'_> {
             }
         };
         running.map(consumer).collect()
+    }
+}
+
+impl Kubelets {
+    /// Sets a pod's memory usage from `now` on. Does nothing unless the workload has a configured usage or a leak. Each
+    /// container leaks at a slightly different, random rate.
+    pub(super) fn set_memory_usage(
+        &mut self,
+        model: &Model,
+        key: RunKey,
+        cluster: &ClusterState,
+        now: SimTime,
+        pod: PodId,
+    ) {
+        let state = &cluster.pods[pod.index()];
+        let (workload, generation) = (state.deployment, state.generation());
+        let Some(spec) = model.deployments.get(workload.index()) else { return };
+        let leak = self.pod_memory.leak_of(workload).filter(|leak| state.revision <= leak.revision);
+        let used = spec.control.memory.used_mib;
+        if used.is_none() && leak.is_none() {
+            return;
+        }
+        let initial_usage = MemoryUsage::steady(mib_to_bytes(used.unwrap_or(spec.requests.memory_mib)));
+        let usage = self.pod_memory.usage_of(pod).unwrap_or(initial_usage);
+        let usage = leak.map_or(usage, |leak| {
+            let jitter = 2.0 * key.draw(LEAK_RATE_JITTER_STREAM, state.entity(), u64::from(generation)).uniform() - 1.0;
+            let rate_factor = 1.0 + model.parameters.eviction.growth_spread * jitter;
+            usage.with_growth(now, (leak.per_second as f64 * rate_factor) as u64, leak.most)
+        });
+        self.pod_memory.set_usage(pod, generation, usage);
+    }
+
+    /// Returns the timeline event to report as the cause of an OOM kill or of memory pressure.
+    ///
+    /// The result is the latest of three events: the cause stored on the pod, the start of the workload's memory leak,
+    /// and the start of memory stress on the node. If none exists, the result is the last change of the node's
+    /// MemoryPressure condition.
+    pub(super) fn find_memory_shortage_cause(
+        &mut self,
+        cluster: &ClusterState,
+        faults: &Faults,
+        node: NodeId,
+        pod: PodId,
+    ) -> Cause {
+        let state = &cluster.pods[pod.index()];
+        let leak = self.pod_memory.leak_of(state.deployment).and_then(|leak| leak.story);
+        state.story.max(leak).max(faults.memory_stress_cause(node)).or(self.memory_monitor(cluster, node).story)
+    }
+
+    pub(super) fn memory_monitor(&mut self, cluster: &ClusterState, node: NodeId) -> &mut PressureMonitor {
+        self.pod_memory.node(node, cluster.nodes[node.index()].generation())
     }
 }
 

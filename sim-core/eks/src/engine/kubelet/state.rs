@@ -5,6 +5,7 @@ use crate::engine::kubelet::cpu_demand::Load;
 use crate::engine::kubelet::image_store::ImageStores;
 use crate::engine::kubelet::memory::Memory;
 use crate::engine::kubelet::root_volume::RootVolumes;
+use crate::engine::metrics::Metrics;
 use crate::engine::settings::image_pull_settings;
 use crate::ids::{GroupId, NodeId, PodId, WorkloadId};
 use crate::model::Model;
@@ -89,6 +90,15 @@ impl Kubelets {
 
     pub(crate) fn set_cpu_load_cause(&mut self, workload: usize, cause: Cause) {
         self.cpu_loads[workload].story = cause;
+    }
+
+    /// Clears a pod's pull progress. Call this when the main container starts, and when the pod is restarted or
+    /// deleted.
+    pub(crate) fn clear_pull_progress(&mut self, metrics: &mut Metrics, pod: PodId) {
+        let progress = self.image_stores.forget(pod);
+        if progress.is_some_and(|progress| progress.waits_since.is_some()) {
+            metrics.images.on_wait_ended();
+        }
     }
 }
 

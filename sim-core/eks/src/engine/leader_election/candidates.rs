@@ -81,6 +81,11 @@ impl ApiLayer {
     pub(crate) fn leader_instance_spec(&self, component: Component) -> ApiServerSpec {
         self.leader(component).map_or(self.fleet.spec(), |(server, _)| self.fleet.at(server).kind)
     }
+
+    /// Returns whether a component's current leader has the given `generation`. Each new leader has a new generation.
+    pub(crate) fn is_current_leader(&self, component: Component, generation: u32) -> bool {
+        self.leader(component).is_some_and(|(_, current)| current == generation)
+    }
 }
 
 /// Returns a unique ID for a candidate. Random draws are keyed by this ID, so each candidate gets independent values.

@@ -297,7 +297,7 @@ impl World {
         self.abandon_connection(now, connection);
         self.connections.connect_loopback(&self.api, connection, server);
         if was_leader {
-            self.on_stopped_leading(component);
+            self.controllers.on_stopped_leading(&self.model, &self.api, component);
         }
     }
 }

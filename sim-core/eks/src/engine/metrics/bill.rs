@@ -3,8 +3,11 @@
 //! Quantities and times are integers, so totals have no rounding error. A total therefore does not depend on the order
 //! or the number of simultaneous changes.
 
+use crate::engine::api_server::state::ApiLayer;
+use crate::engine::settings::parameters_for_api_server;
 use crate::ids::{NodeId, OfferingId};
-use crate::plan::{Plan, ZoneId};
+use crate::model::Model;
+use crate::plan::{KubernetesVersion, Plan, Support, ZoneId};
 use sim_kernel::{SimDuration, SimTime};
 
 /// Nanoseconds per hour.
@@ -364,6 +367,20 @@ impl Bill {
         let instances = self.usage_mut(offering);
         instances.milli_cpu.take(now, milli_cpu);
         instances.memory_mib.take(now, memory_mib);
+    }
+
+    /// Updates the control plane's hourly price. The price depends on the tier, and on whether the Kubernetes version
+    /// is in extended support.
+    pub(crate) fn update_control_plane_price(&mut self, model: &Model, api: &ApiLayer, now: SimTime) {
+        let kind = api.fleet.spec();
+        let parameters = parameters_for_api_server(model, kind);
+        let version = KubernetesVersion { minor: kind.minor, ..model.cluster.version };
+        let is_extended = Support::of(version, parameters.cost.date).is_extended();
+        let control_plane = &parameters.control_plane;
+        let surcharge = if is_extended { control_plane.extended_support_usd_per_hour } else { 0.0 };
+        let support = if is_extended { "extended" } else { "standard" };
+        let description = format!("{}.{} in {support} support, tier {}", version.major, version.minor, kind.tier);
+        self.price_control_plane(now, description, control_plane.usd_per_hour + surcharge);
     }
 }
 

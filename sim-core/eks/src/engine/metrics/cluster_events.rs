@@ -1,5 +1,6 @@
 //! The methods through which other components notify and read the collectors of nodes, pods and Services.
 
+use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;
 use crate::engine::metrics::Metrics;
 use crate::engine::metrics::cluster::ClusterMetrics;
@@ -10,7 +11,7 @@ use crate::engine::metrics::service_outages::{ServiceGraphMetrics, ServiceOutage
 use crate::engine::network::zones::Zones;
 use crate::ids::{NodeId, WorkloadId};
 use crate::model::Model;
-use crate::record::LastPod;
+use crate::record::{EventKind, LastPod, Weight};
 use sim_kernel::{RunKey, SimDuration, SimTime};
 use sim_study::{Metric, Series};
 
@@ -131,5 +132,14 @@ impl Metrics {
         metrics.extend(self.pod_latency.finish_metrics());
         metrics.extend(self.node_scaling.finish_metrics(end, model.objects.reports_zero_autoscaler_waits));
         (metrics, self.cluster.finish_series(model, end))
+    }
+
+    /// Records that all workloads have their desired replicas available again.
+    pub(crate) fn record_workloads_recovered(&mut self, now: SimTime, cause: Cause) {
+        let text = match self.cluster().replica_availability().is_some_and(|share| share < 1.0) {
+            true => "the replicas that the fault took down are available again",
+            false => "all workloads have their desired replicas available again",
+        };
+        self.timeline.record(now, Weight::Outcome, cause, EventKind::WorkloadWhole, (), || text.to_owned());
     }
 }

@@ -4,6 +4,7 @@ use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::Pod;
 use crate::engine::metrics::Metrics;
 use crate::engine::metrics::recovery::AvailabilityWait;
+use crate::ids::PodId;
 use crate::model::Model;
 use crate::record::{LastPod, workload_metric_names, workloads_with_own_metrics};
 use sim_kernel::SimTime;
@@ -82,5 +83,27 @@ pub(crate) fn pod_startup_progress(model: &Model, pod: &Pod, since: SimTime) -> 
         story: pod.story.map(|event| event.index()),
         kept_by: pod.way.kept_by.map(|event| event.index()),
         ..LastPod::without_timestamps(model.workload_full_name(pod.deployment.index()), since)
+    }
+}
+
+impl Metrics {
+    /// Saves the startup timestamps of a pod that has just started serving, if the pod completes the longest recovery
+    /// or scale-up so far.
+    pub(crate) fn save_startup_times_if_slowest(
+        &mut self,
+        model: &Model,
+        cluster: &ClusterState,
+        now: SimTime,
+        pod: PodId,
+    ) {
+        let workload = cluster.pods[pod.index()].deployment.index();
+        for wait in
+            [AvailabilityWait::Recovery, AvailabilityWait::ScaleUp, AvailabilityWait::WorkloadRecovery(workload)]
+        {
+            if let Some(since) = self.cluster().start_of_longest_wait_ending_at(wait, now) {
+                let startup = pod_startup_progress(model, &cluster.pods[pod.index()], since);
+                self.set_last_pod_of_longest_wait(wait, LastPod { serves: Some(now), ..startup });
+            }
+        }
     }
 }

@@ -3,11 +3,14 @@
 //! A wait belongs to a replica and can span several pods. When a pod is deleted, the next pod that the workload creates
 //! continues the wait. In between, the replica waits without a pod.
 
-use crate::cause::TimelineEventId;
+use crate::cause::{Cause, TimelineEventId};
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Containers, PodObjectState};
 use crate::engine::metrics::Metrics;
+use crate::engine::network::zones::Zones;
+use crate::engine::scheduler::state::Scheduler;
 use crate::ids::{NodeId, PodId, WorkloadId};
+use crate::model::Model;
 use crate::objects::pod_wait_thresholds::{MIN_RECORDED_WAIT, NODE_WAIT_ATTRIBUTION_WINDOW};
 use crate::plan::{Plan, ZoneId};
 use crate::record::{PodWait, SchedulingFailure, Shortage, WaitPhase, WaitStep, WorkloadWaits};
@@ -367,6 +370,52 @@ impl Metrics {
             let waiting = waiting_pod(cluster, pod, phase);
             self.pod_wait_reasons.advance_to_startup_phase(now, &waiting);
         }
+    }
+
+    pub(crate) fn track_desired_replicas(
+        &mut self,
+        cluster: &ClusterState,
+        now: SimTime,
+        workload: WorkloadId,
+        cause: Cause,
+    ) {
+        let desired = cluster.deployments[workload.index()].desired_replicas();
+        self.pod_wait_reasons.set_desired_replicas(now, workload, desired, cause.map(TimelineEventId::index));
+    }
+
+    /// Returns the latest FailedScheduling message that applies to the unschedulable pod `id`. The message may come
+    /// from another pod with the same workload and the same volume zone.
+    pub(crate) fn latest_scheduling_failure_message(
+        &self,
+        model: &Model,
+        cluster: &ClusterState,
+        now: SimTime,
+        id: PodId,
+    ) -> Option<&str> {
+        let pod = waiting_pod(cluster, id, WaitPhase::Unschedulable);
+        let collector = Some(&self.pod_wait_reasons).filter(|collector| collector.is_tracked(pod.workload))?;
+        Some(&collector.recent_scheduling_failure(now, &pod, model.end().since_start())?.message)
+    }
+
+    /// Returns the node groups that could launch a suitable node for `pod`. Only healthy zones are considered.
+    pub(super) fn find_usable_node_groups(
+        &mut self,
+        model: &Model,
+        zones: &Zones,
+        scheduler: &Scheduler,
+        pod: &WaitingPod,
+    ) -> Vec<usize> {
+        let cached = self.pod_wait_reasons.fitting_node_groups_cache_mut(pod.workload).take();
+        let fitting = cached.unwrap_or_else(|| scheduler.node_groups_fitting_workload(model, pod.workload));
+        let is_usable = |zone: ZoneId| {
+            let is_up = zones.has_power(zone) && !zones.partitioned_zones().contains(zone);
+            is_up && pod.volume_zone.is_none_or(|volume_zone| volume_zone == zone)
+        };
+        let mut groups: Vec<usize> =
+            fitting.iter().filter(|(_, zone)| is_usable(*zone)).map(|(group, _)| *group).collect();
+        groups.dedup();
+        *self.pod_wait_reasons.fitting_node_groups_cache_mut(pod.workload) = Some(fitting);
+        groups
     }
 }
 

@@ -32,7 +32,7 @@ pub(crate) struct NetworkView<'a> {
 impl<'a> NetworkView<'a> {
     /// Returns the view of where the nodes of `cluster` are in this network.
     pub(crate) fn node_network(&self, cluster: &'a ClusterState) -> NodeNetwork<'a> {
-        NodeNetwork { model: self.model, vpc: self.vpc, cluster, faults: self.faults }
+        NodeNetwork::new(self.model, self.vpc, cluster, self.faults)
     }
 
     /// Returns the zone-to-zone segments of the path from a client through an endpoint address to an API server.

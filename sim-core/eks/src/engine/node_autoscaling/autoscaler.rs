@@ -1,9 +1,10 @@
 //! The state that both node autoscalers share: the unschedulable pods and leader election.
 
 use crate::api_op::AutoscalerLeaseClient;
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::PodObjectState;
 use crate::engine::cluster::pod_table::Pods;
-use crate::engine::node_autoscaling::election::{LeaderCandidate, Lease};
+use crate::engine::node_autoscaling::election::{LeaderCandidate, Lease, is_candidate_container_running};
 use crate::engine::node_autoscaling::lease_owner::LeaseOwner;
 use crate::ids::{PodId, WorkloadId};
 use crate::model::Model;
@@ -164,6 +165,13 @@ impl NodeAutoscaler {
             let state = &pods[pod.index()];
             state.object() == PodObjectState::Pending && state.node.is_none()
         });
+    }
+
+    /// Returns a controller's leader pod, if the pod is running and has not missed its renew deadline.
+    pub(crate) fn leader_pod(&self, cluster: &ClusterState, now: SimTime, owner: LeaseOwner) -> Option<PodId> {
+        let pod = self.lease(owner).holder()?;
+        let candidate = self.leader_candidate_of_pod(pod)?;
+        (candidate.is_leading(now) && is_candidate_container_running(cluster, candidate)).then_some(pod)
     }
 }
 

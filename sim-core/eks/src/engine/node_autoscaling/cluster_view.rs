@@ -6,6 +6,7 @@ use crate::engine::cluster::node::{Instance, Node};
 use crate::engine::cluster::pod::{Pod, PodObjectState};
 use crate::engine::ec2::state::Ec2;
 use crate::engine::node_autoscaling::autoscaler::{DisruptionRules, NodeAutoscaler};
+use crate::engine::node_autoscaling::cluster_autoscaler::node_groups::max_size;
 use crate::engine::node_autoscaling::instance_size::InstanceSize;
 use crate::engine::node_autoscaling::simulation::EquivalentPods;
 use crate::engine::scheduler::framework::{PodKey, is_tolerated};
@@ -161,5 +162,26 @@ impl<'a> ClusterView<'a> {
     /// Returns the nodes of all NodePools, except terminated ones.
     pub(super) fn node_pool_nodes(self) -> impl Iterator<Item = (NodeId, &'a Node)> {
         self.nodes().filter(move |(_, node)| node.instance() != Instance::Terminated && self.is_node_pool(node.group))
+    }
+
+    /// Returns whether a size limit may stop a node group or a Karpenter NodePool from growing. A node group is limited
+    /// if it is at its maximum size. A NodePool counts as limited if it has any limit configured.
+    pub(crate) fn has_growth_limit(self, group: usize) -> bool {
+        let id = GroupId(group as u16);
+        match self.node_pool(id) {
+            Some(pool) => {
+                let others = self
+                    .model
+                    .pool_settings(id)
+                    .map(|settings| settings.memory_limit_mib.or(settings.node_limit).or(settings.gpu_limit));
+                pool.cpu_limit.or(others.flatten()).is_some() || self.model.static_pool_size(id).is_some()
+            }
+            None => self.ec2.node_groups()[group].instance_count() >= max_size(self, group),
+        }
+    }
+
+    pub(crate) fn counts_toward_auto_scaling_group(self, node: NodeId) -> bool {
+        let state = &self.cluster.nodes[node.index()];
+        !self.cluster.is_micro_vm(node) && !state.is_cordoned() && !self.is_node_pool(state.group)
     }
 }

@@ -26,6 +26,8 @@
 
 use crate::api_op::{AutoscalerLeaseClient, Outcome};
 use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::pod::Containers;
 use crate::engine::node_autoscaling::autoscaler::Scaler;
 use crate::engine::node_autoscaling::lease_owner::LeaseOwner;
 use crate::ids::{NodeId, PodId};
@@ -183,6 +185,11 @@ impl LeaderCandidate {
             _ => now + timing.retry_period.scaled(1.0 + jitter),
         }
     }
+}
+
+pub(super) fn is_candidate_container_running(cluster: &ClusterState, candidate: LeaderCandidate) -> bool {
+    let pod = &cluster.pods[candidate.pod.index()];
+    pod.generation() == candidate.container_generation && pod.containers() == Containers::Running
 }
 
 #[cfg(test)]

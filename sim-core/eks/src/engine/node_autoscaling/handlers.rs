@@ -69,7 +69,7 @@ impl World {
         self.node_autoscaler.unschedulable.push((now, pod, false));
         self.metrics.node_scaling_mut().waiting_pods += 1;
         if Scaler::Karpenter.config(&self.model).is_some() {
-            self.trigger_provisioning(now, calendar);
+            self.karpenter.trigger_provisioning(&self.model, now, calendar);
         }
         if Scaler::ClusterAutoscaler.config(&self.model).is_some()
             && let Some(scan) = self.cluster_autoscaler.trigger_scan(&self.model, now)
@@ -81,7 +81,7 @@ impl World {
     /// Stops tracking a previously unschedulable pod after the pod has become Ready or was deleted.
     pub(crate) fn on_unschedulable_pod_resolved(&mut self, now: SimTime, pod: PodId, is_ready: bool) {
         if self.cluster.pods[pod.index()].has_fargate_profile() {
-            return self.on_fargate_pod_ready_or_deleted(now, pod, is_ready);
+            return self.fargate_queue().on_pod_ready_or_deleted(now, pod, is_ready);
         }
         let state = &mut self.cluster.pods[pod.index()];
         if self.model.autoscaler.is_none() || state.is_daemon() || !std::mem::take(&mut state.is_unschedulable) {
@@ -146,7 +146,8 @@ impl World {
             return scaler.config(&self.model).is_some()
                 && self.api.leader(Component::CloudControllerManager).is_some();
         };
-        let leader = self.leader_pod(now, scaler.into()).filter(|pod| self.pod_reaches_api_server(*pod, &|_| true));
+        let leader = self.node_autoscaler.leader_pod(&self.cluster, now, scaler.into());
+        let leader = leader.filter(|pod| self.pod_reaches_api_server(*pod, &|_| true));
         let holder = self.node_autoscaler.lease(scaler).holder().map(|pod| &self.cluster.pods[pod.index()]);
         let node = holder.and_then(|pod| pod.node);
         let cause = node.and_then(|node| self.cluster.nodes[node.index()].story).or(holder.and_then(|pod| pod.story));

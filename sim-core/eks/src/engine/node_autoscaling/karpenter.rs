@@ -23,7 +23,7 @@
 //! | `handlers` | timers, launches, drift, interruptions, status checks and termination |
 //!
 //! Entry points: `handle_karpenter_event`, `trigger_provisioning`, `drain_karpenter_node`,
-//! `terminate_karpenter_node_if_drained`, `on_karpenter_instance_terminated`, `on_instance_stopped`,
+//! `terminate_karpenter_node_if_drained`, `karpenter_removals`, `on_instance_stopped`,
 //! `on_spot_interruption_message`, `remove_startup_taints`, `schedule_ami_discovery`, `on_new_ami` and
 //! `add_initial_nodes`.
 //!

@@ -1,12 +1,15 @@
 //! The scheduler's state: its cache, its queue, the current cycle and the nominations.
 
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod_table::Pods;
-use crate::engine::scheduler::framework::{Placement, SearchResult};
+use crate::engine::faults::state::Faults;
+use crate::engine::metrics::bill::Bill;
+use crate::engine::scheduler::framework::{LargestNodes, Placement, PodKey, SearchResult};
 use crate::engine::scheduler::preemption::Candidate;
 use crate::engine::scheduler::queue::{QueueTiming, SchedulerQueue};
 use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::model::Model;
-use crate::plan::Plan;
+use crate::plan::{Plan, ZoneId};
 use crate::record::Balance;
 use sim_kernel::SimTime;
 
@@ -72,6 +75,94 @@ impl Scheduler {
         let mut balances = vec![self.cache.balance(pods)];
         balances.extend(self.queue.balances());
         balances
+    }
+
+    /// Reserves a pod's requested resources on a node, for the scheduler and the bill.
+    pub(crate) fn reserve_pod_resources(
+        &mut self,
+        cluster: &ClusterState,
+        bill: &mut Bill,
+        now: SimTime,
+        pod: PodId,
+        node: NodeId,
+    ) {
+        let pod = PodKey::of(&cluster.pods[pod.index()]);
+        self.cache_mut().bind(pod, node);
+        if !cluster.is_micro_vm(node) {
+            let (milli_cpu, memory_mib) = self.cpu_and_memory_requests(pod.workload);
+            bill.add_pod_requests(now, node, milli_cpu, memory_mib);
+        }
+    }
+
+    /// Releases a pod's requested resources on a node.
+    pub(crate) fn release_pod_resources(
+        &mut self,
+        cluster: &ClusterState,
+        bill: &mut Bill,
+        now: SimTime,
+        pod: PodId,
+        node: NodeId,
+    ) {
+        let pod = PodKey::of(&cluster.pods[pod.index()]);
+        self.cache_mut().remove_terminating_pod(pod, node);
+        if !cluster.is_micro_vm(node) {
+            let (milli_cpu, memory_mib) = self.cpu_and_memory_requests(pod.workload);
+            bill.remove_pod_requests(now, node, milli_cpu, memory_mib);
+        }
+    }
+
+    /// Releases the resources of an assumed pod that is not bound (`ForgetPod`).
+    pub(crate) fn forget_assumed_pod(&mut self, cluster: &mut ClusterState, bill: &mut Bill, now: SimTime, pod: PodId) {
+        let state = &mut cluster.pods[pod.index()];
+        if let Some(node) = state.node.take() {
+            self.cache.mark_terminating(PodKey::of(state), node);
+            self.release_pod_resources(cluster, bill, now, pod, node);
+        }
+    }
+
+    pub(crate) fn cpu_and_memory_requests(&self, workload: WorkloadId) -> (u64, u64) {
+        let [milli_cpu, memory_mib, ..] = self.cache().requests_of(workload);
+        (milli_cpu.unsigned_abs(), memory_mib.unsigned_abs())
+    }
+
+    pub(crate) fn node_groups_fitting_workload(&self, model: &Model, workload: WorkloadId) -> Vec<(usize, ZoneId)> {
+        let (cluster, placement) = (&model.cluster, self.cache());
+        let (largest, mut fitting) = (LargestNodes::of(model, placement), Vec::new());
+        for (index, group) in cluster.node_groups.iter().enumerate() {
+            for &zone in &group.zones {
+                let fits = placement
+                    .fits_any_empty_node(workload, largest.by_group[index].iter().filter(|it| it.zone == zone));
+                fitting.extend(fits.then_some((index, zone)));
+            }
+        }
+        fitting
+    }
+
+    /// Sets the priority of the pods that a workload creates from now on.
+    pub(crate) fn set_workload_priority(
+        &mut self,
+        faults: &mut Faults,
+        now: SimTime,
+        workload: WorkloadId,
+        priority: i32,
+    ) {
+        faults.priority_changes.push((now, workload, priority));
+        self.lowest_pod_priority = self.lowest_pod_priority.min(priority);
+    }
+
+    /// Adds a pod to the active queue, unless it is gated.
+    pub(super) fn enqueue(&mut self, model: &Model, cluster: &ClusterState, faults: &Faults, now: SimTime, pod: PodId) {
+        match cluster.pods[pod.index()].is_gated {
+            true => self.queue.gate(pod, true),
+            false => self.queue.push(now, pod, faults.pod_priority(model, &cluster.pods[pod.index()])),
+        }
+    }
+
+    /// Removes a pod from the queue's gated pods.
+    pub(super) fn forget_gated_pod(&mut self, cluster: &ClusterState, pod: PodId) {
+        if cluster.pods[pod.index()].is_gated {
+            self.queue.gate(pod, false);
+        }
     }
 }
 

@@ -21,11 +21,14 @@ mod proxies;
 mod readiness_and_probes;
 mod timeline;
 
+use crate::engine::cluster::ClusterState;
 use crate::engine::event::steps::TrafficStep;
 use crate::engine::event::{Calendar, Event};
+use crate::engine::faults::state::Faults;
+use crate::engine::metrics::timeline::Timeline;
 use crate::engine::node_autoscaling::lease_owner::LeaseOwner;
 use crate::engine::traffic::aggregation;
-use crate::engine::traffic::simulations::TrafficKind;
+use crate::engine::traffic::simulations::{TrafficKind, TrafficSimulations};
 use crate::engine::traffic::state::TrafficState;
 use crate::engine::world::World;
 use crate::ids::PodId;
@@ -34,13 +37,36 @@ use crate::objects::SyntheticTraffic;
 use crate::plan::ZoneId;
 use crate::record::EventKind;
 use crate::spec::Spec;
-use sim_kernel::{SimTime, StreamId};
+use sim_kernel::{RunKey, SimTime, StreamId};
 use sim_traffic::{Change, Traffic};
 use std::sync::Arc;
 
 const SYNC_PHASE_STREAM: StreamId = StreamId::new("traffic/sync-phase");
 
+/// The handler that reports changes of pods to the traffic simulations, and records what happens to their pods and
+/// load balancers on the timeline.
+pub(crate) struct TrafficLink<'a> {
+    model: &'a Model,
+    key: RunKey,
+    cluster: &'a ClusterState,
+    faults: &'a Faults,
+    traffic: &'a mut TrafficSimulations,
+    timeline: &'a mut Timeline,
+}
+
 impl World {
+    #[inline]
+    pub(crate) fn traffic_link(&mut self) -> TrafficLink<'_> {
+        TrafficLink {
+            model: &self.model,
+            key: self.key,
+            cluster: &self.cluster,
+            faults: &self.faults,
+            traffic: &mut self.traffic,
+            timeline: &mut self.metrics.timeline,
+        }
+    }
+
     /// Starts the traffic in its steady state, with all running pods as endpoints and healthy targets.
     pub(crate) fn start_traffic(&mut self, calendar: &mut Calendar) {
         let now = SimTime::ZERO;
@@ -83,9 +109,9 @@ impl World {
         }
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             self.sync_pod_to_traffic(now, pod);
-            self.sync_endpoint_to_traffic(now, pod);
+            self.traffic_link().sync_endpoint(now, pod);
         }
-        self.add_dependencies_to_traffic(now);
+        self.traffic.add_dependencies(&self.model, &self.zones, &mut self.dependencies, now);
         for kind in self.traffic.kinds() {
             self.traffic[kind].simulation.change(now, Change::Settled);
             self.traffic[kind].simulation.take_moments(now);
@@ -111,7 +137,7 @@ impl World {
                 let first = self.traffic.kinds().next().expect("the model has traffic");
                 calendar.schedule(self.traffic[first].next_sync_at, Event::Traffic(TrafficStep::Sync));
             }
-            TrafficStep::Sigterm(pod, generation) => self.on_serving_pod_sigterm(now, pod, generation),
+            TrafficStep::Sigterm(pod, generation) => self.traffic_link().on_sigterm(now, pod, generation),
         }
     }
 
@@ -140,7 +166,7 @@ impl World {
         for pod in self.traffic[kind].advance_warm_ups(now) {
             let (server, cause) = (self.traffic[kind].pods[&pod].server_index, self.cluster.pods[pod.index()].story);
             let action = "gets its first request, and is slow until it has warmed up";
-            self.record_serving_pod_event(now, (kind, server), cause, EventKind::TrafficWarmsUp, action);
+            self.traffic_link().record_pod_event(now, (kind, server), cause, EventKind::TrafficWarmsUp, action);
         }
         if is_stated {
             self.traffic[kind].sample_loads(now, &self.cluster);

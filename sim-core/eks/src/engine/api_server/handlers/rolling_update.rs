@@ -266,7 +266,7 @@ impl World {
         if update.reason != RollingUpdateReason::Access {
             self.metrics.cluster_mut().on_control_plane_updated(elapsed);
         }
-        self.update_control_plane_price(now);
+        self.bill.update_control_plane_price(&self.model, &self.api, now);
         if !self.etcd.uses_journal_backend() {
             let parameters = parameters_for_api_server(&self.model, self.api.fleet.spec());
             self.etcd.database.set_quota((parameters.etcd.quota_gb * BYTES_PER_GB) as u64);
@@ -284,7 +284,7 @@ impl World {
             move || format!("{summary} after {}", format_elapsed(elapsed)),
         );
         if update.reason == RollingUpdateReason::Upgrade {
-            self.schedule_ami_discovery(now, cause, calendar);
+            self.karpenter.schedule_ami_discovery(&self.model, self.key, &self.api, now, cause, calendar);
         }
         let skew = self.api.fleet.kubelet_version_skew(&self.ec2);
         if update.reason == RollingUpdateReason::Upgrade && skew > 0 {

@@ -62,7 +62,7 @@ impl World {
         let pod = PodId(self.cluster.pods.len() as u32);
         let workload = WorkloadId(trace.first_shape + trace_row.shape);
         self.cluster.pods.push(Pod::bare(workload, row, now, cause));
-        self.initialize_new_pod(now, pod, calendar);
+        self.pod_admission().initialize_new_pod(now, pod, calendar);
         self.metrics.cluster_mut().on_pod_created(now);
         self.notify_scheduler(now, pod, calendar);
     }
@@ -71,7 +71,7 @@ impl World {
     pub(crate) fn schedule_pod_completion(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         if state.owner() == PodOwner::Job {
-            return self.on_job_pod_running(now, pod, calendar);
+            return self.controller_timers().on_job_pod_running(now, pod, calendar);
         }
         let Some(row) = state.row() else { return };
         let Some(trace) = &self.model.pod_trace else { return };

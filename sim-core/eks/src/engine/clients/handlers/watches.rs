@@ -19,7 +19,7 @@ use crate::engine::cluster::{ClusterState, WatchedObject};
 use crate::engine::event::steps::WatchStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
-use crate::ids::{Component, NodeId};
+use crate::ids::{ApiServerId, Component, NodeId};
 use crate::model::Model;
 use crate::objects::go_clients::KUBELET_INFORMERS;
 use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
@@ -29,6 +29,7 @@ const POD_WATCH_DELAY_STREAM: StreamId = StreamId::new("watch/pod");
 const CONTROLLER_WATCH_DELAY_STREAM: StreamId = StreamId::new("watch/key");
 const FIRST_TIMEOUT_OFFSET_STREAM: StreamId = StreamId::new("watches/phase");
 const BACKOFF_JITTER_STREAM: StreamId = StreamId::new("watches/pause");
+const WATCH_RESUME_DELAY_STREAM: StreamId = StreamId::new("kubelet/informed");
 
 /// The resources that a kubelet and its node's kube-proxy watch.
 const RESOURCES_WATCHED_BY_NODES: [Resource; 3] = [Resource::Pods, Resource::Nodes, Resource::EndpointSlices];
@@ -231,6 +232,19 @@ impl KubeletWatches<'_> {
     pub(crate) fn stop(&mut self, node: NodeId, synced_until: Option<SimTime>) {
         if let Some(server) = self.clients.kubelets[node.index()].informer.stop_watches(synced_until) {
             self.api.watchers[server.index()].kubelets -= 1;
+        }
+    }
+
+    /// Schedules the delivery of the missed events to the kubelets that watch a server that is no longer stale.
+    pub(crate) fn resume(&self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+        for (node, kubelet) in (0..).map(NodeId).zip(&self.clients.kubelets) {
+            if kubelet.informer.server() != Some(server) {
+                continue;
+            }
+            let generation = kubelet.informer.generation();
+            let mut draw = self.key.draw(WATCH_RESUME_DELAY_STREAM, u64::from(node.0), now.as_nanos());
+            let delivery = now + self.model.parameters.api_server.watch_delay.duration(&mut draw);
+            calendar.schedule(delivery, Event::Watches(node, generation, WatchStep::Informed));
         }
     }
 }

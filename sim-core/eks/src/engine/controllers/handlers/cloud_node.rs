@@ -5,6 +5,7 @@
 //! instance terminated, Node NotReady -> periodic sync of the cloud controller manager -> DeleteNode -> pod GC
 //! ```
 
+use super::control_loop::ControllerTimers;
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::LeaderTimer;
@@ -19,24 +20,10 @@ use sim_kernel::SimTime;
 const CLOUD_CONTROLLER_MANAGER: Component = Component::CloudControllerManager;
 
 impl World {
-    /// Starts the controller after a leader election. The controller begins by listing the NotReady Nodes whose
-    /// instance is terminated.
-    pub(super) fn start_cloud_node_controller(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
-        self.controllers.cloud_node_controller.reset_for_new_leader();
-        for (index, node) in self.cluster.nodes.iter().enumerate() {
-            if node.instance() == Instance::Terminated && node.ready().is_some_and(|ready| ready != Ready::True) {
-                self.controllers.cloud_node_controller.queue_deletion(NodeId(index as u32));
-            }
-        }
-        let period = self.model.parameters.controllers.cloud_node_period;
-        let first = LeaderTimer::CloudNodeSync.first_tick_time(&self.model, self.key, now, period, generation);
-        calendar.schedule(first, Event::CloudNodeTick(generation));
-    }
-
     /// Deletes the NotReady Nodes whose instance is terminated, and schedules the next sync.
     #[cold]
     pub(crate) fn on_cloud_node_sync_due(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
-        if !self.is_current_leader(CLOUD_CONTROLLER_MANAGER, generation) {
+        if !self.api.is_current_leader(CLOUD_CONTROLLER_MANAGER, generation) {
             return;
         }
         calendar.schedule(now + self.model.parameters.controllers.cloud_node_period, Event::CloudNodeTick(generation));
@@ -65,7 +52,7 @@ impl World {
         let is_expected =
             state.is_tainted_no_execute() || state.is_cordoned() || self.cluster_view().is_node_empty(state);
         let (kind, reason) = match is_expected {
-            _ if self.is_micro_vm(node) => (EventKind::NodeFargateDeleted, "its micro-VM has stopped"),
+            _ if self.cluster.is_micro_vm(node) => (EventKind::NodeFargateDeleted, "its micro-VM has stopped"),
             true => (EventKind::NodeDeleted, "its instance was terminated"),
             false => (EventKind::NodeDeletedEarly, "its instance was terminated before the node was tainted"),
         };
@@ -82,5 +69,21 @@ impl World {
         // If this was the zone's last Node, `DoNotSchedule` topology spread constraints stop counting the zone. Pending
         // pods may then fit in the other zones.
         self.requeue_unschedulable_pods(now, UnschedulableReasons::ROOM, calendar);
+    }
+}
+
+impl ControllerTimers<'_> {
+    /// Starts the controller after a leader election. The controller begins by listing the NotReady Nodes whose
+    /// instance is terminated.
+    pub(super) fn start_cloud_node_controller(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
+        self.controllers.cloud_node_controller.reset_for_new_leader();
+        for (index, node) in self.cluster.nodes.iter().enumerate() {
+            if node.instance() == Instance::Terminated && node.ready().is_some_and(|ready| ready != Ready::True) {
+                self.controllers.cloud_node_controller.queue_deletion(NodeId(index as u32));
+            }
+        }
+        let period = self.model.parameters.controllers.cloud_node_period;
+        let first = LeaderTimer::CloudNodeSync.first_tick_time(self.model, self.key, now, period, generation);
+        calendar.schedule(first, Event::CloudNodeTick(generation));
     }
 }

@@ -11,55 +11,62 @@
 
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
-use crate::engine::cluster::WatchedObject;
-use crate::engine::controllers::state::client_qps_and_burst;
+use crate::engine::api_server::state::ApiLayer;
+use crate::engine::cluster::{ClusterState, WatchedObject};
+use crate::engine::controllers::state::Controllers;
 use crate::engine::controllers::timeline_events::EventRecorder;
 use crate::engine::event::{Calendar, Event};
-use crate::engine::settings::parameters_for_api_server;
 use crate::engine::world::World;
 use crate::ids::{Component, Controller, ReplicaSetId, VolumeId, WorkloadId};
-use sim_kernel::SimTime;
+use crate::model::Model;
+use sim_kernel::{RunKey, SimTime};
+
+/// The handler that schedules the controllers' periodic checks and delayed syncs, the creation of Jobs and DaemonSets,
+/// and the exit of a Job's pods.
+pub(crate) struct ControllerTimers<'a> {
+    pub(super) model: &'a Model,
+    pub(super) key: RunKey,
+    pub(super) api: &'a ApiLayer,
+    pub(super) cluster: &'a ClusterState,
+    pub(super) controllers: &'a mut Controllers,
+}
 
 impl World {
+    #[inline]
+    pub(crate) fn controller_timers(&mut self) -> ControllerTimers<'_> {
+        ControllerTimers {
+            model: &self.model,
+            key: self.key,
+            api: &self.api,
+            cluster: &self.cluster,
+            controllers: &mut self.controllers,
+        }
+    }
+
     /// Starts the controllers of a component that has elected a new leader. The controllers list all objects again, and
     /// inherit no state from the previous leader. At time 0, each periodic timer starts at a random point in its
     /// period.
     pub(crate) fn on_started_leading(&mut self, now: SimTime, component: Component, calendar: &mut Calendar) {
         let Some((_, generation)) = self.api.leader(component) else { return };
-        self.on_stopped_leading(component);
+        self.controllers.on_stopped_leading(&self.model, &self.api, component);
         match component {
             Component::ControllerManager => {
                 self.start_node_lifecycle_controller(now, generation, calendar);
                 self.start_deployment_and_replica_set_controllers(now, calendar);
                 self.start_daemon_set_controller(now, calendar);
                 self.start_endpoint_slice_controller(now, calendar);
-                self.start_hpa_controller(now, generation, calendar);
-                self.start_pod_gc(now, generation, calendar);
+                self.controller_timers().start_hpa_controller(now, generation, calendar);
+                self.controller_timers().start_pod_gc(now, generation, calendar);
                 self.start_attach_detach_controller(now, calendar);
                 self.start_job_controller(now, calendar);
                 self.controllers.clients[Controller::Drain.index()].cancel_timer();
                 self.send_queued_controller_requests(now, Controller::Drain, calendar);
             }
             Component::CloudControllerManager => {
-                self.start_cloud_node_controller(now, generation, calendar);
+                self.controller_timers().start_cloud_node_controller(now, generation, calendar);
                 self.start_fargate_scheduler(now, calendar);
             }
             Component::Scheduler => self.start_scheduler(now, calendar),
-        }
-    }
-
-    /// Drops the queued requests and work queue keys of a component that has lost its leader.
-    pub(crate) fn on_stopped_leading(&mut self, component: Component) {
-        let is_affected =
-            |controller: &Controller| controller.component() == component && *controller != Controller::Drain;
-        let parameters = parameters_for_api_server(&self.model, self.api.leader_instance_spec(component));
-        for controller in Controller::ALL.into_iter().filter(is_affected) {
-            let (rate, burst) = client_qps_and_burst(&parameters, controller);
-            self.controllers.clients[controller.index()].clear(rate, burst);
-            self.controllers.work_queues[controller.index()].clear();
-        }
-        if component == Component::ControllerManager {
-            self.controllers.pods_to_mark_unready.clear();
         }
     }
 
@@ -107,16 +114,18 @@ impl World {
             ApiOp::DeleteJob(id) => self.on_job_deleted(now, id, cause, calendar),
             ApiOp::CreateStatefulPod(set) => self.on_stateful_pod_created(now, set, cause, calendar),
             ApiOp::DeleteStatefulPod(pod, _) => self.mark_pod_deleted(now, pod, cause, calendar),
-            ApiOp::ReportStatefulSet(set) => self.on_stateful_set_status_updated(now, set),
-            ApiOp::AttachVolume(id, node) => self.on_attach_requested(now, id, node, calendar),
+            ApiOp::ReportStatefulSet(set) => self.workload_updater().on_stateful_set_status_updated(now, set),
+            ApiOp::AttachVolume(id, node) => self.volume_operations().on_attach_requested(now, id, node, calendar),
             ApiOp::ReportAttached(id, node) => self.on_volume_reported_attached(now, id, node, calendar),
-            ApiOp::DetachVolume(id, node) => self.on_detach_requested(now, id, node, calendar),
+            ApiOp::DetachVolume(id, node) => self.volume_operations().on_detach_requested(now, id, node, calendar),
             ApiOp::CreateDaemonPod(id, node) => self.on_daemon_pod_created(now, id, node, calendar),
-            ApiOp::ReportDaemonSet(id) => self.on_daemon_set_status_updated(now, id),
+            ApiOp::ReportDaemonSet(id) => self.workload_updater().on_daemon_set_status_updated(now, id),
             ApiOp::ReportReplicaSet(set) => self.on_replica_set_status_updated(now, set, calendar),
             ApiOp::ScaleReplicaSet(set, size) => self.on_replica_set_scaled(now, set, size, calendar),
             ApiOp::CreateReplicaSet(deployment, size) => self.on_replica_set_created(now, deployment, size, calendar),
-            ApiOp::ReportDeployment(deployment) => self.on_deployment_status_updated(now, deployment),
+            ApiOp::ReportDeployment(deployment) => {
+                self.workload_updater().on_deployment_status_updated(now, deployment)
+            }
             ApiOp::UpdateEndpointSlice(deployment, slice) => {
                 self.on_endpoint_slice_updated(now, deployment, slice, calendar);
             }
@@ -219,7 +228,7 @@ impl World {
             _ if succeeded => {}
             ApiOp::TaintNoExecute(node) => {
                 self.controllers.node_lifecycle.requeue_for_tainting(node);
-                self.schedule_taint_poll(now, calendar);
+                self.controller_timers().schedule_taint_poll(now, calendar);
             }
             ApiOp::BindPod(pod, node) => self.on_binding_failed(now, pod, node, calendar),
             _ => {
@@ -249,7 +258,7 @@ impl World {
         generation: u32,
         calendar: &mut Calendar,
     ) {
-        if self.is_current_leader(controller.component(), generation)
+        if self.api.is_current_leader(controller.component(), generation)
             && self.controllers.clients[controller.index()].take_timer_if_due(now)
         {
             self.send_queued_controller_requests(now, controller, calendar);
@@ -282,24 +291,6 @@ impl World {
         }
     }
 
-    /// Schedules `key` to be added to a controller's work queue at the time `at`, like `AddAfter` in client-go. Does
-    /// nothing if the key is already scheduled for an earlier time.
-    pub(super) fn enqueue_key_at(
-        &mut self,
-        now: SimTime,
-        controller: Controller,
-        key: u32,
-        at: SimTime,
-        calendar: &mut Calendar,
-    ) {
-        let Some((_, generation)) = self.api.leader(controller.component()).filter(|_| at > now) else { return };
-        let next = self.controllers.delayed_syncs.entry((controller.index(), key)).or_insert((now, generation));
-        if next.1 != generation || next.0 <= now || next.0 > at {
-            *next = (at, generation);
-            calendar.schedule(at, Event::Work(controller, key, generation));
-        }
-    }
-
     /// Adds a key to a controller's work queue, unless the leader has changed since the event was scheduled.
     pub(crate) fn on_work_queue_key_due(
         &mut self,
@@ -309,7 +300,7 @@ impl World {
         generation: u32,
         calendar: &mut Calendar,
     ) {
-        if self.is_current_leader(controller.component(), generation) {
+        if self.api.is_current_leader(controller.component(), generation) {
             self.controllers.work_queues[controller.index()].add(key);
             self.run_controller_workers(now, controller, calendar);
         }
@@ -352,14 +343,9 @@ impl World {
             // Add a random watch delay as jitter. Otherwise keys that fail together would be retried at the same
             // instant.
             let retry_at = now + backoff + self.draw_watch_delay(WatchedObject::WorkQueueKey(controller, key));
-            self.enqueue_key_at(now, controller, key, retry_at, calendar);
+            self.controller_timers().enqueue_key_at(now, controller, key, retry_at, calendar);
         }
         self.run_controller_workers(now, controller, calendar);
-    }
-
-    /// Returns whether a component's current leader has the given `generation`. Each new leader has a new generation.
-    pub(crate) fn is_current_leader(&self, component: Component, generation: u32) -> bool {
-        self.api.leader(component).is_some_and(|(_, current)| current == generation)
     }
 
     /// Returns the recorder of the controllers' timeline events.
@@ -369,6 +355,26 @@ impl World {
             cluster: &mut self.cluster,
             controllers: &self.controllers,
             metrics: &mut self.metrics,
+        }
+    }
+}
+
+impl ControllerTimers<'_> {
+    /// Schedules `key` to be added to a controller's work queue at the time `at`, like `AddAfter` in client-go. Does
+    /// nothing if the key is already scheduled for an earlier time.
+    pub(super) fn enqueue_key_at(
+        &mut self,
+        now: SimTime,
+        controller: Controller,
+        key: u32,
+        at: SimTime,
+        calendar: &mut Calendar,
+    ) {
+        let Some((_, generation)) = self.api.leader(controller.component()).filter(|_| at > now) else { return };
+        let next = self.controllers.delayed_syncs.entry((controller.index(), key)).or_insert((now, generation));
+        if next.1 != generation || next.0 <= now || next.0 > at {
+            *next = (at, generation);
+            calendar.schedule(at, Event::Work(controller, key, generation));
         }
     }
 }

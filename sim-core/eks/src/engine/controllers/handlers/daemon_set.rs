@@ -8,6 +8,8 @@
 //! DaemonSet pods tolerate a NotReady node, so taint eviction does not delete them. The pods are removed when their
 //! Node is deleted.
 
+use super::control_loop::ControllerTimers;
+use super::deployment::WorkloadUpdater;
 use crate::api_op::ApiOp;
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Pod, PodObjectState};
@@ -37,15 +39,6 @@ impl World {
             }
             if self.cluster.daemon_sets[index].has_nodes_to_check() {
                 self.notify_controller(now, DAEMON_SET_CONTROLLER, id.0, calendar);
-            }
-        }
-    }
-
-    /// Schedules the creation of the DaemonSets that do not exist yet at the start of the run.
-    pub(crate) fn schedule_daemon_set_creations(&mut self, calendar: &mut Calendar) {
-        for (index, spec) in self.model.cluster.daemon_sets.iter().enumerate() {
-            if let Some(at) = spec.created {
-                calendar.schedule(at, Event::DaemonSet(self.cluster.daemon_set_id(index)));
             }
         }
     }
@@ -128,13 +121,14 @@ impl World {
             .map_or(1, |amount| amount.to_pod_count(set.desired_number_scheduled(), f64::ceil).max(1));
         let list_pods = |cluster: &ClusterState| cluster.daemon_sets[index].pods().collect();
         // Pods that are Ready, but have not been Ready for `minReadySeconds` yet, also count as unavailable.
-        let max_unavailable = max_unavailable.saturating_sub(self.count_ready_but_unavailable_pods(
-            now,
-            id,
-            (DAEMON_SET_CONTROLLER, id.0),
-            list_pods,
-            calendar,
-        ));
+        let max_unavailable =
+            max_unavailable.saturating_sub(self.controller_timers().count_ready_but_unavailable_pods(
+                now,
+                id,
+                (DAEMON_SET_CONTROLLER, id.0),
+                list_pods,
+                calendar,
+            ));
         let ClusterState { daemon_sets, pods, .. } = &mut self.cluster;
         let outdated = daemon_sets[index].next_outdated(max_unavailable, |pod| pods[pod.index()].is_ready());
         for pod in outdated {
@@ -222,23 +216,11 @@ impl World {
         self.cluster.pods.push(if desired.is_some() { new.behind_service() } else { new });
         self.metrics.cluster_mut().on_daemon_pod_created(now);
         if desired == Some(0) {
-            self.record_desired_replicas(now, id, 1, cause);
+            self.workload_updater().record_desired_replicas(now, id, 1, cause);
         }
         self.notify_scheduler(now, pod, calendar);
         self.notify_controller(now, DAEMON_SET_CONTROLLER, id.0, calendar);
         self.delete_orphaned_daemon_pod(now, index, node, calendar);
-    }
-
-    /// Applies a committed update of a DaemonSet's status. If the rolling update is complete, records a timeline event.
-    pub(super) fn on_daemon_set_status_updated(&mut self, now: SimTime, id: WorkloadId) {
-        let index = self.cluster.daemon_set_index(id);
-        self.cluster.daemon_sets[index].apply_status_update();
-        if let Some(since) = self.cluster.daemon_sets[index].finish_rollout_if_complete() {
-            let (name, duration) =
-                (&self.model.cluster.daemon_sets[index].name, format_elapsed(now.saturating_since(since)));
-            let message = || format!("rolling update of DaemonSet {name} completes after {duration}");
-            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetRolledOut, id, message);
-        }
     }
 
     /// Updates a DaemonSet's count of Ready pods after one of its pods became Ready or unready.
@@ -287,5 +269,30 @@ impl World {
     #[inline]
     pub(crate) fn daemon_set_view(&self) -> DaemonSetView<'_> {
         DaemonSetView { model: &self.model, cluster: &self.cluster, scheduler: &self.scheduler }
+    }
+}
+
+impl ControllerTimers<'_> {
+    /// Schedules the creation of the DaemonSets that do not exist yet at the start of the run.
+    pub(crate) fn schedule_daemon_set_creations(&mut self, calendar: &mut Calendar) {
+        for (index, spec) in self.model.cluster.daemon_sets.iter().enumerate() {
+            if let Some(at) = spec.created {
+                calendar.schedule(at, Event::DaemonSet(self.cluster.daemon_set_id(index)));
+            }
+        }
+    }
+}
+
+impl WorkloadUpdater<'_> {
+    /// Applies a committed update of a DaemonSet's status. If the rolling update is complete, records a timeline event.
+    pub(super) fn on_daemon_set_status_updated(&mut self, now: SimTime, id: WorkloadId) {
+        let index = self.cluster.daemon_set_index(id);
+        self.cluster.daemon_sets[index].apply_status_update();
+        if let Some(since) = self.cluster.daemon_sets[index].finish_rollout_if_complete() {
+            let (name, duration) =
+                (&self.model.cluster.daemon_sets[index].name, format_elapsed(now.saturating_since(since)));
+            let message = || format!("rolling update of DaemonSet {name} completes after {duration}");
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetRolledOut, id, message);
+        }
     }
 }

@@ -7,13 +7,19 @@
 use super::rollout::PLACEHOLDER_REPLICA_SET_ID;
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
 use crate::engine::controllers::argo_rollout::RolloutProgress;
 use crate::engine::controllers::deployment::ReplicaSetSize;
 use crate::engine::controllers::replica_set::{ReplicaSet, Status};
+use crate::engine::controllers::state::Controllers;
+use crate::engine::controllers::timeline_events::EventRecorder;
 use crate::engine::event::Calendar;
+use crate::engine::metrics::Metrics;
 use crate::engine::metrics::timeline::InvolvedObjects;
+use crate::engine::network::zones::Zones;
 use crate::engine::world::World;
 use crate::ids::{Controller, PodId, ReplicaSetId, WorkloadId};
+use crate::model::Model;
 use crate::objects::UpdateStrategy;
 use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
@@ -21,7 +27,27 @@ use sim_kernel::SimTime;
 
 const DEPLOYMENT_CONTROLLER: Controller = Controller::Deployment;
 
+/// The handler that stores the desired replicas and the status of workloads, and completes their rollouts.
+pub(super) struct WorkloadUpdater<'a> {
+    pub(super) model: &'a Model,
+    pub(super) zones: &'a Zones,
+    pub(super) cluster: &'a mut ClusterState,
+    pub(super) controllers: &'a mut Controllers,
+    pub(super) metrics: &'a mut Metrics,
+}
+
 impl World {
+    #[inline]
+    pub(super) fn workload_updater(&mut self) -> WorkloadUpdater<'_> {
+        WorkloadUpdater {
+            model: &self.model,
+            zones: &self.zones,
+            cluster: &mut self.cluster,
+            controllers: &mut self.controllers,
+            metrics: &mut self.metrics,
+        }
+    }
+
     /// Scales a workload manually, as `kubectl scale` does.
     pub(crate) fn scale_workload(
         &mut self,
@@ -64,18 +90,6 @@ impl World {
         self.set_desired_replicas(now, workload, replicas, event.or(cause), calendar);
     }
 
-    /// Sets the desired replicas of a workload and updates the metrics. No controller is notified.
-    pub(super) fn record_desired_replicas(&mut self, now: SimTime, workload: WorkloadId, replicas: u32, cause: Cause) {
-        let state = &mut self.cluster.deployments[workload.index()];
-        let before = state.desired_replicas();
-        state.set_desired_replicas(replicas);
-        state.story = cause;
-        self.track_desired_replicas(now, workload, cause);
-        if self.metrics.on_workload_scaled(&self.cluster, &self.zones, now, workload, before) {
-            self.record_workloads_recovered(now, cause);
-        }
-    }
-
     fn set_desired_replicas(
         &mut self,
         now: SimTime,
@@ -84,7 +98,7 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) {
-        self.record_desired_replicas(now, workload, replicas, cause);
+        self.workload_updater().record_desired_replicas(now, workload, replicas, cause);
         let set = self.cluster.deployments[workload.index()].replica_set_of(0);
         let state = &mut self.cluster.replica_sets[set.index()];
         if state.is_stateful {
@@ -150,25 +164,6 @@ impl World {
         self.cluster.replica_sets.push(ReplicaSet::new(deployment, state.revision(), size));
         self.notify_replica_set_or_stateful_set_controller(now, set, calendar);
         self.notify_controller(now, DEPLOYMENT_CONTROLLER, deployment.0, calendar);
-    }
-
-    /// Applies a committed status update, and completes the rollout once all pods belong to the new ReplicaSet and are
-    /// available.
-    pub(super) fn on_deployment_status_updated(&mut self, now: SimTime, deployment: WorkloadId) {
-        let state = &mut self.cluster.deployments[deployment.index()];
-        state.apply_status_update();
-        let (&new, old) = state.replica_sets().split_last().expect("a Deployment has a ReplicaSet");
-        let sets = &self.cluster.replica_sets;
-        let is_complete = sets[new.index()].status()
-            == Status { replicas: state.desired_replicas(), ready: state.desired_replicas() }
-            && sets[new.index()].available_replicas() == state.desired_replicas()
-            && old.iter().all(|set| sets[set.index()].status().replicas == 0)
-            && self.controllers.argo_rollout_progress.get(&deployment).is_none_or(|progress| progress.is_promoted);
-        if let Some(since) = state.rollout_since().filter(|_| is_complete) {
-            state.finish_rollout();
-            self.controllers.argo_rollout_progress.remove(&deployment);
-            self.controller_event_recorder().record_rollout_completed(now, deployment, since);
-        }
     }
 
     /// Starts the Deployment and ReplicaSet controllers after a leader election, and queues a sync of all their
@@ -261,5 +256,42 @@ impl World {
     ) {
         self.cluster.pods[pod.index()].is_being_deleted = true;
         self.queue_controller_request(now, ApiOp::DeletePod(pod, controller), cause, calendar);
+    }
+}
+
+impl WorkloadUpdater<'_> {
+    pub(super) fn event_recorder(&mut self) -> EventRecorder<'_> {
+        EventRecorder { model: self.model, cluster: self.cluster, controllers: self.controllers, metrics: self.metrics }
+    }
+
+    /// Sets the desired replicas of a workload and updates the metrics. No controller is notified.
+    pub(super) fn record_desired_replicas(&mut self, now: SimTime, workload: WorkloadId, replicas: u32, cause: Cause) {
+        let state = &mut self.cluster.deployments[workload.index()];
+        let before = state.desired_replicas();
+        state.set_desired_replicas(replicas);
+        state.story = cause;
+        self.metrics.track_desired_replicas(self.cluster, now, workload, cause);
+        if self.metrics.on_workload_scaled(self.cluster, self.zones, now, workload, before) {
+            self.metrics.record_workloads_recovered(now, cause);
+        }
+    }
+
+    /// Applies a committed status update, and completes the rollout once all pods belong to the new ReplicaSet and are
+    /// available.
+    pub(super) fn on_deployment_status_updated(&mut self, now: SimTime, deployment: WorkloadId) {
+        let state = &mut self.cluster.deployments[deployment.index()];
+        state.apply_status_update();
+        let (&new, old) = state.replica_sets().split_last().expect("a Deployment has a ReplicaSet");
+        let sets = &self.cluster.replica_sets;
+        let is_complete = sets[new.index()].status()
+            == Status { replicas: state.desired_replicas(), ready: state.desired_replicas() }
+            && sets[new.index()].available_replicas() == state.desired_replicas()
+            && old.iter().all(|set| sets[set.index()].status().replicas == 0)
+            && self.controllers.argo_rollout_progress.get(&deployment).is_none_or(|progress| progress.is_promoted);
+        if let Some(since) = state.rollout_since().filter(|_| is_complete) {
+            state.finish_rollout();
+            self.controllers.argo_rollout_progress.remove(&deployment);
+            self.event_recorder().record_rollout_completed(now, deployment, since);
+        }
     }
 }

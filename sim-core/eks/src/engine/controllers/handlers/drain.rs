@@ -82,9 +82,9 @@ impl World {
     pub(crate) fn is_being_drained(&self, node: NodeId) -> bool {
         self.controllers.kubectl_drain.current() == Some(node)
             || self.cluster_autoscaler.is_draining(node)
-            || self.is_being_drained_by_group_update(node)
+            || self.ec2.is_being_drained_by_group_update(node)
             || self.karpenter.is_evicting_from(node)
-            || self.is_awaiting_termination(node)
+            || self.cluster.is_awaiting_termination(node)
             || self.fargate.patching().needs_eviction(node)
     }
 

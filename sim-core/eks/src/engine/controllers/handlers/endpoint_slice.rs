@@ -78,7 +78,7 @@ impl World {
             let mut draw = self.key.draw(PROPAGATION_DELAY_STREAM, entity, ordinal);
             let propagation = self.model.parameters.pod.endpoint_propagation.duration(&mut draw);
             calendar.schedule(now + propagation, Event::Pod(pod, generation, step));
-            self.sync_endpoint_to_traffic(now, pod);
+            self.traffic_link().sync_endpoint(now, pod);
         }
     }
 
@@ -127,7 +127,7 @@ impl World {
     /// whenever the kubelet's watch is open. If the kubelet is not running, kube-proxy needs a network path to a
     /// healthy API server.
     pub(crate) fn is_kube_proxy_connected(&self, node: NodeId) -> bool {
-        if self.is_kubelet_running(node) {
+        if self.clients.is_kubelet_running(node) {
             return self.is_kubelet_watching(node);
         }
         let zone = self.cluster.zone_of(node);
@@ -155,7 +155,7 @@ impl World {
         let mut checked = vec![0; self.model.cluster.zones.len()];
         for node in nodes {
             let zone = self.cluster.zone_of(node);
-            let is_running = self.is_kubelet_running(node) || self.cluster.nodes[node.index()].has_network();
+            let is_running = self.clients.is_kubelet_running(node) || self.cluster.nodes[node.index()].has_network();
             if connected.contains(zone) || checked[zone.index()] == MAX_CHECKED_PROXIES_PER_ZONE || !is_running {
                 continue;
             }

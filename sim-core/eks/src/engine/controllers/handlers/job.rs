@@ -9,6 +9,7 @@
 //! A finished pod uses no node resources. Its object stays until the Job is deleted or the pod garbage collector
 //! removes it. Pods that finish within a second of each other are handled in one sync.
 
+use super::control_loop::ControllerTimers;
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::pod::{Owner, Pod, PodObjectState};
@@ -26,15 +27,6 @@ const RUN_TIME_STREAM: StreamId = StreamId::new("job/run-time");
 const POD_FAILURE_STREAM: StreamId = StreamId::new("job/fails");
 
 impl World {
-    /// Schedules the creation of every Job.
-    pub(crate) fn schedule_job_creations(&mut self, calendar: &mut Calendar) {
-        for job in &self.cluster.jobs {
-            if let Some(spec) = self.model.job_spec(job.deployment) {
-                calendar.schedule(spec.created, Event::Job(job.deployment));
-            }
-        }
-    }
-
     /// Creates a Job and notifies its controller.
     pub(super) fn create_job(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let name = self.model.workload_name(id.index());
@@ -76,7 +68,7 @@ impl World {
                 self.update_job_status(now, id, calendar)
             }
             Action::Wait(until) => {
-                self.enqueue_key_at(now, JOB_CONTROLLER, id.0, until, calendar);
+                self.controller_timers().enqueue_key_at(now, JOB_CONTROLLER, id.0, until, calendar);
                 self.update_job_status(now, id, calendar)
             }
             Action::Nothing => {
@@ -111,7 +103,7 @@ impl World {
         let Some(job) = self.cluster.job_mut(id) else { return false };
         let (Phase::Complete(since) | Phase::Failed(since)) = job.phase() else { return false };
         if now < since + ttl {
-            self.enqueue_key_at(now, JOB_CONTROLLER, id.0, since + ttl, calendar);
+            self.controller_timers().enqueue_key_at(now, JOB_CONTROLLER, id.0, since + ttl, calendar);
             return false;
         }
         job.add_requests_in_flight(1);
@@ -140,7 +132,7 @@ impl World {
         job.add_pod(pod);
         let number = self.cluster.deployments[id.index()].next_pod_number();
         self.cluster.pods.push(Pod::of_job(id, number, cause).created_at(now));
-        self.initialize_new_pod(now, pod, calendar);
+        self.pod_admission().initialize_new_pod(now, pod, calendar);
         self.metrics.cluster_mut().on_pod_created(now);
         self.notify_scheduler(now, pod, calendar);
     }
@@ -164,15 +156,6 @@ impl World {
                 _ => self.queue_controller_request(now, ApiOp::ForceDeletePod(pod), cause, calendar),
             }
         }
-    }
-
-    /// Schedules the exit of a Job pod's containers, which have just started to run.
-    pub(crate) fn on_job_pod_running(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
-        let state = &self.cluster.pods[pod.index()];
-        let Some(spec) = self.model.job_spec(state.deployment) else { return };
-        let mut draw = self.key.draw(RUN_TIME_STREAM, state.entity(), u64::from(state.generation()));
-        let finishes_at = now + spec.run_time.duration(&mut draw);
-        calendar.schedule(finishes_at, Event::Pod(pod, state.generation(), PodStep::Stopped));
     }
 
     /// Draws at random whether a finished Job pod has succeeded, and records the result in its Job.
@@ -235,5 +218,25 @@ impl World {
                 Event::Work(JOB_CONTROLLER, id.0, generation),
             );
         }
+    }
+}
+
+impl ControllerTimers<'_> {
+    /// Schedules the creation of every Job.
+    pub(crate) fn schedule_job_creations(&mut self, calendar: &mut Calendar) {
+        for job in &self.cluster.jobs {
+            if let Some(spec) = self.model.job_spec(job.deployment) {
+                calendar.schedule(spec.created, Event::Job(job.deployment));
+            }
+        }
+    }
+
+    /// Schedules the exit of a Job pod's containers, which have just started to run.
+    pub(crate) fn on_job_pod_running(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+        let state = &self.cluster.pods[pod.index()];
+        let Some(spec) = self.model.job_spec(state.deployment) else { return };
+        let mut draw = self.key.draw(RUN_TIME_STREAM, state.entity(), u64::from(state.generation()));
+        let finishes_at = now + spec.run_time.duration(&mut draw);
+        calendar.schedule(finishes_at, Event::Pod(pod, state.generation(), PodStep::Stopped));
     }
 }

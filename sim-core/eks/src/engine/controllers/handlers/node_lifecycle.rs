@@ -11,6 +11,7 @@
 //! next pass starts one monitor period after the last worker is done. All workers share one client rate limit, so
 //! marking many pods unready at once delays the controller's later requests.
 
+use super::control_loop::ControllerTimers;
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::clients::connections::ConnectionState;
@@ -60,7 +61,7 @@ impl World {
         timer: NodeLifecycleTimer,
         calendar: &mut Calendar,
     ) {
-        if !self.is_current_leader(CONTROLLER_MANAGER, generation) {
+        if !self.api.is_current_leader(CONTROLLER_MANAGER, generation) {
             return;
         }
         match timer {
@@ -92,7 +93,7 @@ impl World {
         pass.reachable.iter().for_each(|node| keys.add(node.0 << 1 | NODE_REACHABLE_BIT));
         self.controllers.node_lifecycle.take_failed_updates().into_iter().for_each(|key| keys.add(key));
         self.run_controller_workers(now, NODE_LIFECYCLE_CONTROLLER, calendar);
-        self.schedule_taint_poll(now, calendar);
+        self.controller_timers().schedule_taint_poll(now, calendar);
         self.finish_node_health_check_if_idle(now, calendar);
     }
 
@@ -122,7 +123,7 @@ impl World {
         pass.reachable[already_queued..].iter().for_each(|node| keys.add(node.0 << 1 | NODE_REACHABLE_BIT));
         self.controllers.last_node_health_check = pass;
         self.run_controller_workers(now, NODE_LIFECYCLE_CONTROLLER, calendar);
-        self.schedule_taint_poll(now, calendar);
+        self.controller_timers().schedule_taint_poll(now, calendar);
     }
 
     /// Updates a node that the periodic health check has queued, because the node's heartbeats have expired or the node
@@ -165,7 +166,7 @@ impl World {
         let continues = succeeded
             && match op {
                 ApiOp::MarkNotReady(_) => {
-                    self.queue_taint_immediately_if_enabled(now, node, calendar);
+                    self.controller_timers().queue_taint_immediately_if_enabled(now, node, calendar);
                     self.mark_pods_not_ready(now, node, calendar)
                 }
                 ApiOp::MarkPodNotReady(..) => self.mark_next_pod_not_ready(now, node, calendar),
@@ -180,17 +181,6 @@ impl World {
         }
         self.finish_controller_sync(now, NODE_LIFECYCLE_CONTROLLER, key, true, calendar);
         self.finish_node_health_check_if_idle(now, calendar);
-    }
-
-    /// Queues a node for the NoExecute taint right after the node was marked Unknown. By default, this happens only in
-    /// Kubernetes 1.34 and later. In earlier versions, the node is queued by the next periodic check of all nodes.
-    fn queue_taint_immediately_if_enabled(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let Some((server, _)) = self.api.leader(CONTROLLER_MANAGER) else { return };
-        let is_immediate = self.model.parameters.node_lifecycle.taints_at_once;
-        if is_immediate.holds(self.api.fleet.at(server).kind.minor, 34) {
-            self.controllers.node_lifecycle.queue_for_tainting(node);
-            self.schedule_taint_poll(now, calendar);
-        }
     }
 
     /// Starts marking a node's Ready pods as unready (`MarkPodsNotReady`). Returns whether the node has any Ready pods.
@@ -303,7 +293,7 @@ impl World {
         if self.cluster.nodes[node.index()].is_tainted_no_execute() {
             self.sync_ready_condition_taint(now, node, calendar);
         }
-        self.start_node_repair_timer(now, node, calendar);
+        self.instance_timers().start_repair_timer(now, node, calendar);
         if is_running {
             self.on_node_status_outdated(now, node, event, calendar);
         } else if self.cluster.nodes[node.index()].instance() == Instance::Terminated {
@@ -325,16 +315,6 @@ impl World {
         }
     }
 
-    /// Schedules a poll of the queues of nodes to taint, for the next time at which a queued node can be tainted.
-    pub(super) fn schedule_taint_poll(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let Some((_, generation)) = self.api.leader(CONTROLLER_MANAGER) else { return };
-        let Some(due) = self.controllers.node_lifecycle.next_taint(now) else { return };
-        if self.controllers.next_taint_poll.is_none_or(|set| set > due) {
-            self.controllers.next_taint_poll = Some(due);
-            calendar.schedule(due, Event::NodeLifecycle(generation, NodeLifecycleTimer::Evict));
-        }
-    }
-
     fn taint_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
         let mut nodes = Vec::new();
         self.controllers.node_lifecycle.dequeue_nodes_to_taint(now, &mut nodes);
@@ -345,7 +325,7 @@ impl World {
                 self.queue_controller_request(now, ApiOp::TaintNoExecute(node), cause, calendar);
             }
         }
-        self.schedule_taint_poll(now, calendar);
+        self.controller_timers().schedule_taint_poll(now, calendar);
     }
 
     /// Applies a committed NoExecute taint, which starts the toleration timers of the node's pods.
@@ -410,7 +390,7 @@ impl World {
 
     /// Marks a node schedulable or unschedulable according to its condition and taints.
     pub(crate) fn update_node_schedulability(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        if self.is_micro_vm(node) {
+        if self.cluster.is_micro_vm(node) {
             return; // The scheduler never uses a Fargate node, because Fargate binds the node's only pod.
         }
         let is_schedulable = self.cluster.nodes[node.index()].is_schedulable();
@@ -420,6 +400,29 @@ impl World {
             }
             self.on_node_schedulable(now, calendar);
             self.queue_missing_daemon_pods(now, node, calendar);
+        }
+    }
+}
+
+impl ControllerTimers<'_> {
+    /// Queues a node for the NoExecute taint right after the node was marked Unknown. By default, this happens only in
+    /// Kubernetes 1.34 and later. In earlier versions, the node is queued by the next periodic check of all nodes.
+    fn queue_taint_immediately_if_enabled(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        let Some((server, _)) = self.api.leader(CONTROLLER_MANAGER) else { return };
+        let is_immediate = self.model.parameters.node_lifecycle.taints_at_once;
+        if is_immediate.holds(self.api.fleet.at(server).kind.minor, 34) {
+            self.controllers.node_lifecycle.queue_for_tainting(node);
+            self.schedule_taint_poll(now, calendar);
+        }
+    }
+
+    /// Schedules a poll of the queues of nodes to taint, for the next time at which a queued node can be tainted.
+    pub(super) fn schedule_taint_poll(&mut self, now: SimTime, calendar: &mut Calendar) {
+        let Some((_, generation)) = self.api.leader(CONTROLLER_MANAGER) else { return };
+        let Some(due) = self.controllers.node_lifecycle.next_taint(now) else { return };
+        if self.controllers.next_taint_poll.is_none_or(|set| set > due) {
+            self.controllers.next_taint_poll = Some(due);
+            calendar.schedule(due, Event::NodeLifecycle(generation, NodeLifecycleTimer::Evict));
         }
     }
 }

@@ -4,6 +4,7 @@
 //! load -> metrics-server scrape -> sync: ReadMetrics -> usage ratio and policies -> ScaleDeployment
 //! ```
 
+use super::control_loop::ControllerTimers;
 use crate::api_op::ApiOp;
 use crate::engine::controllers::pod_autoscaler::{Autoscaler, HpaDefaults, MetricsServer, PodMetricSamples};
 use crate::engine::event::{Calendar, Event};
@@ -21,21 +22,6 @@ const HPA_CONTROLLER: Controller = Controller::HorizontalPodAutoscaler;
 const FIRST_SYNC_OFFSET_STREAM: StreamId = StreamId::new("autoscaler/phase");
 
 impl World {
-    /// Starts the HPA controller on a newly elected controller manager, with an empty history of recommendations. Each
-    /// HPA first syncs at a random time within one sync period.
-    pub(super) fn start_hpa_controller(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
-        let period = self.model.parameters.hpa.sync_period;
-        let metrics_server = Spec::of(&self.model).metrics_server();
-        for (index, spec) in self.model.pod_autoscalers().into_iter().enumerate() {
-            let Some(spec) = spec else { continue };
-            let requests = spec.metrics.iter().map(|metric| self.model.metric_request(index, metric).ok()).collect();
-            let sources = spec.metrics.iter().map(|metric| sources_of(metric, metrics_server, &self.model)).collect();
-            self.controllers.pod_autoscalers[index] = Autoscaler::new(spec, requests).served_by(sources);
-            let phase = self.key.draw(FIRST_SYNC_OFFSET_STREAM, index as u64, u64::from(generation)).uniform();
-            calendar.schedule(now + period.scaled(phase), Event::Work(HPA_CONTROLLER, index as u32, generation));
-        }
-    }
-
     /// Sets the total CPU load on a workload's pods, in millicores. `index` identifies the scenario step that does
     /// this.
     pub(crate) fn set_cpu_load(&mut self, now: SimTime, index: u32, workload: WorkloadId, milli_cpu: u64) {
@@ -44,7 +30,7 @@ impl World {
         let involved = InvolvedObjects::from(workload).with_dedup_key(u64::from(index));
         let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::WorkloadLoad, involved, message);
         self.kubelets.set_cpu_load(now, workload, milli_cpu, cause);
-        self.on_cpu_load_changed(now, workload);
+        self.cpu_handler().on_load_changed(now, workload);
     }
 
     /// Starts the sync of a workload's HPA by reading its metrics. Returns `true` if the sync still has to wait for an
@@ -57,7 +43,7 @@ impl World {
         };
         let is_scaling = self.request_hpa_scale_if_needed(now, workload, true, calendar);
         if !is_scaling {
-            self.schedule_next_hpa_sync(response_time, workload, calendar);
+            self.controller_timers().schedule_next_hpa_sync(response_time, workload, calendar);
         }
         is_scaling
     }
@@ -117,8 +103,25 @@ impl World {
 
     /// Ends the sync of a workload's HPA, and schedules the next sync.
     pub(super) fn finish_hpa_sync(&mut self, now: SimTime, workload: WorkloadId, calendar: &mut Calendar) {
-        self.schedule_next_hpa_sync(now, workload, calendar);
+        self.controller_timers().schedule_next_hpa_sync(now, workload, calendar);
         self.finish_controller_sync(now, HPA_CONTROLLER, workload.0, true, calendar);
+    }
+}
+
+impl ControllerTimers<'_> {
+    /// Starts the HPA controller on a newly elected controller manager, with an empty history of recommendations. Each
+    /// HPA first syncs at a random time within one sync period.
+    pub(super) fn start_hpa_controller(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
+        let period = self.model.parameters.hpa.sync_period;
+        let metrics_server = Spec::of(self.model).metrics_server();
+        for (index, spec) in self.model.pod_autoscalers().into_iter().enumerate() {
+            let Some(spec) = spec else { continue };
+            let requests = spec.metrics.iter().map(|metric| self.model.metric_request(index, metric).ok()).collect();
+            let sources = spec.metrics.iter().map(|metric| sources_of(metric, metrics_server, self.model)).collect();
+            self.controllers.pod_autoscalers[index] = Autoscaler::new(spec, requests).served_by(sources);
+            let phase = self.key.draw(FIRST_SYNC_OFFSET_STREAM, index as u64, u64::from(generation)).uniform();
+            calendar.schedule(now + period.scaled(phase), Event::Work(HPA_CONTROLLER, index as u32, generation));
+        }
     }
 
     /// Records that an HPA's sync ends at `end`, and schedules the next sync for one sync period after `end`.

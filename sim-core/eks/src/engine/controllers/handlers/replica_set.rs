@@ -5,6 +5,7 @@
 //!                     -> DeleteReplica for all excess pods                                 -> status update
 //! ```
 
+use super::deployment::WorkloadUpdater;
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;
@@ -39,7 +40,7 @@ impl World {
             .prune_pods(|pod| matches!(pods[pod.index()].object(), PodObjectState::Gone | PodObjectState::Finished));
         let deployment = self.cluster.replica_sets[set.index()].deployment;
         let list_pods = |cluster: &ClusterState| cluster.replica_sets[set.index()].pods().to_vec();
-        let ready_but_unavailable = self.count_ready_but_unavailable_pods(
+        let ready_but_unavailable = self.controller_timers().count_ready_but_unavailable_pods(
             now,
             deployment,
             (REPLICA_SET_CONTROLLER, set.0),
@@ -161,7 +162,7 @@ impl World {
         new.revision = revision;
         self.cluster.pods.push(new);
         self.cluster.replica_sets[set.index()].track_pod(pod);
-        self.initialize_new_pod(now, pod, calendar);
+        self.pod_admission().initialize_new_pod(now, pod, calendar);
         self.metrics.cluster_mut().on_pod_created(now);
         self.notify_scheduler(now, pod, calendar);
         self.notify_replica_set_or_stateful_set_controller(now, set, calendar);
@@ -220,25 +221,9 @@ impl World {
         }
         self.cluster.deployments[deployment.index()].story = cause;
         if self.controllers.rollout_settings_of(deployment).is_unmanaged {
-            self.give_up_bare_pod(now, set, cause);
+            self.workload_updater().give_up_bare_pod(now, set, cause);
         }
         self.notify_replica_set_or_stateful_set_controller(now, set, calendar);
-    }
-
-    /// Keeps a ReplicaSet from replacing a lost bare pod. The pod stays missing if it has clients. Otherwise it is no
-    /// longer desired, so that a lost debug pod does not prolong a recovery for ever.
-    fn give_up_bare_pod(&mut self, now: SimTime, set: ReplicaSetId, cause: Cause) {
-        let state = &mut self.cluster.replica_sets[set.index()];
-        let workload = state.deployment;
-        if state.missing_pods() == 0 {
-            return;
-        }
-        if Spec::of(&self.model).workload(workload.index()).has_clients() {
-            return state.forgo_replacement();
-        }
-        state.set_desired_replicas(state.desired_replicas() - 1);
-        let desired = self.cluster.deployments[workload.index()].desired_replicas().saturating_sub(1);
-        self.record_desired_replicas(now, workload, desired, cause);
     }
 
     /// Handles the removal of a terminating pod's object. A StatefulSet or a `Recreate` rollout waits for this removal
@@ -253,5 +238,23 @@ impl World {
         } else if self.controllers.rollout_settings_of(deployment).strategy == UpdateStrategy::Recreate {
             self.notify_controller(now, Controller::Deployment, deployment.0, calendar);
         }
+    }
+}
+
+impl WorkloadUpdater<'_> {
+    /// Keeps a ReplicaSet from replacing a lost bare pod. The pod stays missing if it has clients. Otherwise it is no
+    /// longer desired, so that a lost debug pod does not prolong a recovery for ever.
+    fn give_up_bare_pod(&mut self, now: SimTime, set: ReplicaSetId, cause: Cause) {
+        let state = &mut self.cluster.replica_sets[set.index()];
+        let workload = state.deployment;
+        if state.missing_pods() == 0 {
+            return;
+        }
+        if Spec::of(self.model).workload(workload.index()).has_clients() {
+            return state.forgo_replacement();
+        }
+        state.set_desired_replicas(state.desired_replicas() - 1);
+        let desired = self.cluster.deployments[workload.index()].desired_replicas().saturating_sub(1);
+        self.record_desired_replicas(now, workload, desired, cause);
     }
 }

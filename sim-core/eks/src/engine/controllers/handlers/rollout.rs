@@ -1,5 +1,6 @@
 //! Sizes a Deployment's ReplicaSets according to its update strategy, and applies `minReadySeconds`.
 
+use super::control_loop::ControllerTimers;
 use crate::engine::cluster::ClusterState;
 use crate::engine::controllers::argo_rollout::RolloutSyncInput;
 use crate::engine::controllers::deployment::{ReplicaSetSize, Strategy, scale_proportionally};
@@ -101,7 +102,7 @@ impl World {
         progress.sync(now, spec, sizes);
         let after = *progress;
         if let Some(until) = after.pause_until {
-            self.enqueue_key_at(now, Controller::Deployment, id.0, until, calendar);
+            self.controller_timers().enqueue_key_at(now, Controller::Deployment, id.0, until, calendar);
         }
         if (after.step_index, after.is_promoted) == (before.step_index, before.is_promoted) {
             return;
@@ -133,7 +134,9 @@ impl World {
             self.on_endpoint_changed(now, pod, calendar);
         }
     }
+}
 
+impl ControllerTimers<'_> {
     /// Counts the pods that are Ready but not yet available because of `minReadySeconds`. Also schedules another sync
     /// for when the next such pod becomes available.
     pub(super) fn count_ready_but_unavailable_pods(
@@ -148,7 +151,7 @@ impl World {
             return 0;
         }
         let available_at = |pod: PodId| self.controllers.pod_available_at(now, &self.cluster.pods[pod.index()]);
-        let times: Vec<SimTime> = list_pods(&self.cluster).into_iter().filter_map(available_at).collect();
+        let times: Vec<SimTime> = list_pods(self.cluster).into_iter().filter_map(available_at).collect();
         if let Some(&next) = times.iter().min() {
             self.enqueue_key_at(now, controller, key, next, calendar);
         }

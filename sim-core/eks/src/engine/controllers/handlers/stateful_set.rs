@@ -8,6 +8,7 @@
 //! A replacement pod has the same name as the old pod, so the controller cannot create it until the old Pod object is
 //! removed. This controller reuses the ReplicaSet controller's code to create pods in batches and to update the status.
 
+use super::deployment::WorkloadUpdater;
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;
@@ -27,8 +28,13 @@ impl World {
         let workload = self.cluster.replica_sets[set.index()].deployment;
         let index = self.cluster.stateful_set_index(workload).expect("the workload is a StatefulSet");
         let list_pods = |cluster: &ClusterState| cluster.stateful_sets[index].pods().collect();
-        let ready_unavailable =
-            self.count_ready_but_unavailable_pods(now, workload, (STATEFUL_SET_CONTROLLER, set.0), list_pods, calendar);
+        let ready_unavailable = self.controller_timers().count_ready_but_unavailable_pods(
+            now,
+            workload,
+            (STATEFUL_SET_CONTROLLER, set.0),
+            list_pods,
+            calendar,
+        );
         self.cluster.replica_sets[set.index()].set_ready_but_unavailable_count(ready_unavailable);
         let (pods, min_ready) = (&self.cluster.pods, self.controllers.rollout_settings_of(workload).min_ready);
         let action =
@@ -73,7 +79,7 @@ impl World {
         let mut new = Pod::new(workload, number, cause).created_at(now);
         new.revision = revision;
         self.cluster.pods.push(new);
-        self.initialize_new_pod(now, pod, calendar);
+        self.pod_admission().initialize_new_pod(now, pod, calendar);
         self.metrics.cluster_mut().on_pod_created(now);
         self.notify_scheduler(now, pod, calendar);
         self.notify_replica_set_or_stateful_set_controller(now, set, calendar);
@@ -97,7 +103,9 @@ impl World {
         self.cluster.replica_sets[set.index()].invalidate_status();
         self.notify_replica_set_or_stateful_set_controller(now, set, calendar);
     }
+}
 
+impl WorkloadUpdater<'_> {
     /// Updates a StatefulSet's status once the API server has stored it. Also completes the rolling update if all pods
     /// are Ready and up to date.
     pub(super) fn on_stateful_set_status_updated(&mut self, now: SimTime, set: ReplicaSetId) {
@@ -108,14 +116,7 @@ impl World {
         if let Some(since) = self.cluster.stateful_sets[index]
             .finish_rollout_if_complete(|pod| stateful_pod_state(&pods[pod.index()], now, min_ready))
         {
-            self.controller_event_recorder().record_rollout_completed(now, workload, since);
-        }
-    }
-
-    /// Records when and why a StatefulSet pod failed or was removed. Does nothing for other pods.
-    pub(crate) fn on_stateful_pod_lost(&mut self, now: SimTime, pod: PodId, cause: Cause) {
-        if let Some(set) = self.cluster.stateful_set_of(pod) {
-            set.record_pod_loss(pod, now, cause);
+            self.event_recorder().record_rollout_completed(now, workload, since);
         }
     }
 }

@@ -12,36 +12,35 @@
 //! operation. An EBS operation in a zone without power is retried until the zone recovers.
 
 use crate::api_op::ApiOp;
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::Ready;
 use crate::engine::cluster::pod::PodObjectState;
 use crate::engine::controllers::volumes::{Attachment, NodeHealth, Reconciliation};
 use crate::engine::event::steps::{PodStep, VolumeStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::handlers::AwsCall;
+use crate::engine::faults::state::Faults;
 use crate::engine::world::World;
 use crate::ids::{Controller, NodeId, PodId, VolumeId};
+use crate::model::Model;
 use crate::record::{EventKind, Weight};
-use crate::spec::Spec;
-use sim_kernel::{Distribution, SimDuration, SimTime, StreamId};
+use sim_kernel::{Distribution, RunKey, SimDuration, SimTime, StreamId};
 
 const ATTACH_DETACH_CONTROLLER: Controller = Controller::AttachDetach;
 const OPERATION_TIME_STREAM: StreamId = StreamId::new("volume/step");
 
-impl World {
-    /// Starts billing the volumes that exist at the start of the run.
-    pub(crate) fn start_volume_billing(&mut self) {
-        for id in self.cluster.volumes.ids() {
-            if self.cluster.volumes.at(id).exists {
-                self.add_volume_to_bill(SimTime::ZERO, id);
-            }
-        }
-    }
+/// The handler that starts the operations on EBS volumes, and schedules their completion.
+pub(crate) struct VolumeOperations<'a> {
+    model: &'a Model,
+    key: RunKey,
+    faults: &'a Faults,
+    cluster: &'a mut ClusterState,
+}
 
-    fn add_volume_to_bill(&mut self, now: SimTime, id: VolumeId) {
-        let volume = self.cluster.volumes.at(id);
-        let template_gib = Spec::of(&self.model).workload(volume.deployment.index()).volume_claim_template_gib();
-        let gib = volume.shared_claim_gib().or(template_gib).unwrap_or(0);
-        self.bill.claimed_gib.add(now, gib);
+impl World {
+    #[inline]
+    pub(crate) fn volume_operations(&mut self) -> VolumeOperations<'_> {
+        VolumeOperations { model: &self.model, key: self.key, faults: &self.faults, cluster: &mut self.cluster }
     }
 
     /// Notifies the attach-detach controller that a volume needs a sync.
@@ -141,25 +140,6 @@ impl World {
         true
     }
 
-    /// Starts the EBS attach operation, once the API server has stored the VolumeAttachment.
-    pub(super) fn on_attach_requested(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
-        if self.cluster.volumes.at(id).attachment == Attachment::Detached {
-            self.cluster.volumes.at_mut(id).attachment = Attachment::Attaching(node);
-            let distribution = self.model.parameters.volumes.attach_time.clone();
-            self.schedule_volume_step(now, id, &distribution, VolumeStep::Attached, calendar);
-        }
-    }
-
-    /// Starts the EBS detach operation, once the API server has deleted the VolumeAttachment.
-    pub(super) fn on_detach_requested(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
-        if self.cluster.volumes.at(id).attachment == Attachment::Attached(node) {
-            let volume = self.cluster.volumes.at_mut(id);
-            (volume.attachment, volume.is_told) = (Attachment::Detaching(node), false);
-            let distribution = self.model.parameters.volumes.detach_time.clone();
-            self.schedule_volume_step(now, id, &distribution, VolumeStep::Detached, calendar);
-        }
-    }
-
     /// Records that a node's `status.volumesAttached` lists the volume, once the API server has stored that status.
     /// Also notifies the node's kubelet.
     pub(super) fn on_volume_reported_attached(
@@ -219,7 +199,7 @@ impl World {
         if self.cluster.volumes.at(id).may_be_mounted(node) {
             self.cluster.volumes.at_mut(id).turns = true;
             let distribution = self.model.parameters.volumes.mount_time.clone();
-            self.schedule_volume_step(now, id, &distribution, VolumeStep::Mounted, calendar);
+            self.volume_operations().schedule_step(now, id, &distribution, VolumeStep::Mounted, calendar);
         }
         let volume = self.cluster.volumes.at(id);
         !volume.is_mounted || volume.turns
@@ -249,49 +229,9 @@ impl World {
         if volume.is_mounted && !volume.turns {
             volume.turns = true;
             let distribution = self.model.parameters.volumes.unmount_time.clone();
-            self.schedule_volume_step(now, id, &distribution, VolumeStep::Unmounted, calendar);
+            self.volume_operations().schedule_step(now, id, &distribution, VolumeStep::Unmounted, calendar);
         }
         true
-    }
-
-    /// Starts creating a pod's volume in the zone of the node that the scheduler has chosen, unless the volume already
-    /// has a zone. Returns `true` if the pod cannot be bound yet because the volume does not exist.
-    pub(crate) fn wait_for_volume_provisioning(
-        &mut self,
-        now: SimTime,
-        pod: PodId,
-        node: NodeId,
-        calendar: &mut Calendar,
-    ) -> bool {
-        let Some(id) = self.cluster.volumes.of(pod) else { return false };
-        let zone = self.cluster.zone_of(node);
-        let volume = self.cluster.volumes.at_mut(id);
-        if volume.zone.is_none() {
-            volume.zone = Some(zone);
-            let distribution = self.model.parameters.volumes.create_time.clone();
-            self.schedule_volume_step(now, id, &distribution, VolumeStep::Created, calendar);
-        }
-        !self.cluster.volumes.at(id).exists
-    }
-
-    /// Schedules the completion of a volume operation, such as an attach or a mount, after a duration drawn from
-    /// `distribution`.
-    fn schedule_volume_step(
-        &mut self,
-        now: SimTime,
-        id: VolumeId,
-        distribution: &Distribution,
-        step: VolumeStep,
-        calendar: &mut Calendar,
-    ) {
-        let volume = self.cluster.volumes.at_mut(id);
-        let (entity, generation) =
-            (u64::from(volume.deployment.0) << 32 | u64::from(volume.ordinal), volume.generation());
-        let ordinal = volume.next_draw();
-        let time = distribution.duration(&mut self.key.draw(OPERATION_TIME_STREAM, entity, ordinal));
-        let (zone, is_ebs_operation) = (volume.zone, !matches!(step, VolumeStep::Mounted | VolumeStep::Unmounted));
-        let delay = if is_ebs_operation { self.faults.ebs_delay(zone) } else { SimDuration::ZERO };
-        calendar.schedule(now + time + delay, Event::Volume(id, generation, step));
     }
 
     /// Completes a volume operation. An EBS operation is retried instead if EBS or the volume's zone is down, or if the
@@ -333,7 +273,7 @@ impl World {
             }
             _ if is_zone_down => {
                 let distribution = self.model.parameters.volumes.attach_time.clone();
-                self.schedule_volume_step(now, id, &distribution, step, calendar);
+                self.volume_operations().schedule_step(now, id, &distribution, step, calendar);
             }
             VolumeStep::Created => self.on_volume_created(now, id, calendar),
             VolumeStep::Attached => {
@@ -360,12 +300,73 @@ impl World {
 
     fn on_volume_created(&mut self, now: SimTime, id: VolumeId, calendar: &mut Calendar) {
         self.cluster.volumes.at_mut(id).exists = true;
-        self.add_volume_to_bill(now, id);
+        self.billing().start_volume(now, id);
         for pod in self.cluster.volumes.at(id).pods().to_vec() {
             let state = &self.cluster.pods[pod.index()];
             if let (PodObjectState::Pending, Some(node), cause) = (state.object(), state.node, state.story) {
                 self.queue_controller_request(now, ApiOp::BindPod(pod, node), cause, calendar);
             }
         }
+    }
+}
+
+impl VolumeOperations<'_> {
+    /// Starts the EBS attach operation, once the API server has stored the VolumeAttachment.
+    pub(super) fn on_attach_requested(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
+        if self.cluster.volumes.at(id).attachment == Attachment::Detached {
+            self.cluster.volumes.at_mut(id).attachment = Attachment::Attaching(node);
+            let distribution = self.model.parameters.volumes.attach_time.clone();
+            self.schedule_step(now, id, &distribution, VolumeStep::Attached, calendar);
+        }
+    }
+
+    /// Starts the EBS detach operation, once the API server has deleted the VolumeAttachment.
+    pub(super) fn on_detach_requested(&mut self, now: SimTime, id: VolumeId, node: NodeId, calendar: &mut Calendar) {
+        if self.cluster.volumes.at(id).attachment == Attachment::Attached(node) {
+            let volume = self.cluster.volumes.at_mut(id);
+            (volume.attachment, volume.is_told) = (Attachment::Detaching(node), false);
+            let distribution = self.model.parameters.volumes.detach_time.clone();
+            self.schedule_step(now, id, &distribution, VolumeStep::Detached, calendar);
+        }
+    }
+
+    /// Starts creating a pod's volume in the zone of the node that the scheduler has chosen, unless the volume already
+    /// has a zone. Returns `true` if the pod cannot be bound yet because the volume does not exist.
+    pub(crate) fn wait_for_provisioning(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        node: NodeId,
+        calendar: &mut Calendar,
+    ) -> bool {
+        let Some(id) = self.cluster.volumes.of(pod) else { return false };
+        let zone = self.cluster.zone_of(node);
+        let volume = self.cluster.volumes.at_mut(id);
+        if volume.zone.is_none() {
+            volume.zone = Some(zone);
+            let distribution = self.model.parameters.volumes.create_time.clone();
+            self.schedule_step(now, id, &distribution, VolumeStep::Created, calendar);
+        }
+        !self.cluster.volumes.at(id).exists
+    }
+
+    /// Schedules the completion of a volume operation, such as an attach or a mount, after a duration drawn from
+    /// `distribution`.
+    fn schedule_step(
+        &mut self,
+        now: SimTime,
+        id: VolumeId,
+        distribution: &Distribution,
+        step: VolumeStep,
+        calendar: &mut Calendar,
+    ) {
+        let volume = self.cluster.volumes.at_mut(id);
+        let (entity, generation) =
+            (u64::from(volume.deployment.0) << 32 | u64::from(volume.ordinal), volume.generation());
+        let ordinal = volume.next_draw();
+        let time = distribution.duration(&mut self.key.draw(OPERATION_TIME_STREAM, entity, ordinal));
+        let (zone, is_ebs_operation) = (volume.zone, !matches!(step, VolumeStep::Mounted | VolumeStep::Unmounted));
+        let delay = if is_ebs_operation { self.faults.ebs_delay(zone) } else { SimDuration::ZERO };
+        calendar.schedule(now + time + delay, Event::Volume(id, generation, step));
     }
 }

@@ -6,8 +6,10 @@
 //! ```
 
 use crate::cause::Cause;
-use crate::engine::cluster::node::{Instance, Launch, Node, Ready};
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::node::{Launch, Node, Ready};
 use crate::engine::ec2::auto_scaling_group::ScaleUpLimit;
+use crate::engine::ec2::boot::termination_delay_of;
 use crate::engine::ec2::capacity::Ec2Capacity;
 use crate::engine::ec2::group_members::choose_instance_to_remove;
 use crate::engine::ec2::state::Ec2;
@@ -18,15 +20,36 @@ use crate::engine::metrics::Metrics;
 use crate::engine::metrics::timeline::InvolvedObjects;
 use crate::engine::world::World;
 use crate::ids::{GroupId, NodeId};
+use crate::model::Model;
 use crate::plan::ZoneId;
 use crate::quantity::{counted, show_duration};
 use crate::record::{EventKind, Weight};
-use sim_kernel::{SimDuration, SimTime, StreamId};
+use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 
 const LAUNCH_TIME_STREAM: StreamId = StreamId::new("instance/launch");
 const TERMINATION_TIME_STREAM: StreamId = StreamId::new("instance/retired");
 
+/// The handler that schedules the retries, replacements and rebalance checks of Auto Scaling groups.
+pub(super) struct AutoScaling<'a> {
+    pub(super) model: &'a Model,
+    pub(super) key: RunKey,
+    pub(super) cluster: &'a ClusterState,
+    pub(super) ec2: &'a mut Ec2,
+    pub(super) metrics: &'a mut Metrics,
+}
+
 impl World {
+    #[inline]
+    pub(super) fn auto_scaling(&mut self) -> AutoScaling<'_> {
+        AutoScaling {
+            model: &self.model,
+            key: self.key,
+            cluster: &self.cluster,
+            ec2: &mut self.ec2,
+            metrics: &mut self.metrics,
+        }
+    }
+
     /// Starts the launch retries of the groups that begin the run below their desired size. This happens to a group
     /// whose subnets are full.
     pub(crate) fn start_initial_launch_retries(&mut self, calendar: &mut Calendar) {
@@ -80,8 +103,8 @@ impl World {
         self.ec2.node_groups[group.index()].delete(drain_limit, event);
         // The drain timeout also applies to the nodes that an earlier scale-in is still draining.
         for node in (0..self.cluster.node_count()).map(NodeId) {
-            if self.cluster.nodes[node.index()].group == group && self.is_awaiting_termination(node) {
-                self.schedule_drain_deadline(now + drain_limit, node, calendar);
+            if self.cluster.nodes[node.index()].group == group && self.cluster.is_awaiting_termination(node) {
+                self.instance_timers().schedule_drain_deadline(now + drain_limit, node, calendar);
             }
         }
         self.reconcile_node_group(now, group, calendar);
@@ -130,11 +153,11 @@ impl World {
                 return self.retry_launch_after_insufficient_capacity(now, group, calendar);
             };
             if let Err(at) = self.ec2.run_instances_limiter.take(now) {
-                return self.retry_throttled_launch(now, group, at, calendar);
+                return self.auto_scaling().retry_throttled_launch(now, group, at, calendar);
             }
             let caller = u64::from(group.0) << 32 | u64::from(self.ec2.node_groups[group.index()].instance_count());
             if self.draw_aws_error(now, AwsCall::LaunchInstance, caller).is_some() {
-                return self.retry_launch_after_api_error(now, group, calendar);
+                return self.auto_scaling().retry_launch_after_api_error(now, group, calendar);
             }
             self.launch_group_instance(now, group, zone, calendar);
         }
@@ -142,7 +165,7 @@ impl World {
         while self.ec2.node_groups[group.index()].instance_count() > self.ec2.node_groups[group.index()].size() {
             self.remove_surplus_instance(now, group, calendar);
         }
-        self.schedule_rebalance_if_unbalanced(now, group, calendar);
+        self.auto_scaling().schedule_rebalance_if_unbalanced(now, group, calendar);
     }
 
     fn retry_launch_after_insufficient_capacity(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
@@ -161,27 +184,6 @@ impl World {
             );
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::GroupNoCapacity, group, || message);
             calendar.schedule(now + self.model.parameters.node_group.launch_failure_retry, Event::NodeGroup(group));
-        }
-    }
-
-    fn retry_launch_after_api_error(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
-        set_scale_up_blocker(&mut self.ec2, &mut self.metrics, now, group, Some(ScaleUpLimit::Throttling));
-        if self.ec2.node_groups[group.index()].mark_launch_retry_scheduled() {
-            calendar.schedule(now + self.model.parameters.node_group.launch_failure_retry, Event::NodeGroup(group));
-        }
-    }
-
-    /// Schedules the retry of a throttled launch for `at`. Each group gets a small offset, so that the groups do not
-    /// all retry at once.
-    fn retry_throttled_launch(&mut self, now: SimTime, group: GroupId, at: SimTime, calendar: &mut Calendar) {
-        set_scale_up_blocker(&mut self.ec2, &mut self.metrics, now, group, Some(ScaleUpLimit::Throttling));
-        if self.ec2.node_groups[group.index()].mark_launch_retry_scheduled() {
-            let name = &self.model.cluster.node_groups[group.index()].name;
-            let cause = self.ec2.node_groups[group.index()].story;
-            let message = || format!("EC2 throttles RunInstances: node group {name} launches instances one at a time");
-            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::GroupThrottled, group, message);
-            let stagger = self.model.parameters.controllers.pace * u64::from(group.0);
-            calendar.schedule(at + stagger, Event::NodeGroup(group));
         }
     }
 
@@ -208,7 +210,14 @@ impl World {
         let launch = Launch { group, offering, zone };
         let node = self.request_instance(launch, event, replaced.is_some());
         let distribution = self.model.parameters.node_group.launch_time.clone();
-        self.schedule_instance_step(now, node, &distribution, LAUNCH_TIME_STREAM, InstanceStep::Launched, calendar);
+        self.instance_timers().schedule_step(
+            now,
+            node,
+            &distribution,
+            LAUNCH_TIME_STREAM,
+            InstanceStep::Launched,
+            calendar,
+        );
     }
 
     /// Adds a node to the simulation for an instance that is about to launch, and reserves the instance's IP address.
@@ -228,7 +237,7 @@ impl World {
 
     /// Terminates an instance. The cloud controller manager deletes the Node object later, once the node is NotReady.
     pub(crate) fn terminate_instance(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let is_micro_vm = self.is_micro_vm(node);
+        let is_micro_vm = self.cluster.is_micro_vm(node);
         if !is_micro_vm {
             self.ec2.stop_counting_instance(&self.cluster.nodes[node.index()]);
         }
@@ -242,7 +251,7 @@ impl World {
         if self.cluster.nodes[node.index()].ready().is_some_and(|ready| ready != Ready::True) {
             self.controllers.queue_node_deletion(node);
         }
-        self.on_karpenter_instance_terminated(now, node);
+        self.karpenter_removals().on_instance_terminated(now, node);
         match is_micro_vm {
             true => self.on_micro_vm_terminated(now, node, calendar),
             false => self.reconcile_node_group(now, group, calendar),
@@ -285,7 +294,7 @@ impl World {
         self.ec2.stop_counting_instance(&self.cluster.nodes[node.index()]);
         self.cluster.nodes[index].cordon();
         self.scheduler.cache_mut().set_schedulable(node, false);
-        self.schedule_drain_deadline(now + timeout, node, calendar);
+        self.instance_timers().schedule_drain_deadline(now + timeout, node, calendar);
         if should_drain {
             for pod in self.cluster.nodes[index].pods().to_vec() {
                 self.request_eviction(now, pod, calendar);
@@ -294,29 +303,15 @@ impl World {
         }
     }
 
-    /// Schedules the shutdown of an instance for `deadline`, whether or not its node is drained by then.
-    fn schedule_drain_deadline(&self, deadline: SimTime, node: NodeId, calendar: &mut Calendar) {
-        // Offset the time by the node's index, so that instances that are removed together do not terminate at the same
-        // instant.
-        let shutdown_at = deadline + self.model.parameters.controllers.pace * node.index() as u64;
-        calendar.schedule(
-            shutdown_at,
-            Event::Instance(node, self.cluster.nodes[node.index()].generation(), InstanceStep::Drained),
-        );
-    }
-
-    /// Returns whether a node has been cordoned for removal, and its instance is not terminated yet.
-    pub(crate) fn is_awaiting_termination(&self, node: NodeId) -> bool {
-        let state = &self.cluster.nodes[node.index()];
-        state.is_cordoned() && state.instance() != Instance::Terminated
-    }
-
     /// Schedules the termination of a node that is cordoned for removal, if only DaemonSet and finished pods remain.
     pub(crate) fn terminate_cordoned_node_if_drained(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        if self.is_awaiting_termination(node) && self.cluster_view().is_node_empty(&self.cluster.nodes[node.index()]) {
+        if self.cluster.is_awaiting_termination(node)
+            && self.cluster_view().is_node_empty(&self.cluster.nodes[node.index()])
+        {
             let distribution = self.model.parameters.node_group.terminate_time.clone();
-            self.schedule_instance_step(
-                now + self.termination_delay_of(node),
+            let from = now + termination_delay_of(&self.model, &self.cluster, node);
+            self.instance_timers().schedule_step(
+                from,
                 node,
                 &distribution,
                 TERMINATION_TIME_STREAM,
@@ -346,6 +341,29 @@ impl World {
             }
         }
         self.terminate_instance_externally(now, node, calendar);
+    }
+}
+
+impl AutoScaling<'_> {
+    fn retry_launch_after_api_error(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
+        set_scale_up_blocker(self.ec2, self.metrics, now, group, Some(ScaleUpLimit::Throttling));
+        if self.ec2.node_groups[group.index()].mark_launch_retry_scheduled() {
+            calendar.schedule(now + self.model.parameters.node_group.launch_failure_retry, Event::NodeGroup(group));
+        }
+    }
+
+    /// Schedules the retry of a throttled launch for `at`. Each group gets a small offset, so that the groups do not
+    /// all retry at once.
+    fn retry_throttled_launch(&mut self, now: SimTime, group: GroupId, at: SimTime, calendar: &mut Calendar) {
+        set_scale_up_blocker(self.ec2, self.metrics, now, group, Some(ScaleUpLimit::Throttling));
+        if self.ec2.node_groups[group.index()].mark_launch_retry_scheduled() {
+            let name = &self.model.cluster.node_groups[group.index()].name;
+            let cause = self.ec2.node_groups[group.index()].story;
+            let message = || format!("EC2 throttles RunInstances: node group {name} launches instances one at a time");
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::GroupThrottled, group, message);
+            let stagger = self.model.parameters.controllers.pace * u64::from(group.0);
+            calendar.schedule(at + stagger, Event::NodeGroup(group));
+        }
     }
 }
 

@@ -8,6 +8,7 @@
 //!
 //! Not modelled: the node monitoring agent's conditions other than Ready, and custom repair thresholds and actions.
 
+use super::instance::InstanceTimers;
 use crate::engine::ec2::group_members::has_too_many_unhealthy_nodes_to_repair;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
@@ -18,23 +19,6 @@ use sim_kernel::{SimTime, StreamId};
 const REPAIR_CHECK_DELAY_STREAM: StreamId = StreamId::new("repair/look");
 
 impl World {
-    /// Starts the repair timer of an instance that was launched or a node that became NotReady, if its group has auto repair.
-    pub(crate) fn start_node_repair_timer(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let group = self.cluster.nodes[node.index()].group;
-        if self.model.cluster.node_groups.get(group.index()).is_some_and(|config| config.auto_repair) {
-            let delay = self.model.parameters.node_group.repair_after;
-            self.schedule_node_repair_check(now + delay, node, calendar);
-        }
-    }
-
-    fn schedule_node_repair_check(&mut self, from: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let check = self.cluster.nodes[node.index()].start_repair_check();
-        let distribution = &self.model.parameters.node_group.repair_look;
-        let time =
-            distribution.duration(&mut self.key.draw(REPAIR_CHECK_DELAY_STREAM, u64::from(node.0), u64::from(check)));
-        calendar.schedule(from + time, Event::NodeRepair(node, check));
-    }
-
     /// Terminates a node that is still NotReady, or has not joined, after the repair delay, unless repair is suspended.
     #[cold]
     pub(crate) fn repair_node_if_still_not_ready(
@@ -55,7 +39,7 @@ impl World {
             let reason = if is_shifted { "a zonal shift is active" } else { "too many nodes are NotReady" };
             let message = || format!("node auto repair is suspended for node group {name}: {reason}");
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::RepairStopped, group, message);
-            return self.schedule_node_repair_check(now, node, calendar);
+            return self.instance_timers().schedule_repair_check(now, node, calendar);
         }
         let name = self.model.zone_name(zone);
         let subject = if has_joined { "a NotReady node" } else { "an instance that has not joined" };
@@ -65,5 +49,25 @@ impl World {
         self.cluster.nodes[node.index()].story = event.or(cause);
         self.ec2.node_groups[group.index()].record_instance_loss(event.or(cause));
         self.terminate_instance(now, node, calendar);
+    }
+}
+
+impl InstanceTimers<'_> {
+    /// Starts the repair timer of an instance that was launched or a node that became NotReady, if its group has auto
+    /// repair.
+    pub(crate) fn start_repair_timer(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        let group = self.cluster.nodes[node.index()].group;
+        if self.model.cluster.node_groups.get(group.index()).is_some_and(|config| config.auto_repair) {
+            let delay = self.model.parameters.node_group.repair_after;
+            self.schedule_repair_check(now + delay, node, calendar);
+        }
+    }
+
+    fn schedule_repair_check(&mut self, from: SimTime, node: NodeId, calendar: &mut Calendar) {
+        let check = self.cluster.nodes[node.index()].start_repair_check();
+        let distribution = &self.model.parameters.node_group.repair_look;
+        let time =
+            distribution.duration(&mut self.key.draw(REPAIR_CHECK_DELAY_STREAM, u64::from(node.0), u64::from(check)));
+        calendar.schedule(from + time, Event::NodeRepair(node, check));
     }
 }

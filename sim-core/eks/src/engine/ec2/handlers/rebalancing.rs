@@ -8,6 +8,7 @@
 //! An instance is in service as soon as EC2 reports it as running. The group may therefore terminate the old instance
 //! before the new node is Ready.
 
+use super::auto_scaling_group::AutoScaling;
 use crate::engine::ec2::group_update::Phase;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::InvolvedObjects;
@@ -30,15 +31,6 @@ enum RebalanceWait {
 }
 
 impl World {
-    /// Schedules a rebalance check if a group's zones are unbalanced.
-    pub(super) fn schedule_rebalance_if_unbalanced(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
-        let is_enabled =
-            self.model.parameters.node_group.rebalance && !self.model.cluster.node_groups[group.index()].stays_uneven;
-        if is_enabled && self.ec2.node_groups[group.index()].is_uneven() {
-            self.schedule_rebalance_check(now, group, RebalanceWait::UntilPeriodicCheck, calendar);
-        }
-    }
-
     /// Starts rebalancing a group, or finishes it once the new instances are in service.
     #[cold]
     pub(crate) fn handle_rebalance_event(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
@@ -50,13 +42,13 @@ impl World {
                 || self.ec2_capacity().zone_avoided_by_zonal_shift(group).is_some()
                 || state.replacements.terminated_count > 0;
         match state.rebalancing_surge() {
-            0 if is_suspended => self.schedule_rebalance_if_unbalanced(now, group, calendar),
+            0 if is_suspended => self.auto_scaling().schedule_rebalance_if_unbalanced(now, group, calendar),
             0 => match state.instances_to_rebalance(|zone| self.ec2_capacity().lacks_capacity(group, zone)) {
-                0 => self.schedule_rebalance_if_unbalanced(now, group, calendar),
+                0 => self.auto_scaling().schedule_rebalance_if_unbalanced(now, group, calendar),
                 moves => self.start_rebalancing(now, group, moves, calendar),
             },
             _ if state.instance_count() < state.size() => {
-                self.schedule_rebalance_check(now, group, RebalanceWait::UntilInService, calendar)
+                self.auto_scaling().schedule_rebalance_check(now, group, RebalanceWait::UntilInService, calendar)
             }
             _ => {
                 self.ec2.node_groups[group.index()].finish_rebalancing();
@@ -79,8 +71,19 @@ impl World {
             self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::GroupRebalances, subject, message);
         self.ec2.node_groups[group.index()].start_rebalancing(moves, event.or(cause));
         self.metrics.cluster_mut().on_instances_moved(moves);
-        self.schedule_rebalance_check(now, group, RebalanceWait::UntilInService, calendar);
+        self.auto_scaling().schedule_rebalance_check(now, group, RebalanceWait::UntilInService, calendar);
         self.reconcile_node_group(now, group, calendar);
+    }
+}
+
+impl AutoScaling<'_> {
+    /// Schedules a rebalance check if a group's zones are unbalanced.
+    pub(super) fn schedule_rebalance_if_unbalanced(&mut self, now: SimTime, group: GroupId, calendar: &mut Calendar) {
+        let is_enabled =
+            self.model.parameters.node_group.rebalance && !self.model.cluster.node_groups[group.index()].stays_uneven;
+        if is_enabled && self.ec2.node_groups[group.index()].is_uneven() {
+            self.schedule_rebalance_check(now, group, RebalanceWait::UntilPeriodicCheck, calendar);
+        }
     }
 
     /// Schedules a rebalance check, unless one is pending.

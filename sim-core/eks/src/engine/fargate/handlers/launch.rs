@@ -13,16 +13,19 @@
 
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
-use crate::engine::cluster::WatchedObject;
 use crate::engine::cluster::node::{Instance, Launch, Node, Ready};
 use crate::engine::cluster::pod::PodObjectState;
+use crate::engine::cluster::{ClusterState, WatchedObject};
 use crate::engine::event::steps::{FargateStep, InstanceStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::fargate::handlers::patching::schedule_next_zone_patch;
 use crate::engine::fargate::launcher::NextLaunch;
+use crate::engine::fargate::state::FargateState;
+use crate::engine::metrics::timeline::Timeline;
 use crate::engine::world::World;
 use crate::fault::{Effect, Target};
 use crate::ids::{Component, GroupId, NodeId, PodId, WorkloadId};
+use crate::model::Model;
 use crate::platform::Platform;
 use crate::record::{EventKind, Weight};
 use crate::spec::Spec;
@@ -32,11 +35,23 @@ const CLOUD_CONTROLLER_MANAGER: Component = Component::CloudControllerManager;
 const ZONE_CHOICE_STREAM: StreamId = StreamId::new("fargate/zone");
 const BOOT_TIME_STREAM: StreamId = StreamId::new("fargate/boot");
 
+/// The handler that tracks the pods that wait for a micro-VM, and records why they wait.
+pub(crate) struct FargateQueue<'a> {
+    model: &'a Model,
+    cluster: &'a mut ClusterState,
+    fargate: &'a mut FargateState,
+    timeline: &'a mut Timeline,
+}
+
 impl World {
-    /// Returns whether a node is a Fargate micro-VM.
     #[inline]
-    pub(crate) fn is_micro_vm(&self, node: NodeId) -> bool {
-        self.cluster.is_micro_vm(node)
+    pub(crate) fn fargate_queue(&mut self) -> FargateQueue<'_> {
+        FargateQueue {
+            model: &self.model,
+            cluster: &mut self.cluster,
+            fargate: &mut self.fargate,
+            timeline: &mut self.metrics.timeline,
+        }
     }
 
     /// Starts the Fargate scheduler when the cloud controller manager gets a new leader. The scheduler lists all
@@ -52,7 +67,7 @@ impl World {
                 continue;
             }
             match state.node {
-                None => self.enqueue_fargate_pod(now, pod),
+                None => self.fargate_queue().enqueue(now, pod),
                 Some(node) => self.request_micro_vm_binding(now, node, calendar),
             }
         }
@@ -75,45 +90,17 @@ impl World {
         step: FargateStep,
         calendar: &mut Calendar,
     ) {
-        if !self.is_current_leader(CLOUD_CONTROLLER_MANAGER, generation) {
+        if !self.api.is_current_leader(CLOUD_CONTROLLER_MANAGER, generation) {
             return;
         }
         match step {
-            FargateStep::Hears(pod) => self.enqueue_fargate_pod(now, pod),
+            FargateStep::Hears(pod) => self.fargate_queue().enqueue(now, pod),
             FargateStep::NodeReady(node) => return self.request_micro_vm_binding(now, node, calendar),
             FargateStep::Turn if self.fargate.launcher.alarm == Some(now) => self.fargate.launcher.alarm = None,
             FargateStep::Turn => return,
             FargateStep::TriesAgain => self.fargate.launcher.requeue_failed_launches(now),
         }
         self.launch_queued_micro_vms(now, calendar);
-    }
-
-    /// Queues the micro-VM launch for a pending pod, unless Fargate cannot run the pod.
-    fn enqueue_fargate_pod(&mut self, now: SimTime, pod: PodId) {
-        let state = &mut self.cluster.pods[pod.index()];
-        if state.object() != PodObjectState::Pending || state.node.is_some() || state.is_gated {
-            return;
-        }
-        let is_new = !std::mem::replace(&mut state.is_unschedulable, true); // The pod has no node yet.
-        let (workload, cause) = (state.deployment, state.story);
-        self.fargate.launcher.waiting += u64::from(is_new);
-        if self.fargate.launcher.size_of(workload).is_none()
-            && let Some(need) = Platform::Fargate.refusal(Spec::of(&self.model), workload.index())
-        {
-            let name = self.model.workload_name(workload.index());
-            let message = || format!("{name} pod is Pending, because Fargate does not support {}", need.describe());
-            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::FargateNoSize, workload, message);
-        } else if self.fargate.launcher.queue_launch(now, pod) {
-            let fargate = &self.model.parameters.fargate;
-            let message = || {
-                let (burst, rate, parameter) = match fargate.cluster_rate < fargate.launch_rate {
-                    true => (fargate.cluster_burst, fargate.cluster_rate, "fargate.cluster_rate"),
-                    false => (fargate.launch_burst, fargate.launch_rate, "fargate.launch_rate"),
-                };
-                format!("Fargate throttles pod launches (burst {burst}, then {rate} per second: {parameter})")
-            };
-            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::FargateThrottled, (), message);
-        }
     }
 
     /// Launches micro-VMs for as many queued pods as the rate limits allow.
@@ -174,7 +161,7 @@ impl World {
         let mib_per_second = f64::from(self.model.objects.instances.fargate_unpack_rate) * size.milli_cpu as f64 / 1e3;
         self.kubelets.limit_image_unpacking(node, mib_per_second * crate::quantity::BYTES_PER_MIB);
         self.ipam().allocate_node_address(node);
-        self.reserve_pod_resources(now, pod, node);
+        self.scheduler.reserve_pod_resources(&self.cluster, &mut self.bill, now, pod, node);
         self.cluster.pods[pod.index()].node = Some(node);
         let parameters = &self.model.parameters.fargate;
         let mut draw = self.key.draw(BOOT_TIME_STREAM, u64::from(node.0), 0);
@@ -235,7 +222,9 @@ impl World {
 
     /// Schedules the termination of a deleted pod's micro-VM, if it has one.
     pub(crate) fn schedule_micro_vm_termination(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
-        let Some(node) = self.cluster.pods[pod.index()].node.filter(|node| self.is_micro_vm(*node)) else { return };
+        let Some(node) = self.cluster.pods[pod.index()].node.filter(|node| self.cluster.is_micro_vm(*node)) else {
+            return;
+        };
         let observed_at = now + self.draw_watch_delay(WatchedObject::Pod(pod));
         let generation = self.cluster.nodes[node.index()].generation();
         calendar.schedule(observed_at, Event::Instance(node, generation, InstanceStep::Drained));
@@ -260,14 +249,55 @@ impl World {
         let Some(pod) = self.fargate.launcher.record_termination(node) else { return };
         let state = &self.cluster.pods[pod.index()];
         if state.object() == PodObjectState::Pending && state.node == Some(node) {
-            self.forget_assumed_pod(now, pod);
-            self.enqueue_fargate_pod(now, pod);
+            self.scheduler.forget_assumed_pod(&mut self.cluster, &mut self.bill, now, pod);
+            self.fargate_queue().enqueue(now, pod);
             self.launch_queued_micro_vms(now, calendar);
         }
     }
 
+    /// Starts to bill a pod's micro-VM. Fargate bills from the start of the image pull.
+    pub(crate) fn start_micro_vm_billing(&mut self, now: SimTime, workload: WorkloadId, node: NodeId) {
+        let Some(size) = self.fargate.launcher.size_of(workload).filter(|_| self.cluster.is_micro_vm(node)) else {
+            return;
+        };
+        let state = &self.cluster.nodes[node.index()];
+        self.bill.start_instance_billing(now, node, state.offering, state.zone, false);
+        self.bill.add_pod_requests(now, node, size.milli_cpu, size.memory_mib);
+        self.billing().update_instance_nat(now, node);
+    }
+}
+
+impl FargateQueue<'_> {
+    /// Queues the micro-VM launch for a pending pod, unless Fargate cannot run the pod.
+    fn enqueue(&mut self, now: SimTime, pod: PodId) {
+        let state = &mut self.cluster.pods[pod.index()];
+        if state.object() != PodObjectState::Pending || state.node.is_some() || state.is_gated {
+            return;
+        }
+        let is_new = !std::mem::replace(&mut state.is_unschedulable, true); // The pod has no node yet.
+        let (workload, cause) = (state.deployment, state.story);
+        self.fargate.launcher.waiting += u64::from(is_new);
+        if self.fargate.launcher.size_of(workload).is_none()
+            && let Some(need) = Platform::Fargate.refusal(Spec::of(self.model), workload.index())
+        {
+            let name = self.model.workload_name(workload.index());
+            let message = || format!("{name} pod is Pending, because Fargate does not support {}", need.describe());
+            self.timeline.record(now, Weight::Step, cause, EventKind::FargateNoSize, workload, message);
+        } else if self.fargate.launcher.queue_launch(now, pod) {
+            let fargate = &self.model.parameters.fargate;
+            let message = || {
+                let (burst, rate, parameter) = match fargate.cluster_rate < fargate.launch_rate {
+                    true => (fargate.cluster_burst, fargate.cluster_rate, "fargate.cluster_rate"),
+                    false => (fargate.launch_burst, fargate.launch_rate, "fargate.launch_rate"),
+                };
+                format!("Fargate throttles pod launches (burst {burst}, then {rate} per second: {parameter})")
+            };
+            self.timeline.record(now, Weight::Step, cause, EventKind::FargateThrottled, (), message);
+        }
+    }
+
     /// Stops counting a pod as waiting for a micro-VM, because the pod is Ready or deleted.
-    pub(crate) fn on_fargate_pod_ready_or_deleted(&mut self, now: SimTime, pod: PodId, is_ready: bool) {
+    pub(crate) fn on_pod_ready_or_deleted(&mut self, now: SimTime, pod: PodId, is_ready: bool) {
         let state = &mut self.cluster.pods[pod.index()];
         if !std::mem::take(&mut state.is_unschedulable) {
             return;
@@ -281,16 +311,7 @@ impl World {
         }
         if fargate.waiting == 0 {
             let message = || "all pods that waited for Fargate are Ready or deleted".to_owned();
-            self.metrics.timeline.record(now, Weight::Outcome, cause, EventKind::FargatePlaced, (), message);
+            self.timeline.record(now, Weight::Outcome, cause, EventKind::FargatePlaced, (), message);
         }
-    }
-
-    /// Starts to bill a pod's micro-VM. Fargate bills from the start of the image pull.
-    pub(crate) fn start_micro_vm_billing(&mut self, now: SimTime, workload: WorkloadId, node: NodeId) {
-        let Some(size) = self.fargate.launcher.size_of(workload).filter(|_| self.is_micro_vm(node)) else { return };
-        let state = &self.cluster.nodes[node.index()];
-        self.bill.start_instance_billing(now, node, state.offering, state.zone, false);
-        self.bill.add_pod_requests(now, node, size.milli_cpu, size.memory_mib);
-        self.update_instance_nat_billing(now, node);
     }
 }

@@ -18,7 +18,7 @@ impl World {
     /// Schedules another attempt of a bootstrap that cannot reach the EC2 API, or fails the bootstrap after its
     /// timeout. Returns true in both cases, which means that the kubelet must not start now.
     pub(crate) fn wait_for_ec2_in_bootstrap(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) -> bool {
-        if self.is_micro_vm(node) {
+        if self.cluster.is_micro_vm(node) {
             return false;
         }
         let (site, generation) =

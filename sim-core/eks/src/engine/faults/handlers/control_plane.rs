@@ -47,7 +47,7 @@ impl World {
     pub(super) fn power_on_zone(&mut self, now: SimTime, zone: ZoneId, cause: Cause, calendar: &mut Calendar) {
         self.zones.regain_power(zone);
         self.update_failed_zones(now);
-        self.restart_instances_in_zone(now, zone, cause, calendar);
+        self.instance_timers().restart_instances_in_zone(now, zone, cause, calendar);
         for server in self.api.servers_in_zone(zone) {
             if self.api.fleet.at(server).role == ServerInstanceState::Serving {
                 self.schedule_process_start(now, ControlPlaneProcess::ApiServer(server), calendar);

@@ -31,7 +31,7 @@ impl World {
                 state.story = cause;
             }
             match &fault.effect {
-                Effect::Stop if self.is_kubelet_running(node) => self.stop_kubelet(now, node),
+                Effect::Stop if self.clients.is_kubelet_running(node) => self.stop_kubelet(now, node),
                 Effect::ShutDown => self.request_instance_stop(now, node, calendar),
                 Effect::Restart => self.reboot_instance(now, node, cause, calendar),
                 Effect::Terminate { .. } => self.terminate_faulted_instance(now, node, calendar),
@@ -52,8 +52,10 @@ impl World {
         let nodes = fault.nodes.keys().copied();
         match (&fault.target, &fault.effect) {
             (Target::Kubelets(_), _) => self.restart_stopped_kubelets(now, fault, cause, calendar),
-            (_, Effect::Stop) => self.restart_instances(now, cause, nodes.collect(), calendar),
-            (_, Effect::ShutDown) => nodes.for_each(|node| self.start_stopped_instance(now, node, cause, calendar)),
+            (_, Effect::Stop) => self.instance_timers().restart_instances(now, cause, nodes.collect(), calendar),
+            (_, Effect::ShutDown) => {
+                nodes.for_each(|node| self.instance_timers().start_stopped_instance(now, node, cause, calendar))
+            }
             (_, Effect::Taint(taint)) => nodes.for_each(|node| self.remove_node_taint(now, node, taint, calendar)),
             _ => {}
         }

@@ -116,7 +116,7 @@ impl World {
             }
             Change::SetPriority { deployment, priority } => {
                 self.metrics.timeline.record_change(&self.model, now, index, change);
-                self.set_workload_priority(now, workload(deployment), priority);
+                self.scheduler.set_workload_priority(&mut self.faults, now, workload(deployment), priority);
             }
             Change::ForceDeletePods { deployment } => {
                 self.force_delete_terminating_pods(now, index, workload(deployment), calendar)
@@ -141,7 +141,7 @@ impl World {
                 }
             }
             Change::UpdateNodeGroup { node_group, max_unavailable, force } => {
-                self.start_node_group_update(now, index, group(node_group), (max_unavailable, force), calendar);
+                self.group_updates().start(now, index, group(node_group), (max_unavailable, force), calendar);
             }
             Change::DrainNodes { node_group, nodes } => {
                 self.drain_nodes(now, index, group(node_group), nodes, calendar)

@@ -14,6 +14,7 @@
 
 mod probes;
 
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::Instance;
 use crate::engine::event::{Calendar, CpuTimer, Event};
 use crate::engine::kubelet::cpu::CpuModel;
@@ -21,16 +22,39 @@ use crate::engine::kubelet::cpu::node::SyncSchedule;
 use crate::engine::kubelet::cpu::profile::CpuProfile;
 use crate::engine::kubelet::cpu::usage::PEAK_WINDOW_SECONDS;
 use crate::engine::kubelet::cpu_demand::first_scrape_offset;
+use crate::engine::kubelet::state::Kubelets;
 use crate::engine::kubelet::view::KubeletView;
+use crate::engine::traffic::simulations::TrafficSimulations;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId, WorkloadId};
+use crate::model::Model;
 use crate::plan::Change;
-use crate::record::{EventKind, Weight};
 use sim_kernel::{SimTime, StreamId};
 
 const FIRST_SYNC_OFFSET_STREAM: StreamId = StreamId::new("cpu/sync-phase");
 
+/// The handler that passes the workloads' loads and the work of starting pods to the CPU model, and scrapes its
+/// metrics.
+pub(crate) struct CpuHandler<'a> {
+    model: &'a Model,
+    kubelets: &'a Kubelets,
+    cluster: &'a mut ClusterState,
+    traffic: &'a mut TrafficSimulations,
+    cpu: &'a mut Option<Box<CpuModel>>,
+}
+
 impl World {
+    #[inline]
+    pub(crate) fn cpu_handler(&mut self) -> CpuHandler<'_> {
+        CpuHandler {
+            model: &self.model,
+            kubelets: &self.kubelets,
+            cluster: &mut self.cluster,
+            traffic: &mut self.traffic,
+            cpu: &mut self.cpu,
+        }
+    }
+
     /// Creates the CPU model at time zero. Call this after the traffic simulation has started.
     pub(crate) fn start_cpu_model(&mut self, calendar: &mut Calendar) {
         let plan = &self.model;
@@ -74,7 +98,7 @@ impl World {
             cpu.update_consumers(view, self.traffic.stated.as_deref_mut(), now, node);
         }
         self.cpu = Some(cpu);
-        self.scrape_cpu_metrics(now);
+        self.cpu_handler().scrape_metrics(now);
     }
 
     #[cold]
@@ -85,7 +109,7 @@ impl World {
                 self.model.parameters.server.sync_period
             }
             CpuTimer::Scrape => {
-                self.scrape_cpu_metrics(now);
+                self.cpu_handler().scrape_metrics(now);
                 self.model.parameters.hpa.metrics_period
             }
         };
@@ -137,31 +161,12 @@ impl World {
         });
         cpu.are_samples_current = false;
         for (node, is_out_of_credits) in newly_saturated {
-            self.record_cpu_saturation(now, node, is_out_of_credits);
+            self.kubelet_events().record_cpu_saturation(now, node, is_out_of_credits);
         }
         if let Some(cpu) = self.cpu.as_deref_mut() {
             cpu.distribute_loads(now, &self.kubelets.cpu_loads, self.traffic.stated.as_deref_mut());
         }
         self.probe_pods_under_cpu_load(now, calendar);
-    }
-
-    fn record_cpu_saturation(&mut self, now: SimTime, node: NodeId, is_out_of_credits: bool) {
-        let (kind, text) = match is_out_of_credits {
-            true => (EventKind::CpuNoCredits, "has no CPU credits left and is throttled to its baseline"),
-            false => (EventKind::CpuSaturated, "has been at full CPU utilization for 10s"),
-        };
-        let zone = self.cluster.zone_of(node);
-        let text = format!("node in {} {text}", self.model.zone_name(zone));
-        self.metrics.timeline.record(now, Weight::Step, self.faults.latest_cause, kind, zone, || text);
-    }
-
-    /// Redistributes a workload's CPU demand (its `load` setting) among its pods after the demand has changed.
-    pub(crate) fn on_cpu_load_changed(&mut self, now: SimTime, workload: WorkloadId) {
-        if let Some(cpu) = self.cpu.as_deref_mut() {
-            cpu.load_receivers.mark_changed(workload);
-            cpu.is_load_distribution_current = false;
-            cpu.distribute_loads(now, &self.kubelets.cpu_loads, self.traffic.stated.as_deref_mut());
-        }
     }
 
     /// Updates the CPU model for one pod. Call this when the pod changes, and when a fault on the pod or its node
@@ -183,10 +188,38 @@ impl World {
             cpu.update_consumers(view, self.traffic.stated.as_deref_mut(), now, node);
         }
     }
+}
 
-    fn scrape_cpu_metrics(&mut self, now: SimTime) {
+impl CpuHandler<'_> {
+    /// Redistributes a workload's CPU demand (its `load` setting) among its pods after the demand has changed.
+    pub(crate) fn on_load_changed(&mut self, now: SimTime, workload: WorkloadId) {
+        if let Some(cpu) = self.cpu.as_deref_mut() {
+            cpu.load_receivers.mark_changed(workload);
+            cpu.is_load_distribution_current = false;
+            cpu.distribute_loads(now, &self.kubelets.cpu_loads, self.traffic.stated.as_deref_mut());
+        }
+    }
+
+    fn scrape_metrics(&mut self, now: SimTime) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
         cpu.distribute_loads(now, &self.kubelets.cpu_loads, self.traffic.stated.as_deref_mut());
         cpu.scrape(now, self.model.objects.exact);
+    }
+
+    /// Queues the CPU work that the container runtime needs to start one pod on a node. Returns the time at which that
+    /// work will be done. Returns `now` for a Fargate node, because the modelled Fargate start times already include
+    /// the work.
+    pub(super) fn reserve_for_pod_start(&mut self, now: SimTime, node: NodeId) -> SimTime {
+        if self.cluster.is_micro_vm(node) {
+            return now;
+        }
+        let work = self.model.parameters.pod.start_cpu;
+        let runtime_milli_cpu = self.cpu.as_deref_mut().map_or(f64::INFINITY, |cpu| {
+            cpu.add_container_runtime_work(now, node, work, self.traffic.stated.as_deref_mut())
+        });
+        let state = &mut self.cluster.nodes[node.index()];
+        let milli_cpu =
+            runtime_milli_cpu.min(self.model.cluster.offering(state.offering).allocatable.milli_cpu as f64).max(1.0);
+        state.queue_pod_start_work(now, work.scaled(1000.0 / milli_cpu))
     }
 }

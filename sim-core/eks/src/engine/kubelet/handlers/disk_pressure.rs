@@ -11,11 +11,12 @@
 //! A node is checked only while its volume is nearly full, or while a pod's usage grows.
 
 use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::Instance;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::kubelet::image_store::ImageKey;
 use crate::engine::kubelet::node_memory::has_running_containers;
-use crate::engine::metrics::timeline::InvolvedObjects;
+use crate::engine::metrics::timeline::{InvolvedObjects, Timeline};
 use crate::engine::scheduler::framework::disk_pressure;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
@@ -79,7 +80,7 @@ impl World {
             return;
         }
         let fault = self.faults.disk_pressure_cause(node, self.model.parameters.eviction.disk_free);
-        if self.is_kubelet_running(node) {
+        if self.clients.is_kubelet_running(node) {
             self.check_disk(now, node, fault, calendar);
         }
         let has_pressure = self.kubelets.root_volumes.monitor(node).last_short.is_some();
@@ -95,7 +96,7 @@ impl World {
     /// a fault that fills the disk.
     fn check_disk(&mut self, now: SimTime, node: NodeId, fault: Option<Cause>, calendar: &mut Calendar) {
         let collected = self.kubelet_view().disk(now, node).map(|disk| disk.collected_images());
-        self.delete_images(now, node, &collected.unwrap_or_default());
+        delete_images(&mut self.cluster, &mut self.metrics.timeline, now, node, &collected.unwrap_or_default());
         let is_low = self.is_disk_low(now, node, fault);
         let transition = self.model.parameters.eviction.transition;
         if let Some(has_pressure) = self.kubelets.root_volumes.monitor(node).update_condition(now, is_low, transition) {
@@ -110,7 +111,7 @@ impl World {
             return;
         }
         let unused = self.kubelet_view().disk(now, node).map(|disk| disk.unused_images());
-        self.delete_images(now, node, &unused.unwrap_or_default());
+        delete_images(&mut self.cluster, &mut self.metrics.timeline, now, node, &unused.unwrap_or_default());
         let victim = self.kubelet_view().disk_eviction_victim(now, node);
         if let Some(pod) = victim.filter(|_| self.is_disk_low(now, node, fault)) {
             let cause = self.kubelets.root_volumes.monitor(node).story;
@@ -121,16 +122,6 @@ impl World {
 
     fn is_disk_low(&self, now: SimTime, node: NodeId, fault: Option<Cause>) -> bool {
         fault.is_some() || self.kubelet_view().disk(now, node).is_some_and(|disk| disk.is_low())
-    }
-
-    fn delete_images(&mut self, now: SimTime, node: NodeId, images: &[ImageKey]) {
-        if images.is_empty() {
-            return;
-        }
-        let state = &mut self.cluster.nodes[node.index()];
-        state.delete_images(images);
-        let text = || "kubelet deletes unused images to free disk space".to_owned();
-        self.metrics.timeline.record(now, Weight::Step, None, EventKind::DiskImagesDeleted, state.group, text);
     }
 
     /// Adds or removes the disk-pressure taint to match the node status stored in the API.
@@ -177,8 +168,18 @@ impl World {
         let text = || format!("kubelet evicts {} pod: {reason}", self.model.workload_name(workload.index()));
         let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, workload, text);
         self.kubelets.root_volumes.evicted += 1;
-        self.clear_pull_progress(pod);
+        self.kubelets.clear_pull_progress(&mut self.metrics, pod);
         let cleaned_up = self.evict_for_node_pressure(now, pod, event, calendar);
         self.kubelets.root_volumes.monitor(node).cleaned_up = Some(cleaned_up);
     }
+}
+
+fn delete_images(cluster: &mut ClusterState, timeline: &mut Timeline, now: SimTime, node: NodeId, images: &[ImageKey]) {
+    if images.is_empty() {
+        return;
+    }
+    let state = &mut cluster.nodes[node.index()];
+    state.delete_images(images);
+    let text = || "kubelet deletes unused images to free disk space".to_owned();
+    timeline.record(now, Weight::Step, None, EventKind::DiskImagesDeleted, state.group, text);
 }

@@ -9,7 +9,10 @@
 //! A pod remains a Service endpoint until its kubelet reports that it has terminated (kubernetes/kubernetes issue
 //! 116965). It usually closes its port earlier, so the service graph stops counting it then.
 
+use crate::engine::clients::state::Clients;
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::Pod;
+use crate::engine::ec2::state::Ec2;
 use crate::engine::event::steps::{InstanceStep, PodStep};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::traffic::simulations::TrafficSimulations;
@@ -29,7 +32,7 @@ impl World {
     /// shutdown started, which delays the termination of the instance.
     pub(crate) fn begin_graceful_shutdown(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) -> bool {
         let pods = self.kubelet_view().pods_for_graceful_shutdown(node);
-        if pods.is_empty() || !self.can_shut_down_gracefully(node) {
+        if pods.is_empty() || !can_shut_down_gracefully(&self.model, &self.clients, &self.cluster, &self.ec2, node) {
             return false;
         }
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster.nodes[node.index()].story);
@@ -54,16 +57,6 @@ impl World {
         true
     }
 
-    fn can_shut_down_gracefully(&self, node: NodeId) -> bool {
-        let state = &self.cluster.nodes[node.index()];
-        let Some(group) = self.model.cluster.node_groups.get(state.group.index()) else { return false };
-        let kubelet = self.ec2.node_groups()[state.group.index()].kubelet;
-        let min_version =
-            if group.ami == AmiFamily::AmazonLinux2023 { GRACEFUL_SHUTDOWN_MIN_VERSION } else { u32::MAX };
-        let is_enabled = self.model.parameters.node_group.graceful_shutdown.holds(kubelet, min_version);
-        is_enabled && state.is_running() && self.is_kubelet_running(node) && !state.is_shutting_down()
-    }
-
     /// Starts terminating `pods` at `now + offset`. Each pod has at most `grace` to stop. The pods are marked as
     /// failed, which makes their controllers replace them. Returns the duration from `now` until the last pod has
     /// stopped.
@@ -78,7 +71,7 @@ impl World {
         let (mut signal_offset, mut last_stopped) = (offset, offset);
         for &pod in pods {
             signal_offset += self.model.parameters.kubelet.pod_pace;
-            self.on_stateful_pod_lost(now, pod, self.cluster.nodes[node.index()].story);
+            self.cluster.record_stateful_pod_loss(now, pod, self.cluster.nodes[node.index()].story);
             let state = &mut self.cluster.pods[pod.index()];
             state.has_failed = true;
             let stop = self.model.pod_start(state.deployment).stop;
@@ -86,7 +79,7 @@ impl World {
             let closed =
                 time_until_port_closes(&self.model, &self.traffic, state.deployment).map(|time| signal_offset + time);
             self.update_pod(now, pod, Pod::stop_containers);
-            self.run_pre_stop_hook(now + signal_offset, pod, calendar);
+            self.traffic_link().run_pre_stop_hook(now + signal_offset, pod, calendar);
             let generation = self.cluster.pods[pod.index()].generation();
             if let Some(closed) = closed.filter(|closed| *closed < stopped) {
                 calendar.schedule(now + closed, Event::PortClosed(pod, generation));
@@ -111,4 +104,13 @@ fn time_until_port_closes(model: &Model, traffic: &TrafficSimulations, workload:
         Some(sidecar) if !sidecar.native => closes.into_iter().chain([sidecar.exits_after()]).min(),
         _ => closes,
     }
+}
+
+fn can_shut_down_gracefully(model: &Model, clients: &Clients, cluster: &ClusterState, ec2: &Ec2, node: NodeId) -> bool {
+    let state = &cluster.nodes[node.index()];
+    let Some(group) = model.cluster.node_groups.get(state.group.index()) else { return false };
+    let kubelet = ec2.node_groups()[state.group.index()].kubelet;
+    let min_version = if group.ami == AmiFamily::AmazonLinux2023 { GRACEFUL_SHUTDOWN_MIN_VERSION } else { u32::MAX };
+    let is_enabled = model.parameters.node_group.graceful_shutdown.holds(kubelet, min_version);
+    is_enabled && state.is_running() && clients.is_kubelet_running(node) && !state.is_shutting_down()
 }

@@ -8,18 +8,16 @@
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
 use crate::engine::clients::connections::{ConnectionOwner, ConnectionState};
-use crate::engine::etcd::raft::MemberRole;
-use crate::engine::event::steps::{KubeletTimer, WatchStep};
+use crate::engine::event::steps::KubeletTimer;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::kubelet::client::{Kubelet, LeaseRetry};
 use crate::engine::world::World;
-use crate::ids::{ApiServerId, MemberId, NodeId};
+use crate::ids::NodeId;
 use sim_kernel::{SimDuration, SimTime, StreamId};
 use std::hint::black_box;
 
 const FIRST_LEASE_RENEWAL_OFFSET_STREAM: StreamId = StreamId::new("kubelet/lease-phase");
 
-const WATCH_RESUME_DELAY_STREAM: StreamId = StreamId::new("kubelet/informed");
 const FIRST_STATUS_REPORT_OFFSET_STREAM: StreamId = StreamId::new("kubelet/report-phase");
 
 impl World {
@@ -82,11 +80,6 @@ impl World {
         self.stop_in_cluster_clients_on_node(now, node);
     }
 
-    /// Returns whether a node's kubelet is running. In this model, kube-proxy runs exactly when the kubelet does.
-    pub(crate) fn is_kubelet_running(&self, node: NodeId) -> bool {
-        self.clients.kubelets.get(node.index()).is_some_and(Kubelet::is_running)
-    }
-
     /// Returns whether a kubelet receives watch events. This requires a watch on a working connection, to an API server
     /// that still receives committed writes from etcd.
     pub(crate) fn is_kubelet_watching(&self, node: NodeId) -> bool {
@@ -102,42 +95,13 @@ impl World {
     /// An API server is stale if it cannot reach any etcd member that is in contact with the etcd leader. A stale
     /// server keeps its watches open but sends no events. It sends the missed events when it recovers.
     pub(crate) fn update_stale_api_servers(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let stale = self.api.server_ids().filter(|server| !self.is_receiving_etcd_commits(*server)).collect();
+        let health = self.control_plane_health();
+        let stale = self.api.server_ids().filter(|server| !health.is_receiving_etcd_commits(*server)).collect();
         let before = std::mem::replace(&mut self.api.servers_with_stale_cache, stale);
         for server in
             before.into_iter().filter(|server| !self.api.servers_with_stale_cache.contains(server)).collect::<Vec<_>>()
         {
-            self.resume_kubelet_watches(now, server, calendar);
-        }
-    }
-
-    /// Returns whether an API server receives the writes that etcd commits. While etcd has no leader, nothing is
-    /// committed. The server then misses no writes, so the result is true.
-    fn is_receiving_etcd_commits(&self, server: ApiServerId) -> bool {
-        let zone = self.api.servers[server.index()].zone;
-        if self.etcd.uses_journal_backend() {
-            return !self.zones.partitioned_zones().contains(zone);
-        }
-        let Some(leader) = self.etcd.raft.leader().filter(|_| self.etcd.raft.vacant_since().is_none()) else {
-            return true;
-        };
-        let follows_leader = |member: MemberId| match self.etcd.raft.role(member) {
-            MemberRole::Leads => member == leader,
-            MemberRole::Follows(followed) => followed == leader && self.etcd.raft.is_linked(member, leader),
-            MemberRole::Down | MemberRole::Leaderless => false,
-        };
-        self.etcd.raft.ids().any(|member| self.zones.reaches(zone, self.etcd.zone_of(member)) && follows_leader(member))
-    }
-
-    fn resume_kubelet_watches(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
-        for (node, kubelet) in (0..).map(NodeId).zip(&self.clients.kubelets) {
-            if kubelet.informer.server() != Some(server) {
-                continue;
-            }
-            let generation = kubelet.informer.generation();
-            let mut draw = self.key.draw(WATCH_RESUME_DELAY_STREAM, u64::from(node.0), now.as_nanos());
-            let delivery = now + self.model.parameters.api_server.watch_delay.duration(&mut draw);
-            calendar.schedule(delivery, Event::Watches(node, generation, WatchStep::Informed));
+            self.kubelet_watches().resume(now, server, calendar);
         }
     }
 

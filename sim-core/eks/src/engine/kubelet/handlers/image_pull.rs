@@ -257,7 +257,7 @@ impl World {
         let workload = self.cluster.pods[pod.index()].deployment;
         let completed_inits = self.kubelets.image_stores.progress_of(pod).inits as usize;
         let Some(init) = self.model.pod_start(workload).init_containers.get(completed_inits) else {
-            self.clear_pull_progress(pod);
+            self.kubelets.clear_pull_progress(&mut self.metrics, pod);
             return self.start_main_container(now, pod, calendar);
         };
         let state = &mut self.cluster.pods[pod.index()];
@@ -281,18 +281,9 @@ impl World {
         if !always_pulls {
             return self.start_main_container(from, pod, calendar);
         }
-        self.clear_pull_progress(pod);
+        self.kubelets.clear_pull_progress(&mut self.metrics, pod);
         self.kubelets.image_stores.progress(pod).inits = init_count;
         calendar.schedule(from, Event::Pod(pod, generation, PodStep::NeedsImage));
-    }
-
-    /// Clears a pod's pull progress. Call this when the main container starts, and when the pod is restarted or
-    /// deleted.
-    pub(crate) fn clear_pull_progress(&mut self, pod: PodId) {
-        let progress = self.kubelets.image_stores.forget(pod);
-        if progress.is_some_and(|progress| progress.waits_since.is_some()) {
-            self.metrics.images.on_wait_ended();
-        }
     }
 
     fn record_pull_error(&mut self, now: SimTime, pod: PodId, node: NodeId, error: PullError) {

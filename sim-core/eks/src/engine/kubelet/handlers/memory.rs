@@ -15,7 +15,7 @@ use crate::cause::Cause;
 use crate::engine::cluster::pod::{Containers, Pod};
 use crate::engine::event::steps::PodStep;
 use crate::engine::event::{Calendar, Event};
-use crate::engine::kubelet::memory::{Leak, MemoryUsage, PressureMonitor, reach, reach_limit, to_evict, to_kill, used};
+use crate::engine::kubelet::memory::{Leak, reach, reach_limit, to_evict, to_kill, used};
 use crate::engine::kubelet::node_memory::{MIB, has_running_containers, mib_to_bytes};
 use crate::engine::metrics::timeline::InvolvedObjects;
 use crate::engine::world::World;
@@ -25,7 +25,6 @@ use crate::spec::{Spec, StepSpec};
 use sim_kernel::{SimTime, StreamId};
 use std::collections::BTreeSet;
 
-const LEAK_RATE_JITTER_STREAM: StreamId = StreamId::new("memory/growth");
 const EVICTION_CLEANUP_TIME_STREAM: StreamId = StreamId::new("memory/cleanup");
 
 impl World {
@@ -42,12 +41,12 @@ impl World {
         self.kubelets.pod_memory.is_watched = true;
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             if self.cluster.pods[pod.index()].containers() == Containers::Running {
-                self.set_memory_usage(SimTime::ZERO, pod);
+                self.kubelets.set_memory_usage(&self.model, self.key, &self.cluster, SimTime::ZERO, pod);
             }
         }
         for node in (0..self.cluster.node_count()).map(NodeId) {
             let check = self.kubelet_view().next_eviction_check_time(node, SimTime::ZERO);
-            let generation = self.memory_monitor(node).set_next_check(Some(check));
+            let generation = self.kubelets.memory_monitor(&self.cluster, node).set_next_check(Some(check));
             calendar.schedule(check, Event::Memory(node, generation));
         }
     }
@@ -73,7 +72,7 @@ impl World {
             members.iter().filter(|(_, pod)| has_running_containers(pod)).map(|(id, _)| *id).collect();
         let (per_second, max_bytes) = (mib_to_bytes(per_minute_mib) / 60, up_to_mib.map_or(u64::MAX, mib_to_bytes));
         self.kubelets.pod_memory.start_leak(workload, Leak { per_second, most: max_bytes, revision, story: cause });
-        running.iter().for_each(|pod| self.set_memory_usage(now, *pod));
+        running.iter().for_each(|pod| self.kubelets.set_memory_usage(&self.model, self.key, &self.cluster, now, *pod));
         let nodes = running.iter().filter_map(|pod| self.cluster.pods[pod.index()].node);
         for node in nodes.collect::<BTreeSet<NodeId>>() {
             self.schedule_memory_event(now, node, calendar);
@@ -100,39 +99,17 @@ impl World {
         let (generation, node) = (state.generation(), state.node);
         if !self.kubelets.pod_memory.has_usage(pod, generation) {
             self.kubelets.pod_memory.clear_usage(pod);
-            self.set_memory_usage(now, pod);
+            self.kubelets.set_memory_usage(&self.model, self.key, &self.cluster, now, pod);
         }
         if let Some(node) = node {
             self.schedule_memory_event(now, node, calendar);
         }
     }
 
-    /// Sets a pod's memory usage from `now` on. Does nothing unless the workload has a configured usage or a leak. Each
-    /// container leaks at a slightly different, random rate.
-    fn set_memory_usage(&mut self, now: SimTime, pod: PodId) {
-        let state = &self.cluster.pods[pod.index()];
-        let (workload, generation) = (state.deployment, state.generation());
-        let Some(spec) = self.model.deployments.get(workload.index()) else { return };
-        let leak = self.kubelets.pod_memory.leak_of(workload).filter(|leak| state.revision <= leak.revision);
-        let used = spec.control.memory.used_mib;
-        if used.is_none() && leak.is_none() {
-            return;
-        }
-        let initial_usage = MemoryUsage::steady(mib_to_bytes(used.unwrap_or(spec.requests.memory_mib)));
-        let usage = self.kubelets.pod_memory.usage_of(pod).unwrap_or(initial_usage);
-        let usage = leak.map_or(usage, |leak| {
-            let jitter =
-                2.0 * self.key.draw(LEAK_RATE_JITTER_STREAM, state.entity(), u64::from(generation)).uniform() - 1.0;
-            let rate_factor = 1.0 + self.model.parameters.eviction.growth_spread * jitter;
-            usage.with_growth(now, (leak.per_second as f64 * rate_factor) as u64, leak.most)
-        });
-        self.kubelets.pod_memory.set_usage(pod, generation, usage);
-    }
-
     /// Handles a node's memory event: runs any OOM kills and the eviction check that are due.
     #[cold]
     pub(crate) fn handle_memory_event(&mut self, now: SimTime, node: NodeId, generation: u32, calendar: &mut Calendar) {
-        let monitor = *self.memory_monitor(node);
+        let monitor = *self.kubelets.memory_monitor(&self.cluster, node);
         if !monitor.is_timer_current(generation) || !self.cluster.nodes[node.index()].is_running() {
             return;
         }
@@ -174,7 +151,7 @@ impl World {
             true => Some(SimTime::from_nanos(now.as_nanos() + 1)),
             false => reach(&consumers, now, allocatable.saturating_add(1)),
         };
-        let monitor = *self.memory_monitor(node);
+        let monitor = *self.kubelets.memory_monitor(&self.cluster, node);
         let pressure_ends_at = monitor.last_short.map(|last| last + self.model.parameters.eviction.transition);
         let periodic = [pressure_at, pressure_ends_at]
             .into_iter()
@@ -182,7 +159,7 @@ impl World {
             .min()
             .map(|from| self.kubelet_view().next_eviction_check_time(node, from));
         let check = monitor.cleaned_up.or(periodic);
-        let generation = self.memory_monitor(node).set_next_check(check);
+        let generation = self.kubelets.memory_monitor(&self.cluster, node).set_next_check(check);
         if let Some(at) = [oom_kill_at, reach_limit(&consumers, now), check].into_iter().flatten().min() {
             calendar.schedule(at, Event::Memory(node, generation));
         }
@@ -195,7 +172,7 @@ impl World {
         let workload = state.deployment;
         let view = self.kubelet_view();
         let limit = view.memory_limit(workload).filter(|limit| view.memory_usage(pod).at(now) > *limit);
-        let cause = self.find_memory_shortage_cause(node, pod);
+        let cause = self.kubelets.find_memory_shortage_cause(&self.cluster, &self.faults, node, pod);
         let (kind, reason) = match limit {
             Some(limit) => (EventKind::MemoryLimit, format!("it exceeded its memory limit of {} MiB", limit / MIB)),
             None => (EventKind::MemoryNoneLeft, "its node ran out of memory".to_owned()),
@@ -240,13 +217,17 @@ impl World {
         let has_pressure = used(&consumers, now) > allocatable;
         let victim = has_pressure.then(|| to_evict(&view.evictable_pods(node), now)).flatten();
         let transition = self.model.parameters.eviction.transition;
-        if let Some(has_pressure) = self.memory_monitor(node).update_condition(now, has_pressure, transition) {
-            let (zone, monitor) = (self.cluster.zone_of(node), *self.memory_monitor(node));
+        if let Some(has_pressure) =
+            self.kubelets.memory_monitor(&self.cluster, node).update_condition(now, has_pressure, transition)
+        {
+            let (zone, monitor) = (self.cluster.zone_of(node), *self.kubelets.memory_monitor(&self.cluster, node));
             // The timeline blames the pod whose usage is furthest above its request. The kubelet may evict a different
             // pod, because it also considers priority.
             let most_over_request = to_kill(&consumers, now, has_pressure);
             let cause = most_over_request
-                .map_or(monitor.story, |most_over_request| self.find_memory_shortage_cause(node, most_over_request))
+                .map_or(monitor.story, |most_over_request| {
+                    self.kubelets.find_memory_shortage_cause(&self.cluster, &self.faults, node, most_over_request)
+                })
                 .max(self.faults.memory_stress_cause(node));
             let (kind, description) = match has_pressure {
                 true => (EventKind::MemoryPressure, "reports MemoryPressure"),
@@ -255,7 +236,7 @@ impl World {
             let name = self.model.zone_name(zone);
             let text = || format!("node in {name} {description}");
             let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, text).or(cause);
-            self.memory_monitor(node).story = event;
+            self.kubelets.memory_monitor(&self.cluster, node).story = event;
             self.on_node_status_outdated(now, node, event, calendar);
         }
         if let Some(pod) = victim {
@@ -264,14 +245,16 @@ impl World {
     }
 
     fn evict_for_memory_pressure(&mut self, now: SimTime, node: NodeId, pod: PodId, calendar: &mut Calendar) {
-        let (workload, cause) = (self.cluster.pods[pod.index()].deployment, self.memory_monitor(node).story);
+        let workload = self.cluster.pods[pod.index()].deployment;
+        let cause = self.kubelets.memory_monitor(&self.cluster, node).story;
         let name = self.model.workload_name(workload.index());
         let text = || format!("kubelet evicts {name} pod: the node is low on memory");
         let subject = InvolvedObjects::from(workload);
         let event =
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::MemoryEvicted, subject, text).or(cause);
         self.kubelets.pod_memory.evicted += 1;
-        self.memory_monitor(node).cleaned_up = Some(self.evict_for_node_pressure(now, pod, event, calendar));
+        let cleaned_up = self.evict_for_node_pressure(now, pod, event, calendar);
+        self.kubelets.memory_monitor(&self.cluster, node).cleaned_up = Some(cleaned_up);
     }
 
     /// Evicts a pod with a minimal grace period. Returns the time at which the pod's resources will have been cleaned
@@ -283,7 +266,7 @@ impl World {
         cause: Cause,
         calendar: &mut Calendar,
     ) -> SimTime {
-        self.on_stateful_pod_lost(now, pod, cause);
+        self.cluster.record_stateful_pod_loss(now, pod, cause);
         self.update_pod(now, pod, Pod::stop_containers);
         let state = &mut self.cluster.pods[pod.index()];
         (state.story, state.has_failed) = (cause, true);
@@ -305,25 +288,12 @@ impl World {
         if !self.kubelets.pod_memory.is_watched {
             return;
         }
-        let Some(has_pressure) = self.memory_monitor(node).apply_status_update() else { return };
+        let Some(has_pressure) = self.kubelets.memory_monitor(&self.cluster, node).apply_status_update() else {
+            return;
+        };
         self.scheduler.cache_mut().set_memory_pressure_taint(node, has_pressure);
         if !has_pressure && self.scheduler.cache().is_schedulable(node) {
             self.on_node_schedulable(now, calendar);
         }
-    }
-
-    /// Returns the timeline event to report as the cause of an OOM kill or of memory pressure.
-    ///
-    /// The result is the latest of three events: the cause stored on the pod, the start of the workload's memory leak,
-    /// and the start of memory stress on the node. If none exists, the result is the last change of the node's
-    /// MemoryPressure condition.
-    fn find_memory_shortage_cause(&mut self, node: NodeId, pod: PodId) -> Cause {
-        let state = &self.cluster.pods[pod.index()];
-        let leak = self.kubelets.pod_memory.leak_of(state.deployment).and_then(|leak| leak.story);
-        state.story.max(leak).max(self.faults.memory_stress_cause(node)).or(self.memory_monitor(node).story)
-    }
-
-    fn memory_monitor(&mut self, node: NodeId) -> &mut PressureMonitor {
-        self.kubelets.pod_memory.node(node, self.cluster.nodes[node.index()].generation())
     }
 }

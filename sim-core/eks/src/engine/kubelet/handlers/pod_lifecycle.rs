@@ -14,7 +14,7 @@ use crate::engine::event::steps::PodStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
-use crate::record::{EventKind, WaitPhase, Weight};
+use crate::record::WaitPhase;
 use sim_kernel::{SimDuration, SimTime, StreamId};
 
 const STATUS_RETRY_JITTER_STREAM: StreamId = StreamId::new("pod/report-retry");
@@ -91,7 +91,7 @@ impl World {
             }
             (PodObjectState::Bound, Containers::Running) if self.is_held_unready(pod) => match state.is_ready() {
                 true => self.report_pod_status(now, pod, node, ApiOp::ReportPodUnready(pod), calendar),
-                false => self.on_containers_ready(now, pod),
+                false => self.traffic_link().on_containers_ready(now, pod),
             },
             (PodObjectState::Bound, Containers::Running) if !state.is_ready() => {
                 self.report_pod_status(now, pod, node, ApiOp::ReportPodReady(pod), calendar);
@@ -101,7 +101,7 @@ impl World {
             }
             (PodObjectState::Terminating, Containers::Starting | Containers::Started | Containers::Running) => {
                 self.update_pod(now, pod, Pod::stop_containers);
-                self.run_pre_stop_hook(now, pod, calendar);
+                self.traffic_link().run_pre_stop_hook(now, pod, calendar);
                 let state = &self.cluster.pods[pod.index()];
                 let generation = state.generation();
                 let mut stop = self.model.pod_start(state.deployment).stop;
@@ -132,7 +132,7 @@ impl World {
         if self.daemon_set_view().is_cni_pod(&self.cluster.pods[pod.index()]) {
             return match self.unreachable_aws_service_for_cni(pod, node) {
                 Some(service) => self.schedule_pod_start_retry(now, pod, node, service, calendar),
-                None => self.start_cni_pod(now, pod, node, calendar),
+                None => self.node_startup().start_cni_pod(now, pod, node, calendar),
             };
         }
         if !self.ipam().assign_pod_address(now, pod, node, calendar) {
@@ -146,31 +146,14 @@ impl World {
         state.pulled = SimDuration::ZERO;
         state.way.starts = now;
         let generation = state.generation();
-        self.clear_pull_progress(pod);
+        self.kubelets.clear_pull_progress(&mut self.metrics, pod);
         let sandbox_time = self.kubelet_view().pod_startup(pod).draw_durations().sandbox_creation;
-        let sandbox_ready_at = (now + sandbox_time).max(self.reserve_cpu_for_pod_start(now, node));
+        let sandbox_ready_at = (now + sandbox_time).max(self.cpu_handler().reserve_for_pod_start(now, node));
         self.metrics.track_pod_startup_phase(&self.cluster, now, pod, WaitPhase::ImagePull);
         match self.kubelet_view().can_start_after_sandbox(pod, node) {
             true => self.start_main_container(sandbox_ready_at, pod, calendar),
             false => calendar.schedule(sandbox_ready_at, Event::Pod(pod, generation, PodStep::NeedsImage)),
         }
-    }
-
-    /// Queues the CPU work that the container runtime needs to start one pod on a node. Returns the time at which that
-    /// work will be done. Returns `now` for a Fargate node, because the modelled Fargate start times already include
-    /// the work.
-    fn reserve_cpu_for_pod_start(&mut self, now: SimTime, node: NodeId) -> SimTime {
-        if self.is_micro_vm(node) {
-            return now;
-        }
-        let work = self.model.parameters.pod.start_cpu;
-        let runtime_milli_cpu = self.cpu.as_deref_mut().map_or(f64::INFINITY, |cpu| {
-            cpu.add_container_runtime_work(now, node, work, self.traffic.stated.as_deref_mut())
-        });
-        let state = &mut self.cluster.nodes[node.index()];
-        let milli_cpu =
-            runtime_milli_cpu.min(self.model.cluster.offering(state.offering).allocatable.milli_cpu as f64).max(1.0);
-        state.queue_pod_start_work(now, work.scaled(1000.0 / milli_cpu))
     }
 
     /// Starts a pod's main container at time `from`.
@@ -248,9 +231,9 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         match (state.object(), state.node) {
             (PodObjectState::Bound, Some(node)) => {
-                let cause = self.record_taint_eviction(now, pod, node, cause);
+                let cause = self.kubelet_events().record_taint_eviction(now, pod, node, cause);
                 if self.cluster.pods[pod.index()].is_evicted {
-                    self.on_stateful_pod_lost(now, pod, cause);
+                    self.cluster.record_stateful_pod_loss(now, pod, cause);
                 }
                 self.cluster.pods[pod.index()].deleted_at = now;
                 self.on_pod_changed(now, pod, PodChange::Deleted, cause, calendar);
@@ -258,17 +241,6 @@ impl World {
             (PodObjectState::Pending, _) => self.remove_pod_object(now, pod, cause, calendar),
             _ => {}
         }
-    }
-
-    fn record_taint_eviction(&mut self, now: SimTime, pod: PodId, node: NodeId, cause: Cause) -> Cause {
-        if !self.cluster.pods[pod.index()].is_evicted {
-            return cause;
-        }
-        self.metrics.cluster_mut().on_pod_evicted(now);
-        let zone = self.cluster.zone_of(node);
-        let name = self.model.zone_name(zone);
-        let text = || format!("pod is evicted from a tainted node in {name}");
-        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodEvicted, zone, text).or(cause)
     }
 
     /// Removes a pod object and frees its resources.

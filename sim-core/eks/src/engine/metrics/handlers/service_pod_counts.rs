@@ -2,7 +2,7 @@
 
 use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::world::World;
-use crate::ids::{NodeId, PodId};
+use crate::ids::NodeId;
 use crate::objects::LoadBalancerSettings;
 use crate::plan::ZoneId;
 use crate::plan::traffic::{LoadBalancer, TargetType};
@@ -30,7 +30,7 @@ impl World {
         let may_be_cut_off =
             self.faults.can_affect_pods() || self.vpc.has_acls() || zones.any(|it| self.zones.is_isolated(it));
         let is_reachable = |pod, node: NodeId| match may_be_cut_off {
-            true => self.is_pod_reachable(pod, node),
+            true => self.node_network().is_pod_reachable(&self.zones, pod, node),
             false => self.cluster.nodes[node.index()].has_network(),
         };
         for (pod, entry) in &traffic_state.pods {
@@ -86,28 +86,15 @@ impl World {
         let is_in_zones = |node: NodeId| zones.uses_targets_in(self.cluster.nodes[node.index()].zone);
         if balancer.targets() == TargetType::Instance {
             let mut nodes = (0..self.cluster.nodes.len() as u32).map(NodeId);
-            return nodes.any(|node| is_in_zones(node) && self.can_requests_reach_node(node));
+            return nodes
+                .any(|node| is_in_zones(node) && self.node_network().can_requests_reach_node(&self.zones, node));
         }
         let traffic = &self.traffic[kind];
         traffic.pods.iter().any(|(pod, entry)| {
             traffic.backends[balancer.server].contains(&entry.server_index)
                 && (entry.endpoint, entry.process) == (Endpoint::Ready, Process::Serving)
                 && is_in_zones(entry.node)
-                && self.is_pod_reachable(*pod, entry.node)
+                && self.node_network().is_pod_reachable(&self.zones, *pod, entry.node)
         })
-    }
-
-    fn is_pod_reachable(&self, pod: PodId, node: NodeId) -> bool {
-        let is_partitioned = self.faults.can_affect_pods() && self.faults.pod_link(&self.cluster, pod).loss >= 1.0;
-        !is_partitioned && self.can_requests_reach_node(node)
-    }
-
-    fn can_requests_reach_node(&self, node: NodeId) -> bool {
-        let host = &self.cluster.nodes[node.index()];
-        let is_partitioned = self.faults.can_affect_pods() && self.faults.is_node_isolated(node);
-        host.has_network()
-            && !self.zones.is_isolated(host.zone)
-            && !is_partitioned
-            && self.node_network().acl_of(node).is_none()
     }
 }

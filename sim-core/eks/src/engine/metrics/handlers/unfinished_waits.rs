@@ -4,10 +4,15 @@
 //! A metric that covered only the finished waits would be too low. Such a metric is marked as unfinished, and reports
 //! show it as "never".
 
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Instance, Node, StartupStage};
 use crate::engine::cluster::pod::PodObjectState;
+use crate::engine::kubelet::state::Kubelets;
+use crate::engine::metrics::Metrics;
+use crate::engine::node_autoscaling::autoscaler::NodeAutoscaler;
 use crate::engine::world::World;
 use crate::ids::{Component, PodId};
+use crate::model::Model;
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::Metric;
 
@@ -18,8 +23,10 @@ impl World {
     pub(crate) fn correct_metrics_for_unfinished_waits(&self, end: SimTime, metrics: &mut [Metric]) -> Vec<String> {
         let leaderless = self.etcd.raft.vacant_since().filter(|_| !self.etcd.uses_journal_backend());
         let vacant = self.api.leases[Component::ControllerManager.index()].vacant_since();
-        let (for_fargate, for_nodes) =
-            (self.unscheduled_pod_creation_times(true), self.unscheduled_pod_creation_times(false));
+        let (for_fargate, for_nodes) = (
+            unscheduled_pod_creation_times(&self.model, &self.cluster, true),
+            unscheduled_pod_creation_times(&self.model, &self.cluster, false),
+        );
         let wait_at_p99 =
             |waiting: &[SimTime], finished_count: u64| unfinished_wait_start_at_percentile(99, waiting, finished_count);
         let waits = [
@@ -40,22 +47,28 @@ impl World {
         };
         waits
             .into_iter()
-            .chain(self.unfinished_pod_wait_starts())
-            .chain(self.unfinished_node_wait_starts(end))
+            .chain(self.metrics.unfinished_pod_wait_starts(&self.cluster, &self.kubelets))
+            .chain(self.metrics.unfinished_node_wait_starts(&self.model, &self.cluster, &self.node_autoscaler, end))
             .filter_map(correct_metric)
             .collect()
     }
+}
 
+impl Metrics {
     /// Returns the name of each percentile metric of pod scheduling, image pull and startup latency. Each name comes
     /// with the start time of the unfinished wait at that percentile, or with `None` if the wait at that percentile has
     /// finished.
-    fn unfinished_pod_wait_starts(&self) -> Vec<(&'static str, Option<SimTime>)> {
+    fn unfinished_pod_wait_starts(
+        &self,
+        cluster: &ClusterState,
+        kubelets: &Kubelets,
+    ) -> Vec<(&'static str, Option<SimTime>)> {
         let (mut unbound, mut without_image, mut unstarted) = (Vec::new(), Vec::new(), Vec::new());
-        for (id, pod) in (0..).map(PodId).zip(self.cluster.pods.iter()) {
+        for (id, pod) in (0..).map(PodId).zip(cluster.pods.iter()) {
             if !pod.is_pending() || !matches!(pod.object(), PodObjectState::Pending | PodObjectState::Bound) {
                 continue;
             }
-            let image_wait = self.kubelets.image_stores().progress_of(id).waits_since;
+            let image_wait = kubelets.image_stores().progress_of(id).waits_since;
             without_image.extend(image_wait);
             if !pod.is_unschedulable && !pod.is_daemon() {
                 unbound.extend((pod.object() == PodObjectState::Pending).then_some(pod.created));
@@ -63,10 +76,8 @@ impl World {
                 unstarted.extend(image_wait.is_none().then_some(pod.created + pod.pulled));
             }
         }
-        let ((bound, started), pulled) = (
-            self.metrics.pod_latency.scheduling_and_startup_sample_counts(),
-            self.metrics.images.completed_wait_count(),
-        );
+        let ((bound, started), pulled) =
+            (self.pod_latency.scheduling_and_startup_sample_counts(), self.images.completed_wait_count());
         let metrics = [
             (["scheduler.latency.p50", "scheduler.latency.p90", "scheduler.latency.p99"], unbound, bound),
             (["pods.image.p50", "pods.image.p90", "pods.image.p99"], without_image, pulled),
@@ -90,31 +101,37 @@ impl World {
     /// Returns the name of each metric of node startup and autoscaler latency. Each name comes with the start time of
     /// the unfinished wait that determines the metric's value. The time is `None` if there is no such wait, or if the
     /// metric has no finished sample.
-    fn unfinished_node_wait_starts(&self, end: SimTime) -> [(&'static str, Option<SimTime>); 6] {
-        let is_counted = |since: &SimTime| *since >= SimTime::ZERO + self.model.warm_up;
+    fn unfinished_node_wait_starts(
+        &self,
+        model: &Model,
+        cluster: &ClusterState,
+        node_autoscaler: &NodeAutoscaler,
+        end: SimTime,
+    ) -> [(&'static str, Option<SimTime>); 6] {
+        let is_counted = |since: &SimTime| *since >= SimTime::ZERO + model.warm_up;
         let start = |stage: StartupStage, rank| {
             let is_before_stage = |node: &&Node| match stage {
                 StartupStage::Registered => node.ready().is_none(),
                 StartupStage::Initialised => !node.has_network(),
                 StartupStage::Ready => true,
             };
-            let nodes = self.cluster.nodes.iter();
+            let nodes = cluster.nodes.iter();
             let launching = nodes.filter(|node| !node.has_been_ready() && node.instance() != Instance::Terminated);
             let launched = launching.filter(is_before_stage).filter_map(|node| node.launched);
             let mut launched: Vec<SimTime> = launched.filter(is_counted).collect();
             launched.sort_unstable();
-            let nodes_at_stage = self.metrics.node_scaling.node_count_reaching_stage(stage);
+            let nodes_at_stage = self.node_scaling.node_count_reaching_stage(stage);
             unfinished_wait_start_at_percentile(rank, &launched, nodes_at_stage).filter(|_| nodes_at_stage > 0)
         };
-        let awaiting_scale_up = self.node_autoscaler.unschedulable.iter().filter(|(_, pod, is_requested)| {
-            let pod = &self.cluster.pods[pod.index()];
+        let awaiting_scale_up = node_autoscaler.unschedulable.iter().filter(|(_, pod, is_requested)| {
+            let pod = &cluster.pods[pod.index()];
             !is_requested && pod.is_unschedulable && pod.object() == PodObjectState::Pending
         });
         let awaiting_scale_up: Vec<SimTime> =
             awaiting_scale_up.map(|(since, _, _)| *since).filter(is_counted).collect();
         let waits: Vec<SimDuration> = awaiting_scale_up.iter().map(|since| end.saturating_since(*since)).collect();
         // The caller expects a start time, so express the mean as a wait of that length that ends at `end`.
-        let mean = self.metrics.node_scaling.mean_scale_up_latency_with_unfinished(&waits);
+        let mean = self.node_scaling.mean_scale_up_latency_with_unfinished(&waits);
         let mean_since = mean.map(|mean| SimTime::from_nanos(end.as_nanos().saturating_sub(mean.as_nanos())));
         [
             ("nodes.start.registered", start(StartupStage::Registered, 50)),
@@ -125,25 +142,10 @@ impl World {
             (
                 "autoscaler.latency.max",
                 awaiting_scale_up.into_iter().min().filter(|_| {
-                    self.metrics.node_scaling.has_requested_scale_up()
-                        || self.model.objects.reports_zero_autoscaler_waits
+                    self.node_scaling.has_requested_scale_up() || model.objects.reports_zero_autoscaler_waits
                 }),
             ),
         ]
-    }
-
-    /// Returns the creation times of unscheduled pods, oldest first. `is_fargate` selects the pods that wait for
-    /// Fargate. Otherwise the result covers the pods that wait for the node autoscaler.
-    fn unscheduled_pod_creation_times(&self, is_fargate: bool) -> Vec<SimTime> {
-        let pods = (0..).map(PodId).zip(self.cluster.pods.iter());
-        let unbound = pods.filter(|(_, pod)| pod.object() == PodObjectState::Pending && !pod.is_daemon());
-        let waiting = unbound.filter(|(id, pod)| match self.cluster.pods[id.index()].has_fargate_profile() {
-            true => is_fargate,
-            false => !is_fargate && pod.is_unschedulable && self.model.autoscaler.is_some(),
-        });
-        let mut since: Vec<SimTime> = waiting.map(|(_, pod)| pod.created).collect();
-        since.sort_unstable();
-        since
     }
 }
 
@@ -154,4 +156,18 @@ impl World {
 /// waits. Every unfinished wait is ranked as longer than every finished one.
 fn unfinished_wait_start_at_percentile(percentile: usize, waiting: &[SimTime], finished_count: u64) -> Option<SimTime> {
     waiting.get((waiting.len() + finished_count as usize) * (100 - percentile) / 100).copied()
+}
+
+/// Returns the creation times of unscheduled pods, oldest first. `is_fargate` selects the pods that wait for
+/// Fargate. Otherwise the result covers the pods that wait for the node autoscaler.
+fn unscheduled_pod_creation_times(model: &Model, cluster: &ClusterState, is_fargate: bool) -> Vec<SimTime> {
+    let pods = (0..).map(PodId).zip(cluster.pods.iter());
+    let unbound = pods.filter(|(_, pod)| pod.object() == PodObjectState::Pending && !pod.is_daemon());
+    let waiting = unbound.filter(|(id, pod)| match cluster.pods[id.index()].has_fargate_profile() {
+        true => is_fargate,
+        false => !is_fargate && pod.is_unschedulable && model.autoscaler.is_some(),
+    });
+    let mut since: Vec<SimTime> = waiting.map(|(_, pod)| pod.created).collect();
+    since.sort_unstable();
+    since
 }

@@ -1,10 +1,11 @@
 //! The values that telemetry would report for each workload: pods, requests, CPU usage and latency.
 
+use crate::engine::kubelet::cpu::CpuModel;
 use crate::engine::metrics::cpu::pod_usage_by_workload;
 use crate::engine::metrics::traffic::windows_overlapping;
 use crate::engine::network::zones::Zones;
+use crate::engine::traffic::simulations::TrafficSimulations;
 use crate::engine::traffic::state::TrafficState;
-use crate::engine::world::World;
 use crate::model::Model;
 use crate::objects::LatencySummary;
 use crate::plan::ZoneId;
@@ -34,30 +35,6 @@ pub struct WorkloadUsage {
     pub network_s: f64,
     /// The mean time that a request waits in a pod for a free worker, in seconds.
     pub queued_s: f64,
-}
-
-impl World {
-    /// Returns the usage by full workload name. Workloads without CPU usage or requests have no entry.
-    pub(crate) fn collect_workload_usage(&mut self, now: SimTime) -> BTreeMap<String, WorkloadUsage> {
-        let mut usage: BTreeMap<usize, WorkloadUsage> = BTreeMap::new();
-        for (workload, counts) in requests_by_workload(&self.model, self.traffic.stated.as_deref_mut(), now) {
-            usage.insert(workload, usage_from_request_counts(&self.zones, &counts));
-        }
-        let seconds = now.saturating_since(SimTime::ZERO + self.model.warm_up).as_secs_f64();
-        self.cpu.iter_mut().for_each(|cpu| cpu.catch_up_dormant_nodes());
-        for (workload, pods) in self.cpu.as_deref().map(pod_usage_by_workload).unwrap_or_default() {
-            let entry = usage.entry(workload.index()).or_default();
-            let pod_seconds: f64 = pods.iter().map(|pod| pod.measured_seconds).sum();
-            for pod in pods.iter().filter(|_| seconds > 0.0 && pod_seconds > 0.0) {
-                entry.pods += pod.measured_seconds / seconds;
-                entry.requests_per_s += pod.request_count as f64 / seconds;
-                entry.milli_cpu += pod.used_milli_cpu_seconds / seconds;
-                entry.throttled += pod.throttled_seconds / pod_seconds;
-                entry.starved += pod.starved_seconds / pod_seconds;
-            }
-        }
-        usage.into_iter().map(|(workload, usage)| (self.model.workload_full_name(workload), usage)).collect()
-    }
 }
 
 /// Returns the request counts of each workload, summed over the Services that select the workload. If a Service selects
@@ -94,4 +71,32 @@ fn usage_from_request_counts(zones: &Zones, counts: &Counts) -> WorkloadUsage {
         queued_s: counts.queued_us as f64 / 1e6 / counts.sent.max(1) as f64,
         ..WorkloadUsage::default()
     }
+}
+
+/// Returns the usage by full workload name. Workloads without CPU usage or requests have no entry.
+pub(crate) fn collect_workload_usage(
+    model: &Model,
+    zones: &Zones,
+    traffic: &mut TrafficSimulations,
+    mut cpu: Option<&mut CpuModel>,
+    now: SimTime,
+) -> BTreeMap<String, WorkloadUsage> {
+    let mut usage: BTreeMap<usize, WorkloadUsage> = BTreeMap::new();
+    for (workload, counts) in requests_by_workload(model, traffic.stated.as_deref_mut(), now) {
+        usage.insert(workload, usage_from_request_counts(zones, &counts));
+    }
+    let seconds = now.saturating_since(SimTime::ZERO + model.warm_up).as_secs_f64();
+    cpu.iter_mut().for_each(|cpu| cpu.catch_up_dormant_nodes());
+    for (workload, pods) in cpu.as_deref().map(pod_usage_by_workload).unwrap_or_default() {
+        let entry = usage.entry(workload.index()).or_default();
+        let pod_seconds: f64 = pods.iter().map(|pod| pod.measured_seconds).sum();
+        for pod in pods.iter().filter(|_| seconds > 0.0 && pod_seconds > 0.0) {
+            entry.pods += pod.measured_seconds / seconds;
+            entry.requests_per_s += pod.request_count as f64 / seconds;
+            entry.milli_cpu += pod.used_milli_cpu_seconds / seconds;
+            entry.throttled += pod.throttled_seconds / pod_seconds;
+            entry.starved += pod.starved_seconds / pod_seconds;
+        }
+    }
+    usage.into_iter().map(|(workload, usage)| (model.workload_full_name(workload), usage)).collect()
 }

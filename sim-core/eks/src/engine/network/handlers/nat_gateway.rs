@@ -13,7 +13,6 @@ use crate::engine::event::{Calendar, Event};
 use crate::engine::network::api_endpoint_dns::AddressOwner;
 use crate::engine::network::vpc::Vpc;
 use crate::engine::world::World;
-use crate::ids::NodeId;
 use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{SimTime, StreamId};
@@ -72,7 +71,7 @@ impl World {
         }
         let was_down = !self.network_view().is_nat_up(before);
         self.vpc.reroute_nat(nat, after);
-        self.update_zone_nat_billing(now, zone);
+        self.billing().update_zone_nat(now, zone);
         let serving_zone =
             if after == nat { "the same zone".to_owned() } else { self.model.zone_name(self.vpc.zone_of_nat(after)) };
         let text = format!(
@@ -85,15 +84,6 @@ impl World {
         }
         self.mark_connections_on_failed_paths(now, cause, calendar);
         self.resume_hanging_dials(now, calendar);
-    }
-
-    /// Updates the cross-zone data transfer billing of a zone's instances after their NAT route has changed.
-    fn update_zone_nat_billing(&mut self, now: SimTime, zone: ZoneId) {
-        for node in (0..self.cluster.node_count()).map(NodeId) {
-            if self.cluster.zone_of(node) == zone {
-                self.update_instance_nat_billing(now, node);
-            }
-        }
     }
 }
 

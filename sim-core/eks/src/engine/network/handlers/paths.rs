@@ -22,7 +22,7 @@ impl World {
 
     #[inline]
     pub(crate) fn node_network(&self) -> NodeNetwork<'_> {
-        NodeNetwork { model: &self.model, vpc: &self.vpc, cluster: &self.cluster, faults: &self.faults }
+        NodeNetwork::new(&self.model, &self.vpc, &self.cluster, &self.faults)
     }
 
     /// Returns the current state of every network path.

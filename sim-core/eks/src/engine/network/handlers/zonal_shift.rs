@@ -107,7 +107,8 @@ impl World {
         let is_schedulable = state.ready().is_some()
             && state.instance() != Instance::Terminated
             && !state.is_cordoned_or_out_of_service();
-        if is_schedulable && self.network.zonal_shift.away_from() == Some(state.zone) && !self.is_micro_vm(node) {
+        if is_schedulable && self.network.zonal_shift.away_from() == Some(state.zone) && !self.cluster.is_micro_vm(node)
+        {
             self.network.zonal_shift.record_cordon(node);
             self.queue_controller_request(now, ApiOp::CordonNode(node), self.network.zonal_shift.story, calendar);
         }

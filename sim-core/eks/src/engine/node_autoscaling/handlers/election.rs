@@ -11,13 +11,14 @@ use crate::cause::Cause;
 use crate::engine::clients::connections::ConnectionOwner;
 use crate::engine::cluster::pod::{Containers, PodObjectState};
 use crate::engine::event::{Calendar, Event};
-use crate::engine::node_autoscaling::autoscaler::Scaler;
-use crate::engine::node_autoscaling::election::{ElectionRole, LeaderCandidate};
+use crate::engine::node_autoscaling::autoscaler::{NodeAutoscaler, Scaler};
+use crate::engine::node_autoscaling::election::{ElectionRole, LeaderCandidate, is_candidate_container_running};
 use crate::engine::node_autoscaling::lease_owner::LeaseOwner;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
+use crate::model::Model;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{SimTime, StreamId};
+use sim_kernel::{RunKey, SimTime, StreamId};
 
 const ELECTION_START_STREAM: StreamId = StreamId::new("node-autoscaler/election-start");
 const LEASE_JITTER_STREAM: StreamId = StreamId::new("node-autoscaler/lease-jitter");
@@ -96,18 +97,6 @@ impl World {
         calendar.schedule(now, Event::AutoscalerLease(pod, generation));
     }
 
-    /// Returns a controller's leader pod, if the pod is running and has not missed its renew deadline.
-    pub(crate) fn leader_pod(&self, now: SimTime, owner: LeaseOwner) -> Option<PodId> {
-        let pod = self.node_autoscaler.lease(owner).holder()?;
-        let candidate = self.node_autoscaler.leader_candidate_of_pod(pod)?;
-        (candidate.is_leading(now) && self.is_candidate_container_running(candidate)).then_some(pod)
-    }
-
-    fn is_candidate_container_running(&self, candidate: LeaderCandidate) -> bool {
-        let pod = &self.cluster.pods[candidate.pod.index()];
-        pod.generation() == candidate.container_generation && pod.containers() == Containers::Running
-    }
-
     /// Sends a pod's next request to renew or read the Lease. Ignores a timer that was set before the pod's container
     /// restarted.
     #[cold]
@@ -129,14 +118,14 @@ impl World {
             return;
         }
         if owner.lacks_leader_election(&self.model) {
-            if self.leader_pod(now, owner).is_none() {
+            if self.node_autoscaler.leader_pod(&self.cluster, now, owner).is_none() {
                 self.make_autoscaler_leader(now, candidate, calendar);
             }
-            return self.schedule_lease_attempt(now, client, calendar);
+            return self.node_autoscaler.schedule_lease_attempt(&self.model, self.key, now, client, calendar);
         }
         self.node_autoscaler.leader_candidate_mut(client).begin_attempt(now, owner.lease_timing(&self.model));
         if self.cluster.pods[pod.index()].is_unresponsive {
-            return self.schedule_lease_attempt(now, client, calendar);
+            return self.node_autoscaler.schedule_lease_attempt(&self.model, self.key, now, client, calendar);
         }
         let op = if matches!(role, ElectionRole::Leader { .. }) {
             AutoscalerLeaseClient::update_op(node)
@@ -189,7 +178,7 @@ impl World {
             }
             _ => {}
         }
-        self.schedule_lease_attempt(now, client, calendar);
+        self.node_autoscaler.schedule_lease_attempt(&self.model, self.key, now, client, calendar);
     }
 
     /// Removes a pod from leader election if its container has stopped or it has missed its renew deadline. Returns
@@ -200,7 +189,7 @@ impl World {
         candidate: LeaderCandidate,
         calendar: &mut Calendar,
     ) -> bool {
-        if !self.is_candidate_container_running(candidate) {
+        if !is_candidate_container_running(&self.cluster, candidate) {
             // Karpenter releases its Lease after SIGTERM. The other controllers exit without releasing theirs.
             let is_deleted = self.cluster.pods[candidate.pod.index()].object() != PodObjectState::Bound;
             if candidate.owner == LeaseOwner::Autoscaler(Scaler::Karpenter)
@@ -268,15 +257,22 @@ impl World {
         };
         self.metrics.timeline.record(now, Weight::Step, cause, kind, owner.index() as u64, text);
     }
+}
 
-    fn schedule_lease_attempt(&mut self, now: SimTime, client: AutoscalerLeaseClient, calendar: &mut Calendar) {
-        let candidate = self.node_autoscaler.leader_candidate(client);
-        let fraction = self
-            .key
-            .draw(LEASE_JITTER_STREAM, u64::from(client.caller_id()), u64::from(candidate.request_count))
-            .uniform();
-        let jitter = self.model.parameters.leader_election.jitter * fraction;
-        let at = candidate.next_attempt_time(now, candidate.owner.lease_timing(&self.model), jitter);
+impl NodeAutoscaler {
+    fn schedule_lease_attempt(
+        &mut self,
+        model: &Model,
+        key: RunKey,
+        now: SimTime,
+        client: AutoscalerLeaseClient,
+        calendar: &mut Calendar,
+    ) {
+        let candidate = self.leader_candidate(client);
+        let fraction =
+            key.draw(LEASE_JITTER_STREAM, u64::from(client.caller_id()), u64::from(candidate.request_count)).uniform();
+        let jitter = model.parameters.leader_election.jitter * fraction;
+        let at = candidate.next_attempt_time(now, candidate.owner.lease_timing(model), jitter);
         calendar.schedule(at, Event::AutoscalerLease(candidate.pod, candidate.container_generation));
     }
 }

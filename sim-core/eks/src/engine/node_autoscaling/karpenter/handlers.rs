@@ -48,7 +48,7 @@ impl World {
                 self.karpenter.looks_again = false;
                 self.node_autoscaler.prune_unschedulable_pods(&self.cluster.pods);
                 if !self.node_autoscaler.unschedulable.is_empty() || !self.karpenter.leaving.is_empty() {
-                    self.trigger_provisioning(now, calendar);
+                    self.karpenter.trigger_provisioning(&self.model, now, calendar);
                 }
             }
             KarpenterStep::Looks => {
@@ -62,7 +62,7 @@ impl World {
                     // Expiration is forceful: it ignores the NodePool's budgets.
                     for node in self.karpenter.expired(now) {
                         self.drain_karpenter_node(now, node, (EventKind::KarpenterExpired, None), calendar);
-                        self.trigger_provisioning(now, calendar);
+                        self.karpenter.trigger_provisioning(&self.model, now, calendar);
                     }
                     self.enforce_termination_grace_periods(now, calendar);
                     self.reconcile_node_replacements(now, calendar);
@@ -80,7 +80,7 @@ impl World {
                     let view =
                         ClusterView::new(&self.model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler);
                     self.karpenter.resize_capacity_buffers(view, &self.fargate);
-                    self.trigger_provisioning(now, calendar);
+                    self.karpenter.trigger_provisioning(&self.model, now, calendar);
                 }
             }
         }

@@ -11,25 +11,21 @@
 
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
 use crate::engine::event::Calendar;
-use crate::engine::metrics::timeline::InvolvedObjects;
+use crate::engine::metrics::timeline::{InvolvedObjects, Timeline};
 use crate::engine::scheduler::preemption::Candidate;
 use crate::engine::world::World;
 use crate::ids::{Controller, PodId, WorkloadId};
+use crate::model::Model;
 use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    /// Sets the priority of the pods that a workload creates from now on.
-    pub(crate) fn set_workload_priority(&mut self, now: SimTime, workload: WorkloadId, priority: i32) {
-        self.faults.priority_changes.push((now, workload, priority));
-        self.scheduler.lowest_pod_priority = self.scheduler.lowest_pod_priority.min(priority);
-    }
-
     /// Nominates a pod for the candidate's node, and deletes the victims.
     pub(super) fn preempt(&mut self, now: SimTime, pod: PodId, candidate: &Candidate, calendar: &mut Calendar) {
         self.scheduler_context().nominate(pod, candidate.node);
-        let cause = self.record_preemption(now, pod, candidate);
+        let cause = record_preemption(&self.model, &self.cluster, &mut self.metrics.timeline, now, pod, candidate);
         self.queue_controller_request(now, ApiOp::NominatePod(pod), cause, calendar);
         for &victim in &candidate.victims {
             let state = &self.cluster.pods[victim.index()];
@@ -41,15 +37,22 @@ impl World {
             }
         }
     }
+}
 
-    fn record_preemption(&mut self, now: SimTime, pod: PodId, candidate: &Candidate) -> Cause {
-        let state = &self.cluster.pods[pod.index()];
-        let (workload, cause) = (state.deployment, state.story);
-        let victim = candidate.victims.first().map(|victim| self.cluster.pods[victim.index()].deployment);
-        let name = |id: WorkloadId| self.model.workload_name(id.index());
-        let message =
-            || format!("{} pod is preempted by a higher-priority {} pod", victim.map_or("?", name), name(workload));
-        let subject = InvolvedObjects::from(workload).with_dedup_key(victim.map_or(0, |victim| u64::from(victim.0)));
-        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodPreempted, subject, message).or(cause)
-    }
+fn record_preemption(
+    model: &Model,
+    cluster: &ClusterState,
+    timeline: &mut Timeline,
+    now: SimTime,
+    pod: PodId,
+    candidate: &Candidate,
+) -> Cause {
+    let state = &cluster.pods[pod.index()];
+    let (workload, cause) = (state.deployment, state.story);
+    let victim = candidate.victims.first().map(|victim| cluster.pods[victim.index()].deployment);
+    let name = |id: WorkloadId| model.workload_name(id.index());
+    let message =
+        || format!("{} pod is preempted by a higher-priority {} pod", victim.map_or("?", name), name(workload));
+    let subject = InvolvedObjects::from(workload).with_dedup_key(victim.map_or(0, |victim| u64::from(victim.0)));
+    timeline.record(now, Weight::Step, cause, EventKind::PodPreempted, subject, message).or(cause)
 }

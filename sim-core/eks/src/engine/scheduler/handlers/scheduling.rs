@@ -9,22 +9,37 @@
 //! cycle uses the cluster state from the moment it starts, and takes longer the more nodes it evaluates.
 
 use crate::api_op::ApiOp;
+use crate::engine::api_server::state::ApiLayer;
 use crate::engine::cluster::pod::{Owner, PodChange, PodObjectState};
-use crate::engine::cluster::{LeaderTimer, WatchedObject};
+use crate::engine::cluster::{ClusterState, LeaderTimer, WatchedObject};
 use crate::engine::event::steps::{PodStep, SchedulerTimer};
 use crate::engine::event::{Calendar, Event};
+use crate::engine::fargate::state::FargateState;
 use crate::engine::metrics::timeline::{InvolvedObjects, Message};
 use crate::engine::scheduler::cycle::SchedulerContext;
 use crate::engine::scheduler::framework::PodKey;
 use crate::engine::scheduler::queue::UnschedulableReasons;
 use crate::engine::world::World;
 use crate::ids::{Component, NodeId, PodId, WorkloadId};
+use crate::model::Model;
 use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 const SCHEDULER: Component = Component::Scheduler;
 
+/// The handler that gives new pods their Fargate profile, shared volume and scheduling gate.
+pub(crate) struct PodAdmission<'a> {
+    model: &'a Model,
+    fargate: &'a FargateState,
+    cluster: &'a mut ClusterState,
+}
+
 impl World {
+    #[inline]
+    pub(crate) fn pod_admission(&mut self) -> PodAdmission<'_> {
+        PodAdmission { model: &self.model, fargate: &self.fargate, cluster: &mut self.cluster }
+    }
+
     /// Starts the scheduler on a newly elected leader. It queues all unscheduled pods and forgets the pods that the
     /// previous leader had assumed.
     pub(crate) fn start_scheduler(&mut self, now: SimTime, calendar: &mut Calendar) {
@@ -39,8 +54,8 @@ impl World {
             if self.cluster.pods[index].object() == PodObjectState::Pending
                 && !self.cluster.pods[pod.index()].has_fargate_profile()
             {
-                self.forget_assumed_pod(now, pod);
-                self.enqueue_for_scheduling(now, pod);
+                self.scheduler.forget_assumed_pod(&mut self.cluster, &mut self.bill, now, pod);
+                self.scheduler.enqueue(&self.model, &self.cluster, &self.faults, now, pod);
             }
         }
         self.schedule_next_pod(now, calendar);
@@ -67,62 +82,20 @@ impl World {
         generation: u32,
         calendar: &mut Calendar,
     ) {
-        if self.is_current_leader(SCHEDULER, generation)
+        if self.api.is_current_leader(SCHEDULER, generation)
             && self.cluster.pods[pod.index()].object() == PodObjectState::Pending
         {
-            self.enqueue_for_scheduling(now, pod);
+            self.scheduler.enqueue(&self.model, &self.cluster, &self.faults, now, pod);
             self.schedule_next_pod(now, calendar);
-        }
-    }
-
-    /// Adds a pod to the active queue, unless it is gated.
-    fn enqueue_for_scheduling(&mut self, now: SimTime, pod: PodId) {
-        match self.cluster.pods[pod.index()].is_gated {
-            true => self.scheduler.queue.gate(pod, true),
-            false => self.scheduler.queue.push(
-                now,
-                pod,
-                self.faults.pod_priority(&self.model, &self.cluster.pods[pod.index()]),
-            ),
-        }
-    }
-
-    /// Assigns a new pod its Fargate profile, shared volume and scheduling gate, if the pod's workload has them.
-    pub(crate) fn initialize_new_pod(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
-        self.fargate.launcher().assign_profile(&mut self.cluster.pods[pod.index()]);
-        let state = &mut self.cluster.pods[pod.index()];
-        self.cluster.volumes.claim_shared_volume(state.deployment, pod);
-        let spec = self.model.deployments.get(state.deployment.index());
-        let Some(time) = spec.and_then(|spec| spec.control.placing.gated_for) else { return };
-        state.is_gated = true;
-        calendar.schedule(now + time, Event::Pod(pod, state.generation(), PodStep::Ungated));
-    }
-
-    /// Gates the initial Pending pods of workloads with a scheduling gate, and schedules the removal of the gates.
-    pub(crate) fn start_scheduling_gates(&mut self, calendar: &mut Calendar) {
-        let is_gated = |spec: &crate::plan::PlannedWorkload| spec.control.placing.gated_for.is_some();
-        if self.model.deployments.iter().any(is_gated) {
-            for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
-                if self.cluster.pods[pod.index()].object() == PodObjectState::Pending {
-                    self.initialize_new_pod(SimTime::ZERO, pod, calendar);
-                }
-            }
         }
     }
 
     /// Removes a pod's scheduling gate, and notifies the scheduler.
     pub(crate) fn on_scheduling_gate_removed(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if self.cluster.pods[pod.index()].object() == PodObjectState::Pending {
-            self.forget_gated_pod(pod);
+            self.scheduler.forget_gated_pod(&self.cluster, pod);
             self.cluster.pods[pod.index()].is_gated = false;
             self.notify_scheduler(now, pod, calendar);
-        }
-    }
-
-    /// Removes a pod from the queue's gated pods.
-    fn forget_gated_pod(&mut self, pod: PodId) {
-        if self.cluster.pods[pod.index()].is_gated {
-            self.scheduler.queue.gate(pod, false);
         }
     }
 
@@ -144,14 +117,8 @@ impl World {
     ) {
         if self.api.leader(SCHEDULER).is_some() {
             let flush_at = self.scheduler.queue.move_all_to_active_or_backoff(now, change);
-            self.schedule_queue_flush(flush_at, calendar);
+            schedule_queue_flush(&self.api, flush_at, calendar);
             self.schedule_next_pod(now, calendar);
-        }
-    }
-
-    fn schedule_queue_flush(&self, flush_at: Option<SimTime>, calendar: &mut Calendar) {
-        if let (Some(at), Some((_, generation))) = (flush_at, self.api.leader(SCHEDULER)) {
-            calendar.schedule(at, Event::Scheduler(generation, SchedulerTimer::Look));
         }
     }
 
@@ -163,13 +130,13 @@ impl World {
         timer: SchedulerTimer,
         calendar: &mut Calendar,
     ) {
-        if !self.is_current_leader(SCHEDULER, generation) {
+        if !self.api.is_current_leader(SCHEDULER, generation) {
             return;
         }
         // Flush the queues whichever timer has fired. If both timers are due at the same instant, the result then does
         // not depend on their order.
         let flush_at = self.scheduler.queue.flush_if_due(now);
-        self.schedule_queue_flush(flush_at, calendar);
+        schedule_queue_flush(&self.api, flush_at, calendar);
         if timer == SchedulerTimer::Next {
             self.finish_scheduling_cycle(now, calendar);
         }
@@ -202,7 +169,7 @@ impl World {
         let Some(node) = self.scheduler.cycle_result.node else {
             let reasons = self.scheduler.cache.requeue_events(workload);
             let flush_at = self.scheduler.queue.add_unschedulable(now, queued, reasons);
-            self.schedule_queue_flush(flush_at, calendar);
+            schedule_queue_flush(&self.api, flush_at, calendar);
             self.on_scheduling_failed(now, pod, workload, calendar);
             self.track_scheduling_failure(now, pod);
             if let Some(candidate) = self.scheduler.preemption_candidate.take() {
@@ -211,15 +178,15 @@ impl World {
             return;
         };
         self.scheduler_context().clear_nomination(pod);
-        self.reserve_pod_resources(now, pod, node);
+        self.scheduler.reserve_pod_resources(&self.cluster, &mut self.bill, now, pod, node);
         let state = &mut self.cluster.pods[pod.index()];
         state.node = Some(node);
         let cause = state.story;
-        if !self.wait_for_volume_provisioning(now, pod, node, calendar) {
+        if !self.volume_operations().wait_for_provisioning(now, pod, node, calendar) {
             self.queue_controller_request(now, ApiOp::BindPod(pod, node), cause, calendar);
         }
         let flush_at = self.scheduler.queue.move_all_to_active_or_backoff(now, UnschedulableReasons::PODS);
-        self.schedule_queue_flush(flush_at, calendar);
+        schedule_queue_flush(&self.api, flush_at, calendar);
     }
 
     fn on_scheduling_failed(&mut self, now: SimTime, pod: PodId, workload: WorkloadId, calendar: &mut Calendar) {
@@ -255,8 +222,8 @@ impl World {
             return; // An earlier leader has bound the pod, or it was deleted in the meantime.
         }
         if state.node != Some(node) {
-            self.forget_assumed_pod(now, pod);
-            self.reserve_pod_resources(now, pod, node);
+            self.scheduler.forget_assumed_pod(&mut self.cluster, &mut self.bill, now, pod);
+            self.scheduler.reserve_pod_resources(&self.cluster, &mut self.bill, now, pod, node);
         }
         self.on_pod_changed(now, pod, PodChange::Bound(node), None, calendar);
     }
@@ -266,30 +233,21 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         if state.object() == PodObjectState::Pending && state.node == Some(node) && self.api.leader(SCHEDULER).is_some()
         {
-            self.forget_assumed_pod(now, pod);
+            self.scheduler.forget_assumed_pod(&mut self.cluster, &mut self.bill, now, pod);
             let flush_at = self.scheduler.queue.back_off(
                 now,
                 pod,
                 self.faults.pod_priority(&self.model, &self.cluster.pods[pod.index()]),
             );
-            self.schedule_queue_flush(flush_at, calendar);
-        }
-    }
-
-    /// Releases the resources of an assumed pod that is not bound (`ForgetPod`).
-    pub(crate) fn forget_assumed_pod(&mut self, now: SimTime, pod: PodId) {
-        let state = &mut self.cluster.pods[pod.index()];
-        if let Some(node) = state.node.take() {
-            self.scheduler.cache.mark_terminating(PodKey::of(state), node);
-            self.release_pod_resources(now, pod, node);
+            schedule_queue_flush(&self.api, flush_at, calendar);
         }
     }
 
     /// Releases the assumed node, the nomination and the scheduling gate of a pod that was removed before it was bound.
     pub(crate) fn on_pending_pod_removed(&mut self, now: SimTime, pod: PodId) {
-        self.forget_assumed_pod(now, pod);
+        self.scheduler.forget_assumed_pod(&mut self.cluster, &mut self.bill, now, pod);
         self.scheduler_context().clear_nomination(pod);
-        self.forget_gated_pod(pod);
+        self.scheduler.forget_gated_pod(&self.cluster, pod);
     }
 
     #[inline]
@@ -303,5 +261,36 @@ impl World {
             metrics: &self.metrics,
             faults: &self.faults,
         }
+    }
+}
+
+impl PodAdmission<'_> {
+    /// Assigns a new pod its Fargate profile, shared volume and scheduling gate, if the pod's workload has them.
+    pub(crate) fn initialize_new_pod(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+        self.fargate.launcher().assign_profile(&mut self.cluster.pods[pod.index()]);
+        let state = &mut self.cluster.pods[pod.index()];
+        self.cluster.volumes.claim_shared_volume(state.deployment, pod);
+        let spec = self.model.deployments.get(state.deployment.index());
+        let Some(time) = spec.and_then(|spec| spec.control.placing.gated_for) else { return };
+        state.is_gated = true;
+        calendar.schedule(now + time, Event::Pod(pod, state.generation(), PodStep::Ungated));
+    }
+
+    /// Gates the initial Pending pods of workloads with a scheduling gate, and schedules the removal of the gates.
+    pub(crate) fn start_scheduling_gates(&mut self, calendar: &mut Calendar) {
+        let is_gated = |spec: &crate::plan::PlannedWorkload| spec.control.placing.gated_for.is_some();
+        if self.model.deployments.iter().any(is_gated) {
+            for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
+                if self.cluster.pods[pod.index()].object() == PodObjectState::Pending {
+                    self.initialize_new_pod(SimTime::ZERO, pod, calendar);
+                }
+            }
+        }
+    }
+}
+
+fn schedule_queue_flush(api: &ApiLayer, flush_at: Option<SimTime>, calendar: &mut Calendar) {
+    if let (Some(at), Some((_, generation))) = (flush_at, api.leader(SCHEDULER)) {
+        calendar.schedule(at, Event::Scheduler(generation, SchedulerTimer::Look));
     }
 }

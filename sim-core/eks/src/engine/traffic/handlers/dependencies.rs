@@ -6,29 +6,36 @@
 //! zones.
 
 use crate::engine::dependencies::failover::ConnectionResponse;
-use crate::engine::dependencies::state::DependencyServer;
-use crate::engine::world::World;
+use crate::engine::dependencies::state::{DependencyServer, TrackedDependency};
+use crate::engine::network::zones::Zones;
+use crate::engine::traffic::simulations::TrafficSimulations;
+use crate::model::Model;
 use crate::objects::InstanceZone;
 use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::{Change, Endpoint, NodeId, PodId, Process, ServiceId};
 
-impl World {
-    pub(super) fn add_dependencies_to_traffic(&mut self, now: SimTime) {
-        let all_zones: Vec<ZoneId> = (0..self.model.cluster.zones.len() as u8).map(ZoneId).collect();
-        let cross_zone_round_trip = self.zones.mean(ZoneId(0), ZoneId(1)) * 2;
+impl TrafficSimulations {
+    pub(super) fn add_dependencies(
+        &mut self,
+        model: &Model,
+        zones: &Zones,
+        dependencies: &mut [TrackedDependency],
+        now: SimTime,
+    ) {
+        let all_zones: Vec<ZoneId> = (0..model.cluster.zones.len() as u8).map(ZoneId).collect();
+        let cross_zone_round_trip = zones.mean(ZoneId(0), ZoneId(1)) * 2;
         // The IDs of these placeholder pods count down from the maximum, so they cannot collide with the cluster's pod
         // IDs.
         let mut pod = PodId(u32::MAX);
-        for index in 0..self.dependencies.len() {
-            let tracked = &mut self.dependencies[index];
+        for (index, tracked) in dependencies.iter_mut().enumerate() {
             for (instance, instance_zone) in tracked.state.instances.iter().map(|instance| &instance.zone).enumerate() {
                 let planned_zone = instance_zone.as_ref().and_then(InstanceZone::planned);
                 for &zone in planned_zone.as_ref().map_or(&all_zones[..], std::slice::from_ref) {
                     pod.0 -= 1;
                     let node = NodeId::outside(sim_traffic::ZoneId(zone.0));
-                    for kind in self.traffic.kinds() {
-                        let traffic = &mut self.traffic[kind];
+                    for kind in self.kinds() {
+                        let traffic = &mut self[kind];
                         let service = ServiceId((traffic.model.traffic.servers.len() + index) as u16);
                         traffic.simulation.change(now, Change::PodAdded { pod, service, node, cpu_limit_milli: None });
                         if matches!(instance_zone, Some(InstanceZone::Other(_))) {
@@ -45,20 +52,18 @@ impl World {
                     });
                 }
             }
-            self.sync_dependency_traffic(now, index);
+            self.sync_dependency(zones, now, tracked);
         }
     }
 
     /// Reports changes in a dependency's state to the traffic simulations.
-    pub(crate) fn sync_dependency_traffic(&mut self, now: SimTime, index: usize) {
-        let mut report = |change: Change| {
-            self.traffic.kinds().for_each(|kind| self.traffic[kind].simulation.change(now, change.clone()))
-        };
-        let tracked = &mut self.dependencies[index];
+    pub(crate) fn sync_dependency(&mut self, zones: &Zones, now: SimTime, tracked: &mut TrackedDependency) {
+        let mut report =
+            |change: Change| self.kinds().for_each(|kind| self[kind].simulation.change(now, change.clone()));
         for placeholder in &mut tracked.traffic_servers {
             let instance_zone = tracked.state.instances[placeholder.instance].zone.as_ref();
             let is_remote = instance_zone.and_then(InstanceZone::planned).is_none();
-            let response = match is_remote && self.zones.is_isolated(placeholder.zone) {
+            let response = match is_remote && zones.is_isolated(placeholder.zone) {
                 true => ConnectionResponse::Unresponsive,
                 false => tracked.state.response(placeholder.instance),
             };

@@ -5,6 +5,7 @@
 //! no watch on the API server -> records expire, if they have a lifetime -> failed calls
 //! ```
 
+use super::TrafficLink;
 use crate::engine::cluster::pod::Containers;
 use crate::engine::event::Calendar;
 use crate::engine::network::handlers::coredns::dns_settings;
@@ -34,7 +35,7 @@ impl World {
             replica.disconnected_at = (!self.is_kubelet_watching(node)).then(|| replica.disconnected_at.unwrap_or(now));
             self.enforce_coredns_memory_limit(now, pod, replica, calendar);
         }
-        self.expire_dns_records(now);
+        self.traffic_link().expire_dns_records(now);
     }
 
     fn enforce_coredns_memory_limit(&mut self, now: SimTime, pod: PodId, replica: DnsReplica, calendar: &mut Calendar) {
@@ -46,7 +47,9 @@ impl World {
         let reason = (EventKind::DnsOutOfMemory, "its backlog of queries exceeded its memory limit");
         self.oom_kill_container(now, pod, self.faults.latest_cause, reason, calendar);
     }
+}
 
+impl TrafficLink<'_> {
     fn expire_dns_records(&mut self, now: SimTime) {
         let lifetime = self.model.parameters.coredns.record_lifetime;
         let dns_load = &mut self.traffic[TrafficKind::Stated].dns_load;
@@ -54,14 +57,7 @@ impl World {
         let previous = std::mem::replace(&mut dns_load.expired_fraction, sum / dns_load.replicas.len().max(1) as f64);
         if previous == 0.0 && sum > 0.0 {
             let text = || "DNS records start to expire: cluster DNS cannot reach the API server".to_owned();
-            self.metrics.timeline.record(
-                now,
-                Weight::Turn,
-                self.faults.latest_cause,
-                EventKind::DnsRecordsExpire,
-                (),
-                text,
-            );
+            self.timeline.record(now, Weight::Turn, self.faults.latest_cause, EventKind::DnsRecordsExpire, (), text);
         }
     }
 }

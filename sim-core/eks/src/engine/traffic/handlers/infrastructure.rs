@@ -1,16 +1,19 @@
 //! Reports the state of a request's network path to the traffic simulation: nodes, zones, network links, CoreDNS and
 //! load balancer controllers.
 
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::Ready;
 use crate::engine::faults::state::Faults;
 use crate::engine::network::vpc::Vpc;
 use crate::engine::network::zones::NetworkLocation;
 use crate::engine::network::zones::Zones;
+use crate::engine::scheduler::state::Scheduler;
 use crate::engine::traffic::fail_open::should_keep_unknown_nodes_as_targets;
 use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::world::World;
 use crate::fault::{Effect, Target};
 use crate::ids::{Component, NodeId};
+use crate::model::Model;
 use crate::plan::ZoneId;
 use sim_kernel::SimTime;
 use sim_traffic::{BalancerId, Cause, Change, ServiceId};
@@ -42,8 +45,8 @@ impl World {
             watching: host.is_running() && self.is_kube_proxy_connected(node),
             eligible: is_healthy
                 && !host.is_excluded_from_load_balancers()
-                && !self.is_micro_vm(node)
-                && !self.is_excluded_from_load_balancers(node),
+                && !self.cluster.is_micro_vm(node)
+                && !has_exclusion_label(&self.model, &self.cluster, &self.scheduler, node),
         };
         let before = self.traffic[kind].report_node(now, node, state);
         if before.is_none() {
@@ -54,13 +57,6 @@ impl World {
                 self.sync_pod_to_traffic(now, pod);
             }
         }
-    }
-
-    fn is_excluded_from_load_balancers(&self, node: NodeId) -> bool {
-        let group = &self.model.cluster.node_groups[self.cluster.nodes[node.index()].group.index()];
-        let observed = self.scheduler.cache().observed_node_index(node).map(|index| &self.model.objects.nodes[index]);
-        group.labels.contains_key(EXCLUDE_FROM_LOAD_BALANCERS_LABEL)
-            || observed.is_some_and(|node| node.labels.contains_key(EXCLUDE_FROM_LOAD_BALANCERS_LABEL))
     }
 
     pub(crate) fn sync_infrastructure_to_traffic(&mut self, now: SimTime) {
@@ -142,4 +138,11 @@ fn link_state_within_zone(faults: &Faults, zone: ZoneId) -> Change {
     let delay = faults.added_delay(Target::Zone(zone));
     let zone = sim_traffic::ZoneId(zone.0);
     Change::Link { from: Some(zone), to: zone, delay, loss: 0.0 }
+}
+
+fn has_exclusion_label(model: &Model, cluster: &ClusterState, scheduler: &Scheduler, node: NodeId) -> bool {
+    let group = &model.cluster.node_groups[cluster.nodes[node.index()].group.index()];
+    let observed = scheduler.cache().observed_node_index(node).map(|index| &model.objects.nodes[index]);
+    group.labels.contains_key(EXCLUDE_FROM_LOAD_BALANCERS_LABEL)
+        || observed.is_some_and(|node| node.labels.contains_key(EXCLUDE_FROM_LOAD_BALANCERS_LABEL))
 }

@@ -30,7 +30,7 @@ impl World {
             return !self.faults.is_lb_controller_stopped();
         }
         if self.traffic.elects_lb_leader() {
-            let leader = self.leader_pod(now, LeaseOwner::LoadBalancerController);
+            let leader = self.node_autoscaler.leader_pod(&self.cluster, now, LeaseOwner::LoadBalancerController);
             let node = leader.and_then(|pod| self.cluster.pods[pod.index()].node);
             return node.is_some_and(|node| self.can_reach_elb_api(node));
         }
@@ -70,10 +70,12 @@ impl World {
     fn draw_lb_leader_node(&self, kind: TrafficKind, previous: Option<NodeId>) -> Option<NodeId> {
         let ordinal = previous.map_or(0, |node| u64::from(node.0) + 1);
         let nodes = (0..self.cluster.node_count()).map(NodeId);
-        nodes.filter(|node| !self.is_micro_vm(*node) && self.can_host_lb_leader(kind, *node)).min_by_key(|node| {
-            let rank = self.key.draw(ASSUMED_LEADER_STREAM, u64::from(node.0), ordinal).next_u64();
-            (self.cluster.nodes[node.index()].is_cordoned_or_out_of_service(), rank)
-        })
+        nodes.filter(|node| !self.cluster.is_micro_vm(*node) && self.can_host_lb_leader(kind, *node)).min_by_key(
+            |node| {
+                let rank = self.key.draw(ASSUMED_LEADER_STREAM, u64::from(node.0), ordinal).next_u64();
+                (self.cluster.nodes[node.index()].is_cordoned_or_out_of_service(), rank)
+            },
+        )
     }
 
     /// Returns whether a controller pod on `node` would keep running and could renew a Lease.

@@ -1,7 +1,7 @@
 //! Reports to the traffic simulation which nodes, load balancer nodes and databases are behind network ACLs.
 
-use crate::engine::network::vpc::SubnetRef;
-use crate::engine::traffic::simulations::TrafficKind;
+use crate::engine::network::vpc::{SubnetRef, Vpc};
+use crate::engine::traffic::simulations::{TrafficKind, TrafficSimulations};
 use crate::engine::world::World;
 use crate::ids::NodeId;
 use crate::objects::{DisruptionScope, InstanceZone};
@@ -33,7 +33,9 @@ impl World {
             }
         }
         for kind in self.traffic.kinds() {
-            members.iter().for_each(|(member, subnet)| self.report_subnet_of(now, kind, *member, *subnet));
+            for &(member, subnet) in &members {
+                self.traffic.report_subnet_of(&self.vpc, now, kind, member, subnet);
+            }
         }
         self.sync_infrastructure_to_traffic(now);
     }
@@ -41,7 +43,8 @@ impl World {
     /// Reports the network ACL of a node that is new to the traffic simulation.
     pub(super) fn sync_acl_of_new_node_to_traffic(&mut self, now: SimTime, kind: TrafficKind, node: NodeId) {
         if self.vpc.has_acls() {
-            self.report_subnet_of(
+            self.traffic.report_subnet_of(
+                &self.vpc,
                 now,
                 kind,
                 SubnetMember::Node(sim_traffic::NodeId(node.0)),
@@ -49,12 +52,21 @@ impl World {
             );
         }
     }
+}
 
-    fn report_subnet_of(&mut self, now: SimTime, kind: TrafficKind, member: SubnetMember, subnet: Option<SubnetRef>) {
+impl TrafficSimulations {
+    fn report_subnet_of(
+        &mut self,
+        vpc: &Vpc,
+        now: SimTime,
+        kind: TrafficKind,
+        member: SubnetMember,
+        subnet: Option<SubnetRef>,
+    ) {
         let disrupted = subnet.and_then(|subnet| {
-            let allows_own_zone = self.vpc.acl_of(subnet)?.disruption.scope == DisruptionScope::AvailabilityZone;
+            let allows_own_zone = vpc.acl_of(subnet)?.disruption.scope == DisruptionScope::AvailabilityZone;
             Some(DisruptedSubnet { index: subnet.index, allows_own_zone })
         });
-        self.traffic[kind].simulation.set_disrupted_subnet(now, member, disrupted);
+        self[kind].simulation.set_disrupted_subnet(now, member, disrupted);
     }
 }

@@ -1,5 +1,6 @@
 //! Applies pod and node faults to the affected pods in the traffic simulation.
 
+use super::TrafficLink;
 use crate::cause::Cause;
 use crate::engine::event::Calendar;
 use crate::engine::faults::state::ActiveFault;
@@ -13,46 +14,6 @@ use sim_traffic::Change;
 use std::collections::BTreeMap;
 
 impl World {
-    /// Updates a pod in the traffic simulation after a fault on the pod, its node or its volume has begun or ended.
-    pub(crate) fn on_serving_pod_fault_changed(&mut self, now: SimTime, pod: PodId, cause: Cause) {
-        for kind in self.traffic.kinds_with(pod) {
-            let active_cause = self.faults.affecting_pod(&self.cluster, pod).last().and_then(|fault| fault.cause);
-            let server = self.traffic[kind].pods[&pod].server_index;
-            let exit_cause = &mut self.traffic[kind].last_pod_exit_causes[server];
-            *exit_cause = active_cause.or(exit_cause.filter(|exit_cause| Some(*exit_cause) != cause));
-            self.sync_pod_faults_to_traffic(now, kind, pod);
-        }
-    }
-
-    /// Reports the combined delay, packet loss and error rate of a pod's active faults to the traffic simulation.
-    pub(super) fn sync_pod_faults_to_traffic(&mut self, now: SimTime, kind: TrafficKind, pod: PodId) {
-        if !self.traffic[kind].pods.contains_key(&pod) {
-            return;
-        }
-        let (delay_sum, success_rate) =
-            self.faults.affecting_pod(&self.cluster, pod).fold((SimDuration::ZERO, 1.0), |sum, fault| {
-                match fault.effect {
-                    Effect::DegradeRequests { errors, delay, .. } => (sum.0 + delay, sum.1 * (1.0 - errors)),
-                    _ => sum,
-                }
-            });
-        let (link, id) = (self.faults.pod_link(&self.cluster, pod), sim_traffic::PodId(pod.0));
-        let simulation = &mut self.traffic[kind].simulation;
-        simulation.change(now, Change::PodLink { pod: id, delay: link.delay, loss: link.loss });
-        simulation.change(now, Change::PodDelay(id, delay_sum));
-        self.traffic[kind].set_error_rate(now, pod, 1.0 - success_rate);
-    }
-
-    /// Returns the delay that faults add to the kubelet's probes, for each affected pod that serves requests. A delay
-    /// of `None` means that the pod does not respond.
-    pub(super) fn probe_delays(&self, now: SimTime, kind: TrafficKind) -> BTreeMap<PodId, Option<SimDuration>> {
-        let affected = self.faults.can_fail_probes().then(|| &self.traffic[kind]);
-        let pods = affected.into_iter().flat_map(|traffic| traffic.pods.keys().copied());
-        pods.filter(|pod| self.faults.affecting_pod(&self.cluster, *pod).next().is_some())
-            .map(|pod| (pod, self.faults.draw_probe_network_delay(&self.model, self.key, &self.cluster, now, pod)))
-            .collect()
-    }
-
     /// OOM-kills each container whose number of requests in flight exceeds the limit that an active fault has set.
     pub(super) fn kill_overloaded_containers(&mut self, now: SimTime, calendar: &mut Calendar) {
         let limit = |fault: &ActiveFault| match (&fault.target, &fault.effect) {
@@ -66,5 +27,47 @@ impl World {
                 self.oom_kill_container(now, pod, cause, (EventKind::MemoryLimit, reason), calendar);
             }
         }
+    }
+}
+
+impl TrafficLink<'_> {
+    /// Updates a pod in the traffic simulation after a fault on the pod, its node or its volume has begun or ended.
+    pub(crate) fn on_pod_fault_changed(&mut self, now: SimTime, pod: PodId, cause: Cause) {
+        for kind in self.traffic.kinds_with(pod) {
+            let active_cause = self.faults.affecting_pod(self.cluster, pod).last().and_then(|fault| fault.cause);
+            let server = self.traffic[kind].pods[&pod].server_index;
+            let exit_cause = &mut self.traffic[kind].last_pod_exit_causes[server];
+            *exit_cause = active_cause.or(exit_cause.filter(|exit_cause| Some(*exit_cause) != cause));
+            self.sync_pod_faults(now, kind, pod);
+        }
+    }
+
+    /// Reports the combined delay, packet loss and error rate of a pod's active faults to the traffic simulation.
+    pub(super) fn sync_pod_faults(&mut self, now: SimTime, kind: TrafficKind, pod: PodId) {
+        if !self.traffic[kind].pods.contains_key(&pod) {
+            return;
+        }
+        let (delay_sum, success_rate) =
+            self.faults.affecting_pod(self.cluster, pod).fold((SimDuration::ZERO, 1.0), |sum, fault| {
+                match fault.effect {
+                    Effect::DegradeRequests { errors, delay, .. } => (sum.0 + delay, sum.1 * (1.0 - errors)),
+                    _ => sum,
+                }
+            });
+        let (link, id) = (self.faults.pod_link(self.cluster, pod), sim_traffic::PodId(pod.0));
+        let simulation = &mut self.traffic[kind].simulation;
+        simulation.change(now, Change::PodLink { pod: id, delay: link.delay, loss: link.loss });
+        simulation.change(now, Change::PodDelay(id, delay_sum));
+        self.traffic[kind].set_error_rate(now, pod, 1.0 - success_rate);
+    }
+
+    /// Returns the delay that faults add to the kubelet's probes, for each affected pod that serves requests. A delay
+    /// of `None` means that the pod does not respond.
+    pub(super) fn probe_delays(&self, now: SimTime, kind: TrafficKind) -> BTreeMap<PodId, Option<SimDuration>> {
+        let affected = self.faults.can_fail_probes().then(|| &self.traffic[kind]);
+        let pods = affected.into_iter().flat_map(|traffic| traffic.pods.keys().copied());
+        pods.filter(|pod| self.faults.affecting_pod(self.cluster, *pod).next().is_some())
+            .map(|pod| (pod, self.faults.draw_probe_network_delay(self.model, self.key, self.cluster, now, pod)))
+            .collect()
     }
 }

@@ -6,6 +6,7 @@
 //!         -> EndpointSlice -> kube-proxies; controller -> load balancer: no new traffic
 //! ```
 
+use super::TrafficLink;
 use crate::cause::Cause;
 use crate::engine::cluster::pod::{Containers, PodObjectState};
 use crate::engine::event::steps::TrafficStep;
@@ -13,6 +14,7 @@ use crate::engine::event::{Calendar, Event};
 use crate::engine::kubelet::pod_startup::PodStartup;
 use crate::engine::metrics::failure_episodes::classify_pod_exit;
 use crate::engine::metrics::timeline::InvolvedObjects;
+use crate::engine::traffic::causes::pod_exit_cause;
 use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::traffic::state::{ReadinessGate, ServingPod};
 use crate::engine::world::World;
@@ -62,7 +64,7 @@ impl World {
             self.add_pod_to_traffic(now, (kind, server), pod, node);
         }
         if self.faults.affecting_pod(&self.cluster, pod).next().is_some() {
-            self.sync_pod_faults_to_traffic(now, kind, pod);
+            self.traffic_link().sync_pod_faults(now, kind, pod);
         }
         let [was_up, is_up] = [before, process].map(|process| matches!(process, Process::Serving | Process::Frozen));
         if is_up && !was_up {
@@ -74,7 +76,7 @@ impl World {
         }
         let is_running = (object, containers) == (PodObjectState::Bound, Containers::Running);
         if was_up && !is_running {
-            let (exit, cause) = (classify_pod_exit(&self.cluster, pod, node), self.pod_exit_cause(pod, node));
+            let (exit, cause) = (classify_pod_exit(&self.cluster, pod, node), pod_exit_cause(&self.cluster, pod, node));
             self.traffic[kind].last_pod_exit_causes[server] = cause;
             self.traffic[kind].pod_history.record_pod_exit(now, server, exit, cause);
         }
@@ -84,15 +86,6 @@ impl World {
             self.traffic[kind].set_endpoint_state(now, pod, Endpoint::Absent);
         }
         self.traffic[kind].set_process_state(now, pod, process);
-    }
-
-    fn pod_exit_cause(&self, pod: PodId, node: NodeId) -> Cause {
-        let (state, host) = (&self.cluster.pods[pod.index()], &self.cluster.nodes[node.index()]);
-        match state.containers() {
-            _ if !host.is_running() || !host.is_schedulable() => host.story,
-            Containers::Restarting => state.story,
-            _ => self.cluster.deployments[state.deployment.index()].story,
-        }
     }
 
     fn add_pod_to_traffic(&mut self, now: SimTime, (kind, server): KindAndServer, pod: PodId, node: NodeId) {
@@ -114,9 +107,11 @@ impl World {
         self.traffic[kind].simulation.change(now, added);
         self.traffic[kind].pods.insert(pod, ServingPod::new(server, node, gate));
     }
+}
 
+impl TrafficLink<'_> {
     /// Reports a pod's endpoint state to the traffic simulations after the pod's EndpointSlice has been written.
-    pub(crate) fn sync_endpoint_to_traffic(&mut self, now: SimTime, pod: PodId) {
+    pub(crate) fn sync_endpoint(&mut self, now: SimTime, pod: PodId) {
         for kind in self.traffic.kinds_with(pod) {
             let (state, traffic) = (&self.cluster.pods[pod.index()], &mut self.traffic[kind]);
             let ServingPod { server_index: server, node, endpoint: before, process, .. } = traffic.pods[&pod];
@@ -132,11 +127,12 @@ impl World {
             if is_removed
                 && !traffic.pods.values().any(|it| (it.server_index, it.endpoint) == (server, Endpoint::Ready))
             {
-                traffic.update_fail_open_targets(now, &self.cluster);
+                traffic.update_fail_open_targets(now, self.cluster);
             }
             if kind == TrafficKind::Stated && is_removed {
-                let (cause, action) = (self.request_failure_cause(server, Some(node)), "is no longer a ready endpoint");
-                self.record_serving_pod_event(now, (kind, server), cause, EventKind::TrafficEndpointRemoved, action);
+                let cause = self.traffic.request_failure_cause(self.cluster, self.faults, server, Some(node));
+                let action = "is no longer a ready endpoint";
+                self.record_pod_event(now, (kind, server), cause, EventKind::TrafficEndpointRemoved, action);
                 self.record_stuck_connections(now, server, node, cause);
             } else if kind == TrafficKind::Stated
                 && endpoint == Endpoint::Ready
@@ -144,7 +140,7 @@ impl World {
                 && now > SimTime::ZERO
             {
                 let (cause, action) = (state.story, "becomes a ready endpoint");
-                self.record_serving_pod_event(now, (kind, server), cause, EventKind::TrafficEndpointAdded, action);
+                self.record_pod_event(now, (kind, server), cause, EventKind::TrafficEndpointAdded, action);
             }
         }
     }
@@ -164,13 +160,7 @@ impl World {
         if !self.cluster.nodes[node.index()].is_running() && traffic.frontends[server].iter().any(is_multiplexed) {
             let limit = show_duration(self.model.parameters.app_client.dead_after);
             let action = format!("is down, but gRPC clients keep their connections to it open for {limit}");
-            self.record_serving_pod_event(
-                now,
-                (TrafficKind::Stated, server),
-                cause,
-                EventKind::TrafficConnectionKept,
-                &action,
-            );
+            self.record_pod_event(now, (TrafficKind::Stated, server), cause, EventKind::TrafficConnectionKept, &action);
         }
     }
 
@@ -192,7 +182,7 @@ impl World {
         }
     }
 
-    pub(super) fn on_serving_pod_sigterm(&mut self, now: SimTime, pod: PodId, generation: u32) {
+    pub(super) fn on_sigterm(&mut self, now: SimTime, pod: PodId, generation: u32) {
         let is_current = self.cluster.pods[pod.index()].generation() == generation;
         for kind in self.traffic.kinds_with(pod).filter(|_| is_current) {
             let traffic = &mut self.traffic[kind];
@@ -205,13 +195,13 @@ impl World {
             traffic.set_process_state(now, pod, process);
             if kind == TrafficKind::Stated {
                 let (cause, action) = (traffic.last_pod_exit_causes[server], "receives SIGTERM and closes its port");
-                self.record_serving_pod_event(now, (kind, server), cause, EventKind::TrafficSigterm, action);
+                self.record_pod_event(now, (kind, server), cause, EventKind::TrafficSigterm, action);
             }
         }
     }
 
     /// Records a timeline event about a pod of the workload `server`. `action` completes the sentence "NAME pod ...".
-    pub(super) fn record_serving_pod_event(
+    pub(super) fn record_pod_event(
         &mut self,
         now: SimTime,
         (kind, server): KindAndServer,
@@ -222,6 +212,6 @@ impl World {
         let config = &self.traffic[kind].model.traffic.servers[server];
         let text = || format!("{} pod {action}", config.name);
         let subject = InvolvedObjects::from(WorkloadId(config.deployment as u32)).with_dedup_key(server as u64);
-        self.metrics.timeline.record(now, Weight::Step, cause, event, subject, text)
+        self.timeline.record(now, Weight::Step, cause, event, subject, text)
     }
 }

@@ -5,17 +5,16 @@
 //! kubelet: a probe waits too long    -> the pod is not Ready, or its container restarts
 //! ```
 
-use crate::cause::Cause;
+use super::TrafficLink;
 use crate::engine::cluster::pod::{Containers, PodObjectState};
 use crate::engine::event::Calendar;
 use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::traffic::state::ReadinessGate;
 use crate::engine::world::World;
-use crate::fault::Target;
 use crate::ids::PodId;
 use crate::record::{EventKind, FailedCheck};
 use sim_kernel::{SimDuration, SimTime};
-use sim_traffic::{Endpoint, Process};
+use sim_traffic::Endpoint;
 
 impl World {
     /// Returns whether a running pod is held unready by a closed readiness gate or a failing readiness probe.
@@ -30,21 +29,6 @@ impl World {
         let node = self.cluster.pods[pod.index()].node;
         self.traffic.kinds_with(pod).any(is_held)
             || cpu.zip(node).is_some_and(|(cpu, node)| cpu.is_unready_from_starvation(pod, node))
-    }
-
-    /// Registers a pod as a load balancer target once its containers are ready, although its readiness gate is still
-    /// closed.
-    pub(crate) fn on_containers_ready(&mut self, now: SimTime, pod: PodId) {
-        let poll_at = now + self.model.parameters.lb_controller.gate_period;
-        for kind in self.traffic.kinds() {
-            let entry = self.traffic[kind].pods.get_mut(&pod);
-            if let Some(entry) =
-                entry.filter(|entry| entry.readiness_gate != ReadinessGate::Open && entry.endpoint == Endpoint::Absent)
-            {
-                entry.readiness_gate = ReadinessGate::NextPollAt(poll_at);
-                self.traffic[kind].set_endpoint_state(now, pod, Endpoint::Gated);
-            }
-        }
     }
 
     pub(super) fn poll_readiness_gates(&mut self, now: SimTime, kind: TrafficKind, calendar: &mut Calendar) {
@@ -64,7 +48,7 @@ impl World {
         }
         for (pod, server) in opened {
             let cause = self.cluster.pods[pod.index()].story;
-            self.record_serving_pod_event(
+            self.traffic_link().record_pod_event(
                 now,
                 (kind, server),
                 cause,
@@ -76,7 +60,7 @@ impl World {
     }
 
     pub(super) fn probe_serving_pods(&mut self, now: SimTime, kind: TrafficKind, calendar: &mut Calendar) {
-        let delays = self.probe_delays(now, kind);
+        let delays = self.traffic_link().probe_delays(now, kind);
         let traffic = &mut self.traffic[kind];
         let (mut to_restart, mut unready, mut to_report) = (Vec::new(), Vec::new(), Vec::new());
         for (&pod, entry) in &mut traffic.pods {
@@ -109,53 +93,38 @@ impl World {
             to_restart.extend(is_killed.then_some((pod, entry.server_index)));
         }
         for (pod, server) in unready {
-            let (cause, action) =
-                (self.probe_failure_cause(kind, pod), "fails its readiness probe (timeout) and becomes unready");
+            let cause = self.traffic.probe_failure_cause(&self.cluster, &self.kubelets, &self.faults, kind, pod);
+            let action = "fails its readiness probe (timeout) and becomes unready";
             self.traffic[kind].last_pod_exit_causes[server] =
-                self.record_serving_pod_event(now, (kind, server), cause, EventKind::TrafficUnready, action);
+                self.traffic_link().record_pod_event(now, (kind, server), cause, EventKind::TrafficUnready, action);
         }
         to_report.into_iter().for_each(|pod| self.sync_pod(now, pod, calendar));
-        to_restart
-            .retain(|(pod, _)| self.cluster.pods[pod.index()].node.is_some_and(|node| self.is_kubelet_running(node)));
+        to_restart.retain(|(pod, _)| {
+            self.cluster.pods[pod.index()].node.is_some_and(|node| self.clients.is_kubelet_running(node))
+        });
         for (pod, server) in to_restart {
-            let (cause, action) =
-                (self.probe_failure_cause(kind, pod), "fails its liveness probe (timeout) and is restarted");
+            let cause = self.traffic.probe_failure_cause(&self.cluster, &self.kubelets, &self.faults, kind, pod);
+            let action = "fails its liveness probe (timeout) and is restarted";
             self.cluster.pods[pod.index()].story =
-                self.record_serving_pod_event(now, (kind, server), cause, EventKind::TrafficRestarted, action);
+                self.traffic_link().record_pod_event(now, (kind, server), cause, EventKind::TrafficRestarted, action);
             self.restart_container(now, pod, calendar);
         }
     }
+}
 
-    fn probe_failure_cause(&self, kind: TrafficKind, pod: PodId) -> Cause {
-        let entry = &self.traffic[kind].pods[&pod];
-        match entry.ejected_by {
-            Some(_) => self.overload_cause(kind, entry.server_index),
-            None => self
-                .faults
-                .affecting_pod(&self.cluster, pod)
-                .last()
-                .and_then(|fault| fault.cause)
-                .or(self.faults.latest_cause),
-        }
-    }
-
-    /// Returns the latest event that raised the load on the pods of `server`, slowed them, or took one away. Pods that
-    /// the overload itself took out do not count.
-    pub(super) fn overload_cause(&self, kind: TrafficKind, server: usize) -> Cause {
-        let (traffic, mut latest) = (&self.traffic[kind], None);
-        for &backend in &traffic.backends[server] {
-            let workload = traffic.model.traffic.servers[backend].deployment;
-            let slowdowns = self.faults.with_target(Target::Workload(workload));
-            latest = latest.max(self.kubelets.cpu_load_cause(workload)).max(slowdowns.filter_map(|it| it.cause).max());
-            for (pod, entry) in traffic.pods.iter().filter(|(_, entry)| entry.server_index == backend) {
-                let host = &self.cluster.nodes[entry.node.index()];
-                if !host.is_running() {
-                    latest = latest.max(host.story);
-                } else if entry.process != Process::Serving && entry.ejected_by.is_none() {
-                    latest = latest.max(self.cluster.pods[pod.index()].story);
-                }
+impl TrafficLink<'_> {
+    /// Registers a pod as a load balancer target once its containers are ready, although its readiness gate is still
+    /// closed.
+    pub(crate) fn on_containers_ready(&mut self, now: SimTime, pod: PodId) {
+        let poll_at = now + self.model.parameters.lb_controller.gate_period;
+        for kind in self.traffic.kinds() {
+            let entry = self.traffic[kind].pods.get_mut(&pod);
+            if let Some(entry) =
+                entry.filter(|entry| entry.readiness_gate != ReadinessGate::Open && entry.endpoint == Endpoint::Absent)
+            {
+                entry.readiness_gate = ReadinessGate::NextPollAt(poll_at);
+                self.traffic[kind].set_endpoint_state(now, pod, Endpoint::Gated);
             }
         }
-        latest.or(self.faults.latest_cause)
     }
 }

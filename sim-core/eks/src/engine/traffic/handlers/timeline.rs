@@ -1,6 +1,6 @@
 //! Timeline events for load balancer changes and client-visible failures.
 
-use crate::cause::Cause;
+use super::TrafficLink;
 use crate::engine::dependencies::state::latest_dependency_event;
 use crate::engine::traffic::simulations::TrafficKind;
 use crate::engine::world::World;
@@ -19,15 +19,17 @@ impl World {
             self.traffic[TrafficKind::Stated].last_change_at = now;
             match balancer_event {
                 BalancerEvent::Target(group, target, event) => self.record_target_event(now, at, group, target, event),
-                BalancerEvent::Group(group, health) => self.record_target_group_health(at, group, health),
-                BalancerEvent::LeftDns(balancer, zone) => self.record_load_balancer_dns_change(
+                BalancerEvent::Group(group, health) => {
+                    self.traffic_link().record_target_group_health(at, group, health)
+                }
+                BalancerEvent::LeftDns(balancer, zone) => self.traffic_link().record_dns_change(
                     at,
                     balancer,
                     zone,
                     EventKind::TrafficLeftDns,
                     "is removed from",
                 ),
-                BalancerEvent::JoinedDns(balancer, zone) => self.record_load_balancer_dns_change(
+                BalancerEvent::JoinedDns(balancer, zone) => self.traffic_link().record_dns_change(
                     at,
                     balancer,
                     zone,
@@ -47,13 +49,19 @@ impl World {
             }
         };
         let config = &self.model.traffic.load_balancers[group.index()];
-        let failure = self.request_failure_cause(config.server, node);
+        let failure = self.traffic.request_failure_cause(&self.cluster, &self.faults, config.server, node);
         let is_busy = event == TargetEvent::Unhealthy
             && self.traffic[TrafficKind::Stated].simulation.at(now).has_busy_target(group)
             && node.is_none_or(|node| self.cluster.nodes[node.index()].is_running());
         let (kind, weight, cause, action) = match event {
             TargetEvent::Unhealthy if is_busy => {
-                let cause = self.overload_cause(TrafficKind::Stated, config.server);
+                let cause = self.traffic.overload_cause(
+                    &self.cluster,
+                    &self.kubelets,
+                    &self.faults,
+                    TrafficKind::Stated,
+                    config.server,
+                );
                 (
                     EventKind::TrafficUnhealthy,
                     Weight::Step,
@@ -71,46 +79,6 @@ impl World {
         };
         let text = || format!("{}: a {target_kind} {action}", config.title());
         self.metrics.timeline.record(at, weight, cause, kind, u64::from(is_busy) << 32 | u64::from(group.0), text);
-    }
-
-    fn record_target_group_health(&mut self, at: SimTime, group: GroupId, health: GroupHealth) {
-        let config = &self.model.traffic.load_balancers[group.index()];
-        let (kind, targets) = match health {
-            GroupHealth::Serving => (EventKind::TrafficHasTargets, "a healthy target again"),
-            GroupHealth::NoneHealthy => (EventKind::TrafficNoneHealthy, "no healthy targets"),
-            GroupHealth::Empty => (EventKind::TrafficNoTarget, "no registered targets"),
-        };
-        let (cause, text) =
-            (self.request_failure_cause(config.server, None), || format!("{} has {targets}", config.title()));
-        self.metrics.timeline.record(at, Weight::Turn, cause, kind, u64::from(group.0), text);
-    }
-
-    fn record_load_balancer_dns_change(
-        &mut self,
-        at: SimTime,
-        balancer: BalancerId,
-        zone: ZoneId,
-        kind: EventKind,
-        action: &str,
-    ) {
-        let config = self
-            .model
-            .traffic
-            .distinct_load_balancers()
-            .nth(balancer.index())
-            .expect("the load balancer is in the plan");
-        let cause = self.faults.latest_cause_by_zone[zone.index()].or(self.request_failure_cause(config.server, None));
-        let text = || {
-            format!("{}: its address in {} {action} DNS", config.title(), self.model.cluster.zones[zone.index()].name)
-        };
-        self.metrics.timeline.record(
-            at,
-            Weight::Step,
-            cause,
-            kind,
-            u64::from(balancer.0) << 8 | u64::from(zone.0),
-            text,
-        );
     }
 
     /// Records a timeline event when clients first see a kind of failure, and another when their requests succeed
@@ -131,7 +99,9 @@ impl World {
                         (cause.or(latest_fault), dependency_failure_in_words(failed, &dependency.name))
                     }
                     None => {
-                        let cause = self.request_failure_cause(service.index(), None).filter(|_| !is_zonal);
+                        let cause =
+                            self.traffic.request_failure_cause(&self.cluster, &self.faults, service.index(), None);
+                        let cause = cause.filter(|_| !is_zonal);
                         (cause.or(latest_fault), failure_in_words(failed, &model.traffic.servers[service.index()].name))
                     }
                 };
@@ -175,16 +145,33 @@ impl World {
             }
         }
     }
+}
 
-    /// Returns the timeline event that most likely explains why requests to the workload or Service `server` fail. The
-    /// first choice is the failure or cordon of `node`. The second is the cause of the server's last pod exit, and the
-    /// third is the latest fault.
-    pub(super) fn request_failure_cause(&self, server: usize, node: Option<NodeId>) -> Cause {
-        let host = node.map(|node| &self.cluster.nodes[node.index()]);
-        let node_cause = host.filter(|host| !host.is_running() || !host.is_schedulable()).and_then(|host| host.story);
-        let traffic = self.traffic.stated.as_ref()?;
-        let pod_cause =
-            traffic.backends[server].iter().filter_map(|backend| traffic.last_pod_exit_causes[*backend]).max();
-        node_cause.or(pod_cause).or(self.faults.latest_cause)
+impl TrafficLink<'_> {
+    fn record_target_group_health(&mut self, at: SimTime, group: GroupId, health: GroupHealth) {
+        let config = &self.model.traffic.load_balancers[group.index()];
+        let (kind, targets) = match health {
+            GroupHealth::Serving => (EventKind::TrafficHasTargets, "a healthy target again"),
+            GroupHealth::NoneHealthy => (EventKind::TrafficNoneHealthy, "no healthy targets"),
+            GroupHealth::Empty => (EventKind::TrafficNoTarget, "no registered targets"),
+        };
+        let cause = self.traffic.request_failure_cause(self.cluster, self.faults, config.server, None);
+        let text = || format!("{} has {targets}", config.title());
+        self.timeline.record(at, Weight::Turn, cause, kind, u64::from(group.0), text);
+    }
+
+    fn record_dns_change(&mut self, at: SimTime, balancer: BalancerId, zone: ZoneId, kind: EventKind, action: &str) {
+        let config = self
+            .model
+            .traffic
+            .distinct_load_balancers()
+            .nth(balancer.index())
+            .expect("the load balancer is in the plan");
+        let failure = self.traffic.request_failure_cause(self.cluster, self.faults, config.server, None);
+        let cause = self.faults.latest_cause_by_zone[zone.index()].or(failure);
+        let text = || {
+            format!("{}: its address in {} {action} DNS", config.title(), self.model.cluster.zones[zone.index()].name)
+        };
+        self.timeline.record(at, Weight::Step, cause, kind, u64::from(balancer.0) << 8 | u64::from(zone.0), text);
     }
 }

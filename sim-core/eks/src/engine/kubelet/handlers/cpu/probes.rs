@@ -3,8 +3,7 @@
 
 use crate::engine::event::Calendar;
 use crate::engine::world::World;
-use crate::ids::WorkloadId;
-use crate::record::{EventKind, Weight};
+use crate::record::EventKind;
 use sim_kernel::SimTime;
 
 impl World {
@@ -31,7 +30,7 @@ impl World {
             );
         }
         for workload in unready {
-            self.record_cpu_starvation_probe_failure(
+            self.kubelet_events().record_cpu_starvation_probe_failure(
                 now,
                 workload,
                 EventKind::CpuUnready,
@@ -40,24 +39,16 @@ impl World {
         }
         to_report.into_iter().for_each(|pod| self.sync_pod(now, pod, calendar));
         for (pod, workload) in to_restart {
-            if self.cluster.pods[pod.index()].node.is_some_and(|node| self.is_kubelet_running(node)) {
+            if self.cluster.pods[pod.index()].node.is_some_and(|node| self.clients.is_kubelet_running(node)) {
                 let description = "liveness probe because it is starved of CPU, and is restarted";
-                self.cluster.pods[pod.index()].story =
-                    self.record_cpu_starvation_probe_failure(now, workload, EventKind::CpuRestarted, description);
+                self.cluster.pods[pod.index()].story = self.kubelet_events().record_cpu_starvation_probe_failure(
+                    now,
+                    workload,
+                    EventKind::CpuRestarted,
+                    description,
+                );
                 self.restart_container(now, pod, calendar);
             }
         }
-    }
-
-    fn record_cpu_starvation_probe_failure(
-        &mut self,
-        now: SimTime,
-        workload: WorkloadId,
-        kind: EventKind,
-        description: &str,
-    ) -> crate::cause::Cause {
-        let cause = self.kubelets.cpu_loads[workload.index()].story.max(self.faults.latest_cause);
-        let text = || format!("{} pod fails its {description}", self.model.workload_name(workload.index()));
-        self.metrics.timeline.record(now, Weight::Step, cause, kind, workload, text)
     }
 }

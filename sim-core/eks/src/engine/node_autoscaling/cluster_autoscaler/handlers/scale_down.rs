@@ -22,12 +22,14 @@ use crate::engine::node_autoscaling::cluster_autoscaler::removal_simulator::is_n
 use crate::engine::node_autoscaling::cluster_autoscaler::scale_down::Phase;
 use crate::engine::node_autoscaling::cluster_autoscaler::scale_down_planner::UnneededNode;
 use crate::engine::node_autoscaling::cluster_autoscaler::scale_up::is_expendable;
+use crate::engine::node_autoscaling::cluster_autoscaler::state::ClusterAutoscaler;
 use crate::engine::node_autoscaling::simulation::ClusterSnapshot;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
+use crate::model::Model;
 use crate::objects::POD_EVICTION_HEADROOM;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{SimTime, StreamId};
+use sim_kernel::{RunKey, SimTime, StreamId};
 
 const TERMINATION_LATENCY_STREAM: StreamId = StreamId::new("cluster-autoscaler/terminate");
 
@@ -114,7 +116,7 @@ impl World {
 
     fn drain_unneeded_node(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if is_node_empty(self.cluster_view(), now, node) {
-            return self.request_node_termination(now, node, calendar);
+            return self.cluster_autoscaler.request_node_termination(&self.model, self.key, now, node, calendar);
         }
         if let Some(removal) = self.cluster_autoscaler.scale_in.removal(node) {
             (removal.phase, removal.drains_since) = (Phase::Drains, now);
@@ -143,18 +145,8 @@ impl World {
     /// Terminates a node that the Cluster Autoscaler is draining, if its last pod is gone.
     pub(crate) fn terminate_unneeded_node_if_drained(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.cluster_autoscaler.is_draining(node) && is_node_empty(self.cluster_view(), now, node) {
-            self.request_node_termination(now, node, calendar);
+            self.cluster_autoscaler.request_node_termination(&self.model, self.key, now, node, calendar);
         }
-    }
-
-    /// Calls AWS to terminate the instance of an empty node.
-    fn request_node_termination(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        if let Some(removal) = self.cluster_autoscaler.scale_in.removal(node) {
-            removal.phase = Phase::Terminates;
-        }
-        let distribution = &self.model.parameters.cluster_autoscaler.cloud_call_time;
-        let time = distribution.duration(&mut self.key.draw(TERMINATION_LATENCY_STREAM, u64::from(node.0), 0));
-        calendar.schedule(now + time, Event::ClusterAutoscaler(ClusterAutoscalerStep::Removes(node)));
     }
 
     /// Handles the timeout of a node drain. The removal fails if a pod is not evicted within `--max-pod-eviction-time`.
@@ -216,5 +208,24 @@ impl World {
         self.ec2.stop_counting_instance(&self.cluster.nodes[node.index()]);
         self.cluster.nodes[node.index()].cordon();
         self.terminate_instance(now, node, calendar);
+    }
+}
+
+impl ClusterAutoscaler {
+    /// Calls AWS to terminate the instance of an empty node.
+    fn request_node_termination(
+        &mut self,
+        model: &Model,
+        key: RunKey,
+        now: SimTime,
+        node: NodeId,
+        calendar: &mut Calendar,
+    ) {
+        if let Some(removal) = self.scale_in.removal(node) {
+            removal.phase = Phase::Terminates;
+        }
+        let distribution = &model.parameters.cluster_autoscaler.cloud_call_time;
+        let time = distribution.duration(&mut key.draw(TERMINATION_LATENCY_STREAM, u64::from(node.0), 0));
+        calendar.schedule(now + time, Event::ClusterAutoscaler(ClusterAutoscalerStep::Removes(node)));
     }
 }

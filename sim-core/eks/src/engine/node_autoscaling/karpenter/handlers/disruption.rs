@@ -9,6 +9,7 @@
 //! Left out: the duration of a search, which upstream limits to 1 minute for multi-node and 3 minutes for single-node
 //! consolidation.
 
+use super::termination::KarpenterRemovals;
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::node::Instance;
@@ -60,7 +61,8 @@ impl World {
         let pdbs = BudgetView::new(&self.model, &self.cluster, &self.controllers, &self.metrics);
         let plan = self.karpenter.plan_consolidation(&mut snapshot, pdbs, now, &candidates);
         for rejection in &plan.rejections {
-            self.record_rejected_consolidation(now, rejection);
+            let cause = self.cluster_autoscaler.scale_in.story;
+            self.karpenter_removals().record_rejected_consolidation(now, rejection, cause);
         }
         match plan.command {
             Some(command) => schedule_validation(&mut self.karpenter, &self.model, now, command, calendar),
@@ -82,25 +84,6 @@ impl World {
             ClusterSnapshot::new(&self.model, &self.cluster, &mut self.scheduler, &self.ec2, &self.node_autoscaler);
         let pdbs = BudgetView::new(&self.model, &self.cluster, &self.controllers, &self.metrics);
         self.karpenter.update_consolidation_exclusions(&mut snapshot, pdbs, now);
-    }
-
-    /// Records the first rejected consolidation of each node on the timeline.
-    fn record_rejected_consolidation(&mut self, now: SimTime, rejection: &RejectedConsolidation) {
-        let &RejectedConsolidation { node, savings_usd_per_hour: savings, score } = rejection;
-        if !self.karpenter.refused.record_rejection(node) {
-            return;
-        }
-        let (zone, cause) = (self.cluster.zone_of(node), self.cluster_autoscaler.scale_in.story);
-        let (zone_name, pods) =
-            (self.model.zone_name(zone), counted(self.cluster.nodes[node.index()].pods().len(), "pod"));
-        let name = Scaler::Karpenter.display_name(&self.model);
-        let message = || {
-            format!(
-                "{name} does not consolidate a node in {zone_name}: saving {savings:.4} USD per hour does not \
-                 justify disrupting {pods} (Balanced score {score:.2}, threshold {BALANCED_THRESHOLD})"
-            )
-        };
-        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::KarpenterRefuses, node, message);
     }
 
     /// Validates the pending disruption command and executes it. Empty nodes are validated one by one. A command for
@@ -206,6 +189,27 @@ impl World {
                 self.karpenter.replacements.push(replacement);
             }
         }
+    }
+}
+
+impl KarpenterRemovals<'_> {
+    /// Records the first rejected consolidation of each node on the timeline.
+    fn record_rejected_consolidation(&mut self, now: SimTime, rejection: &RejectedConsolidation, cause: Cause) {
+        let &RejectedConsolidation { node, savings_usd_per_hour: savings, score } = rejection;
+        if !self.karpenter.refused.record_rejection(node) {
+            return;
+        }
+        let zone = self.cluster.zone_of(node);
+        let (zone_name, pods) =
+            (self.model.zone_name(zone), counted(self.cluster.nodes[node.index()].pods().len(), "pod"));
+        let name = Scaler::Karpenter.display_name(self.model);
+        let message = || {
+            format!(
+                "{name} does not consolidate a node in {zone_name}: saving {savings:.4} USD per hour does not \
+                 justify disrupting {pods} (Balanced score {score:.2}, threshold {BALANCED_THRESHOLD})"
+            )
+        };
+        self.timeline.record(now, Weight::Step, cause, EventKind::KarpenterRefuses, node, message);
     }
 }
 

@@ -9,30 +9,23 @@
 //! Left out: changes to a NodePool's requirements, which make only some of its nodes drift.
 
 use crate::cause::Cause;
+use crate::engine::api_server::state::ApiLayer;
 use crate::engine::controllers::budget_view::BudgetView;
 use crate::engine::event::steps::KarpenterStep;
 use crate::engine::event::{Calendar, Event};
+use crate::engine::node_autoscaling::karpenter::state::Karpenter;
 use crate::engine::node_autoscaling::simulation::ClusterSnapshot;
 use crate::engine::world::World;
 use crate::ids::{GroupId, NodeId};
+use crate::model::Model;
 use crate::objects::DisruptionReason;
 use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
-use sim_kernel::{SimTime, StreamId};
+use sim_kernel::{RunKey, SimTime, StreamId};
 
 const AMI_DISCOVERY_STREAM: StreamId = StreamId::new("karpenter/ami");
 
 impl World {
-    /// Schedules Karpenter's discovery of the AMI for a new control plane version.
-    pub(crate) fn schedule_ami_discovery(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
-        if self.model.cluster.node_groups.iter().any(|group| group.pool.is_some()) {
-            self.karpenter.newest_ami.1 = cause;
-            let mut draw = self.key.draw(AMI_DISCOVERY_STREAM, u64::from(self.api.fleet.rolls()), 0);
-            let discovered_at = now + self.model.parameters.karpenter.version_look.duration(&mut draw);
-            calendar.schedule(discovered_at, Event::Karpenter(KarpenterStep::FindsAmi));
-        }
-    }
-
     /// Marks the nodes of the NodePool `pool` as drifted because of a new AMI. If `pool` is `None`, marks the nodes of
     /// every NodePool whose AMI follows the cluster version.
     pub(crate) fn on_new_ami(&mut self, now: SimTime, pool: Option<GroupId>, cause: Cause) {
@@ -82,6 +75,26 @@ impl World {
                     calendar,
                 );
             }
+        }
+    }
+}
+
+impl Karpenter {
+    /// Schedules Karpenter's discovery of the AMI for a new control plane version.
+    pub(crate) fn schedule_ami_discovery(
+        &mut self,
+        model: &Model,
+        key: RunKey,
+        api: &ApiLayer,
+        now: SimTime,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) {
+        if model.cluster.node_groups.iter().any(|group| group.pool.is_some()) {
+            self.newest_ami.1 = cause;
+            let mut draw = key.draw(AMI_DISCOVERY_STREAM, u64::from(api.fleet.rolls()), 0);
+            let discovered_at = now + model.parameters.karpenter.version_look.duration(&mut draw);
+            calendar.schedule(discovered_at, Event::Karpenter(KarpenterStep::FindsAmi));
         }
     }
 }

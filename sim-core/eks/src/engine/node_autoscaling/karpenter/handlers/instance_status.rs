@@ -14,6 +14,7 @@
 
 use crate::api_op::ApiOp;
 use crate::engine::cluster::node::Instance;
+use crate::engine::ec2::boot::termination_delay_of;
 use crate::engine::event::steps::KarpenterStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::node_autoscaling::autoscaler::Scaler;
@@ -45,7 +46,7 @@ impl World {
     /// Deletes a node's pods immediately and schedules the termination of the node's instance. The kubelet is down, so
     /// the pods stay in Terminating. Karpenter waits until the pods count as stuck before it terminates the instance.
     fn force_terminate_impaired_node(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        self.record_karpenter_removal(
+        self.karpenter_removals().record(
             now,
             node,
             (EventKind::KarpenterStatusCheck, None),
@@ -68,8 +69,10 @@ impl World {
             if is_empty { parameters.karpenter.drain_time_min } else { parameters.karpenter.stuck_pod_time };
         let distribution = &parameters.node_group.terminate_time;
         let termination_time = distribution.duration(&mut self.key.draw(TERMINATION_TIME_STREAM, u64::from(node.0), 0));
-        self.karpenter
-            .record_forced_termination(node, now + drain_time + termination_time + self.termination_delay_of(node));
-        self.trigger_provisioning(now, calendar);
+        self.karpenter.record_forced_termination(
+            node,
+            now + drain_time + termination_time + termination_delay_of(&self.model, &self.cluster, node),
+        );
+        self.karpenter.trigger_provisioning(&self.model, now, calendar);
     }
 }

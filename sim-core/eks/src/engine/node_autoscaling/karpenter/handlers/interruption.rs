@@ -28,7 +28,7 @@ impl World {
         let until = now + self.model.parameters.karpenter.unavailable_time;
         self.karpenter.mark_spot_unavailable(instance_type, state.zone, until);
         self.drain_karpenter_node(now, node, (EventKind::KarpenterInterrupted, cause), calendar);
-        self.trigger_provisioning(now, calendar);
+        self.karpenter.trigger_provisioning(&self.model, now, calendar);
     }
 
     /// Evicts the pods of the instances that EC2 reports as stopping or shutting down. While Karpenter cannot read its
@@ -47,11 +47,11 @@ impl World {
             let state = &self.cluster.nodes[node.index()];
             if !state.is_taken_back {
                 self.drain_karpenter_node(now, node, (EventKind::KarpenterInstanceStops, None), calendar);
-                self.trigger_provisioning(now, calendar);
+                self.karpenter.trigger_provisioning(&self.model, now, calendar);
                 continue;
             }
             let reason = "EC2 reports that its instance is shutting down";
-            self.record_karpenter_removal(now, node, (EventKind::KarpenterInstanceStops, None), reason);
+            self.karpenter_removals().record(now, node, (EventKind::KarpenterInstanceStops, None), reason);
             self.karpenter.stopped_nodes.push(node);
             self.taint_and_evict(now, node, calendar);
         }

@@ -19,6 +19,7 @@ use crate::engine::node_autoscaling::karpenter::node_claim::NodeClaim;
 use crate::engine::node_autoscaling::karpenter::provisioning::ProvisioningPlan;
 use crate::engine::node_autoscaling::karpenter::scheduling::PodSource;
 use crate::engine::node_autoscaling::karpenter::startup_taints;
+use crate::engine::node_autoscaling::karpenter::state::Karpenter;
 use crate::engine::node_autoscaling::simulation::ClusterSnapshot;
 use crate::engine::world::World;
 use crate::ids::{GroupId, NodeId};
@@ -40,15 +41,6 @@ pub(super) enum CreateFleetResult {
 }
 
 impl World {
-    /// Starts a batching window for provisioning, or extends the current window.
-    pub(crate) fn trigger_provisioning(&mut self, now: SimTime, calendar: &mut Calendar) {
-        if self.karpenter.start_or_extend_batch(now)
-            && let Some(at) = self.karpenter.batch_end(&self.model.parameters.karpenter)
-        {
-            calendar.schedule(at, Event::Karpenter(KarpenterStep::Batched));
-        }
-    }
-
     /// Ends the batching window and provisions nodes for the pending pods.
     pub(super) fn run_provisioning(&mut self, now: SimTime, calendar: &mut Calendar) {
         let run_number = self.karpenter.close_batch();
@@ -200,7 +192,14 @@ impl World {
             self.karpenter.set_expiration(node, now + lifetime);
         }
         let distribution = self.model.parameters.karpenter.launch_time.clone();
-        self.schedule_instance_step(created, node, &distribution, LAUNCH_TIME_STREAM, InstanceStep::Launched, calendar);
+        self.instance_timers().schedule_step(
+            created,
+            node,
+            &distribution,
+            LAUNCH_TIME_STREAM,
+            InstanceStep::Launched,
+            calendar,
+        );
         node
     }
 
@@ -229,6 +228,17 @@ impl World {
             for (_, node) in &nodes[..nodes.len().saturating_sub(size as usize)] {
                 self.drain_karpenter_node(now, *node, (EventKind::KarpenterRemovesSurplus, None), calendar);
             }
+        }
+    }
+}
+
+impl Karpenter {
+    /// Starts a batching window for provisioning, or extends the current window.
+    pub(crate) fn trigger_provisioning(&mut self, model: &Model, now: SimTime, calendar: &mut Calendar) {
+        if self.start_or_extend_batch(now)
+            && let Some(at) = self.batch_end(&model.parameters.karpenter)
+        {
+            calendar.schedule(at, Event::Karpenter(KarpenterStep::Batched));
         }
     }
 }

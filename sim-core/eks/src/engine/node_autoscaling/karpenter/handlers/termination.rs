@@ -16,19 +16,43 @@
 
 use crate::api_op::ApiOp;
 use crate::cause::Cause;
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Instance, Node, Ready};
 use crate::engine::cluster::pod::PodObjectState;
+use crate::engine::ec2::state::Ec2;
 use crate::engine::event::{Calendar, Event};
-use crate::engine::metrics::timeline::InvolvedObjects;
+use crate::engine::metrics::timeline::{InvolvedObjects, Timeline};
 use crate::engine::node_autoscaling::autoscaler::Scaler;
 use crate::engine::node_autoscaling::cluster_view::ClusterView;
+use crate::engine::node_autoscaling::karpenter::state::Karpenter;
 use crate::engine::world::World;
 use crate::ids::{Controller, NodeId};
+use crate::model::Model;
 use crate::objects::STUCK_TERMINATING_THRESHOLD;
 use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
+/// The handler that records why Karpenter removes or keeps a node, and forgets the nodes that are terminated.
+pub(crate) struct KarpenterRemovals<'a> {
+    pub(super) model: &'a Model,
+    pub(super) cluster: &'a mut ClusterState,
+    pub(super) ec2: &'a mut Ec2,
+    pub(super) karpenter: &'a mut Karpenter,
+    pub(super) timeline: &'a mut Timeline,
+}
+
 impl World {
+    #[inline]
+    pub(crate) fn karpenter_removals(&mut self) -> KarpenterRemovals<'_> {
+        KarpenterRemovals {
+            model: &self.model,
+            cluster: &mut self.cluster,
+            ec2: &mut self.ec2,
+            karpenter: &mut self.karpenter,
+            timeline: &mut self.metrics.timeline,
+        }
+    }
+
     /// Taints a node and evicts its pods, so that the node can be terminated.
     pub(crate) fn drain_karpenter_node(
         &mut self,
@@ -51,7 +75,7 @@ impl World {
             EventKind::KarpenterRemovesSurplus => "its static NodePool has more nodes than replicas",
             _ => "its pods fit on other nodes",
         };
-        self.record_karpenter_removal(now, node, (kind, cause), reason);
+        self.karpenter_removals().record(now, node, (kind, cause), reason);
         self.karpenter.leaving.push((node, now));
         self.taint_and_evict(now, node, calendar);
         self.terminate_karpenter_node_if_drained(now, node, calendar);
@@ -135,7 +159,7 @@ impl World {
     pub(super) fn terminate_unregistered_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
         let view = ClusterView::new(&self.model, &self.cluster, &self.scheduler, &self.ec2, &self.node_autoscaler);
         for node in self.karpenter.find_registration_timeouts(view, now) {
-            self.record_karpenter_removal(
+            self.karpenter_removals().record(
                 now,
                 node,
                 (EventKind::KarpenterNeverJoined, None),
@@ -167,7 +191,7 @@ impl World {
             let (unhealthy, pool_size) =
                 (unhealthy.iter().filter(is_in_pool).count(), self.ec2.node_groups()[group.index()].instance_count());
             if unhealthy as f64 <= (max_fraction * f64::from(pool_size)).ceil() {
-                self.record_karpenter_removal(
+                self.karpenter_removals().record(
                     now,
                     node,
                     (EventKind::KarpenterRepairs, None),
@@ -194,44 +218,33 @@ impl World {
             );
         }
     }
+}
 
-    /// Stops tracking a terminated instance. If the instance was the last drifted node, records in the timeline that
-    /// all drifted nodes have been replaced.
-    pub(crate) fn on_karpenter_instance_terminated(&mut self, now: SimTime, node: NodeId) {
-        let had_drifted = self.karpenter.drifted.contains(&node);
-        self.karpenter.forget_node(node);
-        if had_drifted {
-            self.karpenter.update_kubelet_versions(&self.model, &self.cluster, &mut self.ec2);
-            if self.karpenter.drifted.is_empty() {
-                let cause = self.cluster.nodes[node.index()].story;
-                let message = || "Karpenter has replaced all drifted nodes".to_owned();
-                self.metrics.timeline.record(
-                    now,
-                    Weight::Turn,
-                    cause,
-                    EventKind::KarpenterNoDrift,
-                    now.as_nanos(),
-                    message,
-                );
-            }
-        }
-    }
-
+impl KarpenterRemovals<'_> {
     /// Records on the timeline why Karpenter removes a node.
-    pub(super) fn record_karpenter_removal(
-        &mut self,
-        now: SimTime,
-        node: NodeId,
-        (kind, cause): (EventKind, Cause),
-        reason: &str,
-    ) {
+    pub(super) fn record(&mut self, now: SimTime, node: NodeId, (kind, cause): (EventKind, Cause), reason: &str) {
         let state = &self.cluster.nodes[node.index()];
         let (zone, cause) = (self.model.zone_name(state.zone), cause.or(state.story));
         let subject = InvolvedObjects::from(state.zone);
-        let name = Scaler::Karpenter.display_name(&self.model);
+        let name = Scaler::Karpenter.display_name(self.model);
         let message = || format!("{name} removes a node in {zone}: {reason}");
-        let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, subject, message);
+        let event = self.timeline.record(now, Weight::Step, cause, kind, subject, message);
         self.cluster.nodes[node.index()].story = event.or(cause);
+    }
+
+    /// Stops tracking a terminated instance. If the instance was the last drifted node, records in the timeline that
+    /// all drifted nodes have been replaced.
+    pub(crate) fn on_instance_terminated(&mut self, now: SimTime, node: NodeId) {
+        let had_drifted = self.karpenter.drifted.contains(&node);
+        self.karpenter.forget_node(node);
+        if had_drifted {
+            self.karpenter.update_kubelet_versions(self.model, self.cluster, self.ec2);
+            if self.karpenter.drifted.is_empty() {
+                let cause = self.cluster.nodes[node.index()].story;
+                let message = || "Karpenter has replaced all drifted nodes".to_owned();
+                self.timeline.record(now, Weight::Turn, cause, EventKind::KarpenterNoDrift, now.as_nanos(), message);
+            }
+        }
     }
 }
 
