@@ -17,17 +17,29 @@
 //!
 //! | file | contents |
 //! | --- | --- |
-//! | `state` | the images, memory, root volumes and CPU loads of all nodes |
-//! | `client` | the API client state: lease backoff and pending status updates |
-//! | `view` | read-only access to the pods, nodes and faults that decisions need |
-//! | `pod_startup`, `startup_probes` | a pod's startup time, and the probes that can kill a starting container |
-//! | `image_store`, `image_puller`, `registry_rate_limits` | pull queues, pull speed and backoff, registry rate limits |
+//! | `handlers/heartbeat`, `client` | registration, the node lease and status updates; the lease's retry backoff |
+//! | `handlers/pod_lifecycle` | `SyncPod`, pod status reports, preStop and `terminationGracePeriodSeconds` |
+//! | `pod_startup` | the time from the sandbox to the first successful readiness probe |
+//! | `startup_probes` | the `failureThreshold` of startup and liveness probes, while a container starts |
+//! | `handlers/cpu/probes` | readiness and liveness probes that time out under CPU starvation |
+//! | `memory` | CrashLoopBackOff delays, memory eviction and OOM kill ranking, the pressure transition period |
+//! | `node_memory` | the `memory.available` and OOM thresholds, a pod's usage, node hangs |
+//! | `handlers/memory` | MemoryPressure, OOMKilled, and when eviction checks run |
+//! | `root_volume` | image garbage collection, `nodefs.available`, ephemeral storage limits, disk eviction ranking |
+//! | `handlers/disk_pressure` | DiskPressure, and the order of image deletion and eviction |
+//! | `handlers/image_pull` | `imagePullPolicy`, init containers, the reasons for ErrImagePull |
+//! | `image_puller` | ImagePullBackOff delays, a pull's random speed and latency |
+//! | `image_store` | `serializeImagePulls`, `maxParallelImagePulls`, `registryPullQPS`, shared bandwidth |
+//! | `registry_rate_limits` | the 429 responses of ECR and Docker Hub |
 //! | `initial_images` | the images on the nodes when a run starts |
-//! | `memory`, `node_memory` | usage, leaks, eviction and OOM kill ranking, hangs, restart backoff |
-//! | `root_volume` | the space that images and pods take, image garbage collection, eviction ranking |
-//! | `cpu`, `cpu_demand` | CPU sharing and accounting, and a workload's CPU demand |
-//! | `timeline_events` | the timeline events of CPU shortages and taint evictions |
-//! | `handlers` | the event handlers, including disk pressure and graceful shutdown |
+//! | `handlers/unreachable_aws_services` | a VPC CNI pod that is stuck in ContainerCreating |
+//! | `handlers/graceful_shutdown` | `shutdownGracePeriod` and `shutdownGracePeriodCriticalPods` |
+//! | `cpu/profile` | QoS classes, and a workload's CPU requests and limits |
+//! | `cpu/node`, `cpu/fair_share` | the cgroup hierarchy; `cpu.weight` and fair sharing |
+//! | `cpu/consumer` | CFS throttling at a CPU limit, and slow starts |
+//! | `cpu/instance_limits` | the CPU credits of burstable instances, and baseline bandwidth |
+//! | `cpu`, `handlers/cpu`, `cpu_demand` | the CPU model, its periodic sync, and a workload's CPU demand |
+//! | `state`, `view`, `timeline_events` | the kubelets' state, what their decisions read, and what they record |
 //!
 //! Entry points: `start_kubelet`, `stop_kubelet`, `handle_kubelet_event` and `on_kubelet_response` for heartbeats;
 //! `handle_pod_event`, `sync_pod`, `mark_pod_deleted` and `restart_container` for pods; `handle_image_pull_event` for

@@ -13,13 +13,20 @@
 //!
 //! | file | contents |
 //! | --- | --- |
-//! | `state` | the cache, the queue, the current cycle's result and the nominations |
-//! | `queue` | the active, backoff, unschedulable and gated pods |
-//! | `framework` | the cache of nodes and pods, and the filter and score plugins |
-//! | `cycle` | one scheduling cycle, with its preemption dry runs and nominations |
+//! | `queue` | the active, backoff, unschedulable and gated pods; `podInitialBackoffSeconds`, `podMaxBackoffSeconds` |
+//! | `framework/filters` | the filter plugins: resources, host ports, `maxSkew`, pod affinity; FailedScheduling |
+//! | `framework/node_classes` | matching of `nodeSelector`, node affinity and tolerations |
+//! | `framework/taints` | cordons, and the not-ready, unreachable and pressure taints |
+//! | `framework/scores` | the score plugins and their weights: LeastAllocated, MostAllocated, `ScheduleAnyway` |
+//! | `framework/search` | `percentageOfNodesToScore`, the order of nodes, and ties |
+//! | `framework/pod_templates` | the default spread constraints, `matchLabelKeys`, the symmetry of pod affinity |
+//! | `framework` | the cache of nodes and pods, the events that requeue a pod, and a list of its other files |
+//! | `cycle` | one scheduling cycle and its duration, `preemptionPolicy`, `nominatedNodeName` |
 //! | `preemption` | the choice of victims and of the candidate node |
+//! | `handlers/scheduling` | the scheduling loop, bindings and `schedulingGates` |
+//! | `handlers/preemption` | the deletion of victims |
+//! | `state` | the cache, the queue, the current cycle's result and the nominations |
 //! | `capacity`, `unschedulable` | static analyses of a model, without a simulation |
-//! | `handlers` | the event handlers: cycles, bindings and the eviction of victims |
 //!
 //! Entry points:
 //!

@@ -36,7 +36,7 @@
 
 mod allocation;
 mod calm_nodes;
-mod consumer;
+pub(super) mod consumer;
 mod fair_share;
 mod instance_limits;
 mod load_receivers;
@@ -95,7 +95,7 @@ impl CpuModel {
 
     /// Returns whether any workload uses CPU, while running or while starting.
     pub fn has_cpu_usage(&self) -> bool {
-        self.workload_profiles.iter().any(|profile| profile.uses_cpu() || profile.startup_time_and_milli_cpu.is_some())
+        self.workload_profiles.iter().any(|profile| profile.uses_cpu() || profile.startup.is_some())
     }
 
     /// Returns a pair for a starting pod: the application's start time, and the startup delay that CPU shortage has
@@ -112,8 +112,8 @@ impl CpuModel {
     /// Returns whether a pod's readiness probe is failing because of CPU starvation.
     pub fn is_unready_from_starvation(&self, pod: PodId, node: NodeId) -> bool {
         let Some(consumer) = self.consumer(pod, node) else { return false };
-        consumer.probers.is_some_and(|[readiness, _]| {
-            readiness.is_failing(self.workload_profiles[consumer.workload.index()].readiness_probe)
+        consumer.probers.is_some_and(|probers| {
+            probers.readiness.is_failing(self.workload_profiles[consumer.workload.index()].readiness_probe)
         })
     }
 

@@ -14,6 +14,8 @@ use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 const REGISTRY_LATENCY_STREAM: StreamId = StreamId::new("image/requests");
 const PULL_SPEED_STREAM: StreamId = StreamId::new("image/speed");
 const BACKOFF_STREAM: StreamId = StreamId::new("image/back-off");
+/// A bound that keeps the factor of the exponential backoff from overflowing.
+const MAX_BACKOFF_DOUBLINGS: u32 = 20;
 
 /// A helper that draws the random speed, registry latency and retry delay of image pulls, and records the pulls.
 pub(crate) struct ImagePuller<'a> {
@@ -57,7 +59,7 @@ impl ImagePuller<'_> {
     /// first sync of the pod after the exponential backoff has expired.
     pub(super) fn count_failure_and_draw_backoff(&mut self, pod: PodId) -> SimDuration {
         let progress = self.kubelets.image_stores.progress(pod);
-        let doublings = u32::from(progress.failures).min(20);
+        let doublings = u32::from(progress.failures).min(MAX_BACKOFF_DOUBLINGS);
         progress.failures = progress.failures.saturating_add(1);
         if progress.failures == 1 {
             self.metrics.images.on_first_backoff();

@@ -71,6 +71,12 @@ struct Pull {
     waiters: Vec<Waiter>,
 }
 
+/// The bytes per second that each running pull gets.
+struct TransferRates {
+    download: f64,
+    unpack: f64,
+}
+
 /// The rounding tolerance of a transfer. A transfer with fewer bytes left than this counts as complete.
 const EPSILON_BYTES: f64 = 0.5;
 
@@ -89,9 +95,14 @@ pub struct ImageStore {
 impl ImageStore {
     /// Creates a store with no pulls and a full rate limiter.
     pub fn new(settings: PullSettings) -> Self {
-        let limit = TokenBucket::per_second(settings.qps, settings.burst);
-        let (token_until, updated_at) = (SimTime::ZERO, SimTime::ZERO);
-        ImageStore { settings, pulls: Vec::new(), rate_limiter: limit, token_until, updated_at, timer_generation: 0 }
+        ImageStore {
+            settings,
+            pulls: Vec::new(),
+            rate_limiter: TokenBucket::per_second(settings.qps, settings.burst),
+            token_until: SimTime::ZERO,
+            updated_at: SimTime::ZERO,
+            timer_generation: 0,
+        }
     }
 
     /// Registers a pod as waiting for `image`. Queues a pull of the image unless one is already queued or running.
@@ -106,9 +117,11 @@ impl ImageStore {
     /// queue is empty or the limit on parallel pulls is reached.
     pub fn next_queued_pull(&self) -> Option<(ImageKey, Waiter)> {
         let running = self.pulls.iter().filter(|pull| pull.phase != PullPhase::Queued).count();
-        let is_full = self.settings.parallel.is_some_and(|limit| running >= limit);
-        let mut queued = self.pulls.iter().filter(|pull| pull.phase == PullPhase::Queued && !is_full);
-        queued.next().map(|pull| (pull.image, pull.waiters[0]))
+        if self.settings.parallel.is_some_and(|limit| running >= limit) {
+            return None;
+        }
+        let pull = self.pulls.iter().find(|pull| pull.phase == PullPhase::Queued)?;
+        Some((pull.image, pull.waiters[0]))
     }
 
     /// Takes a token from the kubelet's pull rate limiter. Returns whether one was available.
@@ -144,16 +157,16 @@ impl ImageStore {
     /// Each call invalidates the timers of earlier calls.
     pub fn reset_timer(&mut self) -> Option<(SimTime, u32)> {
         self.timer_generation = self.timer_generation.wrapping_add(1);
-        let (download, unpack) = self.download_and_unpack_rates();
+        let rates = self.rates_per_pull();
         let due = self.pulls.iter().filter_map(|pull| match pull.phase {
             PullPhase::Queued => None,
             PullPhase::AwaitingRegistry { until } => Some(until),
-            PullPhase::Transferring { download: bytes, unpack: layers } => {
-                let times = [(bytes, download), (layers, unpack)];
-                let unfinished = times.into_iter().filter(|(bytes, _)| *bytes >= EPSILON_BYTES);
+            PullPhase::Transferring { download, unpack } => {
+                let transfers = [(download, rates.download), (unpack, rates.unpack)];
+                let unfinished = transfers.into_iter().filter(|(bytes, _)| *bytes >= EPSILON_BYTES);
                 unfinished.map(|(bytes, rate)| self.updated_at + transfer_time(bytes, rate)).min()
             }
-            PullPhase::UnpackingLastLayer { unpack: bytes } => Some(self.updated_at + transfer_time(bytes, unpack)),
+            PullPhase::UnpackingLastLayer { unpack } => Some(self.updated_at + transfer_time(unpack, rates.unpack)),
         });
         Some((due.min()?, self.timer_generation))
     }
@@ -163,8 +176,7 @@ impl ImageStore {
         self.timer_generation == generation
     }
 
-    /// Returns the download rate and the unpack rate that each running pull currently gets, in bytes per second.
-    fn download_and_unpack_rates(&self) -> (f64, f64) {
+    fn rates_per_pull(&self) -> TransferRates {
         let count = |matches: fn(&PullPhase) -> bool| {
             self.pulls.iter().filter(|pull| matches(&pull.phase)).count().max(1) as f64
         };
@@ -176,22 +188,24 @@ impl ImageStore {
             }
             _ => false,
         });
-        let (bandwidth, disk) = (self.settings.bandwidth / downloads, self.settings.unpack_rate / unpackings);
-        (bandwidth.min(self.settings.image_rate), disk)
+        TransferRates {
+            download: (self.settings.bandwidth / downloads).min(self.settings.image_rate),
+            unpack: self.settings.unpack_rate / unpackings,
+        }
     }
 
     /// Advances all transfers and phases to `now`.
     fn advance_pulls_to(&mut self, now: SimTime) {
-        let (download, unpack) = self.download_and_unpack_rates();
+        let rates = self.rates_per_pull();
         let elapsed = now.saturating_since(self.updated_at).as_secs_f64();
         self.updated_at = now;
         for pull in &mut self.pulls {
             match &mut pull.phase {
-                PullPhase::Transferring { download: bytes, unpack: layers } => {
-                    *bytes = (*bytes - download * elapsed).max(0.0);
-                    *layers = (*layers - unpack * elapsed).max(0.0);
+                PullPhase::Transferring { download, unpack } => {
+                    *download = (*download - rates.download * elapsed).max(0.0);
+                    *unpack = (*unpack - rates.unpack * elapsed).max(0.0);
                 }
-                PullPhase::UnpackingLastLayer { unpack: bytes } => *bytes = (*bytes - unpack * elapsed).max(0.0),
+                PullPhase::UnpackingLastLayer { unpack } => *unpack = (*unpack - rates.unpack * elapsed).max(0.0),
                 PullPhase::Queued | PullPhase::AwaitingRegistry { .. } => {}
             }
             pull.advance_phase(now);
@@ -214,7 +228,9 @@ impl Pull {
         if matches!(self.phase, PullPhase::AwaitingRegistry { until } if until <= now) {
             self.phase = PullPhase::Transferring { download: self.size.download, unpack: self.size.unpack };
         }
-        if matches!(self.phase, PullPhase::Transferring { download, unpack } if download < EPSILON_BYTES && unpack < EPSILON_BYTES)
+        if let PullPhase::Transferring { download, unpack } = self.phase
+            && download < EPSILON_BYTES
+            && unpack < EPSILON_BYTES
         {
             self.phase = PullPhase::UnpackingLastLayer { unpack: self.size.last };
         }
@@ -288,7 +304,7 @@ impl ImageStores {
     /// Returns the unfinished pulls of a node, each with the fraction of its image that is on disk at `now`.
     pub(crate) fn unpacked_shares(&self, node: NodeId, now: SimTime) -> Vec<(ImageKey, f64)> {
         let Some(store) = self.stores_by_node.get(&node) else { return Vec::new() };
-        let more = store.download_and_unpack_rates().1 * now.saturating_since(store.updated_at).as_secs_f64();
+        let more = store.rates_per_pull().unpack * now.saturating_since(store.updated_at).as_secs_f64();
         store.pulls.iter().map(|pull| (pull.image, pull.unpacked_share(more))).collect()
     }
 
@@ -385,7 +401,8 @@ mod tests {
         let network_bound = PullSettings { unpack_rate: 1e15, ..settings() };
         let mut store = ImageStore::new(network_bound);
         (0..4).for_each(|number| store.request_pull(image(number), pull_size(100.0), (PodId(number), 0)));
-        run_all_pulls(&mut store).into_iter().for_each(|(_, completed)| assert_close(completed, 0.1 + 2.0)); // Each pull gets 50 MiB/s.
+        // Each pull gets 50 MiB/s.
+        run_all_pulls(&mut store).into_iter().for_each(|(_, completed)| assert_close(completed, 0.1 + 2.0));
         let mut store = ImageStore::new(PullSettings { parallel: Some(1), ..network_bound });
         (0..4).for_each(|number| store.request_pull(image(number), pull_size(100.0), (PodId(number), 0)));
         let completed: Vec<u32> =

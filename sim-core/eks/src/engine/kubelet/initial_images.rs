@@ -47,7 +47,9 @@ impl InitialState {
             let Some(node) = state.node else { continue };
             let host = &mut self.cluster.nodes[node.index()];
             if !needs_internet[workload.index()] || vpc.access_of_nodes(model, host.group.index(), host.zone).internet {
-                self.kubelets.images.needed_by(workload).iter().for_each(|image| host.add_image((*image, 0)));
+                for image in self.kubelets.images.needed_by(workload).iter() {
+                    host.add_image((*image, 0));
+                }
             } else if !is_pending {
                 self.reset_to_container_creating(pod);
             }

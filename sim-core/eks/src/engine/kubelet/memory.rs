@@ -1,4 +1,5 @@
-//! Memory usage of pods that may exceed their requests, and the choice of eviction and OOM kill victims.
+//! Memory usage of pods that may exceed their requests, the choice of eviction and OOM kill victims, and the delays of
+//! CrashLoopBackOff ([`Memory::next_restart_backoff`]).
 //!
 //! A node's pods can use its allocatable memory plus the eviction threshold.
 //!
@@ -202,7 +203,7 @@ pub struct PressureMonitor {
     pub story: Cause,
 }
 
-/// The restart backoff of a container.
+/// The CrashLoopBackOff state of a container.
 #[derive(Clone, Copy, Debug)]
 struct RestartBackoff {
     restarted_at: SimTime,
@@ -219,6 +220,7 @@ pub struct Memory {
     /// The number of pods evicted because of memory pressure.
     pub evicted: u64,
     leaks: BTreeMap<WorkloadId, Leak>,
+    /// Each pod's usage, with the generation of the containers that it belongs to.
     usage_by_pod: BTreeMap<PodId, (u32, MemoryUsage)>,
     restart_backoffs: BTreeMap<PodId, RestartBackoff>,
     pressure_monitors: BTreeMap<NodeId, PressureMonitor>,
@@ -337,8 +339,10 @@ impl Memory {
     /// Returns the metrics in the order of [`crate::record::MEMORY_MEASURES`]. The list is empty if memory usage is not
     /// tracked.
     pub(crate) fn metrics(&self) -> Vec<Metric> {
-        let metrics = [count_metric("memory.evicted", self.evicted), count_metric("memory.killed", self.killed)];
-        metrics.into_iter().filter(|_| self.is_watched).collect()
+        if !self.is_watched {
+            return Vec::new();
+        }
+        vec![count_metric("memory.evicted", self.evicted), count_metric("memory.killed", self.killed)]
     }
 }
 

@@ -18,6 +18,14 @@ const LEAK_RATE_JITTER_STREAM: StreamId = StreamId::new("memory/growth");
 /// A mebibyte, in bytes.
 pub(super) const MIB: u64 = 1 << 20;
 
+/// Thresholds for the total memory usage of a node's pods, in bytes.
+pub(super) struct MemoryThresholds {
+    /// The kubelet evicts pods above this usage.
+    pub(super) eviction: u64,
+    /// The kernel OOM-kills a container at this usage.
+    pub(super) oom_kill: u64,
+}
+
 impl KubeletView<'_> {
     /// Returns the time of a kubelet's first periodic eviction check at or after `from`.
     pub(super) fn next_eviction_check_time(&self, node: NodeId, from: SimTime) -> SimTime {
@@ -27,34 +35,37 @@ impl KubeletView<'_> {
         first + period * from.saturating_since(first).as_nanos().div_ceil(period.as_nanos())
     }
 
-    /// Returns two thresholds for the total memory usage of a node's pods, in bytes. The kubelet evicts pods above the
-    /// first threshold, and the kernel OOM-kills at the second.
-    ///
     /// Fargate evicts no pods. Its OOM threshold is the memory of the Fargate pod size, minus the Kubernetes overhead.
-    pub(super) fn eviction_and_oom_thresholds(&self, node: NodeId) -> [u64; 2] {
+    pub(super) fn memory_thresholds(&self, node: NodeId) -> MemoryThresholds {
         if self.cluster.is_micro_vm(node) {
             let pod = self.cluster.nodes[node.index()].pods().first();
             let size = pod.and_then(|pod| self.fargate.launcher().size_of(self.cluster.pods[pod.index()].deployment));
             let usable =
                 size.map(|size| size.memory_mib.saturating_sub(self.model.parameters.cost.fargate_overhead_mib));
             // A Fargate pod may use all of the usable memory. It is killed at one byte more.
-            return [u64::MAX, usable.map_or(u64::MAX, |mib| mib_to_bytes(mib) + 1)];
+            return MemoryThresholds {
+                eviction: u64::MAX,
+                oom_kill: usable.map_or(u64::MAX, |mib| mib_to_bytes(mib) + 1),
+            };
         }
         let allocatable = self.model.cluster.offering(self.cluster.nodes[node.index()].offering).allocatable.memory_mib;
         let available_mib = allocatable - self.faults.node_memory_stress_mib(node, allocatable);
-        [available_mib, available_mib + self.model.parameters.eviction.memory_mib].map(mib_to_bytes)
+        MemoryThresholds {
+            eviction: mib_to_bytes(available_mib),
+            oom_kill: mib_to_bytes(available_mib + self.model.parameters.eviction.memory_mib),
+        }
     }
 
     pub(super) fn oom_victim(&self, now: SimTime, node: NodeId) -> Option<PodId> {
         let consumers = self.memory_consumers(node);
-        to_kill(&consumers, now, used(&consumers, now) >= self.eviction_and_oom_thresholds(node)[1])
+        to_kill(&consumers, now, used(&consumers, now) >= self.memory_thresholds(node).oom_kill)
     }
 
     /// Returns the pod that hangs a node, if the node has just run out of memory and the OOM killer comes too late. A
     /// container that reaches its own limit is always killed in time.
     pub(super) fn pod_that_hangs(&self, now: SimTime, node: NodeId) -> Option<PodId> {
         let (consumers, eviction) = (self.memory_consumers(node), &self.model.parameters.eviction);
-        let is_full = used(&consumers, now) >= self.eviction_and_oom_thresholds(node)[1];
+        let is_full = used(&consumers, now) >= self.memory_thresholds(node).oom_kill;
         if !is_full || self.cluster.is_micro_vm(node) || consumers.iter().any(|it| it.exceeds_limit(now)) {
             return None;
         }
@@ -68,10 +79,14 @@ impl KubeletView<'_> {
         self.model.deployments.get(workload.index())?.control.memory.limit_mib.map(mib_to_bytes)
     }
 
+    fn memory_request(&self, workload: WorkloadId) -> u64 {
+        let (_, memory_mib) = self.scheduler.cpu_and_memory_requests(workload);
+        mib_to_bytes(memory_mib)
+    }
+
     pub(super) fn memory_usage(&self, pod: PodId) -> MemoryUsage {
-        let request = self.scheduler.cache().requests_of(self.cluster.pods[pod.index()].deployment)[1];
-        let usage =
-            self.kubelets.pod_memory.usage_of(pod).unwrap_or(MemoryUsage::steady(mib_to_bytes(request.unsigned_abs())));
+        let request = self.memory_request(self.cluster.pods[pod.index()].deployment);
+        let usage = self.kubelets.pod_memory.usage_of(pod).unwrap_or(MemoryUsage::steady(request));
         usage.plus(mib_to_bytes(self.faults.pod_stress_demand(self.cluster, pod, SimTime::MAX).memory_mib))
     }
 
@@ -94,7 +109,7 @@ impl KubeletView<'_> {
             MemoryConsumer {
                 pod,
                 uses: self.memory_usage(pod),
-                requests: mib_to_bytes(self.scheduler.cache().requests_of(state.deployment)[1].unsigned_abs()),
+                requests: self.memory_request(state.deployment),
                 limit: self.memory_limit(state.deployment),
                 priority: self.faults.pod_priority(self.model, state),
                 is_leaving: state.object() != PodObjectState::Bound || state.containers() == Containers::Stopping,

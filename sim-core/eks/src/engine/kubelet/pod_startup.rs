@@ -1,5 +1,6 @@
 //! The timing of a pod's start: its phases, and when the pod becomes ready or is killed for failing a probe.
 
+use super::cpu::consumer::Probers;
 use super::cpu::profile::CpuProfile;
 use super::startup_probes::{StartOutcome, start_outcome};
 use crate::engine::cluster::pod::Pod;
@@ -105,13 +106,17 @@ impl PodStartup<'_> {
     }
 
     /// Creates the readiness and liveness probers for a running container whose workload has no simulated traffic.
-    pub(super) fn create_probers(&self, now: SimTime, profile: &CpuProfile) -> Option<[Prober; 2]> {
+    pub(super) fn create_probers(&self, now: SimTime, profile: &CpuProfile) -> Option<Probers> {
         profile.readiness_probe.or(profile.liveness_probe)?;
 
         let mut draw = self.key.draw(PERIODIC_PROBE_PHASE_STREAM, self.pod.entity(), u64::from(self.pod.generation()));
-        Some([
-            Prober::with_phase(now, profile.readiness_probe, draw.uniform()),
-            Prober::with_phase(now + self.remaining_liveness_initial_delay(), profile.liveness_probe, draw.uniform()),
-        ])
+        Some(Probers {
+            readiness: Prober::with_phase(now, profile.readiness_probe, draw.uniform()),
+            liveness: Prober::with_phase(
+                now + self.remaining_liveness_initial_delay(),
+                profile.liveness_probe,
+                draw.uniform(),
+            ),
+        })
     }
 }

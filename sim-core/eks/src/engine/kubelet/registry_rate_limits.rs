@@ -70,7 +70,9 @@ impl RegistryRateLimiters {
         let admitted = has_token
             && self.manifest_limiter.take(now).is_ok()
             && (calls.layers == 0 || self.layer_limiter.take_many(now, calls.layers).is_ok());
-        self.throttled += u64::from(!admitted);
+        if !admitted {
+            self.throttled += 1;
+        }
         admitted
     }
 
@@ -80,7 +82,9 @@ impl RegistryRateLimiters {
         let Some((pulls, period)) = self.public_pull_limit else { return true };
         let bucket = self.limiter_by_source.entry(from).or_insert_with(|| TokenBucket::new(pulls, period, pulls));
         let admitted = bucket.take(now).is_ok();
-        self.throttled += u64::from(!admitted);
+        if !admitted {
+            self.throttled += 1;
+        }
         admitted
     }
 

@@ -125,7 +125,10 @@ impl<'a> KubeletView<'a> {
     /// Returns a node's root volume, or `None` if its contents are not tracked.
     pub(super) fn disk(&self, now: SimTime, node: NodeId) -> Option<NodeDisk<'a>> {
         let volumes = &self.kubelets.root_volumes;
-        let usage = volumes.usage.as_deref().filter(|_| !self.cluster.is_micro_vm(node))?;
+        let usage = volumes.usage.as_deref()?;
+        if self.cluster.is_micro_vm(node) {
+            return None;
+        }
         let volume = *volumes.volumes.get(&self.cluster.nodes[node.index()].offering)?;
         Some(NodeDisk { view: *self, usage, volume, node, now })
     }

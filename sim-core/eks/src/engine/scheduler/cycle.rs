@@ -19,7 +19,6 @@ use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::model::Model;
 use crate::plan::ZoneId;
 use sim_kernel::{RunKey, SimDuration, StreamId};
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 const CYCLE_TIME_STREAM: StreamId = StreamId::new("scheduler/cycle");
@@ -65,15 +64,16 @@ impl SchedulerContext<'_> {
     /// Runs the scheduling cycle of a pod, stores its result, and returns its duration.
     pub(super) fn run_cycle(&mut self, pod: PodId) -> SimDuration {
         self.scheduler.cache.refresh_system_taints(&self.cluster.nodes);
-        let (result, (candidate, dry_run_time)) = self.with_lower_priority_nominations_released(pod, |context| {
+        let (result, dry_run_time) = self.with_lower_priority_nominations_released(pod, |context| {
             let result = context.find_node(pod);
-            match result.node {
-                Some(_) => (result, (None, SimDuration::ZERO)),
-                None => (result, context.find_preemption_candidate(pod)),
-            }
+            let (candidate, dry_run_time) = match result.node {
+                Some(_) => (None, SimDuration::ZERO),
+                None => context.find_preemption_candidate(pod),
+            };
+            context.scheduler.preemption_candidate = candidate;
+            (result, dry_run_time)
         });
         self.scheduler.cycle_result = result;
-        self.scheduler.preemption_candidate = candidate;
         self.draw_cycle_duration(pod, result) + dry_run_time
     }
 
@@ -109,7 +109,6 @@ impl SchedulerContext<'_> {
         scheduler.cycle_time.duration(&mut draw) + per_node_time / scheduler.parallelism
     }
 
-    /// Returns the priority of a pod.
     fn priority_of(&self, pod: PodId) -> i32 {
         self.faults.pod_priority(self.model, &self.cluster.pods[pod.index()])
     }
@@ -121,9 +120,10 @@ impl SchedulerContext<'_> {
             return cycle(self);
         }
         let priority = self.priority_of(pod);
-        self.adjust_nominated_reservations(-1, |other| other.pod == pod || other.priority < priority);
+        let is_released = |other: &Nomination| other.pod == pod || other.priority < priority;
+        self.adjust_nominated_reservations(-1, is_released);
         let result = cycle(self);
-        self.adjust_nominated_reservations(1, |other| other.pod == pod || other.priority < priority);
+        self.adjust_nominated_reservations(1, is_released);
         result
     }
 
@@ -151,13 +151,9 @@ impl SchedulerContext<'_> {
     pub(super) fn nominate(&mut self, pod: PodId, node: NodeId) {
         self.clear_nomination(pod);
         let priority = self.priority_of(pod);
-        self.scheduler.nominations.retain(|other| {
-            other.node != node || other.priority >= priority || {
-                let nominated = PodKey::of(&self.cluster.pods[other.pod.index()]);
-                self.scheduler.cache.assume(nominated, node, -1); // The displaced pod needs another node.
-                false
-            }
-        });
+        let is_displaced = |other: &Nomination| other.node == node && other.priority < priority;
+        self.adjust_nominated_reservations(-1, is_displaced);
+        self.scheduler.nominations.retain(|other| !is_displaced(other));
         self.scheduler.nominations.push(Nomination { pod, priority, node });
         self.adjust_nominated_reservations(1, |other| other.pod == pod);
     }
@@ -170,9 +166,10 @@ impl SchedulerContext<'_> {
         let state = &mut self.cluster.pods[pod.index()];
         let nodes = self.scheduler.cache.nodes() as u64;
         let offset = self.key.draw(PREEMPTION_OFFSET_STREAM, state.entity(), state.next_draw()).below(nodes.max(1));
-        let (workload, only_node) = match (state.deployment, state.owner()) {
-            (workload, Owner::DaemonSet(node)) => (workload, Some(node)),
-            (workload, _) => (workload, None),
+        let workload = state.deployment;
+        let only_node = match state.owner() {
+            Owner::DaemonSet(node) => Some(node),
+            _ => None,
         };
         let node_order = (offset..nodes).chain(0..offset).map(|index| NodeId(index as u32));
         let mut search = PreemptionSearch::over(nodes as usize);
@@ -249,7 +246,7 @@ impl SchedulerContext<'_> {
     /// Marks the potential victims whose eviction would violate a PodDisruptionBudget (`filterPodsWithPDBViolation`).
     /// Victims use up each budget's allowed disruptions in order of priority, highest first.
     fn mark_budget_violations(&self, potential_victims: &mut [PotentialVictim]) {
-        potential_victims.sort_unstable_by_key(|victim| (Reverse(victim.priority), victim.since, victim.pod));
+        potential_victims.sort_unstable_by_key(PotentialVictim::importance_order);
         let budgets = BudgetView::new(self.model, self.cluster, self.controllers, self.metrics);
         let mut allowed = BTreeMap::new();
         for victim in potential_victims {

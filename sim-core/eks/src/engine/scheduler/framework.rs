@@ -100,6 +100,13 @@ struct NodeInfo {
     taints: SystemTaints,
 }
 
+/// The selectors that count terminating pods, as for pod affinity, or those that do not, as for topology spread.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Selectors {
+    WithTerminating,
+    WithoutTerminating,
+}
+
 /// See [`Placement::new_nodes_id`].
 #[derive(Debug)]
 pub(crate) struct NewNodesId(Arc<NodeClasses>);
@@ -268,7 +275,8 @@ impl Placement {
             return false;
         }
         let used_class = self.used_classes.update_node_count(info.class, exists);
-        if info.free != self.capacity[node.index()] {
+        let has_pods = info.free != self.capacity[node.index()];
+        if has_pods {
             for &selector in &self.selectors_by_node[node.index()] {
                 self.selector_counts[selector as usize].set_node_included(node.index(), used_class, exists);
             }
@@ -333,7 +341,7 @@ impl Placement {
     /// for pod affinity.
     pub(crate) fn mark_terminating(&mut self, pod: PodKey, node: NodeId) {
         let template = self.get_or_create_template(pod);
-        self.update_selector_counts(template, node, false, -1);
+        self.update_selector_counts(template, node, Selectors::WithoutTerminating, -1);
     }
 
     /// Removes a terminating pod from its node and frees the pod's resources.
@@ -347,7 +355,7 @@ impl Placement {
     pub(super) fn assume(&mut self, pod: PodKey, node: NodeId, pods: i32) {
         self.assume_terminating(pod, node, pods);
         let template = self.get_or_create_template(pod);
-        self.update_selector_counts(template, node, false, pods);
+        self.update_selector_counts(template, node, Selectors::WithoutTerminating, pods);
     }
 
     /// Adds `pods` terminating pods to a node, or removes them if `pods` is negative.
@@ -355,7 +363,9 @@ impl Placement {
         let index = self.get_or_create_template(pod);
         let (template, info) = (&self.templates[index], &mut self.nodes[node.index()]);
         let times = i64::from(pods);
-        info.free.iter_mut().zip(template.requests).for_each(|(free, request)| *free -= request * times);
+        for (free, request) in info.free.iter_mut().zip(template.requests) {
+            *free -= request * times;
+        }
         for (free, request) in info.free_for_score.iter_mut().zip(template.requests_for_score) {
             *free -= request * times;
         }
@@ -363,23 +373,22 @@ impl Placement {
             self.free_extra_resources[node.index() * self.classes.extra_resources.len() + extra] -= amount * times;
         }
         self.search.invalidate_node(node.index());
-        self.update_selector_counts(index, node, true, pods);
+        self.update_selector_counts(index, node, Selectors::WithTerminating, pods);
     }
 
-    /// Adds `pods` to the count on `node` of each selector that matches the template. If `with_terminating` is true,
-    /// this updates only the selectors that count terminating pods. Otherwise it updates only the other selectors.
-    fn update_selector_counts(&mut self, template: usize, node: NodeId, with_terminating: bool, pods: i32) {
+    /// Adds `pods` to the count on `node` of each of the `selectors` that matches the template.
+    fn update_selector_counts(&mut self, template: usize, node: NodeId, selectors: Selectors, pods: i32) {
         self.search.clear_failed_searches();
         let info = &self.nodes[node.index()];
-        let used_class = self.used_classes.index_of(info.class).filter(|_| info.has_node_object);
+        let used_class = if info.has_node_object { self.used_classes.index_of(info.class) } else { None };
         for &selector in &self.templates[template].matching_selectors {
-            let group = &mut self.selector_counts[selector];
-            if group.includes_terminating != with_terminating {
+            let counts = &mut self.selector_counts[selector];
+            if counts.includes_terminating != (selectors == Selectors::WithTerminating) {
                 continue;
             }
-            let (before, listed) = (group.on_node(node.index()), &mut self.selectors_by_node[node.index()]);
-            group.add(node.index(), self.nodes.len(), used_class, pods);
-            match (before, group.on_node(node.index())) {
+            let (before, listed) = (counts.on_node(node.index()), &mut self.selectors_by_node[node.index()]);
+            counts.add(node.index(), self.nodes.len(), used_class, pods);
+            match (before, counts.on_node(node.index())) {
                 (0, 0) => {}
                 (0, _) => listed.push(selector as u32),
                 (_, 0) => {
@@ -413,7 +422,7 @@ impl Placement {
     /// Returns the template of a pod. Falls back to the workload's first revision if the pod's revision has no template
     /// yet.
     fn template(&self, pod: PodKey) -> &CompiledTemplate {
-        let later = (pod.revision > 0).then(|| self.later_revision_templates.get(&pod).copied()).flatten();
+        let later = if pod.revision > 0 { self.later_revision_templates.get(&pod).copied() } else { None };
         &self.templates[later.unwrap_or(pod.workload.index())]
     }
 

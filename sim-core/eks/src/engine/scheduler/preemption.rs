@@ -25,6 +25,11 @@ const MIN_CANDIDATES_PERCENT: usize = 10;
 /// Amounts of four resources, in this order: CPU in millicores, memory in MiB, GPUs, and number of pods.
 pub type ResourceAmounts = [i64; 4];
 
+// Indices into `ResourceAmounts`.
+pub(super) const CPU: usize = 0;
+pub(super) const MEMORY: usize = 1;
+pub(super) const GPUS: usize = 2;
+
 /// A lower-priority pod on a node, which preemption may evict.
 #[derive(Clone, Copy, Debug)]
 pub struct PotentialVictim {
@@ -38,6 +43,13 @@ pub struct PotentialVictim {
     pub takes: ResourceAmounts,
     /// Whether evicting the pod would violate its disruption budget.
     pub violates: bool,
+}
+
+impl PotentialVictim {
+    /// Returns a key that sorts higher priorities first, and then older pods (`MoreImportantPod`).
+    pub(super) fn importance_order(&self) -> (Reverse<i32>, SimTime, PodId) {
+        (Reverse(self.priority), self.since, self.pod)
+    }
 }
 
 /// A node on which the preemptor fits once the victims are evicted.
@@ -119,7 +131,9 @@ impl PreemptionSearch {
         self.looks += 1;
         let Some(candidate) = self.select_victims_on_node(node, pods, dry_run) else { return };
         self.candidate_count += 1;
-        self.non_violating_count += usize::from(candidate.respects_budgets());
+        if candidate.respects_budgets() {
+            self.non_violating_count += 1;
+        }
         if self.best.as_ref().is_none_or(|best| candidate.sort_key() < best.sort_key()) {
             self.best = Some(candidate);
         }
@@ -141,12 +155,16 @@ impl PreemptionSearch {
         if pods.is_empty() {
             return None;
         }
-        pods.iter().for_each(|victim| dry_run.add_or_remove_pod(victim, -1));
+        for victim in pods.iter() {
+            dry_run.add_or_remove_pod(victim, -1);
+        }
         if !dry_run.fits() {
-            pods.iter().for_each(|victim| dry_run.add_or_remove_pod(victim, 1));
+            for victim in pods.iter() {
+                dry_run.add_or_remove_pod(victim, 1);
+            }
             return None;
         }
-        pods.sort_unstable_by_key(|victim| (!victim.violates, Reverse(victim.priority), victim.since, victim.pod));
+        pods.sort_unstable_by_key(|victim| (!victim.violates, victim.importance_order()));
         let mut victims: Vec<PotentialVictim> = Vec::new();
         for victim in pods.iter() {
             dry_run.add_or_remove_pod(victim, 1);
@@ -156,21 +174,20 @@ impl PreemptionSearch {
                 victims.push(*victim);
             }
         }
-        victims.iter().for_each(|victim| dry_run.add_or_remove_pod(victim, 1));
-        let violations = victims.iter().filter(|victim| victim.violates).count();
-        victims.sort_by_key(|victim| (Reverse(victim.priority), victim.since, victim.pod));
-        let first = victims.first()?;
+        for victim in &victims {
+            dry_run.add_or_remove_pod(victim, 1);
+        }
+        victims.sort_by_key(PotentialVictim::importance_order);
+        let most_important = victims.first()?;
         // As upstream does, shift each priority to be non-negative, so that more victims never lower the sum.
-        let sum = victims.iter().map(|victim| i64::from(victim.priority) + i64::from(i32::MAX) + 1).sum();
-        let (highest, earliest) = (first.priority, first.since);
-        let victims = victims.iter().map(|victim| victim.pod).collect();
+        let shifted_priority = |victim: &PotentialVictim| i64::from(victim.priority) + i64::from(i32::MAX) + 1;
         Some(Candidate {
             node,
-            victims,
-            budget_violations: violations,
-            highest_victim_priority: highest,
-            victim_priority_sum: sum,
-            earliest_victim_start: earliest,
+            victims: victims.iter().map(|victim| victim.pod).collect(),
+            budget_violations: victims.iter().filter(|victim| victim.violates).count(),
+            highest_victim_priority: most_important.priority,
+            victim_priority_sum: victims.iter().map(shifted_priority).sum(),
+            earliest_victim_start: most_important.since,
         })
     }
 }
@@ -190,7 +207,9 @@ struct ResourceOnlyDryRun {
 
 impl DryRun for ResourceOnlyDryRun {
     fn add_or_remove_pod(&mut self, victim: &PotentialVictim, delta: i32) {
-        self.free.iter_mut().zip(victim.takes).for_each(|(free, request)| *free -= request * i64::from(delta));
+        for (free, request) in self.free.iter_mut().zip(victim.takes) {
+            *free -= request * i64::from(delta);
+        }
     }
 
     fn fits(&self) -> bool {

@@ -11,6 +11,9 @@ use sim_kernel::{SimDuration, SimTime};
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap, VecDeque};
 
+/// A bound that keeps the factor of the exponential backoff from overflowing.
+const MAX_BACKOFF_DOUBLINGS: u32 = 20;
+
 /// A set of reasons why a pod is unschedulable, or of the cluster events that can resolve them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct UnschedulableReasons(pub u8);
@@ -167,8 +170,9 @@ impl SchedulerQueue {
 
     /// Ends the current cycle and returns its pod.
     pub fn finish_cycle(&mut self) -> Option<QueuedPod> {
-        self.counters.popped += u64::from(self.in_flight.is_some());
-        self.in_flight.take()
+        let pod = self.in_flight.take()?;
+        self.counters.popped += 1;
+        Some(pod)
     }
 
     /// Requeues a pod that is unschedulable for `reasons`. Returns the time at which the caller must schedule a flush,
@@ -264,18 +268,12 @@ impl SchedulerQueue {
             let (station, refused, inside) = (station.to_owned(), 0, inside as u64);
             Balance { station, arrived, left, refused, lost, inside }
         };
-        let QueueCounters {
-            activated: queued,
-            popped,
-            active_dropped,
-            became_unschedulable: parked,
-            retried,
-            unschedulable_dropped: parked_dropped,
-            ..
-        } = self.counters;
+        let QueueCounters { activated, popped, active_dropped, .. } = self.counters;
+        let QueueCounters { became_unschedulable, retried, unschedulable_dropped, .. } = self.counters;
+        let waiting = self.unschedulable_or_backoff_count();
         [
-            balance("scheduler's queue", queued, popped, active_dropped, self.active_count()),
-            balance("unschedulable pods", parked, retried, parked_dropped, self.unschedulable_or_backoff_count()),
+            balance("scheduler's queue", activated, popped, active_dropped, self.active_count()),
+            balance("unschedulable pods", became_unschedulable, retried, unschedulable_dropped, waiting),
         ]
     }
 
@@ -301,9 +299,9 @@ impl SchedulerQueue {
         }
     }
 
-    /// Returns the backoff of a pod after `attempts` earlier failures.
+    /// Returns the backoff of a pod after `attempts` earlier failures (`calculateBackoffDuration`).
     fn backoff_duration(&self, attempts: u32) -> SimDuration {
-        (self.timing.backoff_base * (1 << attempts.min(20))).min(self.timing.backoff_max)
+        (self.timing.backoff_base * (1 << attempts.min(MAX_BACKOFF_DOUBLINGS))).min(self.timing.backoff_max)
     }
 
     /// Returns the time of the first periodic flush at or after `at`.
@@ -312,17 +310,20 @@ impl SchedulerQueue {
         self.flush_origin + period * periods
     }
 
+    /// Sets the timer to the first flush that will requeue a pod. Returns its time, unless the timer fires by then
+    /// anyway.
     fn set_flush_timer(&mut self) -> Option<SimTime> {
         let timing = self.timing;
-        let first = [&self.backoff, &self.binding_backoff]
+        let backoff_ends = [&self.backoff, &self.binding_backoff]
             .into_iter()
             .filter_map(BinaryHeap::peek)
             .map(|Reverse((until, _))| *until);
-        let backoff = first.min().map(|until| self.next_flush(until, timing.backoff_flush));
+        let backoff_flush = backoff_ends.min().map(|until| self.next_flush(until, timing.backoff_flush));
         let oldest =
             self.unschedulable.iter().filter_map(VecDeque::front).map(|(_, queued_pod)| queued_pod.since).min();
-        let oldest = oldest.map(|since| self.next_flush(since + timing.unschedulable_max, timing.unschedulable_flush));
-        let next = backoff.into_iter().chain(oldest).min()?;
+        let unschedulable_flush =
+            oldest.map(|since| self.next_flush(since + timing.unschedulable_max, timing.unschedulable_flush));
+        let next = backoff_flush.into_iter().chain(unschedulable_flush).min()?;
         if self.flush_timer.is_some_and(|set| set <= next) {
             return None;
         }

@@ -120,11 +120,13 @@ impl Scheduler {
         }
     }
 
+    /// Returns the requests of a workload's pod, in millicores and MiB.
     pub(crate) fn cpu_and_memory_requests(&self, workload: WorkloadId) -> (u64, u64) {
         let [milli_cpu, memory_mib, ..] = self.cache().requests_of(workload);
         (milli_cpu.unsigned_abs(), memory_mib.unsigned_abs())
     }
 
+    /// Returns each node group's index and zone in which a new, empty node can run a workload's pod.
     pub(crate) fn node_groups_fitting_workload(&self, model: &Model, workload: WorkloadId) -> Vec<(usize, ZoneId)> {
         let (cluster, placement) = (&model.cluster, self.cache());
         let (largest, mut fitting) = (LargestNodes::of(model, placement), Vec::new());
@@ -132,7 +134,9 @@ impl Scheduler {
             for &zone in &group.zones {
                 let fits = placement
                     .fits_any_empty_node(workload, largest.by_group[index].iter().filter(|it| it.zone == zone));
-                fitting.extend(fits.then_some((index, zone)));
+                if fits {
+                    fitting.push((index, zone));
+                }
             }
         }
         fitting

@@ -63,7 +63,8 @@ pub fn unschedulable_at_start(model: &Model) -> Vec<Unschedulable> {
     let mut pending = BTreeMap::new();
     for (id, pod) in (0..).map(crate::ids::PodId).zip(cluster.pods.iter()) {
         if pod.object() == PodObjectState::Pending && pod.fargate_profile.is_none() {
-            pending.entry(PodKey::of(pod)).or_insert((0, cluster.volumes.zone_of(id))).0 += 1;
+            let (count, _) = pending.entry(PodKey::of(pod)).or_insert((0, cluster.volumes.zone_of(id)));
+            *count += 1;
         }
     }
     if pending.is_empty() {
@@ -88,8 +89,7 @@ pub fn unschedulable_at_start(model: &Model) -> Vec<Unschedulable> {
     unschedulable
 }
 
-/// An empty node for each node that a node group has, and for the largest that it can launch. These nodes are used to
-/// check where pods could fit.
+/// The empty nodes on which pods are tried: copies of each node group's observed nodes, and its largest new nodes.
 pub(crate) struct NodeGroupTemplates {
     pub(super) placement: Placement,
     pub(super) nodes_by_group: Vec<Vec<EmptyNode>>,

@@ -81,7 +81,9 @@ fn divide_loads_among_ready_pods(
         let Some(node) = cpu.nodes.activate(id) else { continue };
         if node.consumers.iter().any(|consumer| consumer.load_milli_cpu != load_of(consumer)) {
             node.catch_up(now, traffic.as_deref_mut(), cpu.sync_schedule, &cpu.workload_profiles);
-            node.consumers.iter_mut().for_each(|consumer| consumer.load_milli_cpu = load_of(consumer));
+            for consumer in &mut node.consumers {
+                consumer.load_milli_cpu = load_of(consumer);
+            }
             node.needs_reallocation = true;
         }
     }
@@ -101,23 +103,26 @@ pub(super) fn reallocate_node(
     }
     node.allocate(now, profiles);
     let Some(traffic) = traffic else { return };
-    if let Some(request_capacity) = node.request_handling_capacity.filter(|request_capacity| {
-        node.applied_request_handling_capacity.replace(*request_capacity) != Some(*request_capacity)
-    }) {
-        traffic.set_node_cpu(now, sim_traffic::NodeId(id.0), request_capacity);
+    if let Some(capacity) = node.request_handling_capacity
+        && node.applied_request_handling_capacity != Some(capacity)
+    {
+        node.applied_request_handling_capacity = Some(capacity);
+        traffic.set_node_cpu(now, sim_traffic::NodeId(id.0), capacity);
     }
     for consumer in &mut node.consumers {
         let Some(requests) = &mut consumer.request_handling else { continue };
-        let Some(grant) = requests.allocation.filter(|grant| requests.applied_allocation != Some(*grant)) else {
+        let Some(new) = requests.allocation else { continue };
+        if requests.applied_allocation == Some(new) {
             continue;
-        };
-        let pod = sim_traffic::PodId(consumer.pod.0);
-        let limit = |grant: RequestHandlingAllocation| (grant.remaining_limit_milli_cpu, grant.unthrottled_percent);
-        if requests.applied_allocation.replace(grant).map(limit) != Some(limit(grant)) {
-            traffic.set_cpu_window(now, pod, f64::from(grant.unthrottled_percent) / 100.0);
-            traffic.change(now, sim_traffic::Change::PodCpu(pod, grant.remaining_limit_milli_cpu));
         }
-        traffic.set_cpu_share(now, pod, grant.guaranteed_milli_cpu, grant.can_use_idle_cores);
-        traffic.set_cpu_allowance(now, pod, grant.immediate_milli_cpu);
+        let previous = requests.applied_allocation.replace(new);
+        let pod = sim_traffic::PodId(consumer.pod.0);
+        let limit = |it: RequestHandlingAllocation| (it.remaining_limit_milli_cpu, it.unthrottled_percent);
+        if previous.map(limit) != Some(limit(new)) {
+            traffic.set_cpu_window(now, pod, f64::from(new.unthrottled_percent) / 100.0);
+            traffic.change(now, sim_traffic::Change::PodCpu(pod, new.remaining_limit_milli_cpu));
+        }
+        traffic.set_cpu_share(now, pod, new.guaranteed_milli_cpu, new.can_use_idle_cores);
+        traffic.set_cpu_allowance(now, pod, new.immediate_milli_cpu);
     }
 }

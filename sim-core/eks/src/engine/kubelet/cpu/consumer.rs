@@ -1,7 +1,7 @@
 //! The CPU demand and allocation of one pod.
 
 use super::fair_share::fair_shares;
-use super::profile::CpuProfile;
+use super::profile::{CpuProfile, StartupProfile};
 use super::usage::PodUsage;
 use crate::engine::traffic::state::Prober;
 use crate::ids::{PodId, WorkloadId};
@@ -39,6 +39,20 @@ pub struct CpuSample {
     pub sidecars: f64,
 }
 
+/// The numbers of threads in a pod's main container, whose CPU is divided in proportion to them.
+pub(super) struct ThreadCounts {
+    pub(super) request_handling: f64,
+    pub(super) application: f64,
+    pub(super) stress: f64,
+}
+
+/// The state of a running container's probes.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::engine::kubelet) struct Probers {
+    pub(in crate::engine::kubelet) readiness: Prober,
+    pub(in crate::engine::kubelet) liveness: Prober,
+}
+
 /// A pod that uses CPU.
 #[derive(Clone, Debug)]
 pub struct CpuConsumer {
@@ -55,9 +69,8 @@ pub struct CpuConsumer {
     pub request_handling: Option<RequestHandlingCpu>,
     /// The CPU currently allocated to the pod, by kind of work.
     pub(super) allocated: CpuBreakdown,
-    /// The state of the readiness and liveness probes, in that order. Set only for a running pod whose workload has no
-    /// simulated traffic.
-    pub(in crate::engine::kubelet) probers: Option<[Prober; 2]>,
+    /// Set only for a running pod whose workload has no simulated traffic.
+    pub(in crate::engine::kubelet) probers: Option<Probers>,
     pub usage: PodUsage,
 }
 
@@ -103,10 +116,14 @@ impl CpuConsumer {
         else {
             return uncapped;
         };
-        let [request_threads, application_threads, stress_threads] = self.thread_counts(profile);
+        let threads = self.thread_counts(profile);
         let shares = fair_shares(
             limit as f64,
-            &[(request_threads, requests), (application_threads, application), (stress_threads, self.stress_milli_cpu)],
+            &[
+                (threads.request_handling, requests),
+                (threads.application, application),
+                (threads.stress, self.stress_milli_cpu),
+            ],
         );
         CpuBreakdown { request_handling: shares[0], application: shares[1], stress: shares[2], ..uncapped }
     }
@@ -122,11 +139,15 @@ impl CpuConsumer {
             .round() as u8
     }
 
-    /// Returns the numbers of threads for application requests, for other application work and for stress processes.
-    /// The main container's CPU is divided in proportion to these numbers. All application requests share one thread,
-    /// as in an event loop.
-    pub(super) fn thread_counts(&self, profile: &CpuProfile) -> [f64; 3] {
-        [0.0, self.application_demand(profile), self.stress_milli_cpu].map(|milli| (milli / 1000.0).ceil().max(1.0))
+    /// Assumes one thread for each core that is demanded. All application requests share one thread, as in an event
+    /// loop.
+    pub(super) fn thread_counts(&self, profile: &CpuProfile) -> ThreadCounts {
+        let threads_for = |milli_cpu: f64| (milli_cpu / 1000.0).ceil().max(1.0);
+        ThreadCounts {
+            request_handling: 1.0,
+            application: threads_for(self.application_demand(profile)),
+            stress: threads_for(self.stress_milli_cpu),
+        }
     }
 
     /// Updates the backlog of unserved `load` after an interval of `seconds`, in which the application received
@@ -146,7 +167,9 @@ impl CpuConsumer {
         self.request_handling.is_none()
             && self.startup.is_none()
             && self.load_backlog == 0.0
-            && self.probers.is_none_or(|probers| probers.iter().all(Prober::last_probe_passed))
+            && self
+                .probers
+                .is_none_or(|probers| probers.readiness.last_probe_passed() && probers.liveness.last_probe_passed())
     }
 
     /// Returns how long a kubelet probe waits for a response. The application responds only after it has cleared its
@@ -186,13 +209,13 @@ pub struct StartupProgress {
 }
 
 impl StartupProgress {
-    pub(super) fn new(now: SimTime, (duration, required_milli_cpu): (SimDuration, f64)) -> StartupProgress {
+    pub(super) fn new(now: SimTime, profile: StartupProfile) -> StartupProgress {
         StartupProgress {
             started_at: now,
-            required_milli_cpu,
+            required_milli_cpu: profile.milli_cpu,
             speed: 1.0,
             updated_at: now,
-            remaining_seconds: duration.as_secs_f64(),
+            remaining_seconds: profile.duration.as_secs_f64(),
             delay_seconds: 0.0,
         }
     }
@@ -211,7 +234,8 @@ impl StartupProgress {
         };
         self.delay_seconds += active_seconds * (1.0 - self.speed);
         self.remaining_seconds = (self.remaining_seconds - elapsed * self.speed).max(0.0);
-        (self.updated_at, self.speed) = (now, if speed > 0.999 { 1.0 } else { speed });
+        self.updated_at = now;
+        self.speed = if speed > 0.999 { 1.0 } else { speed };
     }
 
     pub(super) fn advance(&mut self, now: SimTime) {
@@ -255,21 +279,23 @@ pub struct RequestHandlingCpu {
     /// is sent.
     pub(super) applied_allocation: Option<RequestHandlingAllocation>,
     pub(super) allocation: Option<RequestHandlingAllocation>,
-    /// The elapsed seconds and the work in millicore-seconds since the last metrics-server sample.
-    seconds_and_work_since_sample: (f64, f64),
+    /// The seconds since the last metrics-server sample.
+    seconds_since_sample: f64,
+    /// The millicore-seconds used in that time.
+    work_since_sample: f64,
 }
 
 impl RequestHandlingCpu {
     pub(super) fn new(reading: PodCpu) -> RequestHandlingCpu {
-        let (applied_grant, grant) = (None, None);
         RequestHandlingCpu {
             counters: reading,
             previous_counters: reading,
             used_milli_cpu: 0.0,
             has_backlog: false,
-            applied_allocation: applied_grant,
-            allocation: grant,
-            seconds_and_work_since_sample: (0.0, 0.0),
+            applied_allocation: None,
+            allocation: None,
+            seconds_since_sample: 0.0,
+            work_since_sample: 0.0,
         }
     }
 
@@ -279,30 +305,33 @@ impl RequestHandlingCpu {
         self.counters.used = self.counters.used.max(self.previous_counters.used);
         let work = 1000.0 * (self.counters.used - self.previous_counters.used).as_secs_f64();
         self.used_milli_cpu = work / seconds;
-        self.seconds_and_work_since_sample =
-            (self.seconds_and_work_since_sample.0 + seconds, self.seconds_and_work_since_sample.1 + work);
+        self.seconds_since_sample += seconds;
+        self.work_since_sample += work;
     }
 
-    /// Returns two waiting times of application requests between the last two readings, in seconds. The first is due to
-    /// the container's CPU limit, and the second is due to contention for the node's cores.
-    pub(super) fn limit_and_node_wait_seconds(&self) -> (f64, f64) {
-        let (now, before) = (&self.counters, &self.previous_counters);
-        ((now.limit_wait - before.limit_wait).as_secs_f64(), (now.node_wait - before.node_wait).as_secs_f64())
+    /// Returns how long requests waited because of the container's CPU limit, between the last two readings.
+    pub(super) fn limit_wait_seconds(&self) -> f64 {
+        (self.counters.limit_wait - self.previous_counters.limit_wait).as_secs_f64()
+    }
+
+    /// Returns how long requests waited for one of the node's cores, between the last two readings.
+    pub(super) fn node_wait_seconds(&self) -> f64 {
+        (self.counters.node_wait - self.previous_counters.node_wait).as_secs_f64()
     }
 
     pub(super) fn detect_backlog(&mut self, is_node_saturated: bool) {
-        let is_share_exhausted = self.allocation.is_some_and(|grant| {
-            self.used_milli_cpu >= GUARANTEE_EXHAUSTION_THRESHOLD * grant.guaranteed_milli_cpu as f64
+        let is_share_exhausted = self.allocation.is_some_and(|allocation| {
+            self.used_milli_cpu >= GUARANTEE_EXHAUSTION_THRESHOLD * allocation.guaranteed_milli_cpu as f64
         });
         self.has_backlog = self.counters.node_backlog >= BACKLOG_WAIT_THRESHOLD
-            || is_node_saturated && is_share_exhausted && self.limit_and_node_wait_seconds().1 > 0.0;
+            || is_node_saturated && is_share_exhausted && self.node_wait_seconds() > 0.0;
     }
 
     fn sample(&mut self) -> Option<f64> {
-        let (seconds, work) = self.seconds_and_work_since_sample;
-        (seconds >= 1.0).then(|| {
-            self.seconds_and_work_since_sample = (0.0, 0.0);
-            work / seconds
-        })
+        if self.seconds_since_sample >= 1.0 {
+            Some(std::mem::take(&mut self.work_since_sample) / std::mem::take(&mut self.seconds_since_sample))
+        } else {
+            None
+        }
     }
 }

@@ -25,26 +25,31 @@ const MILLICORE_SECONDS_PER_CREDIT: f64 = 60_000.0;
 /// balance. The observed CPU usage is assumed to be typical of the previous day.
 const BALANCE_ESTIMATION_SECONDS: f64 = 10.0;
 
-/// A row of [`BURSTABLE_SIZES`].
-type BurstableSize = (&'static str, f64, f64, u64);
+/// One size of the burstable families. The T3 values also apply to T3a and T4g.
+#[derive(Clone, Copy)]
+struct BurstableSize {
+    name: &'static str,
+    t2_credits_per_hour: f64,
+    t3_credits_per_hour: f64,
+    t3_baseline_mbps: u64,
+}
 
-/// The burstable instance sizes, each as (size, credits per hour for T2, credits per hour for T3, T3a and T4g, baseline
-/// Mbit/s for T3, T3a and T4g).
+/// The burstable instance sizes.
 ///
 /// Sources: EC2's user guide, burstable-credits-baseline-concepts; karpenter-provider-aws, zz_generated.bandwidth.go.
 const BURSTABLE_SIZES: [BurstableSize; 7] = [
-    ("nano", 3.0, 6.0, 32),
-    ("micro", 6.0, 12.0, 64),
-    ("small", 12.0, 24.0, 128),
-    ("medium", 24.0, 24.0, 256),
-    ("large", 36.0, 36.0, 512),
-    ("xlarge", 54.0, 96.0, 1024),
-    ("2xlarge", 81.6, 192.0, 2048),
+    BurstableSize { name: "nano", t2_credits_per_hour: 3.0, t3_credits_per_hour: 6.0, t3_baseline_mbps: 32 },
+    BurstableSize { name: "micro", t2_credits_per_hour: 6.0, t3_credits_per_hour: 12.0, t3_baseline_mbps: 64 },
+    BurstableSize { name: "small", t2_credits_per_hour: 12.0, t3_credits_per_hour: 24.0, t3_baseline_mbps: 128 },
+    BurstableSize { name: "medium", t2_credits_per_hour: 24.0, t3_credits_per_hour: 24.0, t3_baseline_mbps: 256 },
+    BurstableSize { name: "large", t2_credits_per_hour: 36.0, t3_credits_per_hour: 36.0, t3_baseline_mbps: 512 },
+    BurstableSize { name: "xlarge", t2_credits_per_hour: 54.0, t3_credits_per_hour: 96.0, t3_baseline_mbps: 1024 },
+    BurstableSize { name: "2xlarge", t2_credits_per_hour: 81.6, t3_credits_per_hour: 192.0, t3_baseline_mbps: 2048 },
 ];
 
 fn burstable_family_and_size(instance_type: &str) -> Option<(&str, BurstableSize)> {
     let (family, size) = instance_type.split_once('.')?;
-    let row = BURSTABLE_SIZES.into_iter().find(|row| row.0 == size)?;
+    let row = BURSTABLE_SIZES.into_iter().find(|row| row.name == size)?;
     ["t2", "t3", "t3a", "t4g"].contains(&family).then_some((family, row))
 }
 
@@ -52,7 +57,7 @@ fn burstable_family_and_size(instance_type: &str) -> Option<(&str, BurstableSize
 /// types, the bandwidth is estimated from the vCPU count, at the rates of the slower general-purpose families.
 pub(super) fn baseline_mbps(instance_type: &str, vcpu: u64) -> u64 {
     match (burstable_family_and_size(instance_type), vcpu) {
-        (Some((_, (.., mbps))), _) => mbps,
+        (Some((_, size)), _) => size.t3_baseline_mbps,
         _ if instance_type.contains("-flex.") => 195 * vcpu,
         (None, ..=2) => 375 * vcpu.max(1),
         (None, ..=32) => 312 * vcpu,
@@ -87,8 +92,9 @@ impl CpuCredits {
         is_unlimited: Option<bool>,
         age: Option<f64>,
     ) -> Option<CpuCredits> {
-        let (family, (_, t2_credits, t3_credits, _)) = burstable_family_and_size(instance_type)?;
-        let baseline = if family == "t2" { t2_credits } else { t3_credits } * MILLICORE_SECONDS_PER_CREDIT / 3600.0;
+        let (family, size) = burstable_family_and_size(instance_type)?;
+        let credits_per_hour = if family == "t2" { size.t2_credits_per_hour } else { size.t3_credits_per_hour };
+        let baseline = credits_per_hour * MILLICORE_SECONDS_PER_CREDIT / 3600.0;
         let is_unlimited = is_unlimited.unwrap_or(family != "t2");
         // Only T2 in standard mode has launch credits.
         let launch_credits =

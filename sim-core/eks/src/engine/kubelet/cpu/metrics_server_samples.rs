@@ -17,7 +17,8 @@ pub(crate) struct MetricsServerSamples {
 impl MetricsServerSamples {
     /// Replaces all samples with those of a new scrape.
     pub(super) fn replace(&mut self, now: SimTime, samples: impl Iterator<Item = (PodId, CpuSample)>) {
-        (self.scraped_at, self.scrape_count) = (now, self.scrape_count + 1);
+        self.scraped_at = now;
+        self.scrape_count += 1;
         for (pod, sample) in samples {
             if self.latest_by_pod.len() <= pod.index() {
                 self.latest_by_pod.resize(pod.index() + 1, None);

@@ -35,7 +35,7 @@
 //! pod has used half its share of a 100 ms period.
 
 use super::calm_nodes::MAX_CALM_UTILIZATION;
-use super::consumer::{CpuBreakdown, CpuConsumer, RequestHandlingAllocation};
+use super::consumer::{CpuBreakdown, CpuConsumer, Probers, RequestHandlingAllocation};
 use super::fair_share::{CgroupTree, cgroup_weight};
 use super::instance_limits::CpuCredits;
 use super::profile::{CpuProfile, QosClass};
@@ -54,6 +54,9 @@ const MAX_USAGE_GROWTH_FACTOR: f64 = 2.0;
 
 /// The node CPU utilization up to which short application requests are assumed to get a core without waiting.
 const LIGHT_LOAD_UTILIZATION: f64 = 0.3;
+
+/// The lowest weight of a cgroup, expressed as a CPU request in millicores (`MinShares`).
+const MIN_WEIGHT_MILLI_CPU: f64 = 2.0;
 
 /// The CPU and network capacity of a node.
 #[derive(Clone, Debug)]
@@ -80,8 +83,7 @@ pub struct NodeCpu {
     pub(super) stress_milli_cpu: f64,
     /// The work that the container runtime still has to do for pod starts, in millicore-seconds.
     pub(super) pending_container_runtime_work: f64,
-    /// The millicores currently allocated to node stress and to the container runtime, in that order.
-    non_pod_allocations: [f64; 2],
+    non_pod_allocation: NonPodCpu,
     /// The millicore-seconds by which application requests exceeded the node's capacity in the last interval. This
     /// amount is subtracted from the capacity in the next allocation.
     work_over_capacity: f64,
@@ -120,19 +122,43 @@ impl SyncSchedule {
     }
 }
 
+/// The millicores of the work outside a node's pods.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+struct NonPodCpu {
+    stress: f64,
+    container_runtime: f64,
+}
+
 /// A node's cgroups, with the indices of their leaves.
 struct Cgroups {
     tree: CgroupTree,
-    /// The indices of the leaf cgroups for node stress and for the container runtime.
-    non_pod_leaves: [usize; 2],
-    /// The indices of each pod's leaf cgroups: application requests, other application work, stress and sidecars.
-    pod_leaves: Vec<[usize; 4]>,
+    stress_leaf: usize,
+    container_runtime_leaf: usize,
+    pod_leaves: Vec<PodLeaves>,
+}
+
+/// The leaf cgroup of each kind of work in a [`CpuBreakdown`].
+#[derive(Clone, Copy)]
+struct PodLeaves {
+    request_handling: usize,
+    application: usize,
+    stress: usize,
+    sidecars: usize,
 }
 
 impl Cgroups {
     fn pod_allocation(&self, shares: &[f64], index: usize) -> CpuBreakdown {
-        let [requests, application, stress, sidecars] = self.pod_leaves[index].map(|leaf| shares[leaf]);
-        CpuBreakdown { request_handling: requests, application, stress, sidecars }
+        let leaves = self.pod_leaves[index];
+        CpuBreakdown {
+            request_handling: shares[leaves.request_handling],
+            application: shares[leaves.application],
+            stress: shares[leaves.stress],
+            sidecars: shares[leaves.sidecars],
+        }
+    }
+
+    fn non_pod_allocation(&self, shares: &[f64]) -> NonPodCpu {
+        NonPodCpu { stress: shares[self.stress_leaf], container_runtime: shares[self.container_runtime_leaf] }
     }
 }
 
@@ -147,7 +173,7 @@ impl NodeCpu {
             burstable_cpu_requests: 0,
             stress_milli_cpu: 0.0,
             pending_container_runtime_work: 0.0,
-            non_pod_allocations: [0.0; 2],
+            non_pod_allocation: NonPodCpu::default(),
             work_over_capacity: 0.0,
             accounted_until: now,
             needs_reallocation: true,
@@ -169,24 +195,31 @@ impl NodeCpu {
         let mut tree = CgroupTree::new();
         // It is unknown in which cgroup a real stress process runs. Assume the worst case, in which the pods get only
         // the CPU that they request.
-        let requested =
-            self.consumers.iter().map(|consumer| profile_of(consumer).pod_cpu_request as f64).sum::<f64>().max(2.0);
-        let stress = tree.add(
+        let requested = self
+            .consumers
+            .iter()
+            .map(|consumer| profile_of(consumer).pod_cpu_request as f64)
+            .sum::<f64>()
+            .max(MIN_WEIGHT_MILLI_CPU);
+        let stress_leaf = tree.add(
             CgroupTree::ROOT,
-            (self.instance_capacity.allocatable_milli_cpu - requested).max(2.0),
+            (self.instance_capacity.allocatable_milli_cpu - requested).max(MIN_WEIGHT_MILLI_CPU),
             self.stress_milli_cpu,
         );
-        let runtime = tree.add(
+        let container_runtime_leaf = tree.add(
             CgroupTree::ROOT,
             CONTAINER_RUNTIME_WEIGHT_MILLI_CPU,
             self.pending_container_runtime_work.min(self.usable_milli_cpu),
         );
-        let weight =
-            if self.stress_milli_cpu > 0.0 { requested } else { self.instance_capacity.allocatable_milli_cpu.max(2.0) };
+        let weight = if self.stress_milli_cpu > 0.0 {
+            requested
+        } else {
+            self.instance_capacity.allocatable_milli_cpu.max(MIN_WEIGHT_MILLI_CPU)
+        };
         let kubepods = tree.add(CgroupTree::ROOT, weight, 0.0);
         let burstable = tree.add(kubepods, cgroup_weight(self.burstable_cpu_requests), 0.0);
         let best_effort = tree.add(kubepods, cgroup_weight(0), 0.0);
-        let mut leaves = Vec::with_capacity(self.consumers.len());
+        let mut pod_leaves = Vec::with_capacity(self.consumers.len());
         for consumer in &self.consumers {
             let profile = profile_of(consumer);
             let parent = match profile.qos {
@@ -195,24 +228,25 @@ impl NodeCpu {
                 QosClass::BestEffort => best_effort,
             };
             let pod = tree.add(parent, cgroup_weight(profile.pod_cpu_request), 0.0);
-            let main = tree.add(pod, profile.main_container_cpu_request.max(2) as f64, 0.0);
-            let (demand, threads) =
-                (consumer.demand(profile, requests(consumer, profile)), consumer.thread_counts(profile));
-            leaves.push([
-                tree.add(main, threads[0], demand.request_handling),
-                tree.add(main, threads[1], demand.application),
-                tree.add(main, threads[2], demand.stress),
-                tree.add(pod, profile.sidecar_cpu_requests.max(2) as f64, demand.sidecars),
-            ]);
+            let main = tree.add(pod, (profile.main_container_cpu_request as f64).max(MIN_WEIGHT_MILLI_CPU), 0.0);
+            let demand = consumer.demand(profile, requests(consumer, profile));
+            let threads = consumer.thread_counts(profile);
+            let sidecar_weight = (profile.sidecar_cpu_requests as f64).max(MIN_WEIGHT_MILLI_CPU);
+            pod_leaves.push(PodLeaves {
+                request_handling: tree.add(main, threads.request_handling, demand.request_handling),
+                application: tree.add(main, threads.application, demand.application),
+                stress: tree.add(main, threads.stress, demand.stress),
+                sidecars: tree.add(pod, sidecar_weight, demand.sidecars),
+            });
         }
-        Cgroups { tree, non_pod_leaves: [stress, runtime], pod_leaves: leaves }
+        Cgroups { tree, stress_leaf, container_runtime_leaf, pod_leaves }
     }
 
     /// Returns the maximum millicores that the container runtime could get now.
     pub(super) fn max_container_runtime_milli_cpu(&self, profiles: &[CpuProfile]) -> f64 {
         let mut cgroups = self.build_cgroups(profiles, expected_request_handling_demand);
-        cgroups.tree.set_demand(cgroups.non_pod_leaves[1], f64::INFINITY);
-        cgroups.tree.allocations(self.usable_milli_cpu)[cgroups.non_pod_leaves[1]]
+        cgroups.tree.set_demand(cgroups.container_runtime_leaf, f64::INFINITY);
+        cgroups.tree.allocations(self.usable_milli_cpu)[cgroups.container_runtime_leaf]
     }
 
     /// Recomputes the CPU allocation from `now` on, if it is outdated.
@@ -224,24 +258,26 @@ impl NodeCpu {
         // Without contention and application requests, all work gets what it demands, whatever its cgroup's weight.
         if self.consumers.iter().all(|consumer| consumer.request_handling.is_none()) {
             let demand_of = |consumer: &CpuConsumer| consumer.demand(&profiles[consumer.workload.index()], 0.0);
-            let non_pod = [self.stress_milli_cpu, self.pending_container_runtime_work.min(self.usable_milli_cpu)];
-            let total = self.consumers.iter().map(|it| demand_of(it).background_total()).chain(non_pod).sum::<f64>();
+            let stress = self.stress_milli_cpu;
+            let container_runtime = self.pending_container_runtime_work.min(self.usable_milli_cpu);
+            let pod_demands = self.consumers.iter().map(|consumer| demand_of(consumer).background_total());
+            let total = pod_demands.sum::<f64>() + stress + container_runtime;
             if total < SATURATION_THRESHOLD * capacity {
-                self.set_node_allocation(total, non_pod, capacity);
+                self.set_node_allocation(total, NonPodCpu { stress, container_runtime }, capacity);
                 return self.set_pod_allocations(now, profiles, |_, consumer| demand_of(consumer));
             }
         }
         let mut cgroups = self.build_cgroups(profiles, expected_request_handling_demand);
         let shares = cgroups.tree.allocations(capacity);
-        self.set_node_allocation(shares[CgroupTree::ROOT], cgroups.non_pod_leaves.map(|leaf| shares[leaf]), capacity);
+        self.set_node_allocation(shares[CgroupTree::ROOT], cgroups.non_pod_allocation(&shares), capacity);
         self.set_pod_allocations(now, profiles, |index, _| cgroups.pod_allocation(&shares, index));
         self.allocate_to_request_handling(profiles, &mut cgroups, capacity);
     }
 
-    fn set_node_allocation(&mut self, total: f64, non_pod_allocations: [f64; 2], capacity: f64) {
+    fn set_node_allocation(&mut self, total: f64, non_pod: NonPodCpu, capacity: f64) {
         self.is_contended = total >= SATURATION_THRESHOLD * capacity;
         self.is_lightly_loaded = total <= LIGHT_LOAD_UTILIZATION * capacity;
-        self.non_pod_allocations = non_pod_allocations;
+        self.non_pod_allocation = non_pod;
     }
 
     /// Sets each pod's CPU allocation to the result of `allocation_of`, which takes the pod's index and state.
@@ -268,65 +304,74 @@ impl NodeCpu {
         if servers.is_empty() {
             return;
         }
-        let leaves: Vec<usize> = servers.iter().map(|server| cgroups.pod_leaves[*server][0]).collect();
-        let has_background = self.non_pod_allocations != [0.0; 2]
-            || self.consumers.iter().any(|consumer| consumer.allocated.background_total() > 0.0);
-        // The serving pods share the least that they get together if one of them is greedy. A pod that uses this pool's idle
-        // cores then never gets more than its cgroup weight allows.
-        let (mut solo_allocation, mut pool) = (vec![capacity; servers.len()], capacity);
-        if self.is_contended || has_background {
-            let kinds = servers.iter().map(|&server| {
-                let [_, background @ ..] = cgroups.pod_leaves[server];
-                (self.consumers[server].workload, background.map(|leaf| cgroups.tree.demand(leaf).to_bits()))
-            });
-            let kinds = Vec::from_iter(kinds);
-            let solo = SoloAllocations::of(&mut cgroups.tree, capacity, &leaves, kinds.into_iter());
-            (solo_allocation, pool) = (solo.by_pod, solo.least_total);
+        let leaves: Vec<usize> = servers.iter().map(|server| cgroups.pod_leaves[*server].request_handling).collect();
+        let solo = self.solo_allocations(cgroups, capacity, &servers, &leaves);
+        for &leaf in &leaves {
+            cgroups.tree.set_demand(leaf, f64::INFINITY);
         }
-        leaves.iter().for_each(|leaf| _ = cgroups.tree.set_demand(*leaf, f64::INFINITY));
         let shares_if_all_busy = cgroups.tree.allocations(capacity);
-        self.request_handling_capacity = (!self.instance_capacity.is_fargate).then_some(pool.round() as u64);
-        for ((server, leaf), solo_allocation) in servers.into_iter().zip(leaves).zip(solo_allocation) {
+        // The serving pods share the least that they get together if one of them is greedy. A pod that uses this
+        // pool's idle cores then never gets more than its cgroup weight allows.
+        self.request_handling_capacity =
+            (!self.instance_capacity.is_fargate).then_some(solo.least_total.round() as u64);
+        for ((server, leaf), solo_share) in servers.into_iter().zip(leaves).zip(solo.by_pod) {
             let consumer = &mut self.consumers[server];
             let profile = &profiles[consumer.workload.index()];
+            let fair_share = shares_if_all_busy[leaf];
             let within_limit =
                 profile.main_container_cpu_limit.map(|_| consumer.demand(profile, f64::INFINITY).request_handling);
             let quota = match self.instance_capacity.is_fargate {
-                true => Some(within_limit.unwrap_or(f64::INFINITY).min(shares_if_all_busy[leaf])),
+                true => Some(within_limit.unwrap_or(f64::INFINITY).min(fair_share)),
                 false => within_limit,
             };
             let unthrottled_percent = consumer.unthrottled_percent(profile, capacity);
             let Some(requests) = &mut consumer.request_handling else { continue };
-            // A pod with queued requests may not use idle cores. Otherwise that pod would take all idle cores
-            // regardless of its weight, and starve the other pods.
-            let (share, can_use_idle_cores) = match (self.is_contended, requests.has_backlog) {
-                (true, true) => (solo_allocation, false),
-                (true, false) => (
-                    (MAX_USAGE_GROWTH_FACTOR * requests.used_milli_cpu)
-                        .min(solo_allocation)
-                        .max(shares_if_all_busy[leaf]),
-                    true,
-                ),
-                (false, _) => (shares_if_all_busy[leaf], true),
+            let share = match (self.is_contended, requests.has_backlog) {
+                (true, true) => solo_share,
+                (true, false) => (MAX_USAGE_GROWTH_FACTOR * requests.used_milli_cpu).min(solo_share).max(fair_share),
+                (false, _) => fair_share,
             };
-            let quota = quota.map(|quota| quota.round() as u64);
-            let allowance = if self.is_lightly_loaded { (share / 2.0) as u64 } else { 0 };
             requests.allocation = Some(RequestHandlingAllocation {
-                remaining_limit_milli_cpu: quota,
+                remaining_limit_milli_cpu: quota.map(|quota| quota.round() as u64),
                 unthrottled_percent,
                 guaranteed_milli_cpu: share.round() as u64,
-                can_use_idle_cores,
-                immediate_milli_cpu: allowance,
+                // A pod with queued requests would take all idle cores regardless of its weight, and starve the others.
+                can_use_idle_cores: !(self.is_contended && requests.has_backlog),
+                immediate_milli_cpu: if self.is_lightly_loaded { (share / 2.0) as u64 } else { 0 },
             });
         }
     }
 
-    /// Records the node's usage from the last call up to `until`. `reader` has the usage of requests at `now`, which may
-    /// be later.
+    /// Returns what the requests of each serving pod would get if they alone were greedy. `servers` has the pods'
+    /// indices in `consumers`, and `leaves` has the cgroups of their requests.
+    fn solo_allocations(
+        &self,
+        cgroups: &mut Cgroups,
+        capacity: f64,
+        servers: &[usize],
+        leaves: &[usize],
+    ) -> SoloAllocations {
+        let has_background = self.non_pod_allocation != NonPodCpu::default()
+            || self.consumers.iter().any(|consumer| consumer.allocated.background_total() > 0.0);
+        if !self.is_contended && !has_background {
+            return SoloAllocations { by_pod: vec![capacity; servers.len()], least_total: capacity };
+        }
+        let kinds = servers.iter().map(|&server| {
+            let PodLeaves { application, stress, sidecars, .. } = cgroups.pod_leaves[server];
+            let background_demands = [application, stress, sidecars].map(|leaf| cgroups.tree.demand(leaf).to_bits());
+            (self.consumers[server].workload, background_demands)
+        });
+        let kinds = Vec::from_iter(kinds);
+        SoloAllocations::of(&mut cgroups.tree, capacity, leaves, kinds.into_iter())
+    }
+
+    /// Records the node's usage from the last call up to `until`. `reader` has the usage of requests at `now`, which
+    /// may be later.
     pub(in crate::engine::kubelet) fn read_usage(
         &mut self,
         until: SimTime,
-        (now, reader): (SimTime, Option<Reader<'_>>),
+        now: SimTime,
+        reader: Option<Reader<'_>>,
         syncs: SyncSchedule,
         profiles: &[CpuProfile],
     ) {
@@ -336,8 +381,8 @@ impl NodeCpu {
                 && let Some(mut reading) = reader.and_then(|reader| reader.pod_cpu(sim_traffic::PodId(consumer.pod.0)))
             {
                 if until < now {
-                    let (before, share) =
-                        (requests.counters.used, seconds / (now - self.accounted_until).as_secs_f64());
+                    let before = requests.counters.used;
+                    let share = seconds / (now - self.accounted_until).as_secs_f64();
                     reading.used = before + (reading.used.max(before) - before).scaled(share);
                 }
                 requests.record_counters(reading, seconds);
@@ -358,7 +403,7 @@ impl NodeCpu {
         self.catch_up_skipped_syncs(syncs, profiles);
         if std::mem::take(&mut self.is_calm) && self.accounted_until < syncs.last_sync_at {
             let reader = traffic.map(|traffic| traffic.simulation.at(now));
-            self.read_usage(syncs.last_sync_at, (now, reader), syncs, profiles);
+            self.read_usage(syncs.last_sync_at, now, reader, syncs, profiles);
         }
     }
 
@@ -372,57 +417,64 @@ impl NodeCpu {
         let request_usage: f64 = self.consumers.iter().map(request_handling_usage).sum();
         let request_demand = request_usage + self.work_over_capacity / seconds;
         let remaining = (self.usable_milli_cpu - request_demand).max(0.0);
-        let was_over_capacity = std::mem::replace(
-            &mut self.work_over_capacity,
-            (request_demand - self.usable_milli_cpu).max(0.0) * seconds,
-        ) > 0.0;
-        let (mut allocation, mut non_pod_allocations) = self.background_allocations(profiles, request_usage);
-        let background = allocation.iter().map(CpuBreakdown::background_total).sum::<f64>()
-            + non_pod_allocations[0]
-            + non_pod_allocations[1];
+        let was_over_capacity = self.work_over_capacity > 0.0;
+        self.work_over_capacity = (request_demand - self.usable_milli_cpu).max(0.0) * seconds;
+        let (mut pods, mut non_pod) = self.background_allocations(profiles, request_usage);
+        let background = total_background(pods.iter().copied(), non_pod);
         if background > remaining * (1.0 + 1e-9) {
-            let scale = |milli: &mut f64| *milli *= remaining / background;
-            non_pod_allocations.iter_mut().for_each(scale);
-            allocation
-                .iter_mut()
-                .flat_map(|allocation| [&mut allocation.application, &mut allocation.stress, &mut allocation.sidecars])
-                .for_each(scale);
+            scale_background(&mut pods, &mut non_pod, remaining / background);
         }
         let used = request_demand.min(self.usable_milli_cpu) + background.min(remaining);
         self.utilization = used / self.usable_milli_cpu;
-        let mut interval = UsageInterval::new(now, seconds, used, self.usable_milli_cpu, non_pod_allocations[0]);
-        for (consumer, allocation) in self.consumers.iter_mut().zip(allocation) {
+        let mut interval = UsageInterval::new(now, seconds, used, self.usable_milli_cpu, non_pod.stress);
+        self.record_pod_usage(&mut interval, profiles, pods, is_measured);
+        self.usage.add(&interval, self.instance_capacity.total_milli_cpu, is_measured);
+        self.needs_reallocation |= self.is_lightly_loaded != (used <= LIGHT_LOAD_UTILIZATION * self.usable_milli_cpu);
+        self.needs_reallocation |= was_over_capacity || self.pending_container_runtime_work > 0.0;
+        let runtime_work = self.pending_container_runtime_work - non_pod.container_runtime * seconds;
+        self.pending_container_runtime_work = if runtime_work > 1.0 { runtime_work } else { 0.0 };
+        self.spend_credits(used, seconds);
+    }
+
+    /// Records each pod's usage in `interval`, and advances its backlogs and its startup. `background` has the CPU that
+    /// each pod used for work other than requests.
+    fn record_pod_usage(
+        &mut self,
+        interval: &mut UsageInterval,
+        profiles: &[CpuProfile],
+        background: Vec<CpuBreakdown>,
+        is_measured: bool,
+    ) {
+        for (consumer, background) in self.consumers.iter_mut().zip(background) {
             let profile = &profiles[consumer.workload.index()];
-            let allocation = CpuBreakdown { request_handling: request_handling_usage(consumer), ..allocation };
+            let used = CpuBreakdown { request_handling: request_handling_usage(consumer), ..background };
             if is_measured {
-                self.usage.add_pod_usage(&mut interval, consumer, profile, allocation);
+                self.usage.add_pod_usage(interval, consumer, profile, used);
             }
-            self.needs_reallocation |= consumer.update_load_backlog(profile, allocation.application, seconds);
-            self.needs_reallocation |= consumer.startup.is_some_and(|startup| startup.demand() > 0.0);
+            self.needs_reallocation |= consumer.update_load_backlog(profile, used.application, interval.seconds);
             if let Some(startup) = &mut consumer.startup {
-                startup.advance(now);
+                self.needs_reallocation |= startup.demand() > 0.0;
+                startup.advance(interval.end);
             }
             if let Some(requests) = &mut consumer.request_handling {
-                requests.detect_backlog(interval.is_saturated() || self.is_contended);
-                self.needs_reallocation |= self.is_contended || interval.is_saturated() || requests.has_backlog;
+                let is_short_of_cpu = interval.is_saturated() || self.is_contended;
+                requests.detect_backlog(is_short_of_cpu);
+                self.needs_reallocation |= is_short_of_cpu || requests.has_backlog;
                 // Background work, such as `load` or stress, shares the container's CPU limit with application
                 // requests. The CPU left for background work therefore changes with the requests' usage.
                 self.needs_reallocation |=
                     profile.main_container_cpu_limit.is_some() && consumer.allocated.background_total() > 0.0;
             }
         }
-        self.usage.add(&interval, self.instance_capacity.total_milli_cpu, is_measured);
-        self.needs_reallocation |= self.is_lightly_loaded != (used <= LIGHT_LOAD_UTILIZATION * self.usable_milli_cpu);
-        self.needs_reallocation |= was_over_capacity || self.pending_container_runtime_work > 0.0;
-        self.pending_container_runtime_work =
-            Some(self.pending_container_runtime_work - non_pod_allocations[1] * seconds)
-                .filter(|work| *work > 1.0)
-                .unwrap_or(0.0);
-        if let Some(credits) = &mut self.instance_capacity.credits {
-            credits.update_balance(used, seconds);
-            let capacity = self.instance_capacity.total_milli_cpu.min(credits.max_milli_cpu(seconds.max(1.0)));
-            self.needs_reallocation |= std::mem::replace(&mut self.usable_milli_cpu, capacity) != capacity;
-        }
+    }
+
+    /// Charges a burstable instance for its usage, and limits its CPU to what the remaining credits allow.
+    fn spend_credits(&mut self, used_milli_cpu: f64, seconds: f64) {
+        let Some(credits) = &mut self.instance_capacity.credits else { return };
+        credits.update_balance(used_milli_cpu, seconds);
+        let usable = self.instance_capacity.total_milli_cpu.min(credits.max_milli_cpu(seconds.max(1.0)));
+        self.needs_reallocation |= self.usable_milli_cpu != usable;
+        self.usable_milli_cpu = usable;
     }
 
     /// Returns whether the allocation is up to date and would stay the same if the cgroup weights changed.
@@ -443,7 +495,7 @@ impl NodeCpu {
     /// Returns whether only requests make the node's usage vary, and it has CPU to spare for them.
     pub(in crate::engine::kubelet) fn has_calm_usage(&self) -> bool {
         let is_calm = |consumer: &CpuConsumer| match &consumer.request_handling {
-            Some(requests) => !requests.has_backlog && requests.limit_and_node_wait_seconds().0 == 0.0,
+            Some(requests) => !requests.has_backlog && requests.limit_wait_seconds() == 0.0,
             None => consumer.is_steady(),
         };
         !self.is_dormant
@@ -474,7 +526,7 @@ impl NodeCpu {
         catch_up(self, window);
         for consumer in &mut self.consumers {
             let profile = &profiles[consumer.workload.index()];
-            if let Some([readiness, liveness]) = &mut consumer.probers {
+            if let Some(Probers { readiness, liveness }) = &mut consumer.probers {
                 readiness.skip_probes_until(syncs.last_sync_at, profile.readiness_probe);
                 liveness.skip_probes_until(syncs.last_sync_at, profile.liveness_probe);
             }
@@ -483,20 +535,32 @@ impl NodeCpu {
 
     /// Divides the CPU that application requests have actually left unused. Returns two allocations: one for each pod's
     /// other work, and one for node stress and the container runtime.
-    fn background_allocations(&self, profiles: &[CpuProfile], request_usage: f64) -> (Vec<CpuBreakdown>, [f64; 2]) {
+    fn background_allocations(&self, profiles: &[CpuProfile], request_usage: f64) -> (Vec<CpuBreakdown>, NonPodCpu) {
         let allocated = self.consumers.iter().map(|consumer| consumer.allocated);
-        let background = allocated.clone().map(|allocation| allocation.background_total()).sum::<f64>()
-            + self.non_pod_allocations[0]
-            + self.non_pod_allocations[1];
-        if background == 0.0
+        if total_background(allocated.clone(), self.non_pod_allocation) == 0.0
             || request_usage == 0.0 && self.consumers.iter().all(|consumer| consumer.request_handling.is_none())
         {
-            return (allocated.collect(), self.non_pod_allocations);
+            return (allocated.collect(), self.non_pod_allocation);
         }
         let cgroups = self.build_cgroups(profiles, |consumer, _| request_handling_usage(consumer));
         let shares = cgroups.tree.allocations(self.usable_milli_cpu);
         let allocations = (0..self.consumers.len()).map(|consumer| cgroups.pod_allocation(&shares, consumer));
-        (allocations.collect(), cgroups.non_pod_leaves.map(|leaf| shares[leaf]))
+        (allocations.collect(), cgroups.non_pod_allocation(&shares))
+    }
+}
+
+/// Returns the millicores of all work on a node other than application requests.
+fn total_background(pods: impl Iterator<Item = CpuBreakdown>, non_pod: NonPodCpu) -> f64 {
+    pods.map(|pod| pod.background_total()).sum::<f64>() + non_pod.stress + non_pod.container_runtime
+}
+
+fn scale_background(pods: &mut [CpuBreakdown], non_pod: &mut NonPodCpu, factor: f64) {
+    non_pod.stress *= factor;
+    non_pod.container_runtime *= factor;
+    for pod in pods {
+        pod.application *= factor;
+        pod.stress *= factor;
+        pod.sidecars *= factor;
     }
 }
 

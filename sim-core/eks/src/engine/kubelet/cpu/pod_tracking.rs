@@ -8,6 +8,7 @@ use super::node::{NodeCapacity, NodeCpu};
 use super::profile::QosClass;
 use super::usage::PodUsage;
 use crate::engine::cluster::pod::{Containers, PodObjectState};
+use crate::engine::kubelet::node_memory::has_running_containers;
 use crate::engine::kubelet::view::KubeletView;
 use crate::engine::traffic::state::TrafficState;
 use crate::ids::{NodeId, PodId};
@@ -61,26 +62,11 @@ impl CpuModel {
             let new = || Box::new(NodeCpu::new(now, view.node_capacity(now, id, pods.first().copied())));
             let mut node = existing.unwrap_or_else(new);
             node.catch_up(now, traffic_state.as_deref_mut(), self.sync_schedule, &self.workload_profiles);
-            (self.is_load_distribution_current, self.are_samples_current) = (false, false);
-            let is_current = |consumer: &CpuConsumer| {
-                pods.contains(&consumer.pod) && view.cluster.pods[consumer.pod.index()].entity() == consumer.pod_entity
-            };
-            for consumer in node.consumers.extract_if(.., |consumer| !is_current(consumer)) {
-                if consumer.receives_load {
-                    self.load_receivers.remove(consumer.workload, id);
-                }
-                self.save_terminated_usage(consumer);
-            }
+            self.is_load_distribution_current = false;
+            self.are_samples_current = false;
+            self.remove_stopped_consumers(view, id, &mut node, &pods);
             for (index, pod) in pods.into_iter().enumerate() {
-                // The consumers are mostly in the order of the pods.
-                let mut positions = (index..node.consumers.len()).chain(0..index);
-                let at = positions.find(|at| node.consumers[*at].pod == pod).unwrap_or_else(|| {
-                    let state = &view.cluster.pods[pod.index()];
-                    let usage = PodUsage::new(state.deployment, state.number(), id);
-                    node.consumers.push(CpuConsumer::new(pod, state.entity(), usage));
-                    node.consumers.len() - 1
-                });
-                let consumer = &mut node.consumers[at];
+                let consumer = view.find_or_add_consumer(&mut node.consumers, index, pod, id);
                 let received_load = consumer.receives_load;
                 view.update_consumer(now, self, traffic_state.as_deref_mut(), consumer);
                 match (received_load, consumer.receives_load) {
@@ -97,20 +83,50 @@ impl CpuModel {
             self.nodes.insert(id, node);
         }
     }
+
+    /// Removes the consumers that are not among `pods`, or whose pod id now belongs to another pod.
+    fn remove_stopped_consumers(&mut self, view: KubeletView<'_>, id: NodeId, node: &mut NodeCpu, pods: &[PodId]) {
+        let is_current = |consumer: &CpuConsumer| {
+            pods.contains(&consumer.pod) && view.cluster.pods[consumer.pod.index()].entity() == consumer.pod_entity
+        };
+        for consumer in node.consumers.extract_if(.., |consumer| !is_current(consumer)) {
+            if consumer.receives_load {
+                self.load_receivers.remove(consumer.workload, id);
+            }
+            self.save_terminated_usage(consumer);
+        }
+    }
 }
 
 impl KubeletView<'_> {
     /// Returns whether a pod's containers are running and have any configured CPU usage.
     fn uses_cpu(&self, cpu: &CpuModel, pod: PodId) -> bool {
         let state = &self.cluster.pods[pod.index()];
-        let is_running = matches!(state.containers(), Containers::Started | Containers::Running | Containers::Stopping);
-        if !is_running || matches!(state.object(), PodObjectState::Finished | PodObjectState::Gone) {
+        if !has_running_containers(state) || matches!(state.object(), PodObjectState::Finished | PodObjectState::Gone) {
             return false;
         }
         let profile = &cpu.workload_profiles[state.deployment.index()];
         profile.uses_cpu()
-            || state.containers() == Containers::Started && profile.startup_time_and_milli_cpu.is_some()
+            || state.containers() == Containers::Started && profile.startup.is_some()
             || self.faults.pod_stress_demand(self.cluster, pod, SimTime::MAX).milli_cpu > 0
+    }
+
+    /// The search starts at `likely_index`, because the consumers are mostly in the order of the node's pods.
+    fn find_or_add_consumer<'c>(
+        &self,
+        consumers: &'c mut Vec<CpuConsumer>,
+        likely_index: usize,
+        pod: PodId,
+        node: NodeId,
+    ) -> &'c mut CpuConsumer {
+        let mut positions = (likely_index..consumers.len()).chain(0..likely_index);
+        let at = positions.find(|at| consumers[*at].pod == pod).unwrap_or_else(|| {
+            let state = &self.cluster.pods[pod.index()];
+            let usage = PodUsage::new(state.deployment, state.number(), node);
+            consumers.push(CpuConsumer::new(pod, state.entity(), usage));
+            consumers.len() - 1
+        });
+        &mut consumers[at]
     }
 
     fn update_consumer(
@@ -120,16 +136,16 @@ impl KubeletView<'_> {
         traffic_state: Option<&mut TrafficState>,
         consumer: &mut CpuConsumer,
     ) {
-        let (state, profile) =
-            (&self.cluster.pods[consumer.pod.index()], &cpu.workload_profiles[consumer.workload.index()]);
+        let state = &self.cluster.pods[consumer.pod.index()];
+        let profile = &cpu.workload_profiles[consumer.workload.index()];
         let is_running = (state.object(), state.containers()) == (PodObjectState::Bound, Containers::Running);
         consumer.receives_load = profile.has_configured_load && is_running && state.is_ready();
         consumer.stress_milli_cpu =
             self.faults.pod_stress_demand(self.cluster, consumer.pod, SimTime::MAX).milli_cpu as f64;
         consumer.startup = match state.containers() {
-            Containers::Started => consumer
-                .startup
-                .or(profile.startup_time_and_milli_cpu.map(|startup| StartupProgress::new(now, startup))),
+            Containers::Started => {
+                consumer.startup.or(profile.startup.map(|startup| StartupProgress::new(now, startup)))
+            }
             _ => None,
         };
         consumer.probers = if is_running {

@@ -33,12 +33,20 @@ pub struct CpuProfile {
     pub(super) sidecar_cpu_requests: u64,
     pub(super) server: Option<ServerProfile>,
     pub(super) has_configured_load: bool,
-    /// The application's startup time, and the millicores that it needs to start in that time.
-    pub(super) startup_time_and_milli_cpu: Option<(SimDuration, f64)>,
+    /// `None` if the application starts without using CPU.
+    pub(super) startup: Option<StartupProfile>,
     /// The readiness probe. Like `liveness_probe`, it is `None` for a workload with traffic, because the traffic
     /// simulation runs that workload's probes.
     pub(in crate::engine::kubelet) readiness_probe: Option<Probe>,
     pub(in crate::engine::kubelet) liveness_probe: Option<Probe>,
+}
+
+/// The CPU that an application needs to start.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct StartupProfile {
+    /// The startup time if the application gets `milli_cpu` throughout.
+    pub(super) duration: SimDuration,
+    pub(super) milli_cpu: f64,
 }
 
 /// The CPU settings of a workload that serves application requests.
@@ -92,11 +100,11 @@ impl CpuProfile {
                 load_replaced_by_traffic: server.replaces_load_milli,
             }),
             has_configured_load: has_load,
-            startup_time_and_milli_cpu: startup_time
-                .map(|duration| (duration, startup_rate(duration)))
-                .filter(|(_, rate)| *rate > 0.0),
-            readiness_probe: usage.readiness_probe.filter(|_| server.is_none()),
-            liveness_probe: usage.liveness_probe.filter(|_| server.is_none()),
+            startup: startup_time
+                .map(|duration| StartupProfile { duration, milli_cpu: startup_rate(duration) })
+                .filter(|startup| startup.milli_cpu > 0.0),
+            readiness_probe: if server.is_none() { usage.readiness_probe } else { None },
+            liveness_probe: if server.is_none() { usage.liveness_probe } else { None },
         }
     }
 

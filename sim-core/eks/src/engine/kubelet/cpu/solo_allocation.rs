@@ -1,7 +1,7 @@
 //! The CPU that a pod's requests would get if they alone took all that they can.
 //!
-//! Each answer divides the whole node again, which would be slow on a node with a hundred pods. Among pods that differ only
-//! in the usage of their requests, it grows about linearly with that usage, so the two extremes give the others.
+//! Each answer divides the whole node again, which would be slow on a node with a hundred pods. Among pods that differ
+//! only in the usage of their requests, it grows about linearly with that usage, so the two extremes give the others.
 
 use super::fair_share::CgroupTree;
 use sim_kernel::internal::SortedMap;
@@ -18,10 +18,13 @@ pub(super) struct SoloAllocations {
 }
 
 impl SoloAllocations {
-    /// `leaves` has the cgroup of each pod's requests. Pods have the same entry in `kinds` if nothing else tells them apart.
+    /// `leaves` has the cgroup of each pod's requests. Pods have the same entry in `kinds` if nothing else tells them
+    /// apart.
     pub fn of<K: Ord>(tree: &mut CgroupTree, capacity: f64, leaves: &[usize], kinds: impl Iterator<Item = K>) -> Self {
         let mut pods_by_kind: SortedMap<K, Vec<usize>> = SortedMap::new();
-        kinds.enumerate().for_each(|(pod, kind)| pods_by_kind.entry(kind).or_default().push(pod));
+        for (pod, kind) in kinds.enumerate() {
+            pods_by_kind.entry(kind).or_default().push(pod);
+        }
         let demands: Vec<f64> = leaves.iter().map(|leaf| tree.demand(*leaf)).collect();
         let (mut by_pod, mut least_total) = (vec![capacity; leaves.len()], capacity);
         let mut take_turn = |pod: usize| {
@@ -33,7 +36,9 @@ impl SoloAllocations {
         };
         for pods in pods_by_kind.values() {
             if pods.len() <= MAX_PODS_WITHOUT_INTERPOLATION {
-                pods.iter().for_each(|&pod| by_pod[pod] = take_turn(pod));
+                for &pod in pods {
+                    by_pod[pod] = take_turn(pod);
+                }
                 continue;
             }
             let (mut idlest, mut busiest) = (pods[0], pods[0]);
@@ -43,7 +48,9 @@ impl SoloAllocations {
             }
             let (low, range) = (take_turn(idlest), demands[busiest] - demands[idlest]);
             let slope = if range > 0.0 { (take_turn(busiest) - low) / range } else { 0.0 };
-            pods.iter().for_each(|&pod| by_pod[pod] = low + slope * (demands[pod] - demands[idlest]));
+            for &pod in pods {
+                by_pod[pod] = low + slope * (demands[pod] - demands[idlest]);
+            }
         }
         Self { by_pod, least_total }
     }

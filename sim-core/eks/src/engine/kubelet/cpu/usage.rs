@@ -10,12 +10,14 @@ use std::collections::BTreeMap;
 pub(super) const SATURATION_THRESHOLD: f64 = 0.95;
 /// The length of an averaging window, in seconds. Peak usage is the highest average of any window.
 pub const PEAK_WINDOW_SECONDS: f64 = 10.0;
+/// The length above which a window is complete. The margin allows for rounding in the sum of its intervals.
+const FULL_WINDOW_SECONDS: f64 = PEAK_WINDOW_SECONDS - 1e-6;
 
 /// A node's usage between two periodic CPU accounting updates.
 #[derive(Clone, Copy, Debug)]
 pub struct UsageInterval {
-    end: SimTime,
-    seconds: f64,
+    pub(super) end: SimTime,
+    pub(super) seconds: f64,
     used_milli_cpu: f64,
     capacity_milli_cpu: f64,
     /// The usage of stress processes outside the pods.
@@ -101,15 +103,16 @@ impl NodeUsage {
         self.longest_saturation_seconds = self.longest_saturation_seconds.max(self.current_saturation_seconds);
         self.total.add(interval);
         self.current_window.add(interval);
-        if self.current_window.seconds > PEAK_WINDOW_SECONDS - 1e-6 {
-            let (window, (utilization, mbps)) =
-                (std::mem::take(&mut self.current_window), self.peak_utilization_and_mbps.unwrap_or_default());
+        if self.current_window.seconds > FULL_WINDOW_SECONDS {
+            let window = std::mem::take(&mut self.current_window);
+            let (utilization, mbps) = self.peak_utilization_and_mbps.unwrap_or_default();
             self.peak_utilization_and_mbps = Some((utilization.max(window.utilization()), mbps.max(window.mbps())));
         }
         if interval.is_saturated() {
             self.saturated_seconds += interval.seconds;
-            self.out_of_credits_seconds +=
-                if interval.capacity_milli_cpu < total_milli_cpu { interval.seconds } else { 0.0 };
+            if interval.capacity_milli_cpu < total_milli_cpu {
+                self.out_of_credits_seconds += interval.seconds;
+            }
             self.first_saturated_at.get_or_insert(interval.end);
         }
         self.add_workload_usage(interval, None, interval.stress_milli_cpu);
@@ -117,14 +120,16 @@ impl NodeUsage {
 
     /// Returns the seconds until the current averaging window for peak usage ends.
     pub(super) fn remaining_window_seconds(&self) -> f64 {
-        (PEAK_WINDOW_SECONDS - 1e-6 - self.current_window.seconds).max(0.0)
+        (FULL_WINDOW_SECONDS - self.current_window.seconds).max(0.0)
     }
 
     fn add_workload_usage(&mut self, interval: &UsageInterval, workload: Option<WorkloadId>, used: f64) {
         if used > 0.0 {
             let [all, while_saturated] = self.milli_cpu_seconds_by_workload.entry(workload).or_default();
             *all += used * interval.seconds;
-            *while_saturated += if interval.is_saturated() { used * interval.seconds } else { 0.0 };
+            if interval.is_saturated() {
+                *while_saturated += used * interval.seconds;
+            }
         }
     }
 
@@ -145,7 +150,7 @@ impl NodeUsage {
         let (mut is_throttled, mut is_starved) = (is_underserved && is_at_limit, is_underserved && !is_at_limit);
         let usage = &mut consumer.usage;
         if let (Some(requests), Some(server)) = (&consumer.request_handling, profile.server) {
-            let (limit_wait, node_wait) = requests.limit_and_node_wait_seconds();
+            let (limit_wait, node_wait) = (requests.limit_wait_seconds(), requests.node_wait_seconds());
             let count = requests.counters.requests - requests.previous_counters.requests;
             usage.request_count += count;
             interval.network_bytes += count as f64 * server.bytes_per_request;
@@ -159,8 +164,12 @@ impl NodeUsage {
         }
         usage.measured_seconds += seconds;
         usage.used_milli_cpu_seconds += used * seconds;
-        usage.throttled_seconds += if is_throttled { seconds } else { 0.0 };
-        usage.starved_seconds += if is_starved && interval.is_saturated() { seconds } else { 0.0 };
+        if is_throttled {
+            usage.throttled_seconds += seconds;
+        }
+        if is_starved && interval.is_saturated() {
+            usage.starved_seconds += seconds;
+        }
     }
 
     /// Returns the highest CPU utilization and the highest network Mbit/s of any averaging window. Returns the overall
@@ -193,19 +202,18 @@ pub struct PodUsage {
 
 impl PodUsage {
     pub fn new(workload: WorkloadId, number: u32, node: NodeId) -> PodUsage {
-        let [seconds, work, throttled_seconds, starved_seconds, limit_wait, node_wait, start_delay] = [0.0; 7];
         PodUsage {
             workload,
             pod_number: number,
             node,
-            measured_seconds: seconds,
-            used_milli_cpu_seconds: work,
+            measured_seconds: 0.0,
+            used_milli_cpu_seconds: 0.0,
             request_count: 0,
-            throttled_seconds,
-            starved_seconds,
-            limit_wait_seconds: limit_wait,
-            node_wait_seconds: node_wait,
-            startup_delay_seconds: start_delay,
+            throttled_seconds: 0.0,
+            starved_seconds: 0.0,
+            limit_wait_seconds: 0.0,
+            node_wait_seconds: 0.0,
+            startup_delay_seconds: 0.0,
         }
     }
 

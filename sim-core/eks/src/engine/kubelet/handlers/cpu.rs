@@ -57,36 +57,23 @@ impl World {
 
     /// Creates the CPU model at time zero. Call this after the traffic simulation has started.
     pub(crate) fn start_cpu_model(&mut self, calendar: &mut Calendar) {
-        let plan = &self.model;
-        if !plan.uses_cpu() {
+        let model = &self.model;
+        if !model.uses_cpu() {
             return;
         }
-        let mut has_load = vec![false; plan.workload_count()];
-        for (has_load, spec) in has_load.iter_mut().zip(&plan.deployments) {
-            *has_load = spec.control.load_milli_cpu.is_some();
-        }
-        for step in &plan.steps {
-            if let Change::ChangeLoad { deployment, .. } = step.change {
-                has_load[deployment] = true;
-            }
-        }
-        let profiles = has_load
-            .into_iter()
-            .enumerate()
-            .map(|(index, is_loaded)| CpuProfile::for_workload(plan, index, is_loaded))
-            .collect();
-        let (now, parameters) = (SimTime::ZERO, &plan.parameters);
+        let profiles = workload_profiles(model);
+        let (now, parameters) = (SimTime::ZERO, &model.parameters);
         let syncs =
-            SyncSchedule { last_sync_at: now, period: parameters.server.sync_period, warm_up_end: now + plan.warm_up };
-        let mut cpu = Box::new(CpuModel::new(profiles, syncs, plan.pod_autoscalers().iter().any(Option::is_some)));
+            SyncSchedule { last_sync_at: now, period: parameters.server.sync_period, warm_up_end: now + model.warm_up };
+        let mut cpu = Box::new(CpuModel::new(profiles, syncs, model.pod_autoscalers().iter().any(Option::is_some)));
         // In a run with traffic, the periodic traffic sync calls `sync_cpu`, so no separate event is needed.
-        if !plan.has_traffic() {
+        if !model.has_traffic() {
             let first = self.key.draw(FIRST_SYNC_OFFSET_STREAM, 0, 0).part_of(parameters.server.sync_period);
             calendar.schedule(now + first, Event::Cpu(CpuTimer::Sync));
         }
-        calendar.schedule(now + first_scrape_offset(plan, self.key), Event::Cpu(CpuTimer::Scrape));
+        calendar.schedule(now + first_scrape_offset(model, self.key), Event::Cpu(CpuTimer::Scrape));
         let view = KubeletView {
-            model: plan,
+            model,
             key: self.key,
             cluster: &self.cluster,
             kubelets: &self.kubelets,
@@ -102,8 +89,8 @@ impl World {
     }
 
     #[cold]
-    pub(crate) fn handle_cpu_event(&mut self, now: SimTime, step: CpuTimer, calendar: &mut Calendar) {
-        let period = match step {
+    pub(crate) fn handle_cpu_event(&mut self, now: SimTime, timer: CpuTimer, calendar: &mut Calendar) {
+        let period = match timer {
             CpuTimer::Sync => {
                 self.sync_cpu(now, calendar);
                 self.model.parameters.server.sync_period
@@ -113,16 +100,17 @@ impl World {
                 self.model.parameters.hpa.metrics_period
             }
         };
-        calendar.schedule(now + period, Event::Cpu(step));
+        calendar.schedule(now + period, Event::Cpu(timer));
     }
 
+    /// Records each active node's usage since the last sync, reallocates the CPU, and runs the probes that are due.
     pub(crate) fn sync_cpu(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
         let reader = self.traffic.stated.as_deref_mut().map(|serving| serving.simulation.at(now));
-        let (mut newly_saturated, mut all_dormant) = (Vec::new(), cpu.is_load_distribution_current);
+        let mut newly_saturated = Vec::new();
         let long_wait_at = reader.and_then(|reader| reader.long_cpu_wait_at());
         let skips_calm_nodes = cpu.can_skip_calm_nodes(now, &self.model, long_wait_at);
-        all_dormant &= !skips_calm_nodes;
+        let mut all_dormant = cpu.is_load_distribution_current && !skips_calm_nodes;
         for (id, node) in cpu.nodes.active_mut() {
             if skips_calm_nodes && node.is_calm {
                 continue;
@@ -132,18 +120,18 @@ impl World {
                 continue;
             }
             node.catch_up_skipped_syncs(cpu.sync_schedule, &cpu.workload_profiles);
-            let (accounted_until, previous_saturation_seconds) =
-                (node.accounted_until, node.usage.current_saturation_seconds);
-            if accounted_until == now || !is_running {
+            let previous_saturation_seconds = node.usage.current_saturation_seconds;
+            if node.accounted_until == now || !is_running {
                 node.accounted_until = now;
                 all_dormant &= !node.needs_reallocation && node.consumers.is_empty();
                 continue;
             }
-            node.read_usage(now, (now, reader), cpu.sync_schedule, &cpu.workload_profiles);
+            node.read_usage(now, now, reader, cpu.sync_schedule, &cpu.workload_profiles);
             if previous_saturation_seconds < PEAK_WINDOW_SECONDS
                 && node.usage.current_saturation_seconds >= PEAK_WINDOW_SECONDS
             {
-                newly_saturated.push((id, node.usable_milli_cpu < node.instance_capacity.total_milli_cpu));
+                let is_out_of_credits = node.usable_milli_cpu < node.instance_capacity.total_milli_cpu;
+                newly_saturated.push((id, is_out_of_credits));
             }
             node.is_dormant = !self.model.objects.exact && node.is_steady();
             node.is_calm = node.has_calm_usage();
@@ -222,4 +210,18 @@ impl CpuHandler<'_> {
             runtime_milli_cpu.min(self.model.cluster.offering(state.offering).allocatable.milli_cpu as f64).max(1.0);
         state.queue_pod_start_work(now, work.scaled(1000.0 / milli_cpu))
     }
+}
+
+fn workload_profiles(model: &Model) -> Vec<CpuProfile> {
+    // A workload has a load if it starts with one, or if a step sets one.
+    let mut has_load = vec![false; model.workload_count()];
+    for (index, spec) in model.deployments.iter().enumerate() {
+        has_load[index] = spec.control.load_milli_cpu.is_some();
+    }
+    for step in &model.steps {
+        if let Change::ChangeLoad { deployment, .. } = step.change {
+            has_load[deployment] = true;
+        }
+    }
+    has_load.into_iter().enumerate().map(|(index, has_load)| CpuProfile::for_workload(model, index, has_load)).collect()
 }

@@ -23,6 +23,13 @@ use crate::ids::{NodeId, PodId};
 use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
+/// The reason why a pod is evicted.
+#[derive(Clone, Copy)]
+enum DiskEviction {
+    OverLimit,
+    NodeLow,
+}
+
 impl World {
     /// Starts tracking the root volumes of the initial nodes, if images or pods are known to take space.
     pub(crate) fn start_disk_tracking(&mut self, calendar: &mut Calendar) {
@@ -42,7 +49,9 @@ impl World {
     /// Tracks the ephemeral storage of a pod whose containers have started.
     #[inline]
     pub(crate) fn track_pod_disk(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
-        if let Some(node) = self.cluster.pods[pod.index()].node.filter(|_| self.kubelets.root_volumes.is_watched()) {
+        if let Some(node) = self.cluster.pods[pod.index()].node
+            && self.kubelets.root_volumes.is_watched()
+        {
             self.kubelets.root_volumes.on_pod_started(now, pod);
             self.on_disk_usage_raised(now, node, calendar);
         }
@@ -104,8 +113,7 @@ impl World {
         }
         let over_limit = self.kubelet_view().disk(now, node).map(|disk| disk.pods_over_limit()).unwrap_or_default();
         for &pod in &over_limit {
-            let reason = (EventKind::DiskLimit, "it exceeds its ephemeral storage limit");
-            self.evict_for_disk(now, node, pod, (None, reason), calendar);
+            self.evict_for_disk(now, node, pod, DiskEviction::OverLimit, calendar);
         }
         if !is_low || !over_limit.is_empty() {
             return;
@@ -113,10 +121,10 @@ impl World {
         let unused = self.kubelet_view().disk(now, node).map(|disk| disk.unused_images());
         delete_images(&mut self.cluster, &mut self.metrics.timeline, now, node, &unused.unwrap_or_default());
         let victim = self.kubelet_view().disk_eviction_victim(now, node);
-        if let Some(pod) = victim.filter(|_| self.is_disk_low(now, node, fault)) {
-            let cause = self.kubelets.root_volumes.monitor(node).story;
-            let reason = (EventKind::DiskEvicted, "the node is low on disk space");
-            self.evict_for_disk(now, node, pod, (cause, reason), calendar);
+        if let Some(pod) = victim
+            && self.is_disk_low(now, node, fault)
+        {
+            self.evict_for_disk(now, node, pod, DiskEviction::NodeLow, calendar);
         }
     }
 
@@ -161,9 +169,16 @@ impl World {
         now: SimTime,
         node: NodeId,
         pod: PodId,
-        (cause, (kind, reason)): (Cause, (EventKind, &str)),
+        eviction: DiskEviction,
         calendar: &mut Calendar,
     ) {
+        let (cause, kind, reason) = match eviction {
+            DiskEviction::OverLimit => (None, EventKind::DiskLimit, "it exceeds its ephemeral storage limit"),
+            DiskEviction::NodeLow => {
+                let pressure = self.kubelets.root_volumes.monitor(node).story;
+                (pressure, EventKind::DiskEvicted, "the node is low on disk space")
+            }
+        };
         let workload = self.cluster.pods[pod.index()].deployment;
         let text = || format!("kubelet evicts {} pod: {reason}", self.model.workload_name(workload.index()));
         let event = self.metrics.timeline.record(now, Weight::Step, cause, kind, workload, text);

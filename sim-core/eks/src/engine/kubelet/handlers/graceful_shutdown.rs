@@ -49,11 +49,11 @@ impl World {
         };
         let (critical, regular): (Vec<PodId>, Vec<PodId>) = pods.into_iter().partition(is_critical);
         let regular_grace = SimDuration::from_nanos(total_grace.as_nanos().saturating_sub(critical_grace.as_nanos()));
-        let stopped =
-            self.terminate_pods_for_shutdown(now, SimDuration::ZERO, (node, &regular), regular_grace, calendar);
-        let stopped = self.terminate_pods_for_shutdown(now, stopped, (node, &critical), critical_grace, calendar);
+        let regular_time =
+            self.terminate_pods_for_shutdown(now, SimDuration::ZERO, node, &regular, regular_grace, calendar);
+        let total_time = self.terminate_pods_for_shutdown(now, regular_time, node, &critical, critical_grace, calendar);
         let generation = self.cluster.nodes[node.index()].generation();
-        calendar.schedule(now + stopped + power_off_time, Event::Instance(node, generation, InstanceStep::Drained));
+        calendar.schedule(now + total_time + power_off_time, Event::Instance(node, generation, InstanceStep::Drained));
         true
     }
 
@@ -64,7 +64,8 @@ impl World {
         &mut self,
         now: SimTime,
         offset: SimDuration,
-        (node, pods): (NodeId, &[PodId]),
+        node: NodeId,
+        pods: &[PodId],
         grace: SimDuration,
         calendar: &mut Calendar,
     ) -> SimDuration {
@@ -109,8 +110,8 @@ fn time_until_port_closes(model: &Model, traffic: &TrafficSimulations, workload:
 fn can_shut_down_gracefully(model: &Model, clients: &Clients, cluster: &ClusterState, ec2: &Ec2, node: NodeId) -> bool {
     let state = &cluster.nodes[node.index()];
     let Some(group) = model.cluster.node_groups.get(state.group.index()) else { return false };
-    let kubelet = ec2.node_groups()[state.group.index()].kubelet;
+    let kubelet_version = ec2.node_groups()[state.group.index()].kubelet;
     let min_version = if group.ami == AmiFamily::AmazonLinux2023 { GRACEFUL_SHUTDOWN_MIN_VERSION } else { u32::MAX };
-    let is_enabled = model.parameters.node_group.graceful_shutdown.holds(kubelet, min_version);
+    let is_enabled = model.parameters.node_group.graceful_shutdown.holds(kubelet_version, min_version);
     is_enabled && state.is_running() && clients.is_kubelet_running(node) && !state.is_shutting_down()
 }

@@ -97,10 +97,10 @@ impl World {
     pub(crate) fn update_stale_api_servers(&mut self, now: SimTime, calendar: &mut Calendar) {
         let health = self.control_plane_health();
         let stale = self.api.server_ids().filter(|server| !health.is_receiving_etcd_commits(*server)).collect();
-        let before = std::mem::replace(&mut self.api.servers_with_stale_cache, stale);
-        for server in
-            before.into_iter().filter(|server| !self.api.servers_with_stale_cache.contains(server)).collect::<Vec<_>>()
-        {
+        let previously_stale = std::mem::replace(&mut self.api.servers_with_stale_cache, stale);
+        let recovered: Vec<_> =
+            previously_stale.into_iter().filter(|server| !self.api.servers_with_stale_cache.contains(server)).collect();
+        for server in recovered {
             self.kubelet_watches().resume(now, server, calendar);
         }
     }

@@ -21,7 +21,8 @@ use crate::engine::metrics::timeline::Message;
 use crate::engine::network::vpc::SiteId;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
-use crate::plan::{AwsService, Registry};
+use crate::model::Model;
+use crate::plan::{AwsService, Registry, ZoneId};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{SimDuration, SimTime, StreamId};
 
@@ -29,6 +30,13 @@ const INIT_CONTAINER_START_TIME_STREAM: StreamId = StreamId::new("pod/init-conta
 
 /// The AWS services that a pull from ECR needs.
 const ECR_PULL_SERVICES: [AwsService; 3] = [AwsService::EcrApi, AwsService::EcrDkr, AwsService::S3];
+
+// The keys by which the timeline groups failed pulls. Those of failed NAT gateways count down from `u64::MAX`.
+const UNREACHABLE_KEY: u64 = 0;
+const PULL_QPS_KEY: u64 = 1;
+const ECR_LIMIT_KEY: u64 = 2;
+const NODE_LIMIT_KEY: u64 = 3;
+const FIRST_NAT_LIMIT_KEY: u64 = 4;
 
 /// The reason why an image pull fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -201,7 +209,7 @@ impl World {
         if self.cluster.pods[pod.index()].generation() != generation {
             return;
         }
-        self.record_pull_error(now, pod, node, error);
+        self.cluster.pods[pod.index()].way.kept_by = self.record_pull_error(now, pod, node, error);
         let delay = self.image_puller().count_failure_and_draw_backoff(pod);
         calendar.schedule(now + delay, Event::Pod(pod, generation, PodStep::NeedsImage));
     }
@@ -286,65 +294,66 @@ impl World {
         calendar.schedule(from, Event::Pod(pod, generation, PodStep::NeedsImage));
     }
 
-    fn record_pull_error(&mut self, now: SimTime, pod: PodId, node: NodeId, error: PullError) {
-        let outage = self.faults.registry_outage().filter(|_| error == PullError::InternetUnreachable);
-        let cause = outage.map_or(self.cluster.pods[pod.index()].story, |outage| outage.cause);
-        let parameters = &self.model.parameters.image;
+    /// Records a failed pull in the timeline, and returns the event.
+    fn record_pull_error(&mut self, now: SimTime, pod: PodId, node: NodeId, error: PullError) -> Cause {
+        let mut cause = self.cluster.pods[pod.index()].story;
         let mut failed_nat_zone = None;
-        if error == PullError::InternetUnreachable && outage.is_none() {
-            failed_nat_zone =
-                self.network_view().failed_nat_zone_for_internet(self.node_network().origin_of(node).site);
-        }
-        let (subject, text) = match error {
+        let (dedup_key, reason) = match error {
             PullError::AwsServiceUnreachable(service) => {
-                self.cluster.pods[pod.index()].way.kept_by = self.record_unreachable_aws_service(now, node, service);
-                return;
+                return self.record_unreachable_aws_service(now, node, service);
             }
-            PullError::AwsCallFailed(event) => {
-                self.cluster.pods[pod.index()].way.kept_by = event;
-                return;
-            }
+            PullError::AwsCallFailed(event) => return event,
             PullError::NoSpace => {
                 let group = self.cluster.nodes[node.index()].group;
                 let text = || "pod is in ImagePullBackOff: no space is left on the node's root volume".to_owned();
-                self.cluster.pods[pod.index()].way.kept_by =
-                    self.metrics.timeline.record(now, Weight::Step, None, EventKind::DiskFull, group, text);
-                return;
+                return self.metrics.timeline.record(now, Weight::Step, None, EventKind::DiskFull, group, text);
             }
-            PullError::InternetUnreachable => match failed_nat_zone {
-                Some(zone) => (
-                    u64::MAX - zone.index() as u64,
-                    format!(
-                        "the public registry is unreachable without the NAT gateway in {}",
-                        self.model.zone_name(zone)
-                    ),
-                ),
-                None => (0, "the public registry is unreachable".to_owned()),
-            },
+            PullError::InternetUnreachable => {
+                if let Some(outage) = self.faults.registry_outage() {
+                    cause = outage.cause;
+                } else {
+                    let site = self.node_network().origin_of(node).site;
+                    failed_nat_zone = self.network_view().failed_nat_zone_for_internet(site);
+                }
+                describe_unreachable_registry(&self.model, failed_nat_zone)
+            }
             PullError::PullQpsExceeded => {
                 let qps = self.kubelets.image_stores.settings_of(node).qps;
-                (1, format!("the kubelet limits image pulls to {qps} per second (registryPullQPS)"))
+                (PULL_QPS_KEY, format!("the kubelet limits image pulls to {qps} per second (registryPullQPS)"))
             }
             PullError::TooManyRequests(Registry::Ecr) => {
-                (2, "ECR throttles the account's image pulls (429)".to_owned())
+                (ECR_LIMIT_KEY, "ECR throttles the account's image pulls (429)".to_owned())
             }
             PullError::TooManyRequests(_) => {
                 let nat = self.vpc.access_of(self.node_network().origin_of(node).site).nat;
-                let owner = nat.map_or("a node", |_| "the shared NAT gateway");
-                let (pulls, period) = (parameters.public_pulls, parameters.public_period);
-                let text = format!(
-                    "the public registry rate-limits the IP address of {owner} (429) after {pulls} pulls in {period}"
-                );
-                (3 + nat.map_or(0, |nat| 1 + u64::from(nat)), text)
+                describe_public_rate_limit(&self.model, nat)
             }
         };
         let message = || {
-            Message::from(format!("pod is in ImagePullBackOff: {text}"))
-                .with_reason(&text)
+            Message::from(format!("pod is in ImagePullBackOff: {reason}"))
+                .with_reason(&reason)
                 .with_failed_nat_zone(failed_nat_zone)
         };
-        let blocked_by =
-            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodNoImage, subject, message);
-        self.cluster.pods[pod.index()].way.kept_by = blocked_by;
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodNoImage, dedup_key, message)
     }
+}
+
+/// Returns the timeline key and the reason of a pull that cannot reach the public registry.
+fn describe_unreachable_registry(model: &Model, failed_nat_zone: Option<ZoneId>) -> (u64, String) {
+    let Some(zone) = failed_nat_zone else { return (UNREACHABLE_KEY, "the public registry is unreachable".to_owned()) };
+    let reason = format!("the public registry is unreachable without the NAT gateway in {}", model.zone_name(zone));
+    (u64::MAX - zone.index() as u64, reason)
+}
+
+/// Returns the timeline key and the reason of a pull that the public registry throttles.
+fn describe_public_rate_limit(model: &Model, nat: Option<u8>) -> (u64, String) {
+    let (dedup_key, owner) = match nat {
+        Some(nat) => (FIRST_NAT_LIMIT_KEY + u64::from(nat), "the shared NAT gateway"),
+        None => (NODE_LIMIT_KEY, "a node"),
+    };
+    let (pulls, period) = (model.parameters.image.public_pulls, model.parameters.image.public_period);
+    (
+        dedup_key,
+        format!("the public registry rate-limits the IP address of {owner} (429) after {pulls} pulls in {period}"),
+    )
 }

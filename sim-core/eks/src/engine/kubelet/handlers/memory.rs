@@ -72,7 +72,9 @@ impl World {
             members.iter().filter(|(_, pod)| has_running_containers(pod)).map(|(id, _)| *id).collect();
         let (per_second, max_bytes) = (mib_to_bytes(per_minute_mib) / 60, up_to_mib.map_or(u64::MAX, mib_to_bytes));
         self.kubelets.pod_memory.start_leak(workload, Leak { per_second, most: max_bytes, revision, story: cause });
-        running.iter().for_each(|pod| self.kubelets.set_memory_usage(&self.model, self.key, &self.cluster, now, *pod));
+        for &pod in &running {
+            self.kubelets.set_memory_usage(&self.model, self.key, &self.cluster, now, pod);
+        }
         let nodes = running.iter().filter_map(|pod| self.cluster.pods[pod.index()].node);
         for node in nodes.collect::<BTreeSet<NodeId>>() {
             self.schedule_memory_event(now, node, calendar);
@@ -140,16 +142,17 @@ impl World {
     /// Schedules a node's next possible OOM kill or eviction check, if there is one.
     fn schedule_memory_event(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let view = self.kubelet_view();
-        let (consumers, [allocatable, total]) = (view.memory_consumers(node), view.eviction_and_oom_thresholds(node));
+        let consumers = view.memory_consumers(node);
+        let thresholds = view.memory_thresholds(node);
         let usage = used(&consumers, now);
         let oom_kill_at = match view.oom_victim(now, node) {
             Some(_) => Some(now),
-            None if usage < total => reach(&consumers, now, total),
+            None if usage < thresholds.oom_kill => reach(&consumers, now, thresholds.oom_kill),
             None => None,
         };
-        let pressure_at = match usage > allocatable {
+        let pressure_at = match usage > thresholds.eviction {
             true => Some(SimTime::from_nanos(now.as_nanos() + 1)),
-            false => reach(&consumers, now, allocatable.saturating_add(1)),
+            false => reach(&consumers, now, thresholds.eviction.saturating_add(1)),
         };
         let monitor = *self.kubelets.memory_monitor(&self.cluster, node);
         let pressure_ends_at = monitor.last_short.map(|last| last + self.model.parameters.eviction.transition);
@@ -213,22 +216,20 @@ impl World {
     /// Updates the MemoryPressure condition, and evicts one pod if memory is low.
     fn check_memory_pressure(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let view = self.kubelet_view();
-        let (consumers, [allocatable, _]) = (view.memory_consumers(node), view.eviction_and_oom_thresholds(node));
-        let has_pressure = used(&consumers, now) > allocatable;
-        let victim = has_pressure.then(|| to_evict(&view.evictable_pods(node), now)).flatten();
+        let consumers = view.memory_consumers(node);
+        let is_low = used(&consumers, now) > view.memory_thresholds(node).eviction;
+        let victim = if is_low { to_evict(&view.evictable_pods(node), now) } else { None };
         let transition = self.model.parameters.eviction.transition;
-        if let Some(has_pressure) =
-            self.kubelets.memory_monitor(&self.cluster, node).update_condition(now, has_pressure, transition)
-        {
-            let (zone, monitor) = (self.cluster.zone_of(node), *self.kubelets.memory_monitor(&self.cluster, node));
+        let monitor = self.kubelets.memory_monitor(&self.cluster, node);
+        if let Some(has_pressure) = monitor.update_condition(now, is_low, transition) {
+            let (zone, last_change) = (self.cluster.zone_of(node), monitor.story);
             // The timeline blames the pod whose usage is furthest above its request. The kubelet may evict a different
             // pod, because it also considers priority.
-            let most_over_request = to_kill(&consumers, now, has_pressure);
-            let cause = most_over_request
-                .map_or(monitor.story, |most_over_request| {
-                    self.kubelets.find_memory_shortage_cause(&self.cluster, &self.faults, node, most_over_request)
-                })
-                .max(self.faults.memory_stress_cause(node));
+            let pod_cause = match to_kill(&consumers, now, has_pressure) {
+                Some(pod) => self.kubelets.find_memory_shortage_cause(&self.cluster, &self.faults, node, pod),
+                None => last_change,
+            };
+            let cause = pod_cause.max(self.faults.memory_stress_cause(node));
             let (kind, description) = match has_pressure {
                 true => (EventKind::MemoryPressure, "reports MemoryPressure"),
                 false => (EventKind::MemoryRelief, "no longer reports MemoryPressure"),
@@ -269,7 +270,8 @@ impl World {
         self.cluster.record_stateful_pod_loss(now, pod, cause);
         self.update_pod(now, pod, Pod::stop_containers);
         let state = &mut self.cluster.pods[pod.index()];
-        (state.story, state.has_failed) = (cause, true);
+        state.story = cause;
+        state.has_failed = true;
         let (generation, entity) = (state.generation(), state.entity());
         let stopped = now + self.model.parameters.eviction.grace;
         calendar.schedule(stopped, Event::Pod(pod, generation, PodStep::Stopped));

@@ -39,6 +39,7 @@ impl World {
             PodStep::Started => self.on_pod_changed(now, pod, PodChange::Started, None, calendar),
             PodStep::FinishSeen => self.delete_finished_trace_pod(now, pod, calendar),
             PodStep::Ungated => self.on_scheduling_gate_removed(now, pod, calendar),
+            // Each guard returns true if it has restarted the pod or postponed its readiness.
             PodStep::Ready if self.restart_if_crash_looping(now, pod, calendar) => {}
             PodStep::Ready if self.postpone_cpu_starved_start(now, pod, calendar) => {}
             PodStep::Ready if self.restart_if_probe_fails(now, pod, calendar) => {}
@@ -71,7 +72,8 @@ impl World {
         let Some(node) = state.node else { return };
         let host = &self.cluster.nodes[node.index()];
         let has_network = host.has_network() || host.is_running() && self.cluster.uses_host_network(state);
-        if state.reports || !has_network || !self.is_kubelet_watching(node) {
+        let has_report_in_flight = state.reports;
+        if has_report_in_flight || !has_network || !self.is_kubelet_watching(node) {
             return;
         }
         match (state.object(), state.containers()) {
@@ -125,6 +127,7 @@ impl World {
         }
     }
 
+    /// Mounts a pod's volume, assigns its IP address and creates its sandbox. Returns early if a step has to wait.
     fn start_pod(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         if self.wait_for_volume_mount(now, pod, node, calendar) {
             return;

@@ -23,7 +23,7 @@ impl World {
         let image = (self.kubelets.images.own(state.deployment), state.revision);
         let has_image = self.cluster.nodes[node.index()].has_image(image);
         let unreachable_ec2 = self.network_view().first_unreachable_service(site, &[AwsService::Ec2]);
-        unreachable_ec2.or_else(|| (!has_image).then(|| self.unreachable_ecr_service(site)).flatten())
+        unreachable_ec2.or_else(|| if has_image { None } else { self.unreachable_ecr_service(site) })
     }
 
     /// Schedules another sync of a pod that cannot reach `service`, with exponential backoff.
@@ -45,19 +45,19 @@ impl World {
     pub(super) fn record_unreachable_aws_service(&mut self, now: SimTime, node: NodeId, service: AwsService) -> Cause {
         let site = self.node_network().origin_of(node).site;
         let explanation = self.network_view().service_unreachable_reason(site, service);
-        let (nodes, name) = (self.vpc.site(site).name.clone(), service.name());
-        let nat_gateway = self.network_view().failed_nat_zone_for_service(site, service);
-        let subject = u64::from(site.0) << 8 | service as u64;
+        let (site_name, name) = (self.vpc.site(site).name.clone(), service.name());
+        let failed_nat_zone = self.network_view().failed_nat_zone_for_service(site, service);
+        let dedup_key = u64::from(site.0) << 8 | service as u64;
         self.metrics.timeline.record(
             now,
             Weight::Step,
             self.network.vpc_change_cause,
             EventKind::PodNoService,
-            subject,
+            dedup_key,
             || {
                 let reason = format!("AWS {name} is unreachable: {explanation}");
-                let text = format!("pod is stuck in ContainerCreating on {nodes}: {reason}");
-                Message::from(text).with_reason(reason).with_failed_nat_zone(nat_gateway)
+                let text = format!("pod is stuck in ContainerCreating on {site_name}: {reason}");
+                Message::from(text).with_reason(reason).with_failed_nat_zone(failed_nat_zone)
             },
         )
     }

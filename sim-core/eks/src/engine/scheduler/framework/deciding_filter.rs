@@ -18,8 +18,10 @@ impl Placement {
     pub(crate) fn deciding_filter(&self, pod: PodKey, volume_zone: Option<ZoneId>) -> (DecidingFilter, bool) {
         let filters = Filters::new(self, self.template(pod), volume_zone);
         let unlimited_extras = vec![i64::MAX; self.classes.extra_resources.len()];
-        let mut lacking: BTreeMap<DecidingFilter, u32> = BTreeMap::new();
-        let (mut constraint, mut constraint_despite_capacity, mut has_schedulable_node) = (None, None, false);
+        let mut nodes_lacking: BTreeMap<DecidingFilter, u32> = BTreeMap::new();
+        // The first topology filter that rejects any node, and the first that rejects a node with enough resources.
+        let (mut constraint, mut constraint_despite_capacity) = (None, None);
+        let mut has_schedulable_node = false;
         for index in (0..self.nodes.len()).filter(|index| self.nodes[*index].has_node_object) {
             let node = self.candidate_node(index);
             has_schedulable_node |= self.is_schedulable(NodeId(index as u32));
@@ -28,9 +30,9 @@ impl Placement {
                 Ok(()) => {
                     let requests = filters.template.requests;
                     let first_insufficient = (0..requests.len()).find(|kind| requests[*kind] > node.free[*kind].max(0));
-                    *lacking
-                        .entry(first_insufficient.map_or(DecidingFilter::OtherResource, |kind| RESOURCE_FILTERS[kind]))
-                        .or_default() += 1;
+                    let resource =
+                        first_insufficient.map_or(DecidingFilter::OtherResource, |kind| RESOURCE_FILTERS[kind]);
+                    *nodes_lacking.entry(resource).or_default() += 1;
                 }
                 Err(Some(filter)) => {
                     constraint = constraint.or(Some(filter));
@@ -40,7 +42,7 @@ impl Placement {
                 Err(None) => {}
             }
         }
-        match lacking.into_iter().max_by_key(|(_, nodes)| *nodes) {
+        match nodes_lacking.into_iter().max_by_key(|(_, nodes)| *nodes) {
             Some((resource, _)) => (constraint_despite_capacity.unwrap_or(resource), false),
             None => match (constraint, volume_zone, has_schedulable_node) {
                 (Some(constraint), ..) => (constraint, true),

@@ -3,7 +3,7 @@
 use super::filters::{CandidateNode, Filters, Rejection};
 use super::pod_templates::{CompiledTemplate, TopologyKey};
 use super::{Placement, PodKey, SystemTaints, resource_amounts};
-use crate::engine::scheduler::preemption::{ResourceAmounts, covers};
+use crate::engine::scheduler::preemption::{CPU, GPUS, MEMORY, ResourceAmounts, covers};
 use crate::ids::{NodeId, OfferingId, WorkloadId};
 use crate::plan::{Cluster, Offering, ZoneId};
 
@@ -91,10 +91,12 @@ impl Placement {
     /// Returns the sum of `requests` and the requests of `pod`.
     pub(crate) fn requests_plus_pod(&self, requests: &TotalRequests, pod: PodKey) -> TotalRequests {
         let (template, mut sum) = (&self.templates[pod.workload.index()], requests.clone());
-        sum.basic.iter_mut().zip(template.requests).for_each(|(sum, request)| *sum += request);
+        for (total, request) in sum.basic.iter_mut().zip(template.requests) {
+            *total += request;
+        }
         for &(extra, amount) in &template.extra_requests {
             match sum.extras.iter_mut().find(|(known, _)| *known == extra) {
-                Some((_, sum)) => *sum = sum.saturating_add(amount),
+                Some((_, total)) => *total = total.saturating_add(amount),
                 None => sum.extras.push((extra, amount)),
             }
         }
@@ -124,7 +126,9 @@ impl Placement {
 
     fn empty_node(&self, class: u32, zone: ZoneId, mut free: ResourceAmounts) -> EmptyNode {
         for set in self.daemon_sets_on(class) {
-            free.iter_mut().zip(set.requests).for_each(|(free, request)| *free -= request);
+            for (amount, request) in free.iter_mut().zip(set.requests) {
+                *amount -= request;
+            }
         }
         EmptyNode {
             represented_nodes: 1,
@@ -179,9 +183,9 @@ impl Placement {
         let obstacle = |node: &EmptyNode| match filters.check(&node.as_candidate()) {
             Err(Rejection::UntoleratedTaint) => Obstacle::Taints,
             Err(Rejection::NodeAffinity) => Obstacle::Labels,
-            _ if lacks(node, 2) => Obstacle::Gpus,
-            _ if lacks(node, 1) => Obstacle::Memory,
-            _ if lacks(node, 0) => Obstacle::Cpu,
+            _ if lacks(node, GPUS) => Obstacle::Gpus,
+            _ if lacks(node, MEMORY) => Obstacle::Memory,
+            _ if lacks(node, CPU) => Obstacle::Cpu,
             _ => Obstacle::Other,
         };
         let counted = nodes.clone().flat_map(|node| std::iter::repeat_n(node.as_candidate(), node.represented_nodes));
@@ -189,12 +193,11 @@ impl Placement {
     }
 
     fn template_without_topology_rules(&self, workload: WorkloadId) -> CompiledTemplate {
-        let CompiledTemplate { requests, extra_requests: extras, constraints_index: profile, .. } =
-            &self.templates[workload.index()];
+        let template = &self.templates[workload.index()];
         CompiledTemplate {
-            requests: *requests,
-            extra_requests: extras.clone(),
-            constraints_index: *profile,
+            requests: template.requests,
+            extra_requests: template.extra_requests.clone(),
+            constraints_index: template.constraints_index,
             ..CompiledTemplate::default()
         }
     }

@@ -86,12 +86,10 @@ pub(super) struct CandidateNode<'a> {
 
 /// The number of matching pods in each domain of a topology key.
 pub(super) enum DomainCounts<'a> {
+    /// The counts by node, for the hostname key.
     Hosts(&'a SelectorCounts),
     /// The counts by label value. An entry of `pods` is `None` for a domain without an eligible node.
-    Labels {
-        domain_of_class: &'a [u32],
-        pods: Vec<Option<i32>>,
-    },
+    Labels { domain_of_class: &'a [u32], pods: Vec<Option<i32>> },
 }
 
 impl DomainCounts<'_> {
@@ -99,7 +97,7 @@ impl DomainCounts<'_> {
     #[inline]
     pub(super) fn in_domain_of(&self, node: Option<usize>, class: usize) -> Option<i32> {
         match self {
-            DomainCounts::Hosts(group) => Some(node.map_or(0, |node| group.on_node(node))),
+            DomainCounts::Hosts(matching) => Some(node.map_or(0, |node| matching.on_node(node))),
             DomainCounts::Labels { domain_of_class, pods } => {
                 pods.get(domain_of_class[class] as usize).map(|pods| pods.unwrap_or(0))
             }
@@ -286,8 +284,11 @@ impl<'a> Filters<'a> {
     pub(super) fn summarize_rejections<'n>(&self, nodes: impl Iterator<Item = CandidateNode<'n>>) -> String {
         let (mut counts, mut total) = (BTreeMap::<String, u32>::new(), 0);
         for node in nodes {
-            let messages = self.check(&node).err().map(|rejection| self.rejection_messages(&node, rejection));
-            messages.into_iter().flatten().for_each(|message| *counts.entry(message).or_default() += 1);
+            if let Err(rejection) = self.check(&node) {
+                for message in self.rejection_messages(&node, rejection) {
+                    *counts.entry(message).or_default() += 1;
+                }
+            }
             total += 1;
         }
         let mut reasons: Vec<String> =
@@ -383,14 +384,14 @@ impl Placement {
     }
 
     fn term_counts_in_classes(&self, term: &TopologyTerm, is_eligible: impl Fn(usize) -> bool) -> DomainCounts<'_> {
-        let group = &self.selector_counts[term.selector];
+        let matching = &self.selector_counts[term.selector];
         let used_classes = self
             .used_classes
             .list
             .iter()
             .enumerate()
             .filter(|(_, used_class)| used_class.node_count > 0 && is_eligible(used_class.class));
-        self.sum_by_domain(term, used_classes.map(|(at, used_class)| (used_class.class, group.in_used_class(at))))
+        self.sum_by_domain(term, used_classes.map(|(at, used_class)| (used_class.class, matching.in_used_class(at))))
     }
 
     /// Sums pod counts for each domain of a term's topology key. `counts` yields pairs of a node class and a pod count.
@@ -421,18 +422,18 @@ impl Placement {
                 self.is_class_eligible_for_spread(template, spread, constraints, class)
             });
         }
-        let group = &self.selector_counts[spread.term.selector];
+        let matching = &self.selector_counts[spread.term.selector];
         let nodes = self.nodes_eligible_for_spread(template, spread, constraints);
-        self.sum_by_domain(&spread.term, nodes.map(|node| (self.nodes[node].class as usize, group.on_node(node))))
+        self.sum_by_domain(&spread.term, nodes.map(|node| (self.nodes[node].class as usize, matching.on_node(node))))
     }
 
     fn spread_state<'a>(&'a self, template: &CompiledTemplate, constraint: &'a SpreadConstraint) -> SpreadState<'a> {
         let counts = self.spread_counts(template, constraint, &template.hard_spread);
         let min = match &counts {
             DomainCounts::Labels { pods, .. } => global_minimum(pods.iter().flatten().copied(), constraint),
-            DomainCounts::Hosts(group) => {
+            DomainCounts::Hosts(matching) => {
                 let nodes = self.nodes_eligible_for_spread(template, constraint, &template.hard_spread);
-                global_minimum(nodes.map(|node| group.on_node(node)), constraint)
+                global_minimum(nodes.map(|node| matching.on_node(node)), constraint)
             }
         };
         SpreadState { constraint, counts, global_minimum: min }
@@ -488,7 +489,8 @@ pub(super) fn global_minimum(counts: impl Iterator<Item = i32>, constraint: &Spr
         if pods <= 0 {
             return 0;
         }
-        (min, domains) = (min.min(pods), domains + 1);
+        min = min.min(pods);
+        domains += 1;
     }
     if domains < constraint.min_domains.max(1) { 0 } else { min }
 }

@@ -44,7 +44,9 @@ impl FirstFitCursor {
 impl NodeList {
     pub(crate) fn new(placement: &Placement, nodes: impl IntoIterator<Item = NodeId>) -> Self {
         let mut list = NodeList::default();
-        nodes.into_iter().for_each(|node| list.push(placement, node));
+        for node in nodes {
+            list.push(placement, node);
+        }
         list
     }
 
@@ -69,9 +71,11 @@ impl NodeList {
         let mut first: Option<(u32, NodeId)> = None;
         let classes = self.nodes_by_class.iter().zip(&mut cursor.rejected_per_class);
         for ((_, nodes), rejected) in classes.filter(|((class, _), _)| allows_class(*class as usize)) {
-            while let Some(&entry) = nodes.get(*rejected).filter(|entry| first.is_none_or(|first| **entry < first)) {
-                match check(entry.1) {
-                    Ok(()) => first = Some(entry),
+            while let Some(&(position, node)) = nodes.get(*rejected)
+                && first.is_none_or(|(first_position, _)| position < first_position)
+            {
+                match check(node) {
+                    Ok(()) => first = Some((position, node)),
                     Err(RejectionScope::ThisNode) => *rejected += 1,
                     Err(RejectionScope::NodesWithSameLabels) => break,
                 }
@@ -101,14 +105,13 @@ impl Placement {
         };
         let matches = &self.classes.constraint_results[filters.template.constraints_index].by_class[..];
         let allows_class = |class: usize| matches[class].matches_affinity && matches[class].tolerates_taints;
-        nodes.find(cursor, allows_class, check).or_else(|| {
-            // The pods placed so far may have raised the global minimum of a hostname spread constraint. A node that
-            // was rejected earlier may then fit, so search again from the start.
-            let may_fit_earlier_node = cursor.has_found_node && filters.template.spreads_over_hosts();
-            may_fit_earlier_node.then(|| {
-                cursor.restart();
-                nodes.find(cursor, allows_class, check)
-            })?
-        })
+        let found = nodes.find(cursor, allows_class, check);
+        // The pods placed so far may have raised the global minimum of a hostname spread constraint. A node that was
+        // rejected earlier may then fit, so search again from the start.
+        if found.is_none() && cursor.has_found_node && filters.template.spreads_over_hosts() {
+            cursor.restart();
+            return nodes.find(cursor, allows_class, check);
+        }
+        found
     }
 }

@@ -202,39 +202,28 @@ impl NodeClasses {
         let builder = NodeClassSpecBuilder { model, label_keys: keys.collect(), extras };
         let zones = model.cluster.zones.len();
         let (mut classes, first_classes) = builder.build_for_new_nodes();
-        let mut known = BTreeMap::new();
-        let mut class_of = |node| {
-            let (_, offering, zone) = model.locate_observed_node(node)?;
-            let class = builder.build(offering, zone, Some(node));
-            let taints: Vec<String> = class.taints.iter().map(Taint::to_string).collect();
-            let identity = (zone, class.labels.clone(), taints, class.extra_capacity.clone());
-            Some(*known.entry(identity).or_insert_with(|| {
-                classes.push(class);
-                classes.len() as u32 - 1
-            }))
-        };
-        let observed = model.objects.nodes.iter().map(&mut class_of).collect();
+        let observed_node_classes = builder.add_observed_nodes(&mut classes);
         let template_class = |group| {
             classes.push(builder.build_from_group_tags(group)?);
             Some(classes.len() as u32 - 1)
         };
-        let tag_templates = (0..model.cluster.node_groups.len()).map(template_class).collect();
+        let tag_template_classes = (0..model.cluster.node_groups.len()).map(template_class).collect();
         let (topologies, values): (Vec<_>, Vec<_>) =
             topology_keys.iter().map(|key| topology_domains(key, &classes, zones)).unzip();
-        let profile = |constraints: &NodeConstraints| {
+        let results_of = |constraints: &NodeConstraints| {
             let domains =
                 topology_keys.iter().zip(&values).map(|(key, values)| constraints.allowed_domains(key, values));
-            profile(constraints, &classes, domains.collect())
+            evaluate_on_classes(constraints, &classes, domains.collect())
         };
         NodeClasses {
             count: classes.len(),
             zone_count: zones,
             first_classes,
-            constraint_results: constraints.iter().map(profile).collect(),
+            constraint_results: constraints.iter().map(results_of).collect(),
             topology_domains: topologies,
             extra_capacity: classes.iter().flat_map(|class| class.extra_capacity.iter().copied()).collect(),
-            observed_node_classes: observed,
-            tag_template_classes: tag_templates,
+            observed_node_classes,
+            tag_template_classes,
             extra_resources: extras.clone(),
         }
     }
@@ -285,6 +274,23 @@ impl<'a> NodeClassSpecBuilder<'a> {
         (classes, first_classes)
     }
 
+    /// Adds the classes of the nodes from the cluster dump to `classes`, and returns the class of each node.
+    fn add_observed_nodes(&self, classes: &mut Vec<NodeClassSpec<'a>>) -> Vec<Option<u32>> {
+        let model = self.model;
+        let mut known = BTreeMap::new();
+        let class_of = |node| {
+            let (_, offering, zone) = model.locate_observed_node(node)?;
+            let class = self.build(offering, zone, Some(node));
+            let taints: Vec<String> = class.taints.iter().map(Taint::to_string).collect();
+            let identity = (zone, class.labels.clone(), taints, class.extra_capacity.clone());
+            Some(*known.entry(identity).or_insert_with(|| {
+                classes.push(class);
+                classes.len() as u32 - 1
+            }))
+        };
+        model.objects.nodes.iter().map(class_of).collect()
+    }
+
     fn build(&self, offering: OfferingId, zone: ZoneId, observed: Option<&'a objects::Node>) -> NodeClassSpec<'a> {
         let cluster = &self.model.cluster;
         let group = cluster.locate_offering(offering).map(|(group, _)| &cluster.node_groups[group]);
@@ -303,7 +309,7 @@ impl<'a> NodeClassSpecBuilder<'a> {
             ExtraResource::Resource(name) => {
                 let observed_amount = observed.and_then(|node| node.other_allocatable.get(name).copied());
                 let amount = observed_amount.or_else(|| self.model.new_node_allocatable(offering, name));
-                amount.map_or(UNLIMITED, |amount| i64::try_from(amount).unwrap_or(UNLIMITED).min(UNLIMITED))
+                amount.map_or(UNLIMITED, capped_capacity)
             }
         };
         NodeClassSpec {
@@ -330,16 +336,14 @@ impl<'a> NodeClassSpecBuilder<'a> {
             }
         };
         let capacity = |(extra, amount): (&ExtraResource, &i64)| match extra {
-            ExtraResource::Resource(name) => template
-                .resources
-                .get(name)
-                .map_or(0, |tagged| i64::try_from(*tagged).unwrap_or(UNLIMITED).min(UNLIMITED)),
+            ExtraResource::Resource(name) => template.resources.get(name).map_or(0, |tagged| capped_capacity(*tagged)),
             _ => *amount,
         };
+        let real_taints = if template.is_managed { &real.taints[..] } else { &[] };
         Some(NodeClassSpec {
             zone: real.zone,
             labels: self.label_keys.iter().filter_map(|key| Some((*key, label(key)?))).collect(),
-            taints: template.taints.iter().chain(real.taints.iter().filter(|_| template.is_managed)).cloned().collect(),
+            taints: template.taints.iter().chain(real_taints).cloned().collect(),
             extra_capacity: self.extras.iter().zip(&real.extra_capacity).map(capacity).collect(),
             is_fargate: false,
         })
@@ -355,7 +359,7 @@ impl<'a> NodeClassSpecBuilder<'a> {
     }
 }
 
-fn profile(
+fn evaluate_on_classes(
     constraints: &NodeConstraints,
     classes: &[NodeClassSpec<'_>],
     domains: Vec<AllowedDomains>,
@@ -372,6 +376,10 @@ fn profile(
     }
 }
 
+fn capped_capacity(amount: u64) -> i64 {
+    i64::try_from(amount).unwrap_or(UNLIMITED).min(UNLIMITED)
+}
+
 /// Returns the domains of a topology key, and the label value of each domain.
 fn topology_domains<'a>(key: &str, classes: &'a [NodeClassSpec<'_>], zones: usize) -> (TopologyDomains, Vec<&'a str>) {
     let mut values: BTreeMap<&str, u32> = BTreeMap::new();
@@ -385,7 +393,9 @@ fn topology_domains<'a>(key: &str, classes: &'a [NodeClassSpec<'_>], zones: usiz
     }
     let is_zone_label = key.ends_with("/zone") || key.ends_with("/zone-id");
     let mut by_domain = vec![""; values.len()];
-    values.into_iter().for_each(|(value, domain)| by_domain[domain as usize] = value);
+    for (value, domain) in values {
+        by_domain[domain as usize] = value;
+    }
     (TopologyDomains { by_class, count: by_domain.len(), by_zone: is_zone_label.then_some(by_zone) }, by_domain)
 }
 

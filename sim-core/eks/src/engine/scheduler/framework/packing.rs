@@ -104,8 +104,8 @@ impl<'m> Packing<'m> {
         self.placement.has_affinity_to_other_workloads(WorkloadId(workload as u32))
     }
 
-    /// Removes the required pod affinity of a workload, and returns whether it had any. [`Self::revert`] does not restore
-    /// the affinity.
+    /// Removes the required pod affinity of a workload, and returns whether it had any. [`Self::revert`] does not
+    /// restore the affinity.
     pub fn drop_pod_affinity(&mut self, workload: usize) -> bool {
         !std::mem::take(&mut self.placement.templates[workload].affinity).is_empty()
     }

@@ -5,7 +5,7 @@ use super::node_classes::{ExtraResource, NodeConstraints, NodeQuery};
 use super::relaxation::{KarpenterConstraints, TopologyRule};
 use super::selector_counts::SelectorCounts;
 use super::taints::{SystemTaints, daemon_set_tolerations};
-use crate::engine::scheduler::preemption::ResourceAmounts;
+use crate::engine::scheduler::preemption::{CPU, MEMORY, ResourceAmounts};
 use crate::model::Model;
 use crate::objects::{HOSTNAME_LABEL, LabelIndex, PodSelector, TopologySpread, ZONE_LABEL};
 use crate::plan::{NodeRequirement, Operator, WorkloadKind};
@@ -100,12 +100,12 @@ impl CompiledTemplate {
 
     /// Returns whether the template requests neither CPU nor memory.
     pub(super) fn is_best_effort(&self) -> bool {
-        self.requests[0] == 0 && self.requests[1] == 0
+        self.requests[CPU] == 0 && self.requests[MEMORY] == 0
     }
 
     /// Returns a copy of this template for a new revision. Each selector that matches only one revision gets a new,
     /// empty [`SelectorCounts`].
-    pub(super) fn next_revision(&self, groups: &mut Vec<SelectorCounts>) -> CompiledTemplate {
+    pub(super) fn next_revision(&self, selector_counts: &mut Vec<SelectorCounts>) -> CompiledTemplate {
         let mut next = self.clone();
         let KarpenterConstraints { required_rules: required, preferred_rules: preferred, default_soft_spread, .. } =
             &mut next.karpenter_constraints;
@@ -116,11 +116,11 @@ impl CompiledTemplate {
             .chain(next.affinity.iter_mut().chain(&mut next.anti_affinity).chain(&mut next.existing_anti_affinity))
             .chain(next.weighted_affinity_terms.iter_mut().map(|(term, _)| term));
         let mut replaced = BTreeMap::new();
-        for group in terms.map(|term| &mut term.selector).chain(&mut next.matching_selectors) {
-            if groups[*group].is_per_revision {
-                *group = *replaced.entry(*group).or_insert_with_key(|old: &usize| {
-                    groups.push(SelectorCounts::new(groups[*old].includes_terminating, true));
-                    groups.len() - 1
+        for selector in terms.map(|term| &mut term.selector).chain(&mut next.matching_selectors) {
+            if selector_counts[*selector].is_per_revision {
+                *selector = *replaced.entry(*selector).or_insert_with_key(|old: &usize| {
+                    selector_counts.push(SelectorCounts::new(selector_counts[*old].includes_terminating, true));
+                    selector_counts.len() - 1
                 });
             }
         }
@@ -246,7 +246,7 @@ impl<'a> TemplateCompiler<'a> {
         let compiled = &mut self.templates[workload.index()];
         compiled.extra_requests = extras.map(|(extra, amount)| (intern(&mut self.extras, extra), amount)).collect();
         compiled.requests = requests;
-        compiled.requests_for_score = [for_score(0), for_score(1)];
+        compiled.requests_for_score = [for_score(CPU), for_score(MEMORY)];
     }
 
     fn add_node_constraints(&mut self, workload: &WorkloadSpec<'a>) {
@@ -276,7 +276,8 @@ impl<'a> TemplateCompiler<'a> {
         }
         let plan = self.spec.plan();
         let Some(deployment) = plan.deployments.get(index) else { return };
-        // `buildDefaultConstraints` uses the selector of the pod's ReplicaSet or StatefulSet. Jobs and bare pods have none.
+        // `buildDefaultConstraints` uses the selector of the pod's ReplicaSet or StatefulSet. Jobs and bare pods have
+        // none.
         let has_constraints =
             !self.templates[index].hard_spread.is_empty() || !self.templates[index].soft_spread.is_empty();
         if has_constraints || deployment.control.job.is_some() || plan.is_bare(index) {
@@ -284,13 +285,7 @@ impl<'a> TemplateCompiler<'a> {
         }
         self.templates[index].has_default_spread = true;
         for (key, max_skew) in DEFAULT_SPREAD {
-            let per_revision = deployment.control.kind == WorkloadKind::Deployment;
-            let spread = self.compile_spread(
-                index,
-                SelectedWorkloads { is_per_revision: per_revision, ..SelectedWorkloads::of(index) },
-                key,
-                max_skew,
-            );
+            let spread = self.compile_spread(index, self.select_siblings(index), key, max_skew);
             self.templates[index].soft_spread.push(spread);
         }
     }
@@ -312,7 +307,10 @@ impl<'a> TemplateCompiler<'a> {
             ..self.compile_spread(workload, members, constraint.topology_key(), constraint.max_skew())
         };
         let compiled = &mut self.templates[workload];
-        if constraint.is_required() { &mut compiled.hard_spread } else { &mut compiled.soft_spread }.push(spread);
+        match constraint.is_required() {
+            true => compiled.hard_spread.push(spread),
+            false => compiled.soft_spread.push(spread),
+        }
     }
 
     /// Returns a spread constraint with the default policies.
@@ -332,10 +330,8 @@ impl<'a> TemplateCompiler<'a> {
     fn add_affinity(&mut self, spec: &WorkloadSpec<'a>) {
         let (workload, mut terms) = (spec.index(), Vec::new());
         for term in spec.pod_affinity_terms() {
-            let (members, effect) = (
-                self.select_workloads(workload, term.pod_matcher()),
-                AffinityEffect::of(term.is_anti(), term.weight()),
-            );
+            let members = self.select_workloads(workload, term.pod_matcher());
+            let effect = AffinityEffect::of(term.is_anti(), term.weight());
             // A required term that names a workload is evaluated on its own. The required terms that have selectors are
             // evaluated together, as described below.
             let is_joint = effect == AffinityEffect::Requires && term.target_workload().is_none();
@@ -348,7 +344,10 @@ impl<'a> TemplateCompiler<'a> {
             SelectedWorkloads { is_per_revision: common.is_per_revision || members.is_per_revision, ..common }
         });
         for (members, topology, effect, is_joint) in terms {
-            let counted = common.as_ref().filter(|_| is_joint).unwrap_or(&members);
+            let counted = match &common {
+                Some(common) if is_joint => common,
+                _ => &members,
+            };
             let term = self.compile_term(workload, counted.clone(), topology, true);
             let compiled = &mut self.templates[workload];
             match effect {
@@ -364,31 +363,39 @@ impl<'a> TemplateCompiler<'a> {
     /// `respects_preferences` is true.
     fn add_karpenter_constraints(&mut self, spec: &WorkloadSpec<'a>, respects_preferences: bool) {
         let workload = spec.index();
-        let mut preferences =
+        let mut karpenter =
             KarpenterConstraints { respects_soft_spread: respects_preferences, ..KarpenterConstraints::default() };
         let mut terms: Vec<_> =
             spec.pod_affinity_terms().filter(|term| respects_preferences || term.weight().is_none()).collect();
         terms.compact_sort_by_key(|term| (term.is_anti(), Reverse(term.weight())));
         for term in terms {
-            let (members, topology) =
-                (self.select_workloads(workload, term.pod_matcher()), self.intern_topology_key(term.topology_key()));
+            let members = self.select_workloads(workload, term.pod_matcher());
+            let topology = self.intern_topology_key(term.topology_key());
             let counted = self.compile_term(workload, members, topology, false);
             let rule =
                 if term.is_anti() { TopologyRule::AntiAffinity(counted) } else { TopologyRule::Affinity(counted) };
-            if term.weight().is_some() { &mut preferences.preferred_rules } else { &mut preferences.required_rules }
-                .push(rule);
+            match term.weight() {
+                Some(_) => karpenter.preferred_rules.push(rule),
+                None => karpenter.required_rules.push(rule),
+            }
         }
+        self.templates[workload].karpenter_constraints = karpenter;
+        self.add_karpenter_node_terms(workload, respects_preferences);
+    }
 
+    /// Compiles the node affinity that Karpenter tries at each step of its relaxation.
+    fn add_karpenter_node_terms(&mut self, workload: usize, respects_preferences: bool) {
         let all = self.constraints[self.templates[workload].constraints_index].clone();
+        let karpenter = &mut self.templates[workload].karpenter_constraints;
         let mut preferred = all.preferred.clone();
         preferred.compact_sort_by_key(|(weight, _)| Reverse(*weight));
         let first_terms = [all.selector_terms.first(), preferred.first().map(|(_, term)| term)];
-        preferences.avoids_node_pools = (first_terms.into_iter().flatten().flatten().chain(&all.required))
+        karpenter.avoids_node_pools = (first_terms.into_iter().flatten().flatten().chain(&all.required))
             .any(|rule| rule.key == "karpenter.sh/nodepool" && rule.operator == Operator::DoesNotExist);
         if !respects_preferences {
             preferred.clear();
         }
-        let mut profile = |terms: &[Vec<NodeRequirement>], dropped: usize| {
+        let mut intern_step = |terms: &[Vec<NodeRequirement>], dropped: usize| {
             let preferred = preferred.get(dropped).cloned().into_iter().collect();
             intern(&mut self.constraints, NodeConstraints { selector_terms: terms.to_vec(), preferred, ..all.clone() })
         };
@@ -398,9 +405,8 @@ impl<'a> TemplateCompiler<'a> {
             all.selector_terms.chunks(1).collect()
         };
         let last = required[required.len() - 1];
-        preferences.required_node_terms = required.into_iter().map(|term| profile(term, 0)).collect();
-        preferences.preferred_node_terms = (1..=preferred.len()).map(|dropped| profile(last, dropped)).collect();
-        self.templates[workload].karpenter_constraints = preferences;
+        karpenter.required_node_terms = required.into_iter().map(|term| intern_step(term, 0)).collect();
+        karpenter.preferred_node_terms = (1..=preferred.len()).map(|dropped| intern_step(last, dropped)).collect();
     }
 
     /// Adds Karpenter's default topology spread constraints to a workload that has none of its own
@@ -409,19 +415,19 @@ impl<'a> TemplateCompiler<'a> {
         if !self.templates[workload].has_default_spread {
             return;
         }
-        let per_revision = self.spec.plan().deployments[workload].control.kind == WorkloadKind::Deployment;
+
         for constraint in constraints {
-            let members = SelectedWorkloads { is_per_revision: per_revision, ..SelectedWorkloads::of(workload) };
+            let members = self.select_siblings(workload);
             let spread = SpreadConstraint {
                 min_domains: constraint.min_domains.unwrap_or(1) as usize,
                 honors_affinity: !constraint.ignores_node_affinity,
                 honors_taints: constraint.honors_taints,
                 ..self.compile_spread(workload, members, &constraint.topology_key, constraint.max_skew)
             };
-            let preferences = &mut self.templates[workload].karpenter_constraints;
+            let karpenter = &mut self.templates[workload].karpenter_constraints;
             match constraint.schedule_anyway {
-                true => preferences.default_soft_spread.push(spread),
-                false => preferences.required_rules.push(TopologyRule::Spread(spread)),
+                true => karpenter.default_soft_spread.push(spread),
+                false => karpenter.required_rules.push(TopologyRule::Spread(spread)),
             }
         }
     }
@@ -432,10 +438,10 @@ impl<'a> TemplateCompiler<'a> {
         for ((members, topology, effect), mut workloads) in std::mem::take(&mut self.workloads_by_term) {
             workloads.dedup();
             let owners = SelectedWorkloads { workloads, is_per_revision: members.is_per_revision };
-            let group = self.intern_selector(owners.clone(), true);
+            let selector = self.intern_selector(owners.clone(), true);
             for workload in members.workloads {
                 let term = TopologyTerm {
-                    selector: group,
+                    selector,
                     topology,
                     matches_self: owners.workloads.binary_search(&workload).is_ok(),
                 };
@@ -447,6 +453,12 @@ impl<'a> TemplateCompiler<'a> {
                 }
             }
         }
+    }
+
+    /// Returns what a default spread constraint selects: the pods of the same ReplicaSet or StatefulSet.
+    fn select_siblings(&self, workload: usize) -> SelectedWorkloads {
+        let is_per_revision = self.spec.plan().deployments[workload].control.kind == WorkloadKind::Deployment;
+        SelectedWorkloads { is_per_revision, ..SelectedWorkloads::of(workload) }
     }
 
     /// Returns the workloads that a selector of `owner` matches. A selector on the revision hash matches only `owner`.
@@ -473,10 +485,12 @@ impl<'a> TemplateCompiler<'a> {
 
     fn intern_selector(&mut self, members: SelectedWorkloads, includes_terminating: bool) -> usize {
         *self.selector_indices.entry((members, includes_terminating)).or_insert_with_key(|(members, _)| {
-            let group = self.selector_counts.len();
+            let selector = self.selector_counts.len();
             self.selector_counts.push(SelectorCounts::new(includes_terminating, members.is_per_revision));
-            members.workloads.iter().for_each(|workload| self.templates[*workload].matching_selectors.push(group));
-            group
+            for &workload in &members.workloads {
+                self.templates[workload].matching_selectors.push(selector);
+            }
+            selector
         })
     }
 

@@ -97,39 +97,38 @@ impl CompiledTemplate {
     /// Lists the pod's requirements at each step of Karpenter's `Preferences.Relax`, strictest first. The final step
     /// makes the pod tolerate `PreferNoSchedule` taints. Call this once the template is complete.
     pub(super) fn list_relaxation_steps(&mut self) {
-        let (template, preferences) = (&*self, &self.karpenter_constraints);
+        let (template, karpenter) = (&*self, &self.karpenter_constraints);
         let required: Vec<TopologyRule> = (template.hard_spread.iter().copied().map(TopologyRule::Spread))
-            .chain(preferences.required_rules.iter().copied())
+            .chain(karpenter.required_rules.iter().copied())
             .chain(template.existing_anti_affinity.iter().copied().map(TopologyRule::AntiAffinity))
             .collect();
-        let step = |profile, preferred: &[TopologyRule], spreads: &[SpreadConstraint]| {
+        let step = |constraints_index, preferred: &[TopologyRule], spreads: &[SpreadConstraint]| {
             let spreads = spreads.iter().copied().map(TopologyRule::Spread);
             PodRequirements {
-                node: NodeRequirements { constraints_index: profile, tolerates_soft_taints: false },
+                node: NodeRequirements { constraints_index, tolerates_soft_taints: false },
                 topology: required.iter().chain(preferred).copied().chain(spreads).collect(),
             }
         };
-        let spreads =
-            if template.has_default_spread { &preferences.default_soft_spread } else { &template.soft_spread };
-        let mut spreads = if preferences.respects_soft_spread { spreads.clone() } else { Vec::new() };
-        let (mut steps, mut profile) = (Vec::new(), template.constraints_index);
-        for &next in &preferences.required_node_terms {
-            profile = next;
-            steps.push(step(profile, &preferences.preferred_rules, &spreads));
+        let spreads = if template.has_default_spread { &karpenter.default_soft_spread } else { &template.soft_spread };
+        let mut spreads = if karpenter.respects_soft_spread { spreads.clone() } else { Vec::new() };
+        let (mut steps, mut constraints_index) = (Vec::new(), template.constraints_index);
+        for &next in &karpenter.required_node_terms {
+            constraints_index = next;
+            steps.push(step(constraints_index, &karpenter.preferred_rules, &spreads));
         }
-        for dropped in 1..=preferences.preferred_rules.len() {
-            steps.push(step(profile, &preferences.preferred_rules[dropped..], &spreads));
+        for dropped in 1..=karpenter.preferred_rules.len() {
+            steps.push(step(constraints_index, &karpenter.preferred_rules[dropped..], &spreads));
         }
-        for &next in &preferences.preferred_node_terms {
-            profile = next;
-            steps.push(step(profile, &[], &spreads));
+        for &next in &karpenter.preferred_node_terms {
+            constraints_index = next;
+            steps.push(step(constraints_index, &[], &spreads));
         }
         while !spreads.is_empty() {
             // `removeTopologySpreadScheduleAnyway` overwrites the first constraint with the last.
             spreads.swap_remove(0);
-            steps.push(step(profile, &[], &spreads));
+            steps.push(step(constraints_index, &[], &spreads));
         }
-        let node = NodeRequirements { constraints_index: profile, tolerates_soft_taints: true };
+        let node = NodeRequirements { constraints_index, tolerates_soft_taints: true };
         steps.push(PodRequirements { node, topology: required });
         self.karpenter_constraints.steps = steps.into();
     }
@@ -188,12 +187,12 @@ impl Placement {
     /// Returns a check of whether the labels and taints of a node class meet the requirements.
     #[inline]
     pub(crate) fn class_filter(&self, requirements: NodeRequirements) -> impl Fn(usize) -> bool {
-        let profile = &self.classes.constraint_results[requirements.constraints_index];
+        let results = &self.classes.constraint_results[requirements.constraints_index];
         move |class| {
-            let fit = profile.by_class[class];
+            let fit = results.by_class[class];
             fit.matches_affinity
                 && fit.tolerates_taints
-                && (fit.preferred_weight > 0 || !profile.has_preferred_terms)
+                && (fit.preferred_weight > 0 || !results.has_preferred_terms)
                 && (fit.untolerated_soft_taints == 0 || requirements.tolerates_soft_taints)
         }
     }

@@ -23,7 +23,7 @@
 use super::filters::DomainCounts;
 use super::pod_templates::{CompiledTemplate, SpreadConstraint};
 use super::{NodeInfo, Placement};
-use crate::engine::scheduler::preemption::ResourceAmounts;
+use crate::engine::scheduler::preemption::{CPU, GPUS, MEMORY, ResourceAmounts};
 use crate::objects::ScoringStrategy;
 use crate::plan::TaintEffect;
 
@@ -72,7 +72,7 @@ pub(super) fn resource_score(placement: &Placement, index: usize, template: &Com
         (remaining as f64 * node.inverse_allocatable[kind] * max + EPSILON) as i32
     };
     let fit = match &placement.scoring {
-        None => (least_allocated(0) + least_allocated(1)) / 2,
+        None => (least_allocated(CPU) + least_allocated(MEMORY)) / 2,
         Some(strategy) => weighted_fit_score(strategy, node, &placement.capacity[index], template),
     };
     if template.is_best_effort() {
@@ -80,7 +80,7 @@ pub(super) fn resource_score(placement: &Placement, index: usize, template: &Com
     }
     let remaining =
         |kind: usize| (node.free[kind] - template.requests[kind]).max(0) as f64 * node.inverse_allocatable[kind];
-    fit + ((1.0 - (remaining(0) - remaining(1)).abs() / 2.0) * max + EPSILON) as i32
+    fit + ((1.0 - (remaining(CPU) - remaining(MEMORY)).abs() / 2.0) * max + EPSILON) as i32
 }
 
 /// Returns the `NodeResourcesFit` score under any strategy (`leastResourceScorer` and `mostResourceScorer`).
@@ -92,11 +92,11 @@ fn weighted_fit_score(
 ) -> i32 {
     let remaining = |kind: usize| node.free_for_score[kind] - template.requests_for_score[kind];
     // An extended resource counts only for pods that request it (`calculateResourceAllocatableRequest`).
-    let gpu_weight = if template.requests[2] > 0 { strategy.gpu_weight } else { 0 };
+    let gpu_weight = if template.requests[GPUS] > 0 { strategy.gpu_weight } else { 0 };
     let resources = [
-        (strategy.cpu_weight, capacity[0], remaining(0)),
-        (strategy.memory_weight, capacity[1], remaining(1)),
-        (gpu_weight, capacity[2], node.free[2] - template.requests[2]),
+        (strategy.cpu_weight, capacity[CPU], remaining(CPU)),
+        (strategy.memory_weight, capacity[MEMORY], remaining(MEMORY)),
+        (gpu_weight, capacity[GPUS], node.free[GPUS] - template.requests[GPUS]),
     ];
     let (mut sum, mut weights) = (0, 0);
     for (weight, allocatable, remaining) in resources.into_iter().filter(|(_, allocatable, _)| *allocatable > 0) {
@@ -105,6 +105,19 @@ fn weighted_fit_score(
         weights += i64::from(weight);
     }
     (sum / weights.max(1)) as i32
+}
+
+/// Adds the spread scores, given the lowest and highest raw score (`NormalizeScore` of `PodTopologySpread`).
+fn add_normalized_spread_scores(nodes: &mut [ScoredNode], min: i32, max: i32) {
+    let normalize = |raw: i32| {
+        if max == 0 { MAX_SCORE } else { (i64::from(MAX_SCORE) * i64::from(max - raw + min) / i64::from(max)) as i32 }
+    };
+    // The raw scores have few distinct values, so a lookup table saves one division per node.
+    let table: Vec<i32> = (min..=max).take(nodes.len() / 4).map(normalize).collect();
+    for node in nodes {
+        let score = table.get((node.raw_score - min) as usize).copied().unwrap_or_else(|| normalize(node.raw_score));
+        node.total_score += SPREAD_WEIGHT * score;
+    }
 }
 
 impl Placement {
@@ -124,17 +137,17 @@ impl Placement {
 
     /// Adds the `TaintToleration` score, which prefers nodes with fewer untolerated `PreferNoSchedule` taints.
     fn score_taints(&self, template: &CompiledTemplate, nodes: &mut [ScoredNode]) {
-        let profile = &self.classes.constraint_results[template.constraints_index];
+        let results = &self.classes.constraint_results[template.constraints_index];
         for node in nodes.iter_mut() {
-            let added = self.untolerated_taint_effects(&profile.tolerations, node.node as usize);
+            let added = self.untolerated_taint_effects(&results.tolerations, node.node as usize);
             let added = added.filter(|effect| *effect == TaintEffect::PreferNoSchedule).count();
             node.raw_score =
-                i32::from(profile.by_class[self.class_of_scored_node(node)].untolerated_soft_taints) + added as i32;
+                i32::from(results.by_class[self.class_of_scored_node(node)].untolerated_soft_taints) + added as i32;
         }
         let max = nodes.iter().map(|node| node.raw_score).max().unwrap_or(0).max(1);
-        nodes
-            .iter_mut()
-            .for_each(|node| node.total_score += TAINT_WEIGHT * (MAX_SCORE - MAX_SCORE * node.raw_score / max));
+        for node in nodes {
+            node.total_score += TAINT_WEIGHT * (MAX_SCORE - MAX_SCORE * node.raw_score / max);
+        }
     }
 
     /// Adds the `NodeAffinity` score, from the weights of the matching preferred terms.
@@ -142,9 +155,9 @@ impl Placement {
         let fits = &self.classes.constraint_results[template.constraints_index].by_class;
         let preference = |node: &ScoredNode| i32::from(fits[self.class_of_scored_node(node)].preferred_weight);
         let max = nodes.iter().map(preference).max().unwrap_or(0).max(1);
-        nodes
-            .iter_mut()
-            .for_each(|node| node.total_score += NODE_AFFINITY_WEIGHT * (MAX_SCORE * preference(node) / max));
+        for node in nodes {
+            node.total_score += NODE_AFFINITY_WEIGHT * (MAX_SCORE * preference(node) / max);
+        }
     }
 
     /// Adds the `PodTopologySpread` score, which prefers nodes with fewer matching pods in their domains.
@@ -179,40 +192,29 @@ impl Placement {
                     .in_domain_of(None, used_class.class)
                     .map_or(0, |pods| i64::from(pods.max(0)) * weight + offset);
             }
-            if let DomainCounts::Hosts(group) = counts {
-                over_hosts.push((group, weight));
+            if let DomainCounts::Hosts(matching) = counts {
+                over_hosts.push((matching, weight));
             }
         }
         let (mut min, mut max) = (i32::MAX, 0);
         for node in nodes.iter_mut() {
             let mut sum = by_used_class[node.used_class as usize];
-            for (group, weight) in &over_hosts {
-                sum += i64::from(group.on_node(node.node as usize).max(0)) * weight;
+            for (matching, weight) in &over_hosts {
+                sum += i64::from(matching.on_node(node.node as usize).max(0)) * weight;
             }
             node.raw_score = (sum >> FIXED_POINT_BITS) as i32;
-            (min, max) = (min.min(node.raw_score), max.max(node.raw_score));
+            min = min.min(node.raw_score);
+            max = max.max(node.raw_score);
         }
-        // This is upstream's `NormalizeScore`. The raw scores have few distinct values, so a lookup table saves one
-        // division per node.
-        let normalize = |raw: i32| {
-            if max == 0 {
-                MAX_SCORE
-            } else {
-                (i64::from(MAX_SCORE) * i64::from(max - raw + min) / i64::from(max)) as i32
-            }
-        };
-        let table: Vec<i32> = (min..=max).take(nodes.len() / 4).map(normalize).collect();
-        for node in nodes {
-            let score =
-                table.get((node.raw_score - min) as usize).copied().unwrap_or_else(|| normalize(node.raw_score));
-            node.total_score += SPREAD_WEIGHT * score;
-        }
+        add_normalized_spread_scores(nodes, min, max);
     }
 
     /// Adds the `InterPodAffinity` score, which sums each term's weight times the number of matching pods in the node's
     /// domain.
     fn score_pod_affinity(&self, template: &CompiledTemplate, nodes: &mut [ScoredNode]) {
-        nodes.iter_mut().for_each(|node| node.raw_score = 0);
+        for node in nodes.iter_mut() {
+            node.raw_score = 0;
+        }
         for (term, weight) in &template.weighted_affinity_terms {
             let counts = self.term_counts(term);
             for node in nodes.iter_mut() {
@@ -222,7 +224,10 @@ impl Placement {
         }
         let raw = || nodes.iter().map(|node| i64::from(node.raw_score));
         let (Some(min), Some(max)) = (raw().min(), raw().max()) else { return };
-        for node in nodes.iter_mut().filter(|_| max > min) {
+        if max == min {
+            return;
+        }
+        for node in nodes {
             let score = i64::from(MAX_SCORE) * (i64::from(node.raw_score) - min) / (max - min);
             node.total_score += POD_AFFINITY_WEIGHT * score as i32;
         }
@@ -233,8 +238,11 @@ impl Placement {
         let DomainCounts::Labels { domain_of_class, pods } = counts else { return nodes.len() };
         let (mut seen, mut domains) = (vec![false; pods.len()], 0);
         for node in nodes {
-            if let Some(seen) = seen.get_mut(domain_of_class[self.class_of_scored_node(node)] as usize) {
-                domains += usize::from(!std::mem::replace(seen, true));
+            if let Some(is_seen) = seen.get_mut(domain_of_class[self.class_of_scored_node(node)] as usize)
+                && !*is_seen
+            {
+                *is_seen = true;
+                domains += 1;
             }
             if domains == pods.len() {
                 break;

@@ -11,6 +11,8 @@ use std::ops::Range;
 
 /// The minimum number of feasible nodes that a search looks for before it stops (`minFeasibleNodesToFind`).
 const MIN_FEASIBLE_NODES: usize = 100;
+/// The epoch of a cached result whose node has changed. No signature has it.
+const STALE_EPOCH: u64 = 0;
 
 /// The state that is kept between searches.
 #[derive(Clone, Debug, Default)]
@@ -39,19 +41,29 @@ pub(super) struct SearchState {
 }
 
 /// The parts of a template that [`Filters::check_taints_labels_and_requests`] and [`resource_score`] read.
-type PodSignature = (ResourceAmounts, [i64; 2], usize, SystemTaints);
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+struct PodSignature {
+    requests: ResourceAmounts,
+    requests_for_score: [i64; 2],
+    constraints_index: usize,
+    tolerated_system_taints: SystemTaints,
+}
 
 /// The result of [`Filters::check_taints_labels_and_requests`] for a node, with the node's resource score.
 #[derive(Clone, Copy, Debug)]
 struct CachedResult {
-    /// The [`SearchState::signature_epoch`] in which the result is valid, or 0 after the node has changed.
+    /// The [`SearchState::signature_epoch`] in which the result is valid, or [`STALE_EPOCH`].
     epoch: u64,
     result: Result<ScoredNode, Rejection>,
 }
 
 impl SearchState {
     pub(super) fn new(percent: usize) -> Self {
-        SearchState { percentage_of_nodes_to_score: percent, signature_epoch: 1, ..SearchState::default() }
+        SearchState {
+            percentage_of_nodes_to_score: percent,
+            signature_epoch: STALE_EPOCH + 1,
+            ..SearchState::default()
+        }
     }
 
     pub(super) fn invalidate_order(&mut self) {
@@ -69,7 +81,7 @@ impl SearchState {
         self.clear_failed_searches();
         if let Some(Some(position)) = self.positions.get(node) {
             self.blocks.invalidate(*position as usize);
-            self.cached_results[*position as usize].epoch = 0;
+            self.cached_results[*position as usize].epoch = STALE_EPOCH;
         }
     }
 
@@ -86,19 +98,24 @@ impl SearchState {
             }
         }
         self.blocks = NodeBlocks::new(self.node_order.len());
-        self.cached_results = vec![CachedResult { epoch: 0, result: Err(Rejection::Resources) }; self.node_order.len()];
+        self.cached_results =
+            vec![CachedResult { epoch: STALE_EPOCH, result: Err(Rejection::Resources) }; self.node_order.len()];
     }
 
-    /// Collects up to `max_feasible` feasible nodes (`findNodesThatPassFilters`), and returns the number of nodes evaluated.
+    /// Collects up to `max_feasible` feasible nodes (`findNodesThatPassFilters`), and returns the number of nodes
+    /// evaluated.
     fn find_feasible_nodes(&mut self, placement: &Placement, filters: &Filters<'_>, max_feasible: usize) -> usize {
         let (count, template) = (self.node_order.len(), filters.template);
-        let signature = (
-            template.requests,
-            template.requests_for_score,
-            template.constraints_index,
-            template.tolerated_system_taints,
-        );
-        self.signature_epoch += u64::from(std::mem::replace(&mut self.signature, signature) != signature);
+        let signature = PodSignature {
+            requests: template.requests,
+            requests_for_score: template.requests_for_score,
+            constraints_index: template.constraints_index,
+            tolerated_system_taints: template.tolerated_system_taints,
+        };
+        if self.signature != signature {
+            self.signature = signature;
+            self.signature_epoch += 1;
+        }
         self.feasible.clear();
         let (start, mut evaluated) = (self.next_start_position % count.max(1), 0);
         for (mut at, end) in [(start, count), (0, start)] {
@@ -212,12 +229,12 @@ impl Placement {
             self.search.next_start_position = self.search.next_start_position % nodes.max(1) + nodes;
             return SearchResult { node: None, filtered: nodes as u32, scored: 0 };
         }
-        let template = self.get_or_create_template(pod);
+        let template_index = self.get_or_create_template(pod);
         let mut search = std::mem::take(&mut self.search);
         if search.node_order.is_empty() {
             search.build_order(&self.nodes, self.classes.zone_count);
         }
-        let template = &self.templates[template];
+        let template = &self.templates[template_index];
         let filtered = search.find_feasible_nodes(self, &Filters::new(self, template, volume_zone), max_feasible);
         let feasible = &mut search.feasible;
         self.add_normalized_scores(template, feasible);
@@ -226,7 +243,9 @@ impl Placement {
         let chosen =
             ties.nth((tie_breaker % ties.clone().count().max(1) as u64) as usize).map(|node| NodeId(node.node));
         let result = SearchResult { node: chosen, filtered: filtered as u32, scored: feasible.len() as u32 };
-        search.failed_searches.extend(chosen.is_none().then_some((pod, volume_zone)));
+        if chosen.is_none() {
+            search.failed_searches.push((pod, volume_zone));
+        }
         self.search = search;
         result
     }
@@ -234,6 +253,7 @@ impl Placement {
 
 /// Returns the number of feasible nodes at which a search stops (`numFeasibleNodesToFind`).
 fn feasible_nodes_to_find(nodes: usize, percent: usize) -> usize {
+    // By default, the percentage falls from 50 by one point for every 125 nodes, down to 5.
     let adaptive = 50usize.saturating_sub(nodes / 125).max(5);
     let percent = if percent == 0 { adaptive } else { percent };
     (nodes * percent / 100).max(MIN_FEASIBLE_NODES)

@@ -26,6 +26,8 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 const SCHEDULER: Component = Component::Scheduler;
+/// The first Kubernetes minor version that enables `SchedulerPopFromBackoffQ`.
+const POP_FROM_BACKOFF_MIN_VERSION: u32 = 33;
 
 /// The handler that gives new pods their Fargate profile, shared volume and scheduling gate.
 pub(crate) struct PodAdmission<'a> {
@@ -45,15 +47,14 @@ impl World {
     pub(crate) fn start_scheduler(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((server, generation)) = self.api.leader(SCHEDULER) else { return };
         let flush_period = self.model.parameters.scheduler.backoff_flush;
-        let phase =
+        let flush_origin =
             LeaderTimer::SchedulerQueueFlush.first_tick_time(&self.model, self.key, now, flush_period, generation);
-        let pops_backoff = self.model.parameters.scheduler.pops_backoff.holds(self.api.fleet.at(server).kind.minor, 33);
-        self.scheduler.queue.reset_for_new_leader(phase, pops_backoff);
-        for index in 0..self.cluster.pods.len() {
-            let pod = PodId(index as u32);
-            if self.cluster.pods[index].object() == PodObjectState::Pending
-                && !self.cluster.pods[pod.index()].has_fargate_profile()
-            {
+        let version = self.api.fleet.at(server).kind.minor;
+        let pops_backoff = self.model.parameters.scheduler.pops_backoff.holds(version, POP_FROM_BACKOFF_MIN_VERSION);
+        self.scheduler.queue.reset_for_new_leader(flush_origin, pops_backoff);
+        for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
+            let state = &self.cluster.pods[pod.index()];
+            if state.object() == PodObjectState::Pending && !state.has_fargate_profile() {
                 self.scheduler.forget_assumed_pod(&mut self.cluster, &mut self.bill, now, pod);
                 self.scheduler.enqueue(&self.model, &self.cluster, &self.faults, now, pod);
             }
@@ -158,6 +159,7 @@ impl World {
         }
     }
 
+    /// Acts on the cycle's result: assumes and binds the pod, or else marks it as unschedulable and preempts for it.
     fn finish_scheduling_cycle(&mut self, now: SimTime, calendar: &mut Calendar) {
         let queued = self.scheduler.queue.finish_cycle().expect("a cycle is in progress");
         let pod = queued.pod;
@@ -189,6 +191,7 @@ impl World {
         schedule_queue_flush(&self.api, flush_at, calendar);
     }
 
+    /// Records a pod's first FailedScheduling event, and reports the pod to the node autoscaler.
     fn on_scheduling_failed(&mut self, now: SimTime, pod: PodId, workload: WorkloadId, calendar: &mut Calendar) {
         let state = &mut self.cluster.pods[pod.index()];
         if std::mem::replace(&mut state.is_unschedulable, true) {
@@ -234,11 +237,8 @@ impl World {
         if state.object() == PodObjectState::Pending && state.node == Some(node) && self.api.leader(SCHEDULER).is_some()
         {
             self.scheduler.forget_assumed_pod(&mut self.cluster, &mut self.bill, now, pod);
-            let flush_at = self.scheduler.queue.back_off(
-                now,
-                pod,
-                self.faults.pod_priority(&self.model, &self.cluster.pods[pod.index()]),
-            );
+            let priority = self.faults.pod_priority(&self.model, &self.cluster.pods[pod.index()]);
+            let flush_at = self.scheduler.queue.back_off(now, pod, priority);
             schedule_queue_flush(&self.api, flush_at, calendar);
         }
     }

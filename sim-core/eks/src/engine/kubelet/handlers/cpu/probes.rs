@@ -2,6 +2,7 @@
 //! probe only after finishing its queued CPU work, so the probe can time out when the pod is starved of CPU.
 
 use crate::engine::event::Calendar;
+use crate::engine::kubelet::cpu::consumer::Probers;
 use crate::engine::world::World;
 use crate::record::EventKind;
 use sim_kernel::SimTime;
@@ -13,21 +14,21 @@ impl World {
         let active_nodes = cpu.nodes.active_mut().map(|(_, node)| node).filter(|node| !node.is_dormant);
         for consumer in active_nodes.flat_map(|node| &mut node.consumers).filter(|consumer| consumer.probers.is_some())
         {
-            let (profile, wait) =
-                (&cpu.workload_profiles[consumer.workload.index()], Some(consumer.probe_response_delay()));
-            let Some([readiness, liveness]) = &mut consumer.probers else { continue };
-            let has_changed = readiness.run_if_due(now, profile.readiness_probe, || wait);
+            let profile = &cpu.workload_profiles[consumer.workload.index()];
+            let response_delay = Some(consumer.probe_response_delay());
+            let Some(Probers { readiness, liveness }) = &mut consumer.probers else { continue };
+            let has_readiness_changed = readiness.run_if_due(now, profile.readiness_probe, || response_delay);
             let is_failing_readiness = readiness.is_failing(profile.readiness_probe);
-            unready.extend((has_changed && is_failing_readiness).then_some(consumer.workload));
-            to_report.extend(
-                (has_changed || is_failing_readiness && self.cluster.pods[consumer.pod.index()].is_ready())
-                    .then_some(consumer.pod),
-            );
-            let has_liveness_changed = liveness.run_if_due(now, profile.liveness_probe, || wait);
-            to_restart.extend(
-                (has_liveness_changed && liveness.is_failing(profile.liveness_probe))
-                    .then_some((consumer.pod, consumer.workload)),
-            );
+            if has_readiness_changed && is_failing_readiness {
+                unready.push(consumer.workload);
+            }
+            if has_readiness_changed || is_failing_readiness && self.cluster.pods[consumer.pod.index()].is_ready() {
+                to_report.push(consumer.pod);
+            }
+            let has_liveness_changed = liveness.run_if_due(now, profile.liveness_probe, || response_delay);
+            if has_liveness_changed && liveness.is_failing(profile.liveness_probe) {
+                to_restart.push((consumer.pod, consumer.workload));
+            }
         }
         for workload in unready {
             self.kubelet_events().record_cpu_starvation_probe_failure(
@@ -37,7 +38,9 @@ impl World {
                 "readiness probe because it is starved of CPU, and becomes unready",
             );
         }
-        to_report.into_iter().for_each(|pod| self.sync_pod(now, pod, calendar));
+        for pod in to_report {
+            self.sync_pod(now, pod, calendar);
+        }
         for (pod, workload) in to_restart {
             if self.cluster.pods[pod.index()].node.is_some_and(|node| self.clients.is_kubelet_running(node)) {
                 let description = "liveness probe because it is starved of CPU, and is restarted";
