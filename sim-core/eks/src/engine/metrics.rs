@@ -7,25 +7,38 @@
 //! A duration metric, such as a recovery time, is marked as unfinished if the measured process is still in progress at
 //! the end of the run. API latency and pod startup latency are defined as in the Kubernetes SLOs.
 //!
-//! | files | subject |
+//! | file | what it decides or measures |
 //! | --- | --- |
-//! | `timeline` | events with their causes |
-//! | `requests`, `failing_periods` | availability, time down, time slow and pooled latency, for API clients and traffic |
-//! | `api_requests`, `api_clients`, `slo`, `flow_control` | Kubernetes API requests |
+//! | `timeline` | events with their causes, and when a repeat is only counted |
+//! | `slo` | the API call latency SLO |
+//! | `pod_latency` | the pod startup latency SLO, scheduling latency and scheduler throughput |
+//! | `requests` | availability, time down, time slow and pooled latency, for API clients and traffic |
+//! | `failing_periods` | the error rate from which failed requests are an outage |
+//! | `api_requests`, `api_clients` | Kubernetes API requests by client class, and by named client |
+//! | `flow_control` | API Priority and Fairness: 429 responses and queue waits |
 //! | `api_failure_causes`, `affected_zone_latency` | the effect of faults on API requests |
-//! | `bottlenecks`, `control_plane_latency` | control plane bottlenecks, etcd latency and watch lag |
-//! | `cluster`, `pod_counts`, `pod_latency`, `node_scaling`, `image_pulls`, `cpu`, `cluster_creation` | nodes and pods |
+//! | `bottlenecks`, `control_plane_latency` | control plane utilization; etcd latency and watch lag |
+//! | `cluster` | NotReady nodes, evictions, Pending pods, and the duration of rollouts and updates |
+//! | `pod_counts`, `cpu` | container restarts and peak replicas; CPU usage and throttling |
+//! | `node_scaling`, `image_pulls` | autoscaler and node startup latency; image pulls and ImagePullBackOff |
+//! | `cluster_creation` | the progress of `eksctl create cluster` |
 //! | `cluster_events` | the methods through which components reach the collectors of nodes, pods and Services |
-//! | `recovery`, `last_available_pod`, `pod_waits`, `service_outages`, `replica_loss`, `refused_changes` | recovery time and downtime |
-//! | `traffic`, `failure_episodes`, `failure_bursts`, `proxied_calls`, `dependencies` | application requests |
-//! | `api_reachability`, `service_connections`, `ip_addresses`, `coredns` | the network |
-//! | `bill`, `costs` | billable quantities and their prices |
+//! | `recovery`, `last_available_pod` | recovery time, and the pod that ended it |
+//! | `refused_changes` | the start of a rollout or scale-up that had to wait for the API |
+//! | `handlers/pod_waits`, `pod_waits` | why a pod is Pending or not Ready; the history of each wait |
+//! | `handlers/stranded_pods` | the pods that stay Pending for good |
+//! | `service_outages`, `replica_loss` | the downtime of Services; why a replica stopped serving |
+//! | `traffic`, `failure_episodes`, `failure_bursts` | application requests and their failures |
+//! | `proxied_calls`, `dependencies` | retries and outlier ejection; the downtime of external dependencies |
+//! | `api_reachability`, `service_connections` | whether the API endpoint and Service endpoints are reachable |
+//! | `ip_addresses`, `coredns` | IP address exhaustion; failed and delayed DNS lookups |
+//! | `bill`, `costs`, `costs/discounts` | billable quantities; their prices; Savings Plans |
 //! | `gauge` | time-weighted averages, which the collectors share |
 //! | `handlers` | measurements that read several components |
 //!
 //! Components call the collectors directly, most often `Timeline::record`. The main entry points of `handlers` are
 //! `update_pod_wait_phase`, `sample_service_pod_counts`, `count_api_failure`, `start_billing`, `billing`,
-//! `correct_metrics_for_unfinished_waits` and `workload_usage`.
+//! `correct_metrics_for_unfinished_waits` and `workload_usage::collect_workload_usage`.
 
 pub(crate) mod affected_zone_latency;
 pub(crate) mod api_clients;
@@ -79,8 +92,7 @@ use bottlenecks::BottleneckMetrics;
 use cluster::ClusterMetrics;
 use cluster_creation::CreationMetrics;
 use control_plane_latency::ControlPlaneLatency;
-use coredns::CoreDnsMetrics;
-use coredns::DnsRetries;
+use coredns::{CoreDnsMetrics, DnsRetries};
 use flow_control::FlowControlMetrics;
 use image_pulls::ImagePullMetrics;
 use ip_addresses::AddressMetrics;
@@ -157,38 +169,35 @@ impl Metrics {
         metrics.requests.controller_period = Some(requests::schedule::candidate_period(&model.parameters) / candidates);
         if let Some(requests::Incident { start, .. }) = requests::Incident::of(model, &[]) {
             metrics.schedules.incident_start = Some(start);
-            metrics
-                .requests
-                .logs
-                .iter_mut()
-                .chain(&mut metrics.clients.logs)
-                .for_each(|log| log.expect_incident_at(start));
+            for log in metrics.requests.logs.iter_mut().chain(&mut metrics.clients.logs) {
+                log.expect_incident_at(start);
+            }
         }
         metrics
     }
 
     fn with_collection(spec: Spec<'_>, collection: Collection) -> Self {
         let plan = spec.plan();
-        let off = plan.modes.probes_off;
-        let has_latency = !off && collection.collects_api_latency();
+        let is_disabled = plan.modes.probes_off;
+        let has_latency = !is_disabled && collection.collects_api_latency();
         let counted_from = SimTime::ZERO + plan.warm_up;
         Metrics {
             failure_bursts: vec![failure_bursts::FailureBursts::default(); plan.traffic.sources.len()],
             api_failure_causes: api_failure_causes::ApiFailureAndCpuMetrics::new(plan),
             schedules: requests::schedule::Schedules::new(&plan.workloads, &plan.parameters),
-            timeline: Timeline::new(off),
-            requests: ApiRequestMetrics::new(plan.window(), counted_from, off).with_collection(collection),
+            timeline: Timeline::new(is_disabled),
+            requests: ApiRequestMetrics::new(plan.window(), counted_from, is_disabled).with_collection(collection),
             clients: ClientMetrics::new(plan).with_latency_enabled(has_latency),
             ways: ReachabilityMetrics::new(plan),
             slo: SloMetrics::new(counted_from, !has_latency),
             struck_zone: AffectedZoneLatency::from_spec(spec).with_latency_enabled(has_latency),
-            flow: FlowControlMetrics::new(counted_from, off),
-            limits: BottleneckMetrics::new(plan.window(), counted_from, off),
+            flow: FlowControlMetrics::new(counted_from, is_disabled),
+            limits: BottleneckMetrics::new(plan.window(), counted_from, is_disabled),
             addresses: AddressMetrics::default(),
             creation: CreationMetrics::default(),
             coredns: CoreDnsMetrics::new(counted_from, DnsRetries::of(&plan.parameters.coredns)),
             inner: ControlPlaneLatency::new(counted_from, !has_latency),
-            images: ImagePullMetrics::new(counted_from, off),
+            images: ImagePullMetrics::new(counted_from, is_disabled),
             cluster: ClusterMetrics::new(plan),
             service_outages: ServiceOutageMetrics::default(),
             service_graph: ServiceGraphMetrics::default(),

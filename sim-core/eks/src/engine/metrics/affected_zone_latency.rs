@@ -7,8 +7,10 @@ use crate::spec::{Spec, StepSpec};
 use sim_kernel::{SimDuration, SimTime, statistics::Histogram};
 use sim_study::{LatencyHistogram, Metric};
 
-const METRICS: [(&str, bool); 2] =
-    [("api.latency.p99.kubelet.struck_zone", true), ("api.latency.p99.kubelet.other_zones", false)];
+const AFFECTED_ZONES_METRIC: &str = "api.latency.p99.kubelet.struck_zone";
+const OTHER_ZONES_METRIC: &str = "api.latency.p99.kubelet.other_zones";
+/// Each metric, and whether it covers the affected zones.
+const METRICS: [(&str, bool); 2] = [(AFFECTED_ZONES_METRIC, true), (OTHER_ZONES_METRIC, false)];
 
 /// Collects the latency of successful kubelet requests, inside and outside the zones that faults target.
 #[derive(Clone, Debug)]
@@ -77,7 +79,9 @@ impl AffectedZoneLatency {
         for (name, is_affected) in METRICS {
             let mut sum = LatencyHistogram::default();
             let zones = self.due_by_zone.iter().zip(&self.is_zone_affected);
-            zones.filter(|(_, it)| **it == is_affected).for_each(|(requests, _)| sum.merge(requests));
+            for (requests, _) in zones.filter(|(_, it)| **it == is_affected) {
+                sum.merge(requests);
+            }
             results.judge(name, 99, || sum);
         }
     }
@@ -90,8 +94,8 @@ impl AffectedZoneLatency {
             total.merge(latency);
         }
         [
-            duration_metric("api.latency.p99.kubelet.struck_zone", inside.quantile(0.99)),
-            duration_metric("api.latency.p99.kubelet.other_zones", outside.quantile(0.99)),
+            duration_metric(AFFECTED_ZONES_METRIC, inside.quantile(0.99)),
+            duration_metric(OTHER_ZONES_METRIC, outside.quantile(0.99)),
         ]
     }
 }

@@ -68,21 +68,21 @@ impl ClientCount {
 impl ClientMetrics {
     /// Creates a collector for the plan's clients.
     pub fn new(plan: &Plan) -> Self {
+        let client_count = plan.clients.len() + plan.workloads.len();
         ClientMetrics {
             is_disabled: plan.modes.probes_off,
             records_latency: true,
             counted_from: SimTime::ZERO + plan.warm_up,
-            stats_by_client: vec![ClientCount::default(); plan.clients.len() + plan.workloads.len()],
-            logs: vec![
-                RequestLog::new(plan.window(), SimTime::ZERO + plan.warm_up);
-                plan.clients.len() + plan.workloads.len()
-            ],
-            load_by_client: vec![ClientLoad::default(); plan.clients.len() + plan.workloads.len()],
+            stats_by_client: vec![ClientCount::default(); client_count],
+            logs: vec![RequestLog::new(plan.window(), SimTime::ZERO + plan.warm_up); client_count],
+            load_by_client: vec![ClientLoad::default(); client_count],
         }
     }
 
     pub(super) fn with_latency_enabled(mut self, has_latency: bool) -> Self {
-        self.logs.iter_mut().for_each(|log| log.keeps_windows = has_latency);
+        for log in &mut self.logs {
+            log.keeps_windows = has_latency;
+        }
         ClientMetrics { records_latency: has_latency, ..self }
     }
 
@@ -136,8 +136,7 @@ impl ClientMetrics {
         }
     }
 
-    /// Counts a request as failed because its client could not send it: the client's host has no power. `client_index`
-    /// is the index of the client.
+    /// Counts a request as failed because its client could not send it: the client's host has no power.
     pub fn record_unsent_request(&mut self, now: SimTime, client_index: usize) {
         self.record_request(now, now, client_index, Outcome::TimedOut);
     }

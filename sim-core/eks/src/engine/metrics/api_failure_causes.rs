@@ -65,35 +65,38 @@ impl ApiFailureAndCpuMetrics {
         !self.is_disabled && started_at >= self.counted_from
     }
 
-    /// Returns whether a failed request with the grouping key `kind` has already been counted.
-    pub(super) fn has_failure_with_key(&self, kind: &ApiFailureKey) -> bool {
-        self.failure_records.contains_key(kind)
+    /// Returns whether a failed request with this `key` has already been counted.
+    pub(super) fn has_failure_with_key(&self, key: &ApiFailureKey) -> bool {
+        self.failure_records.contains_key(key)
     }
 
-    /// Counts a failed request under the grouping key `kind`. `blocked_by` is stored only for the first request with
+    /// Counts a failed request under this `key`. `blocked_by` is stored only for the first request with
     /// that key.
     pub(super) fn add_failure(
         &mut self,
         now: SimTime,
         started_at: SimTime,
-        kind: ApiFailureKey,
+        key: ApiFailureKey,
         blocked_by: Option<Blockage>,
     ) {
-        let entry = self.failure_records.entry(kind).or_insert(FailureStats {
+        let entry = self.failure_records.entry(key).or_insert(FailureStats {
             blocked_by,
             count: 0,
             first_started_at: started_at,
             last_failed_at: now,
         });
         entry.count += 1;
-        (entry.first_started_at, entry.last_failed_at) = (entry.first_started_at.min(started_at), now);
+        entry.first_started_at = entry.first_started_at.min(started_at);
+        entry.last_failed_at = now;
     }
 
     /// Counts the CPU time of an admitted request.
     #[inline]
     pub fn add_cpu_time(&mut self, now: SimTime, client: Option<usize>, class: ClientClass, cpu: SimDuration) {
         if self.should_count_request(now) {
-            self.cpu_time_by_client[client.map_or(class as usize, |client| ClientClass::ALL.len() + client)].1 += cpu;
+            let index = client.map_or(class as usize, |client| ClientClass::ALL.len() + client);
+            let (_, total) = &mut self.cpu_time_by_client[index];
+            *total += cpu;
         }
     }
 
@@ -107,12 +110,12 @@ impl ApiFailureAndCpuMetrics {
     }
 
     fn failure_records(&self, plan: &Plan) -> Vec<ApiFailures> {
-        let record = |(kind, failures): (&ApiFailureKey, &FailureStats)| ApiFailures {
-            client: kind.client.and_then(|client| client_name(plan, client)),
-            class: kind.class,
-            level: kind.level,
-            outcome: kind.outcome,
-            event: kind.cause.map(TimelineEventId::index),
+        let record = |(key, failures): (&ApiFailureKey, &FailureStats)| ApiFailures {
+            client: key.client.and_then(|client| client_name(plan, client)),
+            class: key.class,
+            level: key.level,
+            outcome: key.outcome,
+            event: key.cause.map(TimelineEventId::index),
             blocked_by: failures.blocked_by.clone(),
             count: failures.count,
             first: failures.first_started_at,

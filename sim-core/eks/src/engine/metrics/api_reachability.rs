@@ -56,6 +56,7 @@ impl ReachabilityMetrics {
         }
     }
 
+    /// Returns the number of client locations that cannot reach the API endpoint now.
     pub(crate) fn blocked_host_set_count(&self) -> usize {
         self.client_locations.iter().filter(|site| site.is_unreachable()).count()
     }

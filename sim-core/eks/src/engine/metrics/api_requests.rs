@@ -60,7 +60,9 @@ impl ApiRequestMetrics {
     }
 
     pub(super) fn with_collection(mut self, collection: Collection) -> Self {
-        self.logs.iter_mut().for_each(|log| log.keeps_windows = collection.collects_api_latency());
+        for log in &mut self.logs {
+            log.keeps_windows = collection.collects_api_latency();
+        }
         ApiRequestMetrics { collection, ..self }
     }
 
@@ -134,10 +136,7 @@ impl ApiRequestMetrics {
         outcome: Outcome,
         count: u64,
     ) {
-        if self.is_disabled {
-            return;
-        }
-        if started_at < self.counted_from {
+        if self.is_disabled || started_at < self.counted_from {
             return;
         }
         let verb = &mut self.stats_by_verb[op.verb().0];
@@ -190,7 +189,8 @@ impl ApiRequestMetrics {
     /// class.
     pub fn measures(&self) -> Vec<Metric> {
         let due = |class: ClientClass| [self.logs[class as usize].served, self.logs[class as usize].not_served];
-        let mut metrics = vec![build_metric("api.availability", success_rate(real_classes().map(due)))];
+        let mut metrics =
+            vec![build_metric("api.availability", success_rate(classes_in_overall_availability().map(due)))];
         for class in ClientClass::ALL {
             metrics
                 .push(build_metric(Requester::Class(class).metric(RequestMetric::Served), success_rate([due(class)])));
@@ -198,7 +198,9 @@ impl ApiRequestMetrics {
         for class in ClientClass::ALL {
             let name = class.name();
             let mut latency = Histogram::default();
-            self.verb_stats_of_class(class).for_each(|verb| latency.merge(&verb.latency));
+            for verb in self.verb_stats_of_class(class) {
+                latency.merge(&verb.latency);
+            }
             for (rank, share) in [("p50", 0.5), ("p90", 0.9), ("p99", 0.99)] {
                 metrics.push(duration_metric(format!("api.latency.{rank}.{name}"), latency.quantile(share)));
             }
@@ -223,7 +225,7 @@ impl ApiRequestMetrics {
 
     /// Measures each class that the plan has, and returns the series of all classes.
     pub(crate) fn finish(&mut self, plan: &Plan, end: SimTime, results: &mut RequestMeasurements<'_>) -> Vec<Series> {
-        let attempts = real_classes().map(|class| self.success_and_failure_counts(class));
+        let attempts = classes_in_overall_availability().map(|class| self.success_and_failure_counts(class));
         results.metrics.push(build_metric("api.attempt_success", success_rate(attempts)));
         let mut series = Vec::new();
         for class in ClientClass::ALL {
@@ -248,7 +250,7 @@ impl ApiRequestMetrics {
     }
 }
 
-fn real_classes() -> impl Iterator<Item = ClientClass> {
+fn classes_in_overall_availability() -> impl Iterator<Item = ClientClass> {
     ClientClass::ALL.into_iter().filter(|class| class.is_a_users())
 }
 

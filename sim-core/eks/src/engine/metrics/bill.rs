@@ -145,8 +145,10 @@ pub struct Bill {
     hourly_offerings: Vec<Vec<(OfferingId, OfferingUsage)>>,
     /// The minimum billed time of an instance.
     min_billed_time: SimDuration,
-    /// The offering ID of the first Fargate profile, and the minimum billed time of a Fargate pod.
-    fargate_billing: (usize, SimDuration),
+    /// The offering ID of the first Fargate profile. All higher IDs are Fargate profiles too.
+    first_fargate_offering: usize,
+    /// The minimum billed time of a Fargate pod.
+    min_fargate_time: SimDuration,
     instances: Vec<Option<BilledInstance>>,
 }
 
@@ -166,7 +168,8 @@ impl Bill {
             counted_from,
             hourly_offerings: Vec::new(),
             min_billed_time: minimum,
-            fargate_billing: (offerings, SimDuration::ZERO),
+            first_fargate_offering: offerings,
+            min_fargate_time: SimDuration::ZERO,
             instances: Vec::new(),
         }
     }
@@ -174,7 +177,8 @@ impl Bill {
     /// Appends one usage entry to `offerings` for each of `profiles` Fargate profiles. A Fargate pod's CPU and memory
     /// are billed per second, for at least the duration `minimum`.
     pub fn with_fargate(mut self, profiles: usize, minimum: SimDuration) -> Self {
-        self.fargate_billing = (self.offerings.len(), minimum);
+        self.first_fargate_offering = self.offerings.len();
+        self.min_fargate_time = minimum;
         for id in self.offerings.len()..self.offerings.len() + profiles {
             self.usage_mut(OfferingId(id as u32));
         }
@@ -187,7 +191,7 @@ impl Bill {
         let (cluster, cost) = (&plan.cluster, &plan.parameters.cost);
         let first_profile = cluster.first_offering(cluster.node_groups.len()).index();
         let empty = Bill::new(0, cluster.zones.len(), SimTime::ZERO + plan.warm_up, cost.instance_minimum);
-        Bill { fargate_billing: (first_profile, cost.fargate_minimum), ..empty }
+        Bill { first_fargate_offering: first_profile, min_fargate_time: cost.fargate_minimum, ..empty }
     }
 
     /// Returns the listed usage of the `count` offerings that begin with `first`, each with its position among them.
@@ -235,14 +239,15 @@ impl Bill {
     }
 
     /// Returns the bill for one hour of what runs at `now`.
-    pub(crate) fn for_next_hour(&self, now: SimTime) -> BaselineBill {
+    pub(super) fn for_next_hour(&self, now: SimTime) -> BaselineBill {
         let mut bill = self.clone();
         bill.restart_meters(now);
         BaselineBill { bill, end: now + HOUR, lasted: HOUR }
     }
 
     fn restart_meters(&mut self, now: SimTime) {
-        (self.image_mib_through_nat, self.counted_from) = ([0; 2], now);
+        self.image_mib_through_nat = [0; 2];
+        self.counted_from = now;
         self.hourly_offerings.clear();
         let Bill { control_plane, offerings, zones, claimed_gib, gateways, behind_nat, .. } = self;
         let prices = control_plane.iter_mut().map(|part| &mut part.meter);
@@ -293,9 +298,9 @@ impl Bill {
             is_nat_cross_zone: None,
         });
         self.zones[zone.index()].add(now, 1);
-        let instances = self.usage_mut(offering);
-        instances.rented.add(now, 1);
-        instances.public.add(now, u64::from(is_public));
+        let usage = self.usage_mut(offering);
+        usage.rented.add(now, 1);
+        usage.public.add(now, u64::from(is_public));
     }
 
     /// Sets which NAT gateway an instance is billed for. `nat` is `Some(true)` for a gateway in another zone,
@@ -325,23 +330,23 @@ impl Bill {
         self.set_instance_nat(now, node, None);
         let Some(instance) = self.instances.get_mut(node.index()).and_then(Option::take) else { return };
         self.zones[instance.zone.index()].take(now, 1);
-        let Bill { fargate_billing: (first_profile, fargate_minimum), min_billed_time, counted_from, .. } = *self;
-        let instances = self.usage_mut(instance.offering);
-        instances.rented.take(now, 1);
-        instances.public.take(now, u64::from(instance.has_public_ip));
-        instances.milli_cpu.take(now, instance.requested_milli_cpu);
-        instances.memory_mib.take(now, instance.requested_memory_mib);
-        let is_fargate = instance.offering.index() >= first_profile;
+        let Bill { first_fargate_offering, min_fargate_time, min_billed_time, counted_from, .. } = *self;
+        let usage = self.usage_mut(instance.offering);
+        usage.rented.take(now, 1);
+        usage.public.take(now, u64::from(instance.has_public_ip));
+        usage.milli_cpu.take(now, instance.requested_milli_cpu);
+        usage.memory_mib.take(now, instance.requested_memory_mib);
+        let is_fargate = instance.offering.index() >= first_fargate_offering;
         let billed_time = match is_fargate {
-            true => round_up_to_seconds(now.saturating_since(instance.launched_at).max(fargate_minimum)),
+            true => round_up_to_seconds(now.saturating_since(instance.launched_at).max(min_fargate_time)),
             false => min_billed_time,
         };
         let unbilled_nanos =
             u128::from((instance.launched_at + billed_time).saturating_since(now.max(counted_from)).as_nanos());
-        instances.rented.integral += unbilled_nanos;
+        usage.rented.integral += unbilled_nanos;
         if is_fargate {
-            instances.milli_cpu.integral += unbilled_nanos * u128::from(instance.requested_milli_cpu);
-            instances.memory_mib.integral += unbilled_nanos * u128::from(instance.requested_memory_mib);
+            usage.milli_cpu.integral += unbilled_nanos * u128::from(instance.requested_milli_cpu);
+            usage.memory_mib.integral += unbilled_nanos * u128::from(instance.requested_memory_mib);
         }
     }
 
@@ -352,9 +357,9 @@ impl Bill {
         instance.requested_milli_cpu += milli_cpu;
         instance.requested_memory_mib += memory_mib;
         let offering = instance.offering;
-        let instances = self.usage_mut(offering);
-        instances.milli_cpu.add(now, milli_cpu);
-        instances.memory_mib.add(now, memory_mib);
+        let usage = self.usage_mut(offering);
+        usage.milli_cpu.add(now, milli_cpu);
+        usage.memory_mib.add(now, memory_mib);
     }
 
     /// Removes a pod's resource requests from its node. Does nothing if the instance is already terminated.
@@ -364,22 +369,22 @@ impl Bill {
         instance.requested_milli_cpu -= milli_cpu;
         instance.requested_memory_mib -= memory_mib;
         let offering = instance.offering;
-        let instances = self.usage_mut(offering);
-        instances.milli_cpu.take(now, milli_cpu);
-        instances.memory_mib.take(now, memory_mib);
+        let usage = self.usage_mut(offering);
+        usage.milli_cpu.take(now, milli_cpu);
+        usage.memory_mib.take(now, memory_mib);
     }
 
     /// Updates the control plane's hourly price. The price depends on the tier, and on whether the Kubernetes version
     /// is in extended support.
     pub(crate) fn update_control_plane_price(&mut self, model: &Model, api: &ApiLayer, now: SimTime) {
-        let kind = api.fleet.spec();
-        let parameters = parameters_for_api_server(model, kind);
-        let version = KubernetesVersion { minor: kind.minor, ..model.cluster.version };
+        let spec = api.fleet.spec();
+        let parameters = parameters_for_api_server(model, spec);
+        let version = KubernetesVersion { minor: spec.minor, ..model.cluster.version };
         let is_extended = Support::of(version, parameters.cost.date).is_extended();
         let control_plane = &parameters.control_plane;
         let surcharge = if is_extended { control_plane.extended_support_usd_per_hour } else { 0.0 };
         let support = if is_extended { "extended" } else { "standard" };
-        let description = format!("{}.{} in {support} support, tier {}", version.major, version.minor, kind.tier);
+        let description = format!("{}.{} in {support} support, tier {}", version.major, version.minor, spec.tier);
         self.price_control_plane(now, description, control_plane.usd_per_hour + surcharge);
     }
 }

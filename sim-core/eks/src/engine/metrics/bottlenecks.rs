@@ -98,13 +98,12 @@ impl BottleneckMetrics {
     /// Creates a collector that samples once per `window` and counts peaks from `counted_from`. It records nothing if
     /// `off` is set.
     pub fn new(window: SimDuration, counted_from: SimTime, off: bool) -> Self {
-        let demands = std::array::from_fn(|_| Vec::new());
         BottleneckMetrics {
             is_disabled: off,
             window,
             counted_from,
             sampled_at: SimTime::ZERO,
-            previous_demands: demands,
+            previous_demands: Default::default(),
             peak_utilization: [0.0; Resource::ALL.len()],
         }
     }
@@ -140,14 +139,16 @@ impl BottleneckMetrics {
             if before.len() == instance_counts[index] {
                 before.push(0.0);
             }
+            let previous_total = std::mem::replace(&mut before[instance_counts[index]], total);
             // Round to nanoseconds. The cumulative total carries floating-point error from earlier windows, which must
             // not affect this window.
-            let added = ((total - std::mem::replace(&mut before[instance_counts[index]], total)) * 1e9).round() / 1e9;
+            let added = ((total - previous_total) * 1e9).round() / 1e9;
             let utilization = added / (per_second.max(f64::MIN_POSITIVE) * elapsed);
             instance_counts[index] += 1;
             self.record_utilization(window_end, resource, utilization, is_measured, timeline);
         }
         for &(resource, utilization) in peak_usage {
+            // `measures` reports only the resources that have an entry.
             [utilization][..].clone_into(&mut self.previous_demands[resource as usize]);
             self.record_utilization(window_end, resource, utilization, is_measured, timeline);
         }

@@ -1,21 +1,21 @@
 //! Node, pod and workload metrics: event counts, gauges, recovery times, and the last times at which a node became
 //! NotReady, a node was tainted and a pod was evicted.
 
+mod results;
+
 use super::recovery::{AvailabilityWait, FaultTimes, RecoveryTimer, UnrelatedShortfall, WorkloadRecoveryMetrics};
 use super::refused_changes::{RefusedChanges, TimedChange};
-use super::service_connections::ServiceReachability;
-use crate::engine::cluster::node::{Instance, Node, Ready};
+use super::service_connections::{ServiceReachability, update_count};
+use crate::engine::cluster::node::{Node, Ready};
 use crate::engine::cluster::pod::{Pod, PodEndpointStatus, PodObjectState};
 use crate::engine::cluster::pod_table::Pods;
 use crate::engine::controllers::deployment::Deployment;
 use crate::engine::metrics::gauge::Gauge;
 use crate::ids::{NodeId, PodId, WorkloadId};
-use crate::measures::{build_metric, count_metric, duration_metric};
 use crate::objects::Objects;
 use crate::plan::{Plan, ZoneId};
-use crate::record::Balance;
 use sim_kernel::{SimDuration, SimTime};
-use sim_study::{Metric, Series, Unit};
+use sim_study::Metric;
 use std::collections::BTreeMap;
 
 /// Collects the node, pod and workload metrics.
@@ -85,6 +85,14 @@ impl ReplicaCounts {
             desired: desired.into(),
             desired_without_endpoints: unlisted,
         }
+    }
+
+    /// Updates a sum after the counts of one Deployment have changed.
+    fn replace_part(&mut self, old: Self, new: Self) {
+        self.serving_up_to_desired = self.serving_up_to_desired + new.serving_up_to_desired - old.serving_up_to_desired;
+        self.desired = self.desired + new.desired - old.desired;
+        self.desired_without_endpoints =
+            self.desired_without_endpoints + new.desired_without_endpoints - old.desired_without_endpoints;
     }
 
     fn are_all_desired_serving(self) -> bool {
@@ -223,11 +231,9 @@ impl ClusterMetrics {
         after: PodEndpointStatus,
         is_planned: bool,
     ) -> bool {
-        let change =
-            |level: &mut u64, before: bool, after: bool| *level = *level + u64::from(after) - u64::from(before);
-        change(&mut self.endpoint_count, before.listed, after.listed);
-        change(&mut self.serving_pod_count, before.serving, after.serving);
-        change(&mut self.pending_pod_count, before.pending, after.pending);
+        update_count(&mut self.endpoint_count, before.listed, after.listed);
+        update_count(&mut self.serving_pod_count, before.serving, after.serving);
+        update_count(&mut self.pending_pod_count, before.pending, after.pending);
         let is_lost = before.serving && !after.serving && !is_planned;
         let fault_time = if is_lost { self.fault_times.last_start_or_end(now) } else { None };
         let has_dropped = self.update_replicas(now, deployment, deployments, fault_time);
@@ -285,7 +291,7 @@ impl ClusterMetrics {
 
     /// Returns the start time of the longest recovery or scale-up of the kind `wait`, if it ends at `now`. Returns
     /// `None` if it ended earlier.
-    pub(crate) fn start_of_longest_wait_ending_at(&self, wait: AvailabilityWait, now: SimTime) -> Option<SimTime> {
+    pub(super) fn start_of_longest_wait_ending_at(&self, wait: AvailabilityWait, now: SimTime) -> Option<SimTime> {
         match wait {
             AvailabilityWait::Recovery => self.recovery.longest_started_at(now),
             AvailabilityWait::ScaleUp => self
@@ -299,7 +305,7 @@ impl ClusterMetrics {
     }
 
     /// Returns the workload that had the longest scale-up.
-    pub(crate) fn workload_with_longest_scale_up(&self) -> Option<WorkloadId> {
+    pub(super) fn workload_with_longest_scale_up(&self) -> Option<WorkloadId> {
         self.longest_scale_up_start.map(|(workload, _)| workload)
     }
 
@@ -372,7 +378,8 @@ impl ClusterMetrics {
         let Some(since) = self.scale_up_start_times.remove(&workload) else { return };
         let duration = Some(now.saturating_since(since));
         if duration > self.longest_scale_up {
-            (self.longest_scale_up, self.longest_scale_up_start) = (duration, Some((workload, since)));
+            self.longest_scale_up = duration;
+            self.longest_scale_up_start = Some((workload, since));
         }
     }
 
@@ -415,10 +422,12 @@ impl ClusterMetrics {
 
     /// Records a change of the Ready condition in a node's status report.
     pub fn on_node_status(&mut self, now: SimTime, previous: Ready, current: Ready) {
-        self.adjust_ready_nodes(
-            now,
-            f64::from(u8::from(current == Ready::True)) - f64::from(u8::from(previous == Ready::True)),
-        );
+        let delta = match (previous == Ready::True, current == Ready::True) {
+            (false, true) => 1.0,
+            (true, false) => -1.0,
+            _ => 0.0,
+        };
+        self.adjust_ready_nodes(now, delta);
     }
 
     /// Counts a node registration.
@@ -534,7 +543,7 @@ impl ClusterMetrics {
 
     /// Updates the pending count for a pod that belongs to no Deployment.
     pub fn on_pending_changed(&mut self, now: SimTime, before: PodEndpointStatus, after: PodEndpointStatus) {
-        self.pending_pod_count = self.pending_pod_count + u64::from(after.pending) - u64::from(before.pending);
+        update_count(&mut self.pending_pod_count, before.pending, after.pending);
         self.update_gauges(now);
     }
 
@@ -556,145 +565,6 @@ impl ClusterMetrics {
         }
     }
 
-    /// Returns the metrics of a run that ends at `end`.
-    pub fn finish_metrics(&mut self, end: SimTime, pods: &Pods) -> Vec<Metric> {
-        self.close_unfinished_waits(end, pods);
-        [self.finish_node_metrics(end), self.pod_metrics(end, pods), self.finish_workload_metrics(end)].concat()
-    }
-
-    fn finish_node_metrics(&mut self, end: SimTime) -> Vec<Metric> {
-        let (peak, at_end) = (self.ready_nodes.compute_max(end) as u64, self.ready_nodes.value() as u64);
-        let counts = &self.counts;
-        let uninterrupted = self.has_node_never_stopped.iter().filter(|alive| **alive).count();
-        let falsely = self
-            .has_node_never_stopped
-            .iter()
-            .zip(&self.was_node_falsely_not_ready)
-            .filter(|(alive, falsely)| **alive && **falsely);
-        let falsely_share = (uninterrupted > 0).then(|| falsely.count() as f64 / uninterrupted as f64);
-        vec![
-            count_metric("nodes.not_ready", counts.nodes_not_ready),
-            count_metric("nodes.not_ready_falsely", counts.nodes_falsely_not_ready),
-            build_metric("nodes.not_ready_falsely.share", falsely_share),
-            count_metric("nodes.tainted", counts.nodes_tainted),
-            count_metric("nodes.deleted", counts.nodes_deleted),
-            count_metric("nodes.replaced", counts.instances_replaced),
-            self.time_since_first_fault("nodes.last_not_ready", self.last_not_ready_at),
-            self.time_since_first_fault("nodes.last_tainted", self.last_tainted_at),
-            self.time_since_first_fault("pods.last_evicted", self.last_evicted_at),
-            count_metric("nodes.repaired", counts.nodes_repaired),
-            count_metric("nodes.moved", counts.instances_rebalanced),
-            count_metric("nodes.drained", counts.nodes_drained),
-            count_metric("nodes.peak", peak),
-            count_metric("nodes.end", at_end),
-        ]
-    }
-
-    fn pod_metrics(&self, end: SimTime, pods: &Pods) -> Vec<Metric> {
-        let counts = &self.counts;
-        let pending = pods.iter().filter(|pod| pod.stays_pending(end)).count() as u64;
-        vec![
-            count_metric("evictions.refused", counts.evictions_refused),
-            count_metric("pods.killed", counts.pods_killed_with_instance),
-            duration_metric("deployments.rollout", self.longest_rollout),
-            duration_metric("node_groups.update", self.longest_node_group_update),
-            duration_metric("control_plane.update", self.longest_control_plane_update),
-            count_metric("pods.evicted", counts.pods_evicted),
-            count_metric("pods.preempted", counts.pods_preempted),
-            count_metric("pods.daemons", counts.daemon_pods_created),
-            count_metric("pods.recreated", counts.pods_created - counts.daemon_pods_created),
-            count_metric("pods.pending.end", pending),
-        ]
-    }
-
-    fn finish_workload_metrics(&mut self, end: SimTime) -> Vec<Metric> {
-        let shares =
-            [self.replica_availability_gauge.compute_average(end), self.connection_failure_rate.compute_average(end)];
-        let available = (self.total_replicas.desired > 0).then_some(shares[0]);
-        vec![
-            build_metric("workload.availability", available),
-            build_metric("workload.connections.failed", Some(shares[1])),
-            duration_metric("workload.recovery", self.recovery.longest_duration()),
-            duration_metric("workload.growth", self.longest_scale_up),
-        ]
-    }
-
-    /// Returns the time series of a run that ends at `end`.
-    pub fn finish_series(&mut self, plan: &Plan, end: SimTime) -> Vec<Series> {
-        let window_s = plan.window().as_secs_f64();
-        let series = |name: &str, unit, values, definition: &str| Series {
-            name: name.to_owned(),
-            unit,
-            window_s,
-            values,
-            definition: definition.to_owned(),
-        };
-        vec![
-            series(
-                "nodes.ready",
-                Unit::Count,
-                self.ready_nodes.compute_window_averages(end),
-                "Nodes with the Ready condition.",
-            ),
-            series(
-                "pods.serving",
-                Unit::Count,
-                self.serving_pods.compute_window_averages(end),
-                "Pods that are Service endpoints and respond to requests.",
-            ),
-            series(
-                "pods.pending",
-                Unit::Count,
-                self.pending_pods.compute_window_averages(end),
-                "Pods in the Pending phase: not scheduled yet, or with containers that have not started.",
-            ),
-            series(
-                "workload.connections.failed",
-                Unit::Share,
-                self.connection_failure_rate.compute_window_averages(end),
-                "Probability that a new connection to a Service fails.",
-            ),
-        ]
-    }
-
-    /// Returns the conservation checks for instances, Nodes and pods. Each check verifies that the number created minus
-    /// the number removed equals the number that remain.
-    pub fn conservation_checks(&self, nodes: &[Node], pods: &Pods) -> Vec<Balance> {
-        let balance = |station: &str, arrived: u64, left: u64, lost: u64, inside: usize| {
-            let (station, refused, inside) = (station.to_owned(), 0, inside as u64);
-            Balance { station, arrived, left, refused, lost, inside }
-        };
-        let ClusterEventCounts {
-            instances_launched: launched,
-            instances_terminated: terminated,
-            nodes_registered: registered,
-            nodes_deleted: deleted,
-            pods_created: created,
-            ..
-        } = self.counts;
-        let ClusterEventCounts { instances_at_start, nodes_at_start, .. } = self.counts;
-        let PodAccounting {
-            pending_at_start,
-            bound_at_start,
-            bindings: bound,
-            removed_while_pending: gone_pending,
-            removed_from_nodes: gone_from_nodes,
-        } = self.counts.pods;
-        let instances = nodes.iter().filter(|node| node.instance() != Instance::Terminated).count();
-        let objects = nodes.iter().filter(|node| node.ready().is_some()).count();
-        let all = pods.iter().filter(|pod| pod.object() != PodObjectState::Gone).count();
-        let pending = pods.iter().filter(|pod| pod.object() == PodObjectState::Pending).count();
-        let on_nodes = nodes.iter().map(|node| node.pods().len()).sum();
-        let arrived_pending = pending_at_start + created;
-        vec![
-            balance("instances", instances_at_start + launched, terminated, 0, instances),
-            balance("Nodes", nodes_at_start + registered, deleted, 0, objects),
-            balance("pods", arrived_pending + bound_at_start, gone_pending + gone_from_nodes, 0, all),
-            balance("pods without a node", arrived_pending, bound, gone_pending, pending),
-            balance("pods on nodes", bound_at_start + bound, gone_from_nodes, 0, on_nodes),
-        ]
-    }
-
     /// Updates a Deployment's replica counts. Returns whether the number of serving replicas has dropped, ignoring
     /// replicas above the desired count. If a fault caused the drop, `fault_time` is the time at which that fault
     /// started or ended.
@@ -707,12 +577,7 @@ impl ClusterMetrics {
     ) -> bool {
         let new = ReplicaCounts::from_deployment(&deployments[deployment.index()]);
         let old = std::mem::replace(&mut self.replicas_by_workload[deployment.index()], new);
-        self.total_replicas.serving_up_to_desired =
-            self.total_replicas.serving_up_to_desired + new.serving_up_to_desired - old.serving_up_to_desired;
-        self.total_replicas.desired = self.total_replicas.desired + new.desired - old.desired;
-        self.total_replicas.desired_without_endpoints = self.total_replicas.desired_without_endpoints
-            + new.desired_without_endpoints
-            - old.desired_without_endpoints;
+        self.total_replicas.replace_part(old, new);
         if new.are_all_desired_serving() {
             self.finish_scale_up(now, deployment);
         }
@@ -724,7 +589,7 @@ impl ClusterMetrics {
                 now,
                 deployment.index(),
                 (new.serving_up_to_desired, new.desired),
-                fault_time.filter(|_| has_dropped),
+                if has_dropped { fault_time } else { None },
             );
         }
         has_dropped
@@ -750,12 +615,5 @@ impl ClusterMetrics {
         if !self.is_disabled {
             self.ready_nodes.add(now, delta);
         }
-    }
-
-    fn time_since_first_fault(&self, name: &str, at: Option<SimTime>) -> Metric {
-        duration_metric(
-            name,
-            at.zip(self.fault_times.first_start(SimTime::MAX)).map(|(at, fault)| at.saturating_since(fault)),
-        )
     }
 }

@@ -100,7 +100,7 @@ impl Metrics {
         self.cluster.on_scaled(now, workload, before, &cluster.deployments)
     }
 
-    pub(crate) fn set_last_pod_of_longest_wait(&mut self, wait: AvailabilityWait, pod: LastPod) {
+    pub(super) fn set_last_pod_of_longest_wait(&mut self, wait: AvailabilityWait, pod: LastPod) {
         self.last_pod_of_longest_wait.insert(wait, pod);
     }
 

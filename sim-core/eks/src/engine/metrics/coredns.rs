@@ -33,6 +33,13 @@ pub struct LookupRates {
     pub handed_on: f64,
 }
 
+/// A period in which queries are lost because CoreDNS is overloaded.
+#[derive(Clone, Copy, Debug)]
+struct Overload {
+    since: SimTime,
+    is_reported: bool,
+}
+
 /// Collects the CoreDNS metrics.
 #[derive(Clone, Debug)]
 pub struct CoreDnsMetrics {
@@ -41,8 +48,7 @@ pub struct CoreDnsMetrics {
     retries: DnsRetries,
     /// Whether queries were being lost at the previous sample.
     is_losing_queries: bool,
-    /// Since when queries have been lost to an overload, and whether that has been reported.
-    overload: Option<(SimTime, bool)>,
+    overload: Option<Overload>,
     peak_utilization: f64,
     failed_lookups: f64,
     dropped_packets: f64,
@@ -52,12 +58,11 @@ pub struct CoreDnsMetrics {
 impl CoreDnsMetrics {
     /// Creates an empty collector.
     pub fn new(counted_from: SimTime, retries: DnsRetries) -> Self {
-        let (sampled_at, is_losing) = (SimTime::ZERO, false);
         CoreDnsMetrics {
             counted_from,
-            sampled_at,
+            sampled_at: SimTime::ZERO,
             retries,
-            is_losing_queries: is_losing,
+            is_losing_queries: false,
             overload: None,
             peak_utilization: 0.0,
             failed_lookups: 0.0,
@@ -101,7 +106,7 @@ impl CoreDnsMetrics {
             self.overload = None;
             return false;
         }
-        let (since, is_reported) = self.overload.get_or_insert((now, false));
+        let Overload { since, is_reported } = self.overload.get_or_insert(Overload { since: now, is_reported: false });
         now.saturating_since(*since) > ServiceLimits::DEFAULT_PUBLIC && !std::mem::replace(is_reported, true)
     }
 

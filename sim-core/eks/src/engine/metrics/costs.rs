@@ -35,6 +35,7 @@ const TOTAL_CATEGORY: &str = "total";
 /// The name of the idle cost category. The idle cost is the part of the instance cost that pays for unrequested CPU and
 /// memory.
 const IDLE_CATEGORY: &str = "idle";
+const SECONDS_PER_HOUR: f64 = 3600.0;
 
 /// The cost of a run, and the baseline cost: the cost of the same cluster before the first fault or change.
 pub struct RunCost {
@@ -54,9 +55,9 @@ pub struct RunCost {
 impl RunCost {
     /// Computes the cost of a run that ends at `end`.
     pub fn of(bill: &Bill, baseline: Option<&BaselineBill>, plan: &Plan, end: SimTime) -> Self {
-        let hours = end.saturating_since(SimTime::ZERO + plan.warm_up).as_secs_f64() / 3600.0;
+        let hours = hours_after_warm_up(plan, end);
         let baseline = baseline.map(|baseline| {
-            let hours = baseline.lasted.as_secs_f64() / 3600.0;
+            let hours = baseline.lasted.as_secs_f64() / SECONDS_PER_HOUR;
             (bill_lines_for_period(&baseline.bill, plan, baseline.end, hours), hours)
         });
         let recurring_lines = (baseline.is_none() && hours < 1.0 && bill.image_mib_through_nat != [0; 2]).then(|| {
@@ -73,8 +74,8 @@ impl RunCost {
         }
     }
 
-    /// Makes the monthly cost that of a whole day. `day` has its lines if the compute capacity changes in it. Call this before
-    /// the cost of the traffic is added.
+    /// Makes the monthly cost that of a whole day. `day` has its lines if the compute capacity changes in it. Call this
+    /// before the cost of the traffic is added.
     pub(crate) fn follow_daily_load(&mut self, day: Option<&[BillLine]>) {
         let (lines, hours) = day.map_or(self.baseline_lines(), |lines| (lines, DailyLoad::HOURS as f64));
         let hourly = lines.iter().map(|line| BillLine { quantity: line.quantity / hours, ..line.clone() });
@@ -85,11 +86,14 @@ impl RunCost {
     pub(crate) fn monthly_cost_at_end(bill: &Bill, plan: &Plan, end: SimTime) -> Metric {
         let hour = bill.for_next_hour(end);
         let hourly = category_cost(TOTAL_CATEGORY, &bill_lines_for_period(&hour.bill, plan, hour.end, 1.0));
-        build_metric("cost.month.end", hourly.map(|usd| usd * plan.parameters.cost.month.as_secs_f64() / 3600.0))
+        build_metric(
+            "cost.month.end",
+            hourly.map(|usd| usd * plan.parameters.cost.month.as_secs_f64() / SECONDS_PER_HOUR),
+        )
     }
 
     fn from_lines(lines: &[BillLine], plan: &Plan, end: SimTime) -> Self {
-        let hours = end.saturating_since(SimTime::ZERO + plan.warm_up).as_secs_f64() / 3600.0;
+        let hours = hours_after_warm_up(plan, end);
         RunCost { lines: lines.to_vec(), hours, baseline: None, recurring_lines: None, mean_hour: None }
     }
 
@@ -117,22 +121,22 @@ impl RunCost {
     }
 
     fn monthly_cost_metric(&self, category: &str, plan: &Plan) -> Metric {
-        let month = plan.parameters.cost.month.as_secs_f64() / 3600.0;
+        let month = plan.parameters.cost.month.as_secs_f64() / SECONDS_PER_HOUR;
         let hourly = match &self.mean_hour {
             Some(lines) => category_cost(category, lines),
             None => self.baseline_hourly_cost(category),
         };
-        let value = hourly.filter(|_| plan.creation.is_none()).map(|usd| usd * month);
+        let value = if plan.creation.is_none() { hourly.map(|usd| usd * month) } else { None };
         build_metric(format!("cost.month.{category}"), value)
     }
 
     fn incident_cost_metrics(&self, plan: &Plan) -> [Metric; 2] {
         let (run, baseline) = (category_cost(TOTAL_CATEGORY, &self.lines), self.baseline_hourly_cost(TOTAL_CATEGORY));
         let extra_cost = match self.baseline {
+            _ if self.hours <= 0.0 || plan.creation.is_some() => None,
             Some(_) => run.zip(baseline).map(|(run, hourly)| (run - hourly * self.hours, run)),
             None => run.map(|run| (0.0, run)),
         };
-        let extra_cost = extra_cost.filter(|_| self.hours > 0.0 && plan.creation.is_none());
         let signed_metric = |name, sign: f64| {
             build_metric(
                 name,
@@ -145,7 +149,7 @@ impl RunCost {
     /// Returns a category's baseline cost per hour, or `None` if the baseline period is empty or a price is unknown.
     fn baseline_hourly_cost(&self, category: &str) -> Option<f64> {
         let (lines, hours) = self.baseline_lines();
-        category_cost(category, lines).filter(|_| hours > 0.0).map(|usd| usd / hours)
+        if hours > 0.0 { category_cost(category, lines).map(|usd| usd / hours) } else { None }
     }
 
     /// Returns the lines from which a month is extrapolated, and their hours.
@@ -191,7 +195,11 @@ struct BillLineBuilder<'a> {
 
 /// Returns the bill lines of a run that ends at `end`.
 pub fn bill_lines(bill: &Bill, plan: &Plan, end: SimTime) -> Vec<BillLine> {
-    bill_lines_for_period(bill, plan, end, end.saturating_since(SimTime::ZERO + plan.warm_up).as_secs_f64() / 3600.0)
+    bill_lines_for_period(bill, plan, end, hours_after_warm_up(plan, end))
+}
+
+fn hours_after_warm_up(plan: &Plan, end: SimTime) -> f64 {
+    end.saturating_since(SimTime::ZERO + plan.warm_up).as_secs_f64() / SECONDS_PER_HOUR
 }
 
 /// Returns the bill lines of a period that is `hours` long and ends at `end`.
@@ -234,9 +242,24 @@ pub fn cross_zone_gb(gb: f64, share: f64) -> f64 {
     2.0 * gb * share
 }
 
-/// The inputs of a price lookup: the value of the price parameter, the service in the AWS price list, and the name of
-/// the parameter. The service is `None` if the price is the same in all regions.
-type PriceLookup<'a> = (&'a Price, Option<Service>, &'a str);
+/// A price parameter, and where to look the price up if the parameter has none for the region.
+struct PriceLookup<'a> {
+    price: &'a Price,
+    /// The service in the AWS price list. `None` if the price is the same in all regions.
+    service: Option<Service>,
+    /// The name of the parameter, which the bill line gives as its source.
+    parameter: &'a str,
+}
+
+impl<'a> PriceLookup<'a> {
+    fn regional(price: &'a Price, service: Service, parameter: &'a str) -> Self {
+        PriceLookup { price, service: Some(service), parameter }
+    }
+
+    fn global(price: &'a Price, parameter: &'a str) -> Self {
+        PriceLookup { price, service: None, parameter }
+    }
+}
 
 impl<'p> BillLineBuilder<'p> {
     fn new(plan: &'p Plan, end: SimTime, hours: f64) -> Self {
@@ -253,7 +276,7 @@ impl<'p> BillLineBuilder<'p> {
         let mut before = HourlyUsage { hours: 0.0, instances_usd: 0.0, fargate_usd: 0.0 };
         let mut periods = Vec::new();
         for (at, usages) in bill.usage_by_hour(self.end) {
-            let hours = self.hours - (self.end - at).as_secs_f64() / 3600.0;
+            let hours = self.hours - (self.end - at).as_secs_f64() / SECONDS_PER_HOUR;
             let mut total = HourlyUsage { hours, instances_usd: 0.0, fargate_usd: 0.0 };
             for (id, usage) in usages {
                 match offerings.get(id.index()) {
@@ -295,18 +318,18 @@ impl<'p> BillLineBuilder<'p> {
     }
 
     /// Adds a bill line, looking up its price for the plan's region.
-    fn add_line_with_price_lookup(
+    fn add_priced_line(
         &mut self,
         category: &str,
         description: String,
         amount: (f64, &str),
-        (price, service, path): PriceLookup<'_>,
+        PriceLookup { price, service, parameter }: PriceLookup<'_>,
     ) {
         let quote = match service {
             Some(service) => self.cost_parameters().quote_service(price, service, self.region),
             None => price.known(self.region).map_or(Quote::Unknown, Quote::Set),
         };
-        self.add_line(category, description, amount, quote.usd(), self.describe_price_source(quote, path));
+        self.add_line(category, description, amount, quote.usd(), self.describe_price_source(quote, parameter));
     }
 
     /// Describes the source of a price.
@@ -338,17 +361,17 @@ impl<'p> BillLineBuilder<'p> {
         }
     }
 
-    /// Adds the bill lines of a node group. `instances` yields the usage of offerings, each with its position in the
+    /// Adds the bill lines of a node group. `usages` yields the usage of offerings, each with its position in the
     /// group.
     fn add_node_group_lines<'a>(
         &mut self,
-        instances: impl Iterator<Item = (usize, &'a OfferingUsage)>,
+        usages: impl Iterator<Item = (usize, &'a OfferingUsage)>,
         group: &NodeGroup,
     ) {
         let cost = &self.plan.parameters.cost;
         let name = |description: &str| format!("{description} in node group {}", group.name);
-        let (mut hours, mut public) = (0.0, 0.0);
-        for (position, instances) in instances {
+        let (mut hours, mut address_hours) = (0.0, 0.0);
+        for (position, instances) in usages {
             let (offering, instance_hours) = (&group.offerings[position], instances.rented.hours(self.end));
             if instance_hours == 0.0 {
                 continue;
@@ -363,22 +386,21 @@ impl<'p> BillLineBuilder<'p> {
                 self.add_auto_mode_fee(instance_hours, offering);
             }
             hours += instance_hours;
-            public += instances.public.hours(self.end);
+            address_hours += instances.public.hours(self.end);
         }
         let gib = group.volume_gib.unwrap_or(cost.volume_gib);
-        let months = (hours * gib as f64 / (cost.month.as_secs_f64() / 3600.0), "GB-months");
-        self.add_line_with_price_lookup(
+        let months = (hours * gib as f64 / (cost.month.as_secs_f64() / SECONDS_PER_HOUR), "GB-months");
+        self.add_priced_line(
             "volumes",
             name(&format!("{gib} GiB")),
             months,
-            (&cost.volume_gb_month, Some(Service::Volume), "cost.volume_gb_month"),
+            PriceLookup::regional(&cost.volume_gb_month, Service::Volume, "cost.volume_gb_month"),
         );
-        let public = (public, "address-hours");
-        self.add_line_with_price_lookup(
+        self.add_priced_line(
             "public_addresses",
             name("nodes"),
-            public,
-            (&cost.public_address_hour, None, "cost.public_address_hour"),
+            (address_hours, "address-hours"),
+            PriceLookup::global(&cost.public_address_hour, "cost.public_address_hour"),
         );
     }
 
@@ -392,10 +414,11 @@ impl<'p> BillLineBuilder<'p> {
         (price, source)
     }
 
-    /// Adds the bill lines for On-Demand Instances. Returns the mean hourly price after all discounts, and a description of
-    /// where the price comes from.
+    /// Adds the bill lines for On-Demand Instances. Returns the mean hourly price after all discounts, and a
+    /// description of where the price comes from.
     fn add_on_demand_lines(&mut self, offering: &Offering, hours: f64, description: String) -> (Option<f64>, String) {
-        let ((price, source), first) = (self.on_demand_price(offering), self.lines.len());
+        let (price, source) = self.on_demand_price(offering);
+        let first = self.lines.len();
         self.add_line(ON_DEMAND, description, (hours, "instance-hours"), price, source);
         match &self.lines[first..] {
             [only] => (only.usd_per_unit, only.source.clone()),
@@ -413,119 +436,129 @@ impl<'p> BillLineBuilder<'p> {
     }
 
     fn add_persistent_volume_line(&mut self, bill: &Bill) {
-        let cost = self.plan.parameters.cost.clone();
-        let months = bill.claimed_gib.hours(self.end) / (cost.month.as_secs_f64() / 3600.0);
+        let cost = &self.plan.parameters.cost;
+        let months = bill.claimed_gib.hours(self.end) / (cost.month.as_secs_f64() / SECONDS_PER_HOUR);
         let description = "persistent volumes".to_owned();
-        self.add_line_with_price_lookup(
+        self.add_priced_line(
             "volumes",
             description,
             (months, "GB-months"),
-            (&cost.volume_gb_month, Some(Service::Volume), "cost.volume_gb_month"),
+            PriceLookup::regional(&cost.volume_gb_month, Service::Volume, "cost.volume_gb_month"),
         );
     }
 
     fn add_fargate_profile_lines(&mut self, usage: &OfferingUsage, name: &str) {
-        let cost = self.plan.parameters.cost.clone();
+        let cost = &self.plan.parameters.cost;
         let vcpu = (usage.milli_cpu.hours(self.end) / 1000.0, "vCPU-hours");
         let gb = (usage.memory_mib.hours(self.end) / 1024.0, "GB-hours");
         let description = |kind: &str| format!("{kind} in Fargate profile {name}");
-        self.add_line_with_price_lookup(
+        self.add_priced_line(
             FARGATE,
             description("vCPUs"),
             vcpu,
-            (&cost.fargate_vcpu_hour, Some(Service::FargateVcpu), "cost.fargate_vcpu_hour"),
+            PriceLookup::regional(&cost.fargate_vcpu_hour, Service::FargateVcpu, "cost.fargate_vcpu_hour"),
         );
-        self.add_line_with_price_lookup(
+        self.add_priced_line(
             FARGATE,
             description("memory"),
             gb,
-            (&cost.fargate_gb_hour, Some(Service::FargateGb), "cost.fargate_gb_hour"),
+            PriceLookup::regional(&cost.fargate_gb_hour, Service::FargateGb, "cost.fargate_gb_hour"),
         );
     }
 
     fn add_network_lines(&mut self, bill: &Bill) {
-        let (cost, network) = (self.plan.parameters.cost.clone(), &self.plan.cluster.network);
+        self.add_nat_gateway_lines(bill);
+        self.add_vpc_endpoint_line();
+        self.add_unsimulated_load_balancer_line();
+        self.add_cross_zone_pod_traffic_line(&bill.zones);
+        self.add_cross_zone_nat_line(bill);
+        self.add_image_pull_lines(bill);
+    }
+
+    fn add_nat_gateway_lines(&mut self, bill: &Bill) {
+        let (cost, network) = (&self.plan.parameters.cost, &self.plan.cluster.network);
         let hours = bill.gateways.hours(self.end);
         let description = match network.regional_nat {
             true => "regional gateway, billed per active zone".to_owned(),
             false => counted(network.nat_gateways.len(), "gateway"),
         };
-        let price = (&cost.nat_gateway_hour, Some(Service::NatGateway), "cost.nat_gateway_hour");
-        self.add_line_with_price_lookup("nat_gateways", description, (hours, "gateway-hours"), price);
+        let price = PriceLookup::regional(&cost.nat_gateway_hour, Service::NatGateway, "cost.nat_gateway_hour");
+        self.add_priced_line("nat_gateways", description, (hours, "gateway-hours"), price);
         let gb = if hours > 0.0 { cost.nat_gb_per_hour * self.hours } else { 0.0 };
         let description =
             format!("data processed, assumed {} GB per hour (cost.nat_gb_per_hour)", cost.nat_gb_per_hour);
-        self.add_line_with_price_lookup(
+        self.add_priced_line(
             "nat_gateways",
             description,
             (gb, "GB"),
-            (&cost.nat_gb, Some(Service::NatGateway), "cost.nat_gb"),
+            PriceLookup::regional(&cost.nat_gb, Service::NatGateway, "cost.nat_gb"),
         );
-        let price = (&cost.public_address_hour, None, "cost.public_address_hour");
-        self.add_line_with_price_lookup("public_addresses", "NAT gateways".to_owned(), (hours, "address-hours"), price);
+        let price = PriceLookup::global(&cost.public_address_hour, "cost.public_address_hour");
+        self.add_priced_line("public_addresses", "NAT gateways".to_owned(), (hours, "address-hours"), price);
+    }
+
+    /// Adds the interface endpoints, which are billed in each zone. The gateway endpoint of S3 is free.
+    fn add_vpc_endpoint_line(&mut self) {
+        let (cost, network) = (&self.plan.parameters.cost, &self.plan.cluster.network);
         let zones = self.plan.cluster.zones.iter().filter(|zone| zone.in_cluster).count();
         let endpoints = network.vpc_endpoints.iter().filter(|service| **service != AwsService::S3).count();
         let amount = ((endpoints * zones) as f64 * self.hours, "endpoint-hours");
         let description = format!("{} in {}", counted(endpoints, "endpoint"), counted(zones, "zone"));
-        self.add_line_with_price_lookup(
+        self.add_priced_line(
             "vpc_endpoints",
             description,
             amount,
-            (&cost.vpc_endpoint_hour, Some(Service::VpcEndpoint), "cost.vpc_endpoint_hour"),
+            PriceLookup::regional(&cost.vpc_endpoint_hour, Service::VpcEndpoint, "cost.vpc_endpoint_hour"),
         );
+    }
+
+    fn add_unsimulated_load_balancer_line(&mut self) {
+        let cost = &self.plan.parameters.cost;
         let amount = (cost.load_balancers as f64 * self.hours, "hours");
         let description = format!(
             "{} without simulated traffic (cost.load_balancers)",
             counted(cost.load_balancers as usize, "load balancer")
         );
-        self.add_line_with_price_lookup(
+        self.add_priced_line(
             "load_balancers",
             description,
             amount,
-            (&cost.load_balancer_hour, Some(Service::LoadBalancer), "cost.load_balancer_hour"),
+            PriceLookup::regional(&cost.load_balancer_hour, Service::LoadBalancer, "cost.load_balancer_hour"),
         );
-        self.add_cross_zone_pod_traffic_line(&bill.zones);
-        self.add_cross_zone_nat_line(bill);
-        self.add_image_pull_lines(bill);
     }
 
     fn add_image_pull_lines(&mut self, bill: &Bill) {
         let cost = &self.plan.parameters.cost;
         let [same_zone, cross_zone] = bill.image_mib_through_nat.map(|mib| mib as f64 / 1024.0);
         if same_zone + cross_zone > 0.0 {
-            let price = (&cost.nat_gb, Some(Service::NatGateway), "cost.nat_gb");
-            self.add_line_with_price_lookup(
-                "nat_gateways",
-                "image pulls".to_owned(),
-                (same_zone + cross_zone, "GB"),
-                price,
-            );
+            let price = PriceLookup::regional(&cost.nat_gb, Service::NatGateway, "cost.nat_gb");
+            self.add_priced_line("nat_gateways", "image pulls".to_owned(), (same_zone + cross_zone, "GB"), price);
         }
         if cross_zone > 0.0 {
             let description = "image pulls through a NAT gateway in another zone, billed in and out".to_owned();
-            let price = (&cost.cross_zone_gb, None, "cost.cross_zone_gb");
-            self.add_line_with_price_lookup("cross_zone", description, (cross_zone_gb(cross_zone, 1.0), "GB"), price);
+            let price = PriceLookup::global(&cost.cross_zone_gb, "cost.cross_zone_gb");
+            self.add_priced_line("cross_zone", description, (cross_zone_gb(cross_zone, 1.0), "GB"), price);
         }
     }
 
     /// Adds the cross-zone charge for nodes whose NAT gateway is in another zone.
     fn add_cross_zone_nat_line(&mut self, bill: &Bill) {
-        let cost = self.plan.parameters.cost.clone();
+        let cost = &self.plan.parameters.cost;
         let [same_zone, cross_zone] = bill.behind_nat.map(|meter| meter.hours(self.end));
         let share = if cross_zone > 0.0 { cross_zone / (same_zone + cross_zone) } else { 0.0 };
         let gb = cross_zone_gb(cost.nat_gb_per_hour * self.hours, share);
         let description =
             format!("{:.0} % of NAT gateway traffic, which crosses zones, billed in and out", share * 100.0);
-        self.add_line_with_price_lookup(
+        self.add_priced_line(
             "cross_zone",
             description,
             (gb, "GB"),
-            (&cost.cross_zone_gb, None, "cost.cross_zone_gb"),
+            PriceLookup::global(&cost.cross_zone_gb, "cost.cross_zone_gb"),
         );
     }
 
     fn add_cross_zone_pod_traffic_line(&mut self, zones: &[Meter]) {
-        let cost = self.plan.parameters.cost.clone();
+        let cost = &self.plan.parameters.cost;
         let weights: Vec<f64> = zones.iter().map(|meter| meter.hours(self.end)).collect();
         let share = cross_zone_share(&weights);
         let gb = cross_zone_gb(cost.pod_gb_per_hour * self.hours, share);
@@ -534,11 +567,11 @@ impl<'p> BillLineBuilder<'p> {
             share * 100.0,
             cost.pod_gb_per_hour
         );
-        self.add_line_with_price_lookup(
+        self.add_priced_line(
             "cross_zone",
             description,
             (gb, "GB"),
-            (&cost.cross_zone_gb, None, "cost.cross_zone_gb"),
+            PriceLookup::global(&cost.cross_zone_gb, "cost.cross_zone_gb"),
         );
     }
 }

@@ -19,6 +19,8 @@ const MAX_LISTED_NODES: usize = 20;
 const MAX_LISTED_CPU_CONSUMERS: usize = 5;
 /// The maximum number of pods that the run record lists for each workload.
 const MAX_LISTED_PODS: usize = 10;
+/// A pod is idle if its workload's mean request rate is more than this many times its own.
+const IDLE_POD_RATE_RATIO: f64 = 10.0;
 
 /// Returns the CPU section of the run record, and the CPU metrics. Both are empty if the run does not model CPU usage.
 pub(crate) fn cpu_results(
@@ -100,18 +102,9 @@ fn node_cpu_summary(model: &Model, cluster: &ClusterState, id: NodeId, node: &No
 
 fn workload_cpu_summary(model: &Model, cpu: &CpuModel, workload: WorkloadId, pods: &[PodUsage]) -> WorkloadLoad {
     let mut sum = PodUsage::new(workload, 0, NodeId(0));
-    let mut delays: BTreeMap<NodeId, (f64, f64)> = BTreeMap::new();
     for pod in pods {
         sum.add(pod);
-        let on_fargate = cpu.nodes.get(pod.node).is_some_and(|node| node.instance_capacity.is_fargate);
-        // On Fargate, the CPU limit that throttles a pod is the size of the pod's node. Time spent throttled therefore
-        // counts as waiting for the node's CPU.
-        let (waited, starved) = delays.entry(pod.node).or_default();
-        *waited += pod.node_wait_seconds + if on_fargate { pod.limit_wait_seconds } else { 0.0 };
-        *starved += pod.starved_seconds;
     }
-    let worst = delays.into_iter().filter(|(_, delay)| *delay > (0.0, 0.0));
-    let worst = worst.max_by(|(_, one), (_, other)| one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1)));
     let mut busiest: Vec<&PodUsage> = pods.iter().collect();
     busiest.sort_by(|one, other| {
         other
@@ -127,7 +120,8 @@ fn workload_cpu_summary(model: &Model, cpu: &CpuModel, workload: WorkloadId, pod
     };
     let is_idle = |pod: &&PodUsage| {
         pod.measured_seconds >= PEAK_WINDOW_SECONDS
-            && 10.0 * pod.request_count as f64 / pod.measured_seconds < sum.request_count as f64 / sum.measured_seconds
+            && IDLE_POD_RATE_RATIO * pod.request_count as f64 / pod.measured_seconds
+                < sum.request_count as f64 / sum.measured_seconds
     };
     let profile = &cpu.workload_profiles[workload.index()];
     WorkloadLoad {
@@ -141,13 +135,29 @@ fn workload_cpu_summary(model: &Model, cpu: &CpuModel, workload: WorkloadId, pod
         starved: sum.starved_seconds / sum.measured_seconds,
         limit_wait_s: sum.limit_wait_seconds,
         node_wait_s: sum.node_wait_seconds,
-        worst_node: worst.map(|(node, _)| node.0),
+        worst_node: most_delaying_node(cpu, pods).map(|node| node.0),
         busiest_pod_share: busiest_pod_request_fraction(pods.iter()),
         pod_count: pods.len() as u32,
         idle_pods: pods.iter().filter(is_idle).count() as u32,
         start_delay_s: sum.startup_delay_seconds,
         pods: busiest.into_iter().take(MAX_LISTED_PODS).map(pod_load).collect(),
     }
+}
+
+/// Returns the node on which `pods` waited longest for CPU. The time starved breaks a tie.
+fn most_delaying_node(cpu: &CpuModel, pods: &[PodUsage]) -> Option<NodeId> {
+    let mut delays: BTreeMap<NodeId, (f64, f64)> = BTreeMap::new();
+    for pod in pods {
+        let on_fargate = cpu.nodes.get(pod.node).is_some_and(|node| node.instance_capacity.is_fargate);
+        // On Fargate, the CPU limit that throttles a pod is the size of the pod's node. Time spent throttled therefore
+        // counts as waiting for the node's CPU.
+        let (waited, starved) = delays.entry(pod.node).or_default();
+        *waited += pod.node_wait_seconds + if on_fargate { pod.limit_wait_seconds } else { 0.0 };
+        *starved += pod.starved_seconds;
+    }
+    let delayed = delays.into_iter().filter(|(_, delay)| *delay > (0.0, 0.0));
+    let worst = delayed.max_by(|(_, one), (_, other)| one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1)));
+    worst.map(|(node, _)| node)
 }
 
 /// Returns the total CPU usage of each pod that ran after the warm-up, grouped by workload.
@@ -157,7 +167,9 @@ pub(super) fn pod_usage_by_workload(cpu: &CpuModel) -> BTreeMap<WorkloadId, Vec<
         pods.entry(consumer.pod_entity).and_modify(|sum| sum.add(&consumer.usage)).or_insert(consumer.usage);
     }
     let mut workloads: BTreeMap<WorkloadId, Vec<PodUsage>> = BTreeMap::new();
-    pods.into_values().for_each(|pod| workloads.entry(pod.workload).or_default().push(pod));
+    for pod in pods.into_values() {
+        workloads.entry(pod.workload).or_default().push(pod);
+    }
     workloads
 }
 

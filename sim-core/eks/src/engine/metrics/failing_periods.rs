@@ -44,19 +44,38 @@ impl<F> FailingWindow<F> {
         estimate.min(self.sent).max(self.failed)
     }
 
-    /// Returns the number of successes before the first failure, and after the last.
-    pub fn successes_around_failures(&self) -> [f64; 2] {
-        let times = [self.first.saturating_since(self.start), (self.start + self.length).saturating_since(self.last)];
-        let total = (times[0] + times[1]).as_secs_f64().max(f64::MIN_POSITIVE);
-        times.map(|time| (self.sent - self.sent_while_failing()) * (time.as_secs_f64() / total))
+    /// Returns the number of successes before the first failure.
+    fn successes_before_failures(&self) -> f64 {
+        self.successes_in(self.first.saturating_since(self.start))
     }
+
+    /// Returns the number of successes after the last failure.
+    pub fn successes_after_failures(&self) -> f64 {
+        self.successes_in((self.start + self.length).saturating_since(self.last))
+    }
+
+    /// Returns the successes in `time`, which is a part of the window before the first failure or after the last.
+    fn successes_in(&self, time: SimDuration) -> f64 {
+        let outside = self.first.saturating_since(self.start) + (self.start + self.length).saturating_since(self.last);
+        (self.sent - self.sent_while_failing()) * (time.as_secs_f64() / outside.as_secs_f64().max(f64::MIN_POSITIVE))
+    }
+}
+
+/// The first windows of a series, as a candidate for a failing period.
+#[derive(Default)]
+struct Prefix {
+    length: usize,
+    /// The number of failures beyond the threshold.
+    excess: f64,
+    sent: f64,
 }
 
 /// Returns each run of consecutive `windows` in which at least the fraction `threshold` of the requests failed.
 pub(super) fn failing_periods<F>(windows: &[FailingWindow<F>], threshold: f64) -> Vec<&[FailingWindow<F>]> {
-    let (mut periods, mut rest, threshold) = (Vec::new(), windows, threshold.min(THRESHOLD_MAX));
+    let threshold = threshold.min(THRESHOLD_MAX);
+    let (mut periods, mut rest) = (Vec::new(), windows);
     while !rest.is_empty() {
-        let (length, excess, sent) = most_excessive_prefix(rest, threshold);
+        let Prefix { length, excess, sent } = most_excessive_prefix(rest, threshold);
         if length > 0 && excess >= SIGNIFICANCE_DEVIATIONS * (sent * threshold * (1.0 - threshold)).sqrt() {
             periods.push(&rest[..length]);
         }
@@ -65,25 +84,24 @@ pub(super) fn failing_periods<F>(windows: &[FailingWindow<F>], threshold: f64) -
     periods
 }
 
-/// Finds the prefix of `windows` that has the most failures beyond the threshold. Returns its length, that number of
-/// failures, and its number of requests.
-fn most_excessive_prefix<F>(windows: &[FailingWindow<F>], threshold: f64) -> (usize, f64, f64) {
-    let (mut best, mut failed, mut sent) = ((0, 0.0, 0.0), 0.0, 0.0);
+/// Finds the prefix of `windows` that has the most failures beyond the threshold.
+fn most_excessive_prefix<F>(windows: &[FailingWindow<F>], threshold: f64) -> Prefix {
+    let (mut best, mut failed, mut sent) = (Prefix::default(), 0.0, 0.0);
     for (index, window) in windows.iter().enumerate() {
         let successes_between = index.checked_sub(1).map_or(0.0, |previous| {
-            let [[_, after], [before, _]] = [&windows[previous], window].map(FailingWindow::successes_around_failures);
-            after + window.succeeded_before + before
+            windows[previous].successes_after_failures() + window.succeeded_before + window.successes_before_failures()
         });
         let added = successes_between + window.sent_while_failing();
-        (failed, sent) = (failed + window.failed, sent + added);
+        failed += window.failed;
+        sent += added;
         let excess = failed - threshold * sent;
         let continues =
             successes_between <= SUCCESSES_IN_A_ROW_MAX && window.failed >= CONTINUATION_FRACTION * threshold * added;
         if excess <= 0.0 || !continues {
             break;
         }
-        if excess > best.1 {
-            best = (index + 1, excess, sent);
+        if excess > best.excess {
+            best = Prefix { length: index + 1, excess, sent };
         }
     }
     best

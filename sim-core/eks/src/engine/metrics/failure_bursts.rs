@@ -44,8 +44,9 @@ impl FailureBursts {
         }
         self.last_failure_at = now;
         let before = std::mem::take(&mut self.counts_by_kind);
-        cumulative_counts
-            .for_each(|(failure, count)| *self.counts_by_kind.entry((failure.cause, failure.at)).or_default() += count);
+        for (failure, count) in cumulative_counts {
+            *self.counts_by_kind.entry((failure.cause, failure.at)).or_default() += count;
+        }
         let increased = self.counts_by_kind.iter().filter(|(kind, count)| before.get(kind) != Some(count));
         increased.map(|(kind, _)| *kind).filter(|kind| self.current_burst_failure_kinds.insert(*kind)).collect()
     }

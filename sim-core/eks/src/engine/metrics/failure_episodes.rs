@@ -38,6 +38,13 @@ pub(super) struct RequestFailureContext<'r> {
     pub(super) max_gap_within_episode: SimDuration,
 }
 
+/// The request attempts that a service receives in one time window.
+#[derive(Clone, Copy, Default)]
+struct Attempts {
+    all: f64,
+    without_retries: f64,
+}
+
 impl ServicePodHistory {
     pub fn new(servers: usize) -> Self {
         ServicePodHistory { states: vec![Vec::new(); servers], last_pod_exits: vec![None; servers] }
@@ -140,20 +147,23 @@ impl RequestFailureContext<'_> {
         // For each service, sum the actual request attempts, and also the attempts that it would get if no caller
         // retried. The second sum depends on the totals of the calling service. `flows` lists the requests to a service
         // before the calls that the service makes, so those totals are complete when they are needed.
-        let mut totals = vec![(0.0, 0.0); server + 1];
+        let mut totals = vec![Attempts::default(); server + 1];
         for flow in self.flows.iter().filter(|flow| flow.service.index() <= server) {
             let Some(counts) = flow.windows.get(window) else { continue };
             let caller_totals = match flow.caller {
                 Caller::Source(_) => None,
-                Caller::Service(caller) => totals.get(caller.index()).filter(|(attempts, _)| *attempts > 0.0),
+                Caller::Service(caller) => totals.get(caller.index()).filter(|total| total.all > 0.0),
             };
-            let original = caller_totals.map_or(1.0, |(attempts, original)| original / attempts);
+            let original_share = caller_totals.map_or(1.0, |total| total.without_retries / total.all);
             let total = &mut totals[flow.service.index()];
-            total.0 += (counts.sent + counts.retries) as f64;
-            total.1 += counts.sent as f64 * original;
+            total.all += (counts.sent + counts.retries) as f64;
+            total.without_retries += counts.sent as f64 * original_share;
         }
         let seconds = self.window.as_secs_f64();
-        ServerLoad { attempts_per_s: totals[server].0 / seconds, without_retries_per_s: totals[server].1 / seconds }
+        ServerLoad {
+            attempts_per_s: totals[server].all / seconds,
+            without_retries_per_s: totals[server].without_retries / seconds,
+        }
     }
 }
 

@@ -20,11 +20,10 @@ pub struct ImagePullMetrics {
 impl ImagePullMetrics {
     /// Creates an empty collector.
     pub fn new(counted_from: SimTime, off: bool) -> Self {
-        let waits = Histogram::default();
         ImagePullMetrics {
             is_disabled: off,
             counted_from,
-            wait_times: waits,
+            wait_times: Histogram::default(),
             waiting_pods: 0,
             peak_waiting_pods: 0,
             pods_that_backed_off: 0,

@@ -16,7 +16,8 @@ pub struct AddressMetrics {
 impl AddressMetrics {
     /// Counts a pod that finds no free IP address on its node.
     pub fn on_wait_started(&mut self) {
-        (self.waiting_pods, self.wait_count) = (self.waiting_pods + 1, self.wait_count + 1);
+        self.waiting_pods += 1;
+        self.wait_count += 1;
         self.peak_waiting_pods = self.peak_waiting_pods.max(self.waiting_pods);
     }
 

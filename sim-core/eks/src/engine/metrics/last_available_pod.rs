@@ -72,7 +72,8 @@ fn oldest_awaited_pod(
 }
 
 /// Returns the times of a pod's startup steps. `since` is the start of the recovery or scale-up that waits for the pod.
-pub(crate) fn pod_startup_progress(model: &Model, pod: &Pod, since: SimTime) -> LastPod {
+fn pod_startup_progress(model: &Model, pod: &Pod, since: SimTime) -> LastPod {
+    // A step that the pod has not reached has the time zero.
     let reached = |at: SimTime| (at > SimTime::ZERO).then_some(at);
     LastPod {
         created: Some(pod.created),

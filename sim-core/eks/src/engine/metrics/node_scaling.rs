@@ -51,15 +51,12 @@ pub struct ScalingMetrics {
 impl ScalingMetrics {
     /// Creates an empty collector.
     pub fn new(plan: &Plan) -> Self {
-        let counted_from = SimTime::ZERO + plan.warm_up;
-        let (scale_up_latency, ready) = (Histogram::default(), Histogram::default());
-        let (blocked_since, longest_blocked_time) = (None, SimDuration::ZERO);
         ScalingMetrics {
-            counted_from,
-            scale_up_latency,
-            pod_ready_latency: ready,
-            autoscaler_blocked_since: blocked_since,
-            longest_autoscaler_blocked_time: longest_blocked_time,
+            counted_from: SimTime::ZERO + plan.warm_up,
+            scale_up_latency: Histogram::default(),
+            pod_ready_latency: Histogram::default(),
+            autoscaler_blocked_since: None,
+            longest_autoscaler_blocked_time: SimDuration::ZERO,
             instances_launched: 0,
             nodes_removed: 0,
             node_startup_latency: Default::default(),
@@ -127,8 +124,10 @@ impl ScalingMetrics {
     /// Returns the mean time that pods waited for the autoscaler to request a node. The mean includes the waits in
     /// `unfinished`, which are still in progress. Returns `None` unless there are both finished and unfinished waits.
     pub(super) fn mean_scale_up_latency_with_unfinished(&self, unfinished: &[SimDuration]) -> Option<SimDuration> {
-        let finished_seconds = self.scale_up_latency.mean().filter(|_| !unfinished.is_empty())?.as_secs_f64()
-            * self.scale_up_latency.count() as f64;
+        if unfinished.is_empty() {
+            return None;
+        }
+        let finished_seconds = self.scale_up_latency.mean()?.as_secs_f64() * self.scale_up_latency.count() as f64;
         let total = finished_seconds + unfinished.iter().map(|wait| wait.as_secs_f64()).sum::<f64>();
         Some(SimDuration::from_secs_f64(total / (self.scale_up_latency.count() as f64 + unfinished.len() as f64)))
     }
@@ -143,7 +142,7 @@ impl ScalingMetrics {
     pub fn finish_metrics(&mut self, end: SimTime, reports_zero_waits: bool) -> Vec<Metric> {
         let no_wait = (reports_zero_waits && self.waiting_pods == 0).then_some(SimDuration::ZERO);
         self.on_autoscaler_iteration(end, false, true);
-        let [registered, initialised, ready] = [0, 1, 2].map(|step| self.node_startup_latency[step].quantile(0.5));
+        let [registered, initialised, ready] = &self.node_startup_latency;
         let limited = self.scale_up_limit_timers.map(|mut timer| {
             timer.set(end, false, self.counted_from);
             Some(timer.total)
@@ -155,13 +154,13 @@ impl ScalingMetrics {
             duration_metric("autoscaler.latency.max", self.scale_up_latency.max().or(no_wait)),
             duration_metric("autoscaler.idle.max", Some(self.longest_autoscaler_blocked_time)),
             duration_metric("pods.ready.p99_without_room", self.pod_ready_latency.quantile(0.99).or(no_wait)),
-            duration_metric("nodes.start.registered", registered),
-            duration_metric("nodes.start.initialised", initialised),
-            duration_metric("nodes.start.p50", ready),
-            duration_metric("nodes.start.p99", self.node_startup_latency[2].quantile(0.99)),
-            duration_metric("nodes.limited.capacity", limited[0]),
-            duration_metric("nodes.limited.throttling", limited[1]),
-            duration_metric("nodes.limited.size", limited[2]),
+            duration_metric("nodes.start.registered", registered.quantile(0.5)),
+            duration_metric("nodes.start.initialised", initialised.quantile(0.5)),
+            duration_metric("nodes.start.p50", ready.quantile(0.5)),
+            duration_metric("nodes.start.p99", ready.quantile(0.99)),
+            duration_metric("nodes.limited.capacity", limited[ScaleUpLimit::Capacity as usize]),
+            duration_metric("nodes.limited.throttling", limited[ScaleUpLimit::Throttling as usize]),
+            duration_metric("nodes.limited.size", limited[ScaleUpLimit::Size as usize]),
         ]
     }
 }

@@ -46,12 +46,12 @@ impl PodCountMetrics {
 
     /// Returns the peak and final replica counts of selected workloads. A workload is included if it has an autoscaler,
     /// or if the scenario has an objective on its replica count.
-    pub fn replica_metrics(&self, plan: &Model, deployments: &[Deployment]) -> Vec<Metric> {
+    pub fn replica_metrics(&self, model: &Model, deployments: &[Deployment]) -> Vec<Metric> {
         let mut metrics = Vec::new();
-        for (index, name) in long_running_workloads(plan) {
+        for (index, name) in long_running_workloads(model) {
             let names = replica_metric_names(&name);
-            let has_objective = plan.objectives.iter().any(|objective| names.contains(&objective.measure));
-            if has_objective || Spec::of(plan).workload(index).has_hpa() {
+            let has_objective = model.objectives.iter().any(|objective| names.contains(&objective.measure));
+            if has_objective || Spec::of(model).workload(index).has_hpa() {
                 let at_end = deployments[index].desired_replicas();
                 let peak = self.past_peak_replicas.get(&index).map_or(at_end, |peak| at_end.max(*peak));
                 metrics.extend(

@@ -64,13 +64,21 @@ struct WorkloadWaitState {
     /// wait in progress.
     replicas_without_pod: VecDeque<(Option<PodId>, PodWait)>,
     current_shortage: Option<Shortage>,
-    /// The time of the last update, and the number of replicas that have been missing since then.
-    missing_replicas_sample: (SimTime, u32),
-    /// The cached explanation of the last scheduling failure, with the time of the failure and the pod's volume zone.
-    last_scheduling_failure: Option<(SimTime, Option<ZoneId>, SchedulingFailure)>,
+    updated_at: SimTime,
+    /// The number of replicas that have been missing since `updated_at`.
+    missing: u32,
+    last_scheduling_failure: Option<CachedFailure>,
     /// The cached pairs of node group and zone in which a new node could run a pod of the workload.
     fitting_node_groups: Option<Vec<(usize, ZoneId)>>,
     record: WorkloadWaits,
+}
+
+/// The explanation of a scheduling failure. It also holds for the workload's other pods with the same volume zone.
+#[derive(Clone, Debug)]
+struct CachedFailure {
+    at: SimTime,
+    volume_zone: Option<ZoneId>,
+    failure: SchedulingFailure,
 }
 
 impl PodWaitTracker {
@@ -140,14 +148,12 @@ impl PodWaitTracker {
             let vacancy = replicas.replicas_without_pod.pop_front().map(|(_, wait)| wait).unwrap_or_default();
             PodWait { origin: vacancy.origin.max(pod.latest_event), ..vacancy }
         });
-        let schedulable_at = pod
-            .node
-            .and_then(|(node, _)| self.schedulable_since.get(&node))
-            .filter(|schedulable_at| now < **schedulable_at + NODE_WAIT_ATTRIBUTION_WINDOW);
-        if let Some((launched, schedulable_at)) =
-            pod.node_launched_at.zip(schedulable_at).filter(|_| pod.phase > WaitPhase::NodeLaunch)
+        if pod.phase > WaitPhase::NodeLaunch
+            && let (Some((node, _)), Some(launched)) = (pod.node, pod.node_launched_at)
+            && let Some(&schedulable_at) = self.schedulable_since.get(&node)
+            && now < schedulable_at + NODE_WAIT_ATTRIBUTION_WINDOW
         {
-            insert_node_launch_phase(wait, launched, *schedulable_at);
+            insert_node_launch_phase(wait, launched, schedulable_at);
         }
         advance_wait_phase(wait, now, pod);
         replicas.sync_replicas_without_pod(now, self.counted_from, None);
@@ -186,12 +192,14 @@ impl PodWaitTracker {
         pod: &WaitingPod,
         age: SimDuration,
     ) -> Option<&SchedulingFailure> {
-        let (at, volume_zone, failure) = self.workloads[pod.workload.index()].last_scheduling_failure.as_ref()?;
+        let CachedFailure { at, volume_zone, failure } =
+            self.workloads[pod.workload.index()].last_scheduling_failure.as_ref()?;
         (now < *at + age && *volume_zone == pod.volume_zone).then_some(failure)
     }
 
     pub(super) fn cache_scheduling_failure(&mut self, now: SimTime, pod: &WaitingPod, failure: SchedulingFailure) {
-        self.workloads[pod.workload.index()].last_scheduling_failure = Some((now, pod.volume_zone, failure));
+        self.workloads[pod.workload.index()].last_scheduling_failure =
+            Some(CachedFailure { at: now, volume_zone: pod.volume_zone, failure });
     }
 
     /// Returns the cached pairs of node group and zone in which a new node could run a pod of `workload`.
@@ -242,7 +250,9 @@ impl PodWaitTracker {
             let mut record = WorkloadWaits { workload, ..replicas.record };
             record.waits.sort_by_key(|wait| (wait.from(), wait.until));
             record.shortages.sort_by_key(|shortage| shortage.from);
-            records.extend((!record.waits.is_empty()).then_some(record));
+            if !record.waits.is_empty() {
+                records.push(record);
+            }
         }
         records
     }
@@ -275,12 +285,14 @@ impl WorkloadWaitState {
 
     fn accumulate_missing_replicas(&mut self, now: SimTime, counted_from: SimTime) {
         let (serving, desired) = (self.serving, self.desired);
-        let (since, missing) =
-            std::mem::replace(&mut self.missing_replicas_sample, (now, desired.saturating_sub(serving)));
-        self.record.missing_s += f64::from(missing) * now.saturating_since(since.max(counted_from)).as_secs_f64();
+        let elapsed = now.saturating_since(self.updated_at.max(counted_from));
+        self.record.missing_s += f64::from(self.missing) * elapsed.as_secs_f64();
+        self.updated_at = now;
+        self.missing = desired.saturating_sub(serving);
         if serving < desired {
             let current = Shortage { from: now, until: now, worst_at: now, serving, wanted: desired };
             let shortage = self.current_shortage.get_or_insert(current);
+            // Keep the moment with the lowest share of serving replicas.
             if u64::from(serving) * u64::from(shortage.wanted) < u64::from(shortage.serving) * u64::from(desired) {
                 *shortage = Shortage { from: shortage.from, ..current };
             }
@@ -332,7 +344,8 @@ fn advance_wait_phase(wait: &mut PodWait, now: SimTime, pod: &WaitingPod) {
     wait.volume_zone = pod.volume_zone.or(wait.volume_zone);
     // A container start is recorded with a time slightly in the future. Clamp `now` to keep the phases in time order.
     let now = wait.steps.last().map_or(now, |last| last.at.max(now));
-    let step = WaitStep::new(now, pod.phase, pod.latest_event.filter(|_| pod.phase.is_on_failed_node()));
+    let event = if pod.phase.is_on_failed_node() { pod.latest_event } else { None };
+    let step = WaitStep::new(now, pod.phase, event);
     let count = wait.steps.len();
     match wait.steps.last_mut() {
         Some(last) if last.phase == pod.phase || count >= MAX_PHASES_PER_WAIT => {}
@@ -393,8 +406,10 @@ impl Metrics {
         id: PodId,
     ) -> Option<&str> {
         let pod = waiting_pod(cluster, id, WaitPhase::Unschedulable);
-        let collector = Some(&self.pod_wait_reasons).filter(|collector| collector.is_tracked(pod.workload))?;
-        Some(&collector.recent_scheduling_failure(now, &pod, model.end().since_start())?.message)
+        if !self.pod_wait_reasons.is_tracked(pod.workload) {
+            return None;
+        }
+        Some(&self.pod_wait_reasons.recent_scheduling_failure(now, &pod, model.end().since_start())?.message)
     }
 
     /// Returns the node groups that could launch a suitable node for `pod`. Only healthy zones are considered.
@@ -421,7 +436,7 @@ impl Metrics {
 
 pub(super) fn waiting_pod(cluster: &ClusterState, id: PodId, phase: WaitPhase) -> WaitingPod {
     let state = &cluster.pods[id.index()];
-    let node = state.node.filter(|_| state.object() != PodObjectState::Pending);
+    let node = if state.object() == PodObjectState::Pending { None } else { state.node };
     let host = node.map(|node| &cluster.nodes[node.index()]);
     WaitingPod {
         id,

@@ -114,7 +114,8 @@ impl RecoveryTimer {
         let since = self.started_at.take();
         let duration = since.map(|since| now.saturating_since(since));
         if duration > self.longest_duration {
-            (self.longest_duration, self.longest_started_at) = (duration, since);
+            self.longest_duration = duration;
+            self.longest_started_at = since;
         }
         since.is_some()
     }
@@ -173,15 +174,14 @@ impl WorkloadRecoveryMetrics {
             let available = Gauge::new(1.0, run_duration, SimTime::ZERO + plan.warm_up);
             let has_objective = has_workload_objective(plan, &name);
             let is_stateful = plan.deployments[index].control.kind == WorkloadKind::StatefulSet;
-            let (quorum, recovery) =
-                ((has_objective || is_stateful).then(|| available.clone()), RecoveryTimer::default());
+            let quorum = (has_objective || is_stateful).then(|| available.clone());
             workloads[index] = Some(WorkloadRecovery {
                 name,
                 had_desired_replicas: false,
                 has_objective,
                 availability: available,
                 quorum,
-                recovery,
+                recovery: RecoveryTimer::default(),
             });
         }
         WorkloadRecoveryMetrics(workloads)
@@ -200,7 +200,8 @@ impl WorkloadRecoveryMetrics {
         workload.had_desired_replicas |= desired > 0;
         workload.availability.set(now, if desired == 0 { 1.0 } else { capped_serving as f64 / desired as f64 });
         if let Some(quorum) = &mut workload.quorum {
-            quorum.set(now, f64::from(u8::from(desired == 0 || 2 * capped_serving > desired)));
+            let has_quorum = desired == 0 || 2 * capped_serving > desired;
+            quorum.set(now, if has_quorum { 1.0 } else { 0.0 });
         }
         if capped_serving == desired {
             workload.recovery.on_all_replicas_serving(now);

@@ -21,9 +21,8 @@ impl Metrics {
         is_serving: bool,
     ) {
         let state = &cluster.pods[pod.index()];
-        let (workload, loss) =
-            (state.deployment, if is_serving { None } else { classify_replica_loss(cluster, zones, state, now) });
-        self.service_outages.update(now, workload, &cluster.deployments, loss);
+        let loss = if is_serving { None } else { classify_replica_loss(cluster, zones, state, now) };
+        self.service_outages.update(now, state.deployment, &cluster.deployments, loss);
         let (collector, workloads) = self.service_graph_and_workloads(cluster, zones);
         collector.on_serving_changed(now, pod, workloads, loss);
     }

@@ -98,8 +98,8 @@ impl<'m> RequestMeasurements<'m> {
         self.add_latencies(requester, windows, &harm, limit);
     }
 
-    /// Measures the latency of a service, which is slow for at least the time `harmed`. `owners` are the requesters whose
-    /// latency targets apply. Also returns the share served.
+    /// Measures the latency of a service, which is slow for at least the time `harmed`. `owners` are the requesters
+    /// whose latency targets apply. Also returns the share served.
     pub fn add_service(
         &mut self,
         service: Requester<'_>,
@@ -116,7 +116,9 @@ impl<'m> RequestMeasurements<'m> {
     }
 
     pub fn add_time(&mut self, metric: String, seconds: Option<f64>, is_ongoing: bool) {
-        self.unfinished_metrics.extend(is_ongoing.then(|| metric.clone()));
+        if is_ongoing {
+            self.unfinished_metrics.push(metric.clone());
+        }
         self.metrics.push(build_metric(metric, seconds));
     }
 
@@ -147,10 +149,11 @@ impl<'m> RequestMeasurements<'m> {
         self.judge(&requester.latency_of_served(90), 90, || whole.clone());
         let phases = self.incident.as_ref().map(|it| it.split(windows, measured_from, harm, limit.seconds));
         let phases = phases.unwrap_or_default();
-        let served = [&whole, &phases[1], &phases[2]].map(share_served);
+        let [_, during, after] = &phases;
+        let served @ [_, served_during, served_after] = [&whole, during, after].map(share_served);
         if self.incident.is_some() || self.has_objective(requester) {
-            self.metrics.push(build_metric(requester.metric(RequestMetric::ServedDuring), served[1]));
-            self.metrics.push(build_metric(requester.metric(RequestMetric::ServedAfter), served[2]));
+            self.metrics.push(build_metric(requester.metric(RequestMetric::ServedDuring), served_during));
+            self.metrics.push(build_metric(requester.metric(RequestMetric::ServedAfter), served_after));
             for (phase, requests) in RunPhase::ALL.into_iter().zip(phases) {
                 self.add_percentiles(requester, Some(phase), requests);
             }
@@ -158,7 +161,8 @@ impl<'m> RequestMeasurements<'m> {
         served
     }
 
-    /// Returns the highest percentile from 90 on that has an objective for the whole run, with its lowest target in seconds.
+    /// Returns the highest percentile from 90 on that has an objective for the whole run, with its lowest target in
+    /// seconds.
     fn latency_target(&self, requester: Requester<'_>) -> Option<(u8, f64)> {
         [99, 95, 90].into_iter().find_map(|percentile| {
             let name = requester.latency_of_served(percentile);
@@ -178,12 +182,12 @@ impl<'m> RequestMeasurements<'m> {
 
     /// Adds the pooled counterpart of `metric`, a percentile of served requests, if an objective needs it.
     pub fn judge(&mut self, metric: &str, percentile: u8, requests: impl FnOnce() -> LatencyHistogram) {
-        if self.model.objectives.iter().any(|it| it.measure == metric) && !self.has(&pooled_metric(metric)) {
+        if self.model.objectives.iter().any(|it| it.measure == metric) && !self.has_metric(&pooled_metric(metric)) {
             self.add_distribution(vec![(pooled_metric(metric), percentile)], requests());
         }
     }
 
-    fn has(&self, name: &str) -> bool {
+    fn has_metric(&self, name: &str) -> bool {
         self.metrics.iter().any(|metric| metric.name == name)
     }
 
@@ -195,7 +199,7 @@ impl<'m> RequestMeasurements<'m> {
             for objective in self.model.objectives.iter().filter(is_judged) {
                 let allowed = requests.count() as f64 * f64::from(100 - percentile) / 100.0;
                 let excess = value.map(|_| requests.count_over(objective.threshold) as f64 - allowed);
-                if !self.has(&excess_metric(objective)) {
+                if !self.has_metric(&excess_metric(objective)) {
                     self.metrics.push(build_metric(excess_metric(objective), excess));
                 }
             }
@@ -211,7 +215,7 @@ impl<'m> RequestMeasurements<'m> {
     }
 }
 
-pub(crate) fn share_served(requests: &LatencyHistogram) -> Option<f64> {
+fn share_served(requests: &LatencyHistogram) -> Option<f64> {
     let due = requests.count();
     (due > 0).then(|| (due - requests.not_served()) as f64 / due as f64)
 }

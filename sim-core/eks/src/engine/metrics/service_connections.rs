@@ -48,15 +48,12 @@ impl ServiceReachability {
 
     /// Updates the counts after a change of a pod's endpoint status.
     pub(super) fn on_endpoint_changed(&mut self, zone: ZoneId, before: PodEndpointStatus, after: PodEndpointStatus) {
-        let change = |level: &mut u64, before: bool, after: bool| {
-            *level = *level + u64::from(after) - u64::from(before);
-        };
-        change(&mut self.clients_by_zone[zone.index()], before.is_client, after.is_client);
+        update_count(&mut self.clients_by_zone[zone.index()], before.is_client, after.is_client);
         for (client, endpoints) in (0..).map(ZoneId).zip(&mut self.endpoints_by_client_zone) {
             let (was_listed, is_listed) = (before.is_listed_in(client), after.is_listed_in(client));
             let endpoints = &mut endpoints[zone.index()];
-            change(&mut endpoints.total, was_listed, is_listed);
-            change(&mut endpoints.responding, was_listed && before.answers, is_listed && after.answers);
+            update_count(&mut endpoints.total, was_listed, is_listed);
+            update_count(&mut endpoints.responding, was_listed && before.answers, is_listed && after.answers);
         }
     }
 
@@ -99,11 +96,17 @@ impl ServiceReachability {
     /// Returns the probability that a new connection fails, or `None` if there are no clients.
     pub(super) fn failure_probability(&self) -> Option<f64> {
         let clients: u64 = self.clients_by_zone.iter().sum();
-        let failing =
+        let failing_in_zone =
             |(clients, endpoints): (&u64, &Vec<ZoneEndpoints>)| *clients as f64 * client_failure_probability(endpoints);
-        let failing: f64 = self.clients_by_zone.iter().zip(&self.endpoints_by_client_zone).map(failing).sum();
+        let failing: f64 = self.clients_by_zone.iter().zip(&self.endpoints_by_client_zone).map(failing_in_zone).sum();
         (clients > 0).then(|| failing / clients as f64)
     }
+}
+
+/// Updates a count of pods after one of them has changed.
+#[inline]
+pub(super) fn update_count(count: &mut u64, was_counted: bool, is_counted: bool) {
+    *count = *count + u64::from(is_counted) - u64::from(was_counted);
 }
 
 /// Returns the probability that a connection fails for a client whose kube-proxy rules list `endpoints`. Returns 1 if

@@ -5,8 +5,17 @@
 //! until as many replicas are serving as before the loss. Scale-ups and rolling updates do not count as losses, unless
 //! they take the service down.
 //!
-//! These trackers count only a service's own pods. The submodule `graph` measures what users see: a service's failed
-//! requests or, while it has none, its quorum, its primary and what it depends on. `users` adds the time lost and the latency.
+//! These trackers count only a service's own pods. The submodules measure what users see:
+//!
+//! | file | contents |
+//! | --- | --- |
+//! | `graph` | the collector, which evaluates the graph of services when the run ends |
+//! | `conditions`, `stores` | whether each workload works by itself; quorum, primaries and failovers |
+//! | `downtime`, `evidence` | the downtime of each service and its limit; whether the requests confirm it |
+//! | `requests`, `stream` | the outages that failed requests show; the requests that count for one service |
+//! | `users` | the time lost and the latency |
+//! | `redundancy` | the time to restore replicas, apart from those that wait for a failed zone |
+//! | `workloads` | the view of the cluster that these files read |
 
 mod conditions;
 mod downtime;
@@ -138,7 +147,9 @@ impl ServiceOutageMetrics {
         let services = model.monitored_services();
         let mut services_of = vec![Vec::new(); deployments.len()];
         for (index, service) in services.iter().enumerate() {
-            service.workloads.iter().for_each(|workload| services_of[*workload].push(index));
+            for workload in service.workloads.iter() {
+                services_of[*workload].push(index);
+            }
         }
         let period = MeasurementPeriod::of(model);
         let mut trackers = vec![OutageTracker::default(); services.len()];
@@ -281,12 +292,7 @@ impl OutageTracker {
         let since = self.degraded_since.take().map(|(since, _)| since.max(period.counted_from));
         let Some(from) = since.filter(|from| *from < at) else { return };
         self.degraded_time += at - from;
-        let periods = &mut self.degraded_periods;
-        periods.push((from, at));
-        if periods.len() > MAX_DEGRADED_PERIODS {
-            let shortest = (0..MAX_DEGRADED_PERIODS).min_by_key(|index| periods[*index].1 - periods[*index].0);
-            periods.remove(shortest.unwrap_or(0));
-        }
+        push_bounded(&mut self.degraded_periods, (from, at), MAX_DEGRADED_PERIODS, |(from, until)| *until - *from);
     }
 
     /// Ends the current outage, if there is one.
@@ -306,18 +312,9 @@ impl OutageTracker {
         if self.degraded_since.is_none() {
             self.degraded_time += at - from;
         }
-        let lost = if never_served { Vec::new() } else { self.recent_losses.clone() };
-        self.outages.push(Outage {
-            from,
-            until: at,
-            never_served,
-            desired_replicas: self.desired_at_phase_start,
-            lost_pods: lost,
-        });
-        if self.outages.len() > MAX_OUTAGE_RECORDS {
-            let shortest = (0..MAX_OUTAGE_RECORDS).min_by_key(|index| self.outages[*index].length());
-            self.outages.remove(shortest.unwrap_or(0));
-        }
+        let lost_pods = if never_served { Vec::new() } else { self.recent_losses.clone() };
+        let outage = Outage { from, until: at, never_served, desired_replicas: self.desired_at_phase_start, lost_pods };
+        push_bounded(&mut self.outages, outage, MAX_OUTAGE_RECORDS, Outage::length);
     }
 
     fn finish(
@@ -354,6 +351,15 @@ impl OutageTracker {
             outages: self.outages.iter().map(to_record).collect(),
             degraded_periods: self.degraded_periods,
         }
+    }
+}
+
+/// Appends `latest` to `periods`. If there are then more than `max`, drops the shortest of the earlier ones.
+fn push_bounded<T>(periods: &mut Vec<T>, latest: T, max: usize, length: impl Fn(&T) -> SimDuration) {
+    periods.push(latest);
+    if periods.len() > max {
+        let shortest = (0..max).min_by_key(|index| length(&periods[*index]));
+        periods.remove(shortest.unwrap_or(0));
     }
 }
 

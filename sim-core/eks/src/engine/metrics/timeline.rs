@@ -57,7 +57,8 @@ macro_rules! impl_involved_objects_from {
     )+};
 }
 
-impl_involved_objects_from!(workload: WorkloadId, node: NodeId, group: GroupId, zone: ZoneId, client_class: ClientClass);
+impl_involved_objects_from!(workload: WorkloadId, node: NodeId, group: GroupId, zone: ZoneId);
+impl_involved_objects_from!(client_class: ClientClass);
 
 impl From<u64> for InvolvedObjects {
     fn from(key: u64) -> InvolvedObjects {
@@ -105,9 +106,13 @@ impl From<String> for Message {
     }
 }
 
-/// The key that identifies repeats of an event: its cause, objects and kind. The kind comes last because strings are
-/// the slowest to compare.
-type EventDedupKey = (Cause, InvolvedObjects, &'static str);
+/// The key that identifies repeats of an event. The kind comes last because strings are the slowest to compare.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct EventDedupKey {
+    cause: Cause,
+    involved: InvolvedObjects,
+    kind: &'static str,
+}
 
 /// The events of a run.
 #[derive(Clone, Debug, Default)]
@@ -140,7 +145,8 @@ impl Timeline {
         involved: impl Into<InvolvedObjects>,
         message: impl FnOnce() -> M,
     ) -> Cause {
-        self.add_or_count_event(now, weight, (cause, involved.into(), kind.name()), message)
+        let identity = EventDedupKey { cause, involved: involved.into(), kind: kind.name() };
+        self.add_or_count_event(now, weight, identity, message)
     }
 
     /// Records an event that involves no objects. If the timeline already has an event with the same `kind`, `subject`
@@ -157,7 +163,7 @@ impl Timeline {
         subject: u64,
         text: impl FnOnce() -> String,
     ) -> Cause {
-        self.add_or_count_event(now, weight, (cause, subject.into(), kind), text)
+        self.add_or_count_event(now, weight, EventDedupKey { cause, involved: subject.into(), kind }, text)
     }
 
     fn add_or_count_event<M: Into<Message>>(
@@ -186,7 +192,7 @@ impl Timeline {
             return ControlFlow::Break(None);
         }
         let is_harmful =
-            || matches!(EventKind::from_name(identity.2).map(Consequence::of), Some(Consequence::Harmful(_)));
+            || matches!(EventKind::from_name(identity.kind).map(Consequence::of), Some(Consequence::Harmful(_)));
         let free = Record::FACTS_MAX.saturating_sub(self.events.len());
         let is_full = free == 0 || free <= ENTRIES_RESERVED_FOR_HARM && !is_harmful();
         match self.latest_event_by_key.get(&identity).copied() {
@@ -195,7 +201,7 @@ impl Timeline {
             }
             None if is_full => {
                 self.dropped_events += 1;
-                ControlFlow::Break(identity.0)
+                ControlFlow::Break(identity.cause)
             }
             previous => ControlFlow::Continue(previous),
         }
@@ -213,7 +219,7 @@ impl Timeline {
         if let Some(previous) = previous.filter(|previous| self.events[previous.index() as usize].text == text) {
             return self.increment_count(now, previous);
         }
-        let (cause, involved, kind) = identity;
+        let EventDedupKey { cause, involved, kind } = identity;
         let (id, cause) = (self.events.len() as u32, cause.map(TimelineEventId::index));
         self.events.push(TimelineEvent {
             id,
@@ -274,10 +280,8 @@ impl Timeline {
     }
 
     fn latest_weight_by_kind_name(&self, involved: InvolvedObjects, kinds: &[&str]) -> Option<Weight> {
-        let all = self
-            .latest_event_by_key
-            .iter()
-            .filter(|((_, objects, kind), _)| *objects == involved && kinds.contains(kind));
+        let all =
+            self.latest_event_by_key.iter().filter(|(key, _)| key.involved == involved && kinds.contains(&key.kind));
         let latest = all.map(|(_, id)| *id).max_by_key(|id| (self.events[id.index() as usize].last, *id))?;
         Some(self.events[latest.index() as usize].weight)
     }

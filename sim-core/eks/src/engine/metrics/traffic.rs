@@ -40,18 +40,20 @@ impl TrafficResults {
     /// `drained` has the final request counts. The flows of the plan's traffic sources come first, followed by one flow
     /// for each service-to-service call in [`Model::full_traffic`].
     pub fn compute(
-        plan: &Model,
+        model: &Model,
         state: &mut TrafficState,
         drained: &[Flow],
         metrics: &Metrics,
         end: SimTime,
         measured: &mut RequestMeasurements<'_>,
     ) -> Self {
-        let in_flight = |flow: &Flow| flow.windows.iter().map(|all| all.sent - all.answered() - all.failed()).sum();
-        let in_flight = state.simulation.at(end).flows().iter().map(in_flight);
+        let count_in_flight =
+            |flow: &Flow| flow.windows.iter().map(|all| all.sent - all.answered() - all.failed()).sum();
+        let in_flight = state.simulation.at(end).flows().iter().map(count_in_flight);
         let flows: Vec<(&Flow, u64)> = drained.iter().zip(in_flight).collect();
-        let (traffic, settled_at) = (plan.full_traffic(), state.last_change_at);
-        let all = RequestTotals::from_flows(plan, flows[..plan.traffic.sources.len()].iter().copied(), settled_at, end);
+        let (traffic, last_change_at) = (model.full_traffic(), state.last_change_at);
+        let all =
+            RequestTotals::from_flows(model, flows[..model.traffic.sources.len()].iter().copied(), last_change_at, end);
         let mut results = TrafficResults { series: all.series(), ..TrafficResults::default() };
         results.add_metrics("traffic", &all);
         all.measure(Requester::Traffic, measured);
@@ -59,9 +61,9 @@ impl TrafficResults {
         let phases = RunPhase::ALL.into_iter().filter_map(|phase| Some((phase, all.phase_windows(phase.name())?)));
         let context = RequestFailureContext { phase_windows: phases.collect(), ..failure_context(state, drained, end) };
         for (index, (sender, &(flow, in_flight))) in senders(&traffic).zip(&flows).enumerate() {
-            let requests = RequestTotals::from_flows(plan, [(flow, in_flight)], settled_at, end);
+            let requests = RequestTotals::from_flows(model, [(flow, in_flight)], last_change_at, end);
             results.add_metrics(&sender, &requests);
-            if let Some(source) = plan.traffic.sources.get(index) {
+            if let Some(source) = model.traffic.sources.get(index) {
                 requests.measure(Requester::Source(&source.name), measured);
             }
             requests.judge_percentiles(&sender, measured);
@@ -75,7 +77,7 @@ impl TrafficResults {
         for (index, server) in traffic.addressed_servers() {
             let matching = flows.iter().copied().filter(|(flow, _)| flow.service.index() == index);
             let (name, requests) =
-                (format!("service.{}", server.name), RequestTotals::from_flows(plan, matching, settled_at, end));
+                (format!("service.{}", server.name), RequestTotals::from_flows(model, matching, last_change_at, end));
             results.add_metrics(&name, &requests);
             requests.judge_percentiles(&name, measured);
         }
@@ -87,10 +89,10 @@ impl TrafficResults {
     /// Call this before adding the sender's failures to `self.failed_requests`. An episode refers to its failure by an
     /// index into that list, and the index is computed from the list's current length.
     fn add_details(&mut self, context: &RequestFailureContext<'_>, sender: usize, requests: &RequestTotals<'_>) {
-        let metrics = || requests.plan.objectives.iter().map(|objective| objective.measure.as_str());
+        let metrics = || requests.model.objectives.iter().map(|objective| objective.measure.as_str());
         // To keep the record small, merge the episodes of a service-to-service call unless an objective needs them.
         // There may be hundreds of calls, and their failures are also counted at the traffic sources.
-        let is_split = sender < requests.plan.traffic.sources.len()
+        let is_split = sender < requests.model.traffic.sources.len()
             || metrics().any(|metric| metric.starts_with("call.") || metric.starts_with("service."));
         for (index, loss) in (self.failed_requests.len()..).zip(&requests.total.losses) {
             let episodes = context.failure_episodes(&context.flows[sender], loss.failure, index);
@@ -107,10 +109,11 @@ impl TrafficResults {
     fn add_metrics(&mut self, prefix: &str, requests: &RequestTotals<'_>) {
         for (position, suffix) in request_measures().enumerate() {
             let name = format!("{prefix}.{suffix}");
-            let has_objective = || requests.plan.objectives.iter().any(|objective| objective.measure == name);
+            let has_objective = || requests.model.objectives.iter().any(|objective| objective.measure == name);
             if prefix.starts_with("traffic") || position < ALL_SOURCES[0].len() || has_objective() {
-                self.unfinished_metrics
-                    .extend((suffix == "error_burst" && requests.is_longest_burst_unfinished()).then(|| name.clone()));
+                if suffix == "error_burst" && requests.is_longest_burst_unfinished() {
+                    self.unfinished_metrics.push(name.clone());
+                }
                 self.metrics.push(build_metric(name, requests.metric_value(suffix)));
             }
         }
@@ -179,7 +182,7 @@ pub(super) fn windows_overlapping(plan: &Plan, from: SimTime, to: SimTime) -> Ra
 
 /// The request counts of one or more senders, summed for each time window.
 struct RequestTotals<'p> {
-    plan: &'p Model,
+    model: &'p Model,
     last_backend_change_at: SimTime,
     end: SimTime,
     counts_by_window: Vec<Counts>,
@@ -187,8 +190,8 @@ struct RequestTotals<'p> {
     measured_windows: Range<usize>,
     /// The sum of the request counts after the warm-up.
     total: Counts,
-    /// The number of requests in flight at the end of the run. `windows` also counts these requests, with the outcomes
-    /// that they would have had if the run had continued.
+    /// The number of requests in flight at the end of the run. `counts_by_window` also counts these requests, with the
+    /// outcomes that they would have had if the run had continued.
     in_flight_at_end: u64,
 }
 
@@ -196,21 +199,23 @@ impl<'p> RequestTotals<'p> {
     /// Sums the request counts of `flows`. Each flow comes with the number of its requests that were in flight at the
     /// end of the run.
     fn from_flows<'f>(
-        plan: &'p Model,
+        model: &'p Model,
         flows: impl IntoIterator<Item = (&'f Flow, u64)>,
-        settled_at: SimTime,
+        last_change_at: SimTime,
         end: SimTime,
     ) -> Self {
-        let measured_windows = windows_overlapping(plan, SimTime::ZERO + plan.warm_up, end);
+        let measured_windows = windows_overlapping(model, SimTime::ZERO + model.warm_up, end);
         let mut windows = vec![Counts::default(); measured_windows.end];
         let mut in_flight = 0;
         for (flow, flow_in_flight) in flows {
             in_flight += flow_in_flight;
-            windows.iter_mut().zip(&flow.windows).for_each(|(sum, part)| sum.merge(part));
+            for (sum, part) in windows.iter_mut().zip(&flow.windows) {
+                sum.merge(part);
+            }
         }
         RequestTotals {
-            plan,
-            last_backend_change_at: settled_at,
+            model,
+            last_backend_change_at: last_change_at,
             end,
             total: windows[measured_windows.clone()].iter().sum(),
             counts_by_window: windows,
@@ -221,20 +226,20 @@ impl<'p> RequestTotals<'p> {
 
     /// Adds the measurements that traffic shares with API clients. Of very many sources, only their sum is measured.
     fn measure(&self, requester: Requester<'_>, results: &mut RequestMeasurements<'_>) {
-        let (collection, is_sum) = (self.plan.collection, requester == Requester::Traffic);
-        let is_listed = is_sum || self.plan.traffic.sources.len() <= crate::record::WORKLOADS_TOLD;
+        let (collection, is_sum) = (self.model.collection, requester == Requester::Traffic);
+        let is_listed = is_sum || self.model.traffic.sources.len() <= crate::record::WORKLOADS_TOLD;
         if is_listed || results.has_objective(requester) {
-            let windows = RequestWindow::of_traffic(&self.counts_by_window, self.plan.window());
+            let windows = RequestWindow::of_traffic(&self.counts_by_window, self.model.window());
             results.add(requester, Requester::Traffic, &windows);
             if is_sum && collection == Collection::Everything {
-                results.add_series(requester, series_points(windows, self.plan.window(), self.end));
+                results.add_series(requester, series_points(windows, self.model.window(), self.end));
             }
         }
     }
 
     /// Adds the pooled counterpart of each percentile `prefix.latency.*` that has an objective.
     fn judge_percentiles(&self, prefix: &str, results: &mut RequestMeasurements<'_>) {
-        for metric in self.plan.objectives.iter().map(|objective| &objective.measure) {
+        for metric in self.model.objectives.iter().map(|objective| &objective.measure) {
             let Some(rest) = metric.strip_prefix(prefix).and_then(|it| it.strip_prefix(".latency.p")) else { continue };
             let (percentile, windows) = match rest.split_once('.') {
                 Some((percentile, phase)) => (percentile, self.phase_windows(phase).unwrap_or_default()),
@@ -242,7 +247,7 @@ impl<'p> RequestTotals<'p> {
             };
             if let Ok(percentile @ ..100) = percentile.parse() {
                 let counts = self.counts_by_window.get(windows).unwrap_or_default();
-                results.judge(metric, percentile, || sum_of(&RequestWindow::of_traffic(counts, self.plan.window())));
+                results.judge(metric, percentile, || sum_of(&RequestWindow::of_traffic(counts, self.model.window())));
             }
         }
     }
@@ -266,8 +271,8 @@ impl<'p> RequestTotals<'p> {
     /// Returns the indices of the time windows "before", "during" or "after" the faults and changes. A fault also
     /// affects requests that were sent just before it began, so "during" includes the window that holds those requests.
     fn phase_windows(&self, phase: &str) -> Option<Range<usize>> {
-        let (from, to) = self.plan.fault_and_change_period(self.last_backend_change_at)?;
-        let during = windows_overlapping(self.plan, SimTime::from_nanos(from.as_nanos().saturating_sub(1)), to);
+        let (from, to) = self.model.fault_and_change_period(self.last_backend_change_at)?;
+        let during = windows_overlapping(self.model, SimTime::from_nanos(from.as_nanos().saturating_sub(1)), to);
         let [start, end] = [during.start, during.end]
             .map(|window| window.clamp(self.measured_windows.start, self.measured_windows.end));
         Some(match phase {
@@ -279,7 +284,7 @@ impl<'p> RequestTotals<'p> {
 
     fn worst_minute_availability(&self) -> Option<f64> {
         let counted = &self.counts_by_window[self.measured_windows.clone()];
-        let length = (60.0 / self.plan.window().as_secs_f64()) as usize;
+        let length = (60.0 / self.model.window().as_secs_f64()) as usize;
         let answered = |minute: &[Counts]| {
             let [answered, failed] =
                 [Counts::answered, Counts::failed].map(|count| minute.iter().map(count).sum::<u64>());
@@ -294,7 +299,7 @@ impl<'p> RequestTotals<'p> {
         let mut bursts: Vec<(SimTime, SimTime)> = losses.map(|loss| (loss.first, loss.last)).collect();
         bursts.sort_unstable();
         bursts.dedup_by(|next, burst| {
-            let continues = next.0 < burst.1 + self.plan.parameters.app_client.quiet_time;
+            let continues = next.0 < burst.1 + self.model.parameters.app_client.quiet_time;
             if continues {
                 burst.1 = burst.1.max(next.1);
             }
@@ -305,11 +310,11 @@ impl<'p> RequestTotals<'p> {
 
     /// Returns whether the longest burst of failed requests lasts until the end of the run.
     fn is_longest_burst_unfinished(&self) -> bool {
-        self.longest_failure_burst().is_some_and(|(_, to)| to + self.plan.parameters.app_client.quiet_time >= self.end)
+        self.longest_failure_burst().is_some_and(|(_, to)| to + self.model.parameters.app_client.quiet_time >= self.end)
     }
 
     fn series(&self) -> Vec<Series> {
-        let window_s = self.plan.window().as_secs_f64();
+        let window_s = self.model.window().as_secs_f64();
         let series = |(name, suffix, unit, definition): (&str, &str, Unit, &str)| {
             let value = |(index, counts): (usize, &Counts)| {
                 let length = (self.end.as_secs_f64() - index as f64 * window_s).min(window_s);

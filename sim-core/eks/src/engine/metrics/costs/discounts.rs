@@ -1,9 +1,10 @@
 //! Applies the negotiated discount and the Savings Plans to bill lines, by their category.
 //!
-//! A plan is a commitment to an amount in each hour. Its size is its percentage of the mean usage that it can cover, so an
-//! hour with less usage leaves some of it unused, and an hour with more pays the On-Demand price for the rest. As in AWS's
-//! billing, EC2 Instance Savings Plans apply first. Only Compute Savings Plans cover Fargate.
+//! A plan is a commitment to an amount in each hour. Its size is its percentage of the mean usage that it can cover, so
+//! an hour with less usage leaves some of it unused, and an hour with more pays the On-Demand price for the rest. As in
+//! AWS's billing, EC2 Instance Savings Plans apply first. Only Compute Savings Plans cover Fargate.
 
+use super::ROUNDING_TOLERANCE;
 use crate::parameters::CostParameters;
 use crate::prices::UsagePortion;
 use crate::record::BillLine;
@@ -54,7 +55,8 @@ impl Discounts {
         Discounts { negotiated: cost.discount, plans }
     }
 
-    /// Splits a line at the list price into the lines that are billed: what each plan covers and leaves unused, and the rest.
+    /// Splits a line at the list price into the lines that are billed: what each plan covers and leaves unused, and the
+    /// rest.
     pub fn apply(&self, mut line: BillLine) -> Vec<BillLine> {
         if ![ON_DEMAND, FARGATE].contains(&line.part.as_str()) {
             return vec![line];
@@ -86,20 +88,23 @@ impl Discounts {
     }
 }
 
-/// Returns the fractions of the instance plans and of the compute plans that are used. `shares` are their sizes.
-fn utilizations(shares: [f64; 2], usage: &[HourlyUsage]) -> [f64; 2] {
+/// Returns the fractions of the instance plans and of the compute plans that are used, given their sizes.
+fn utilizations([instance_share, compute_share]: [f64; 2], usage: &[HourlyUsage]) -> [f64; 2] {
     let total = |of: fn(&HourlyUsage) -> f64| usage.iter().map(of).sum::<f64>();
     let hours = total(|it| it.hours);
-    let committed =
-        [shares[0] * total(|it| it.instances_usd), shares[1] * total(|it| it.instances_usd + it.fargate_usd)];
-    let mut used = [0.0; 2];
+    let instance_commitment = instance_share * total(|it| it.instances_usd);
+    let compute_commitment = compute_share * total(|it| it.instances_usd + it.fargate_usd);
+    let (mut instance_used, mut compute_used) = (0.0, 0.0);
     for period in usage.iter().filter(|it| it.hours > 0.0) {
-        let by_instance_plans = period.instances_usd.min(committed[0] * period.hours / hours);
+        let by_instance_plans = period.instances_usd.min(instance_commitment * period.hours / hours);
         let rest = period.instances_usd - by_instance_plans + period.fargate_usd;
-        used = [used[0] + by_instance_plans, used[1] + rest.min(committed[1] * period.hours / hours)];
+        instance_used += by_instance_plans;
+        compute_used += rest.min(compute_commitment * period.hours / hours);
     }
     // Rounding must not leave a constant usage with an unused sliver.
-    [0, 1].map(|at| if used[at] < committed[at] * (1.0 - 1e-9) { used[at] / committed[at] } else { 1.0 })
+    let utilization =
+        |used: f64, committed: f64| if used < committed * (1.0 - ROUNDING_TOLERANCE) { used / committed } else { 1.0 };
+    [utilization(instance_used, instance_commitment), utilization(compute_used, compute_commitment)]
 }
 
 #[cfg(test)]

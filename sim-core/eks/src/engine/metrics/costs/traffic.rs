@@ -1,6 +1,6 @@
 //! The cost of simulated traffic: load balancers, their capacity units, and cross-zone bytes.
 
-use super::{BillLineBuilder, RunCost, cross_zone_gb};
+use super::{BillLineBuilder, PriceLookup, RunCost, SECONDS_PER_HOUR, cross_zone_gb};
 use crate::engine::metrics::traffic::windows_overlapping;
 use crate::model::Model;
 use crate::plan::Plan;
@@ -14,8 +14,10 @@ use sim_traffic::{BalancerId, Counts, Flow};
 const BYTES_PER_GB: f64 = (1u64 << 30) as f64;
 
 impl RunCost {
-    /// Adds the cost of simulated traffic to a run that ends at `end`. The baseline cost includes only the traffic up
-    /// to `baseline_end`.
+    /// Adds the cost of simulated traffic to a run that ends at `end`.
+    ///
+    /// If the run has a baseline, monthly costs go by the traffic before the plan's first disturbance. They go by the
+    /// traffic up to `baseline_end` only if that disturbance does not come after the warm-up, or there is none.
     pub(crate) fn add_traffic_cost(
         &mut self,
         model: &Model,
@@ -24,29 +26,33 @@ impl RunCost {
         end: SimTime,
     ) {
         let plan = &model.plan;
-        let of_run = traffic_bill_lines(plan, flows, end, self.hours, 1.0);
-        self.recurring_lines.iter_mut().for_each(|lines| lines.extend(of_run.iter().cloned()));
-        self.lines.extend(of_run);
-        let first = plan.disturbance().map(|(from, _)| from).filter(|from| *from > SimTime::ZERO + plan.warm_up);
-        let until = baseline_end.map_or(end, |until| first.unwrap_or(until).min(end));
+        let run_lines = traffic_bill_lines(plan, flows, end, self.hours, 1.0);
+        if let Some(lines) = &mut self.recurring_lines {
+            lines.extend(run_lines.iter().cloned());
+        }
+        self.lines.extend(run_lines);
+        let warm_up_end = SimTime::ZERO + plan.warm_up;
+        let disturbed_at = plan.disturbance().map(|(from, _)| from).filter(|from| *from > warm_up_end);
+        let undisturbed_until = baseline_end.map_or(end, |fallback| disturbed_at.unwrap_or(fallback).min(end));
         if let Some((lines, hours)) = &mut self.baseline {
-            lines.extend(traffic_bill_lines(plan, flows, until, *hours, 1.0));
+            lines.extend(traffic_bill_lines(plan, flows, undisturbed_until, *hours, 1.0));
         }
         if let Some(lines) = &mut self.mean_hour {
-            lines.extend(traffic_bill_lines(plan, flows, until, 1.0, mean_traffic_factor(model)));
+            lines.extend(traffic_bill_lines(plan, flows, undisturbed_until, 1.0, mean_traffic_factor(model)));
         }
     }
 }
 
 /// Returns the mean request rate of a day, as a multiple of that in the run.
 fn mean_traffic_factor(model: &Model) -> f64 {
-    let (mut of_day, mut of_run) = (0.0, 0.0);
+    let (mut daily_mean_rate, mut simulated_rate) = (0.0, 0.0);
     for source in &model.traffic.sources {
-        let ([rate, _], levels) = (source.demand.rates(0.0), model.objects.daily_load.rates.get(&source.name));
-        of_day += rate * levels.map_or(1.0, |it| it.hours.iter().sum::<f64>() / it.hours.len().max(1) as f64);
-        of_run += rate;
+        let [rate, _] = source.demand.rates(0.0);
+        let levels = model.objects.daily_load.rates.get(&source.name);
+        daily_mean_rate += rate * levels.map_or(1.0, |it| it.hours.iter().sum::<f64>() / it.hours.len().max(1) as f64);
+        simulated_rate += rate;
     }
-    if of_run > 0.0 { of_day / of_run } else { 1.0 }
+    if simulated_rate > 0.0 { daily_mean_rate / simulated_rate } else { 1.0 }
 }
 
 /// Returns the bill lines for `hours` of traffic. The traffic is `factor` times its mean rates between the end of the
@@ -57,7 +63,7 @@ fn traffic_bill_lines(plan: &Plan, flows: &[Flow], end: SimTime, hours: f64, fac
     if from == to {
         return Vec::new();
     }
-    let scale = factor * hours * 3600.0 / (to - from).as_secs_f64();
+    let scale = factor * hours * SECONDS_PER_HOUR / (to - from).as_secs_f64();
     let sum = |is_selected: &dyn Fn(&Flow) -> bool| -> Counts {
         let selected = flows.iter().filter(|flow| is_selected(flow));
         selected.flat_map(|flow| flow.windows.iter().take(windows.end).skip(windows.start)).sum()
@@ -79,37 +85,42 @@ impl BillLineBuilder<'_> {
         let (cost, title) = (&self.plan.parameters.cost, spec.title());
         let gb = counts.bytes as f64 * scale / BYTES_PER_GB;
         // AWS bills load balancer capacity units (LCUs) for whichever is higher: processed bytes or new connections.
-        let units = |per_second: f64| (gb.max(counts.connections as f64 * scale / per_second / 3600.0), "LCU-hours");
-        let hourly = (&cost.load_balancer_hour, Some(Service::LoadBalancer), "cost.load_balancer_hour");
-        let (hourly, used, price) = match spec.kind {
-            LoadBalancerKind::Alb => {
-                (hourly, units(cost.alb_unit_connections), (&cost.alb_unit_hour, None, "cost.alb_unit_hour"))
-            }
-            LoadBalancerKind::Nlb | LoadBalancerKind::NlbInTree => {
-                self.add_cross_zone_requests_line(
-                    &format!("requests through {title}"),
-                    counts.bytes_across_zones_balancer as f64 * scale,
-                );
-                (hourly, units(cost.nlb_unit_connections), (&cost.nlb_unit_hour, None, "cost.nlb_unit_hour"))
-            }
-            LoadBalancerKind::Classic | LoadBalancerKind::ClassicHttp => (
-                (&cost.classic_hour, None, "cost.classic_hour"),
-                (gb, "GB"),
-                (&cost.classic_gb, None, "cost.classic_gb"),
-            ),
+        let capacity_units = |connections_per_unit: f64| {
+            (gb.max(counts.connections as f64 * scale / connections_per_unit / SECONDS_PER_HOUR), "LCU-hours")
         };
-        self.add_line_with_price_lookup("load_balancers", title.clone(), (self.hours, "hours"), hourly);
-        self.add_line_with_price_lookup("load_balancers", format!("traffic through {title}"), used, price);
+        let hourly_price = match spec.kind {
+            LoadBalancerKind::Alb | LoadBalancerKind::Nlb | LoadBalancerKind::NlbInTree => {
+                PriceLookup::regional(&cost.load_balancer_hour, Service::LoadBalancer, "cost.load_balancer_hour")
+            }
+            LoadBalancerKind::Classic | LoadBalancerKind::ClassicHttp => {
+                PriceLookup::global(&cost.classic_hour, "cost.classic_hour")
+            }
+        };
+        let (usage, usage_price) = match spec.kind {
+            LoadBalancerKind::Alb => (
+                capacity_units(cost.alb_unit_connections),
+                PriceLookup::global(&cost.alb_unit_hour, "cost.alb_unit_hour"),
+            ),
+            LoadBalancerKind::Nlb | LoadBalancerKind::NlbInTree => (
+                capacity_units(cost.nlb_unit_connections),
+                PriceLookup::global(&cost.nlb_unit_hour, "cost.nlb_unit_hour"),
+            ),
+            LoadBalancerKind::Classic | LoadBalancerKind::ClassicHttp => {
+                ((gb, "GB"), PriceLookup::global(&cost.classic_gb, "cost.classic_gb"))
+            }
+        };
+        // Only a Network Load Balancer is charged for the bytes that it sends across zones.
+        if matches!(spec.kind, LoadBalancerKind::Nlb | LoadBalancerKind::NlbInTree) {
+            let bytes = counts.bytes_across_zones_balancer as f64 * scale;
+            self.add_cross_zone_requests_line(&format!("requests through {title}"), bytes);
+        }
+        self.add_priced_line("load_balancers", title.clone(), (self.hours, "hours"), hourly_price);
+        self.add_priced_line("load_balancers", format!("traffic through {title}"), usage, usage_price);
     }
 
     fn add_cross_zone_requests_line(&mut self, description: &str, bytes: f64) {
-        let price = (&self.plan.parameters.cost.cross_zone_gb, None, "cost.cross_zone_gb");
+        let price = PriceLookup::global(&self.plan.parameters.cost.cross_zone_gb, "cost.cross_zone_gb");
         let description = format!("{description} that cross zones (sized by request_bytes), billed in and out");
-        self.add_line_with_price_lookup(
-            "cross_zone",
-            description,
-            (cross_zone_gb(bytes / BYTES_PER_GB, 1.0), "GB"),
-            price,
-        );
+        self.add_priced_line("cross_zone", description, (cross_zone_gb(bytes / BYTES_PER_GB, 1.0), "GB"), price);
     }
 }

@@ -29,27 +29,27 @@ impl World {
         let origin = self.connections.at(request.connection).origin;
         let got_no_response = matches!(outcome, Outcome::TimedOut | Outcome::DialFailed | Outcome::ConnectionLost);
         let may_be_blocked = got_no_response && !matches!(caller, Caller::Component(..));
-        let address = self.endpoint_address_of_connection(request.connection, outcome).filter(|address| {
+        let blocked_address = self.endpoint_address_of_connection(request.connection, outcome).filter(|address| {
             may_be_blocked
                 && (!self.vpc.allows_connection(origin.site, *address)
                     || self.network_view().acl_denying_address(origin, *address).is_some()
                     || self.network_view().failed_nat_zone_for_address(origin, *address).is_some())
         });
-        let kind = ApiFailureKey {
+        let key = ApiFailureKey {
             client: self.clients.metrics_index(&self.model, &self.vpc, caller),
             class: op.class(),
             level: op.flow_schema(caller).level(),
             outcome,
             cause: event,
-            blocked_path: address.map(|address| (origin.site, address.number())),
+            blocked_path: blocked_address.map(|address| (origin.site, address.number())),
         };
-        let blocked_by = match address {
-            _ if !may_be_blocked || self.metrics.api_failure_causes.has_failure_with_key(&kind) => None,
+        let blocked_by = match blocked_address {
+            _ if !may_be_blocked || self.metrics.api_failure_causes.has_failure_with_key(&key) => None,
             Some(address) => self.find_what_blocks_path(origin, address),
             None => (self.vpc.view(origin.site) == DnsView::Nothing)
                 .then(|| Blockage::Setting(BlockReason::NoAddress { why: NO_NAMES.to_owned() })),
         };
-        self.metrics.api_failure_causes.add_failure(now, started_at, kind, blocked_by);
+        self.metrics.api_failure_causes.add_failure(now, started_at, key, blocked_by);
     }
 
     /// Returns the API endpoint address that a connection uses. If the connection attempt failed, returns the address

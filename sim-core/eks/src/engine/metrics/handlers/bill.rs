@@ -78,7 +78,7 @@ impl World {
         }
         let image = self.kubelets.images().image(image);
         let uses_endpoint = image.registry == Registry::Ecr && self.vpc.has_endpoint(AwsService::S3);
-        if let Some(nat) = self.vpc.access_of(self.node_network().origin_of(node).site).nat.filter(|_| !uses_endpoint) {
+        if !uses_endpoint && let Some(nat) = self.vpc.access_of(self.node_network().origin_of(node).site).nat {
             let crosses_zones = self.vpc.zone_of_nat(nat) != self.cluster.zone_of(node);
             self.bill.add_image_pull(
                 now,

@@ -72,7 +72,8 @@ impl World {
         let autoscaled =
             || failure.groups.iter().copied().filter(|group| self.has_autoscaler_for(*group, waiting.workload));
         let first = autoscaled().next();
-        failure.limited_group = first.filter(|_| autoscaled().all(|group| self.cluster_view().has_growth_limit(group)));
+        let are_all_limited = first.is_some() && autoscaled().all(|group| self.cluster_view().has_growth_limit(group));
+        failure.limited_group = if are_all_limited { first } else { None };
         failure.is_autoscaled = first.is_some();
         self.metrics.pod_wait_reasons.on_scheduling_failed(now, &waiting, failure);
     }
@@ -107,14 +108,14 @@ impl World {
     }
 
     fn classify_pod_wait(&self, id: PodId) -> WaitPhase {
-        let (pod, current) = (&self.cluster.pods[id.index()], || self.metrics.pod_wait_reasons.phase_of(id));
-        let Some(node) = pod.node.filter(|_| pod.object() == PodObjectState::Bound) else {
-            return match (self.cluster.pods[id.index()].has_fargate_profile(), pod.is_gated, pod.is_unschedulable) {
-                (true, ..) => WaitPhase::NodeLaunch,
-                (_, true, _) => WaitPhase::Gated,
-                (.., true) => WaitPhase::Unschedulable,
-                _ => WaitPhase::Queued,
-            };
+        let pod = &self.cluster.pods[id.index()];
+        let current = || self.metrics.pod_wait_reasons.phase_of(id);
+        let node = match pod.node {
+            Some(node) if pod.object() == PodObjectState::Bound => node,
+            _ if pod.has_fargate_profile() => return WaitPhase::NodeLaunch,
+            _ if pod.is_gated => return WaitPhase::Gated,
+            _ if pod.is_unschedulable => return WaitPhase::Unschedulable,
+            _ => return WaitPhase::Queued,
         };
         let awaits_detection = pod.is_cut_off && !self.network_view().stays_ready_behind_acl(&self.cluster, node);
         let node = &self.cluster.nodes[node.index()];

@@ -24,25 +24,7 @@ impl World {
         }
         let (traffic_state, model) = (&self.traffic[kind], self.traffic[kind].model.clone());
         let traffic = &model.traffic;
-        let mut counts = vec![ServerState::default(); traffic.servers.len()];
-        // Mostly nothing cuts a running node off, which saves asking for each pod.
-        let mut zones = (0..self.model.cluster.zones.len() as u8).map(ZoneId);
-        let may_be_cut_off =
-            self.faults.can_affect_pods() || self.vpc.has_acls() || zones.any(|it| self.zones.is_isolated(it));
-        let is_reachable = |pod, node: NodeId| match may_be_cut_off {
-            true => self.node_network().is_pod_reachable(&self.zones, pod, node),
-            false => self.cluster.nodes[node.index()].has_network(),
-        };
-        for (pod, entry) in &traffic_state.pods {
-            let count = &mut counts[entry.server_index];
-            if entry.endpoint == Endpoint::Ready {
-                count.ready += 1;
-                count.answering += u32::from(entry.process == Process::Serving && is_reachable(*pod, entry.node));
-            }
-            if entry.ejected_by.is_some() && self.cluster.pods[pod.index()].is_active() {
-                count.ejected_by = count.ejected_by.max(entry.ejected_by);
-            }
-        }
+        let counts = count_pods_by_server(self, kind);
         let state_of = |backends: &Vec<usize>| {
             let desired =
                 |backend: &usize| self.cluster.deployments[traffic.servers[*backend].deployment].desired_replicas();
@@ -69,7 +51,7 @@ impl World {
             state.has_frozen_targets |= !is_load_balancer_controller_up && !balancer.kind.is_in_tree();
             if balancer.targets() == TargetType::Ip {
                 let healthy = traffic_state.simulation.at(now).healthy_targets(group);
-                state.targets = Some(state.targets.map_or(healthy, |entry| entry.min(healthy)));
+                state.targets = Some(state.targets.map_or(healthy, |fewest| fewest.min(healthy)));
                 // Without a healthy target, a load balancer uses all of them.
                 if healthy > 0 && healthy < state.answering && traffic_state.simulation.at(now).has_busy_target(group) {
                     state.ejected_by = state.ejected_by.max(Some(FailedCheck::HealthCheck));
@@ -97,4 +79,29 @@ impl World {
                 && self.node_network().is_pod_reachable(&self.zones, *pod, entry.node)
         })
     }
+}
+
+/// Counts the ready, responding and ejected pods of each workload that receives requests.
+fn count_pods_by_server(world: &World, kind: TrafficKind) -> Vec<ServerState> {
+    let traffic_state = &world.traffic[kind];
+    let mut counts = vec![ServerState::default(); traffic_state.model.traffic.servers.len()];
+    // Mostly nothing cuts a running node off, which saves asking for each pod.
+    let mut zones = (0..world.model.cluster.zones.len() as u8).map(ZoneId);
+    let may_be_cut_off =
+        world.faults.can_affect_pods() || world.vpc.has_acls() || zones.any(|it| world.zones.is_isolated(it));
+    let is_reachable = |pod, node: NodeId| match may_be_cut_off {
+        true => world.node_network().is_pod_reachable(&world.zones, pod, node),
+        false => world.cluster.nodes[node.index()].has_network(),
+    };
+    for (pod, entry) in &traffic_state.pods {
+        let count = &mut counts[entry.server_index];
+        if entry.endpoint == Endpoint::Ready {
+            count.ready += 1;
+            count.answering += u32::from(entry.process == Process::Serving && is_reachable(*pod, entry.node));
+        }
+        if entry.ejected_by.is_some() && world.cluster.pods[pod.index()].is_active() {
+            count.ejected_by = count.ejected_by.max(entry.ejected_by);
+        }
+    }
+    counts
 }

@@ -2,7 +2,7 @@
 //! Nothing here affects the simulation.
 //!
 //! Only pods that cannot go elsewhere count: those of a DaemonSet, and those with a zonal volume. Nothing moves other
-//! pods out of their way. So does the pod of a Job that can never run, because no downtime shows it.
+//! pods out of their way. The pod of a Job that can never run also counts, because no downtime shows it.
 //! A pod does not count while a fault lasts, or while a node may still come for it.
 
 use crate::engine::cluster::ClusterState;
@@ -90,8 +90,8 @@ impl World {
         Some(StrandingReason::EmptyZone { zone, node_group })
     }
 
-    /// Returns whether a node group or NodePool will probably launch a node for a pod of `workload` in a zone that lacks
-    /// one. The Cluster Autoscaler cannot choose the zone of a group that has several.
+    /// Returns whether a node group or NodePool will probably launch a node for a pod of `workload` in a zone that
+    /// lacks one. The Cluster Autoscaler cannot choose the zone of a group that has several.
     fn may_launch_node(&self, group: usize, workload: WorkloadId) -> bool {
         let (planned, state) = (&self.model.cluster.node_groups[group], &self.ec2.node_groups()[group]);
         let can_scale = self.has_autoscaler_for(group, workload) && !self.cluster_view().has_growth_limit(group);

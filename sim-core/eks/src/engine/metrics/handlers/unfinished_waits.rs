@@ -6,7 +6,7 @@
 
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Instance, Node, StartupStage};
-use crate::engine::cluster::pod::PodObjectState;
+use crate::engine::cluster::pod::{Pod, PodObjectState};
 use crate::engine::kubelet::state::Kubelets;
 use crate::engine::metrics::Metrics;
 use crate::engine::node_autoscaling::autoscaler::NodeAutoscaler;
@@ -21,12 +21,12 @@ impl World {
     /// is already at least as long as the metric's value, the metric is raised to the length of that wait. Returns the
     /// names of the corrected metrics.
     pub(crate) fn correct_metrics_for_unfinished_waits(&self, end: SimTime, metrics: &mut [Metric]) -> Vec<String> {
-        let leaderless = self.etcd.raft.vacant_since().filter(|_| !self.etcd.uses_journal_backend());
+        let leaderless = if self.etcd.uses_journal_backend() { None } else { self.etcd.raft.vacant_since() };
         let vacant = self.api.leases[Component::ControllerManager.index()].vacant_since();
-        let (for_fargate, for_nodes) = (
-            unscheduled_pod_creation_times(&self.model, &self.cluster, true),
-            unscheduled_pod_creation_times(&self.model, &self.cluster, false),
-        );
+        let for_fargate = unscheduled_pod_creation_times(&self.cluster, |pod| pod.has_fargate_profile());
+        let for_nodes = unscheduled_pod_creation_times(&self.cluster, |pod| {
+            !pod.has_fargate_profile() && pod.is_unschedulable && self.model.autoscaler.is_some()
+        });
         let wait_at_p99 =
             |waiting: &[SimTime], finished_count: u64| unfinished_wait_start_at_percentile(99, waiting, finished_count);
         let waits = [
@@ -71,13 +71,17 @@ impl Metrics {
             let image_wait = kubelets.image_stores().progress_of(id).waits_since;
             without_image.extend(image_wait);
             if !pod.is_unschedulable && !pod.is_daemon() {
-                unbound.extend((pod.object() == PodObjectState::Pending).then_some(pod.created));
+                if pod.object() == PodObjectState::Pending {
+                    unbound.push(pod.created);
+                }
                 // Startup latency leaves out image pulls.
-                unstarted.extend(image_wait.is_none().then_some(pod.created + pod.pulled));
+                if image_wait.is_none() {
+                    unstarted.push(pod.created + pod.pulled);
+                }
             }
         }
-        let ((bound, started), pulled) =
-            (self.pod_latency.scheduling_and_startup_sample_counts(), self.images.completed_wait_count());
+        let (bound, started) = self.pod_latency.scheduling_and_startup_sample_counts();
+        let pulled = self.images.completed_wait_count();
         let metrics = [
             (["scheduler.latency.p50", "scheduler.latency.p90", "scheduler.latency.p99"], unbound, bound),
             (["pods.image.p50", "pods.image.p90", "pods.image.p99"], without_image, pulled),
@@ -121,7 +125,7 @@ impl Metrics {
             let mut launched: Vec<SimTime> = launched.filter(is_counted).collect();
             launched.sort_unstable();
             let nodes_at_stage = self.node_scaling.node_count_reaching_stage(stage);
-            unfinished_wait_start_at_percentile(rank, &launched, nodes_at_stage).filter(|_| nodes_at_stage > 0)
+            if nodes_at_stage > 0 { unfinished_wait_start_at_percentile(rank, &launched, nodes_at_stage) } else { None }
         };
         let awaiting_scale_up = node_autoscaler.unschedulable.iter().filter(|(_, pod, is_requested)| {
             let pod = &cluster.pods[pod.index()];
@@ -133,18 +137,14 @@ impl Metrics {
         // The caller expects a start time, so express the mean as a wait of that length that ends at `end`.
         let mean = self.node_scaling.mean_scale_up_latency_with_unfinished(&waits);
         let mean_since = mean.map(|mean| SimTime::from_nanos(end.as_nanos().saturating_sub(mean.as_nanos())));
+        let has_max = self.node_scaling.has_requested_scale_up() || model.objects.reports_zero_autoscaler_waits;
         [
             ("nodes.start.registered", start(StartupStage::Registered, 50)),
             ("nodes.start.initialised", start(StartupStage::Initialised, 50)),
             ("nodes.start.p50", start(StartupStage::Ready, 50)),
             ("nodes.start.p99", start(StartupStage::Ready, 99)),
             ("autoscaler.latency.mean", mean_since),
-            (
-                "autoscaler.latency.max",
-                awaiting_scale_up.into_iter().min().filter(|_| {
-                    self.node_scaling.has_requested_scale_up() || model.objects.reports_zero_autoscaler_waits
-                }),
-            ),
+            ("autoscaler.latency.max", if has_max { awaiting_scale_up.into_iter().min() } else { None }),
         ]
     }
 }
@@ -158,16 +158,10 @@ fn unfinished_wait_start_at_percentile(percentile: usize, waiting: &[SimTime], f
     waiting.get((waiting.len() + finished_count as usize) * (100 - percentile) / 100).copied()
 }
 
-/// Returns the creation times of unscheduled pods, oldest first. `is_fargate` selects the pods that wait for
-/// Fargate. Otherwise the result covers the pods that wait for the node autoscaler.
-fn unscheduled_pod_creation_times(model: &Model, cluster: &ClusterState, is_fargate: bool) -> Vec<SimTime> {
-    let pods = (0..).map(PodId).zip(cluster.pods.iter());
-    let unbound = pods.filter(|(_, pod)| pod.object() == PodObjectState::Pending && !pod.is_daemon());
-    let waiting = unbound.filter(|(id, pod)| match cluster.pods[id.index()].has_fargate_profile() {
-        true => is_fargate,
-        false => !is_fargate && pod.is_unschedulable && model.autoscaler.is_some(),
-    });
-    let mut since: Vec<SimTime> = waiting.map(|(_, pod)| pod.created).collect();
+/// Returns the creation times of the selected unscheduled pods, oldest first. DaemonSet pods are left out.
+fn unscheduled_pod_creation_times(cluster: &ClusterState, is_selected: impl Fn(&Pod) -> bool) -> Vec<SimTime> {
+    let unbound = cluster.pods.iter().filter(|pod| pod.object() == PodObjectState::Pending && !pod.is_daemon());
+    let mut since: Vec<SimTime> = unbound.filter(|pod| is_selected(pod)).map(|pod| pod.created).collect();
     since.sort_unstable();
     since
 }

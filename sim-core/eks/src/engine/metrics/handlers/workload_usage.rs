@@ -56,6 +56,7 @@ fn requests_by_workload(model: &Model, traffic: Option<&mut TrafficState>, now: 
 
 fn usage_from_request_counts(zones: &Zones, counts: &Counts) -> WorkloadUsage {
     let quantile = |rank| counts.latencies.quantile(rank).map(SimDuration::as_secs_f64);
+    // Round trips. All pairs of zones are taken to be as far apart as the first two.
     let [in_zone, across_zones] = [0, 1].map(|zone| 2.0 * zones.mean(ZoneId(0), ZoneId(zone)).as_secs_f64());
     let cross_zone_bytes = counts.bytes_across_zones_balancer + counts.bytes_across_zones_cluster;
     WorkloadUsage {
@@ -86,11 +87,16 @@ pub(crate) fn collect_workload_usage(
         usage.insert(workload, usage_from_request_counts(zones, &counts));
     }
     let seconds = now.saturating_since(SimTime::ZERO + model.warm_up).as_secs_f64();
-    cpu.iter_mut().for_each(|cpu| cpu.catch_up_dormant_nodes());
+    if let Some(cpu) = &mut cpu {
+        cpu.catch_up_dormant_nodes();
+    }
     for (workload, pods) in cpu.as_deref().map(pod_usage_by_workload).unwrap_or_default() {
         let entry = usage.entry(workload.index()).or_default();
         let pod_seconds: f64 = pods.iter().map(|pod| pod.measured_seconds).sum();
-        for pod in pods.iter().filter(|_| seconds > 0.0 && pod_seconds > 0.0) {
+        if seconds <= 0.0 || pod_seconds <= 0.0 {
+            continue;
+        }
+        for pod in &pods {
             entry.pods += pod.measured_seconds / seconds;
             entry.requests_per_s += pod.request_count as f64 / seconds;
             entry.milli_cpu += pod.used_milli_cpu_seconds / seconds;

@@ -1,4 +1,5 @@
-//! Finds the time for which a client was down or slow, and the time that it lost, from the requests of each time window.
+//! Finds the time for which a client was down or slow, and the time that it lost, from the requests of each time
+//! window.
 //!
 //! As in "Meaningful Availability" (Hauer et al., NSDI 2020), what a request finds holds until the next request. So a
 //! client that sends rarely is down for as long as one that sends often.
@@ -30,6 +31,8 @@ const SIGNIFICANCE_DEVIATIONS: f64 = 4.0;
 const SLOW_REQUESTS_MIN: f64 = 3.0;
 /// A client that sends nothing for this many times its mean spacing has stopped.
 const SILENT_SPACINGS_MAX: f64 = 8.0;
+/// The windows without harm that show a recovery. The last window lacks the requests in flight, so one is too few.
+const RECOVERY_WINDOWS: f64 = 1.5;
 
 /// The share of failed requests up to which those of a client that fails some all the time are no time lost. Otherwise
 /// that time would grow with the run. The value is assumed.
@@ -63,7 +66,7 @@ pub(crate) struct HarmTime {
     pub seconds: f64,
     /// How long the client has been served well since then.
     quiet_s: f64,
-    /// Whether the client was not seen to recover. The last window lacks the requests in flight, so it takes more than one.
+    /// Whether the client was not seen to recover.
     pub is_ongoing: bool,
 }
 
@@ -88,6 +91,25 @@ struct Tally {
     failing_s: f64,
 }
 
+impl HarmTime {
+    /// Adds the next window, of which `seconds` were harmed.
+    fn add_window(&mut self, window: &RequestWindow, tally: &Tally, seconds: f64) {
+        let length = window.end - window.start;
+        self.seconds += seconds;
+        self.quiet_s = tally.seconds - seconds + if seconds > 0.0 { 0.0 } else { self.quiet_s };
+        if seconds > 0.0 && length > FINE_WINDOW {
+            // The harm may be at the end of a long window. Only failures have a known time.
+            let since_s = match window.failures {
+                Some((_, last)) if tally.slow == tally.failed => window.end.saturating_since(last).as_secs_f64(),
+                _ => 0.0,
+            };
+            self.quiet_s = self.quiet_s.min(since_s);
+        }
+        let margin_s = RECOVERY_WINDOWS * length.min(FINE_WINDOW).as_secs_f64();
+        self.is_ongoing = self.seconds > 0.0 && self.quiet_s < margin_s;
+    }
+}
+
 impl Harm {
     /// `error_rate` is the fraction of unserved requests from which the client is down.
     pub fn of(windows: &[RequestWindow], limit: SlowLimit, error_rate: f64, end: SimTime) -> Harm {
@@ -95,24 +117,14 @@ impl Harm {
             return Harm::default();
         }
         let tallies = tallies(windows, limit, end);
-        let (down, slow) = (seconds_down(windows, &tallies, error_rate), seconds_slow(&tallies, limit));
+        let (down_s, slow_s) = (seconds_down(windows, &tallies, error_rate), seconds_slow(&tallies, limit));
         let mut harm = Harm::default();
         for (index, (window, tally)) in windows.iter().zip(&tallies).enumerate() {
-            let (down, continues) = (down[index], index > 0 && slow[index - 1] > 0.0);
-            let slow = slow[index].max(down);
-            for (lost, seconds) in [(&mut harm.down, down), (&mut harm.slow, slow)] {
-                lost.seconds += seconds;
-                lost.quiet_s = tally.seconds - seconds + if seconds > 0.0 { 0.0 } else { lost.quiet_s };
-                if seconds > 0.0 && window.end - window.start > FINE_WINDOW {
-                    // The harm may be at the end of a long window. Only failures have a known time.
-                    let failures = window.failures.filter(|_| tally.slow == tally.failed);
-                    let since_s = failures.map_or(0.0, |(_, last)| window.end.saturating_since(last).as_secs_f64());
-                    lost.quiet_s = lost.quiet_s.min(since_s);
-                }
-                let margin_s = 1.5 * (window.end - window.start).min(FINE_WINDOW).as_secs_f64();
-                lost.is_ongoing = lost.seconds > 0.0 && lost.quiet_s < margin_s;
-            }
+            let slow = slow_s[index].max(down_s[index]);
+            harm.down.add_window(window, tally, down_s[index]);
+            harm.slow.add_window(window, tally, slow);
             if slow > 0.0 {
+                let continues = index > 0 && slow_s[index - 1] > 0.0;
                 let is_located = continues || tally.slow == tally.failed;
                 let share = if is_located { slow / tally.seconds } else { 1.0 };
                 let until = window.start + (window.end - window.start).scaled(share);
@@ -130,19 +142,24 @@ pub(super) fn time_lost(windows: &[RequestWindow], incident_start: Option<SimTim
     let has_background = incident_start.is_none_or(|start| first.end < start);
     let limit =
         SlowLimit { seconds: sim_study::NOT_SERVED_S / 2.0, allowed: BACKGROUND_FAILURES_MAX, has_outliers: true };
-    // The latest series of failures, and their number.
-    let (tallies, mut failing, mut count) = (tallies(windows, limit, end), SimTime::ZERO..SimTime::ZERO, 0.0);
+    let tallies = tallies(windows, limit, end);
+    // The latest series of failures.
+    let (mut series, mut failures_in_series) = (SimTime::ZERO..SimTime::ZERO, 0.0);
     for ((window, tally), significant_s) in windows.iter().zip(&tallies).zip(seconds_slow(&tallies, limit)) {
-        let Some((first, last)) = window.failures.filter(|_| significant_s > 0.0 || !has_background) else { continue };
-        lost.seconds += tally.seconds * tally.failed / tally.due;
-        if count == 0.0 || first > failing.end + ServiceLimits::ONGOING_LOSS_PERIOD * 2 {
-            (failing.start, count) = (first, 0.0);
+        let is_counted = significant_s > 0.0 || !has_background;
+        if is_counted && let Some((first, last)) = window.failures {
+            lost.seconds += tally.seconds * tally.failed / tally.due;
+            if failures_in_series == 0.0 || first > series.end + ServiceLimits::ONGOING_LOSS_PERIOD * 2 {
+                series.start = first;
+                failures_in_series = 0.0;
+            }
+            series.end = last;
+            failures_in_series += tally.failed;
         }
-        (failing.end, count) = (last, count + tally.failed);
     }
-    if count >= SLOW_REQUESTS_MIN && failing.start + ServiceLimits::ONGOING_LOSS_PERIOD <= end {
-        let longest_gap = (failing.end - failing.start).scaled(SLOW_REQUESTS_MIN / count).max(FINE_WINDOW);
-        lost.is_ongoing = failing.end + longest_gap > end;
+    if failures_in_series >= SLOW_REQUESTS_MIN && series.start + ServiceLimits::ONGOING_LOSS_PERIOD <= end {
+        let longest_gap = (series.end - series.start).scaled(SLOW_REQUESTS_MIN / failures_in_series).max(FINE_WINDOW);
+        lost.is_ongoing = series.end + longest_gap > end;
     }
     lost
 }
@@ -159,9 +176,10 @@ fn tallies(windows: &[RequestWindow], limit: SlowLimit, end: SimTime) -> Vec<Tal
             due,
             failed: requests.not_served() as f64,
             slow: requests.count_over(limit.seconds) as f64,
-            failing_s: failures
-                .filter(|_| !limit.has_outliers)
-                .map_or(0.0, |(first, last)| (last - first).as_secs_f64()),
+            failing_s: match *failures {
+                Some((first, last)) if !limit.has_outliers => (last - first).as_secs_f64(),
+                _ => 0.0,
+            },
             is_outlier: !limit.has_outliers && requests.count_over(SLOW_MULTIPLE * limit.seconds) > 0,
         });
     }
@@ -179,12 +197,10 @@ fn seconds_down(windows: &[RequestWindow], tallies: &[Tally], error_rate: f64) -
         if with_neighbors(tallies, index).iter().any(|it| it.failed == it.due) {
             seconds[index] = tally.seconds * tally.failed / tally.due;
         }
-        let (start, length, succeeded_before) =
-            (window.start, window.end - window.start, std::mem::take(&mut succeeded_before));
         failing.push(FailingWindow {
-            start,
-            length,
-            succeeded_before,
+            start: window.start,
+            length: window.end - window.start,
+            succeeded_before: std::mem::take(&mut succeeded_before),
             sent: tally.due,
             failed: tally.failed,
             first,
@@ -210,14 +226,21 @@ fn seconds_slow(tallies: &[Tally], limit: SlowLimit) -> Vec<f64> {
         first += skipped;
         let (mut last, mut quick) = (first, 0.0);
         for (index, tally) in tallies.iter().enumerate().skip(first) {
-            (last, quick) = if is_over(tally) { (index, 0.0) } else { (last, quick + tally.due) };
+            if is_over(tally) {
+                last = index;
+                quick = 0.0;
+            } else {
+                quick += tally.due;
+            }
             if quick > SUCCESSES_IN_A_ROW_MAX {
                 break;
             }
         }
         let period = &tallies[first..=last];
         if is_significant(period, limit) {
-            seconds[first..=last].iter_mut().zip(period).for_each(|(seconds, tally)| *seconds = tally.seconds);
+            for (slow_s, tally) in seconds[first..=last].iter_mut().zip(period) {
+                *slow_s = tally.seconds;
+            }
             // The period starts and ends within a window. Its density of slow requests there is that of the next window
             // inside, and a period without one is a single burst.
             for (edge, inner) in [(first, first + 1), (last, last.saturating_sub(1))] {

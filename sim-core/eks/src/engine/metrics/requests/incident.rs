@@ -33,7 +33,8 @@ impl Incident {
         let (mut steps, mut repaired_at) = (Vec::new(), SimTime::ZERO);
         for step in Spec::of(model).steps() {
             let start = step.start_time();
-            steps.push(start..if step.is_fault() { start } else { start + change_duration } + HARMLESS_STEP_DURATION);
+            let applied_at = if step.is_fault() { start } else { start + change_duration };
+            steps.push(start..applied_at + HARMLESS_STEP_DURATION);
             repaired_at = repaired_at.max(start + step.duration().unwrap_or_default());
         }
         for (start, end) in model.traffic.sources.iter().filter_map(|source| source.surge) {
@@ -91,10 +92,15 @@ impl Incident {
             }
         }
         // Harm that does not end is what the incident leaves.
-        if let Some(last) = windows.last().filter(|_| harm.slow.is_ongoing) {
+        if harm.slow.is_ongoing
+            && let Some(last) = windows.last()
+        {
+            let [.., after] = &mut sums;
             let last_minute =
                 windows.iter().filter(|it| it.end + HARMLESS_STEP_DURATION > last.end && it.start < over_at);
-            last_minute.for_each(|window| sums[2].merge(&window.requests));
+            for window in last_minute {
+                after.merge(&window.requests);
+            }
         }
         sums.map(|mut sum| sum.take())
     }

@@ -26,7 +26,9 @@ impl RequestWindow {
         let mut recorder = LatencyRecorder::default();
         let mut windows = Vec::with_capacity(counts.len());
         for (index, counts) in (0..).zip(counts).filter(|(_, counts)| counts.answered() + counts.failed() > 0) {
-            counts.latencies.buckets().for_each(|(low, _, count)| recorder.record(low, count as u64));
+            for (low, _, count) in counts.latencies.buckets() {
+                recorder.record(low, count as u64);
+            }
             let (start, mut requests) = (SimTime::ZERO + length * index, recorder.take());
             requests.record(None, counts.failed());
             let failures =
@@ -39,7 +41,9 @@ impl RequestWindow {
 
 pub(crate) fn sum_of(windows: &[RequestWindow]) -> LatencyHistogram {
     let mut sum = LatencyRecorder::default();
-    windows.iter().for_each(|window| sum.merge(&window.requests));
+    for window in windows {
+        sum.merge(&window.requests);
+    }
     sum.take()
 }
 
@@ -152,7 +156,9 @@ impl RequestLog {
     /// Records `weight` requests at each of the times.
     pub fn record_not_served(&mut self, mut missed: Missed, weight: u64) {
         self.not_served += missed.split_at(self.counted_from).1.count() * weight;
-        while let Some((first, _)) = missed.span().filter(|_| self.keeps_windows) {
+        while self.keeps_windows
+            && let Some((first, _)) = missed.span()
+        {
             let window = self.window_at(first);
             let (within, later) = missed.split_at(window.end);
             window.requests.record(None, within.count() * weight);

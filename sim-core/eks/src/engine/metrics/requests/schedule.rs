@@ -8,8 +8,8 @@
 //!
 //! - Traffic, a client with a `rate`: each request, since none waits for another.
 //! - An administrator, a CI system: each command. It is served if an attempt succeeds, and its latency includes all.
-//! - A worker of an agent or operator, also one that watches; the Lease requests of a kubelet or controller: one request
-//!   in each usual period, also while the sender waits or backs off. Retries add none.
+//! - A worker of an agent or operator, also one that watches; the Lease requests of a kubelet or controller: one
+//!   request in each usual period, also while the sender waits or backs off. Retries add none.
 //! - Other requests of kubelets, controllers and a pod trace: each once. They are retried without end, so their first
 //!   attempt decides.
 //!
@@ -101,28 +101,56 @@ pub(crate) struct Attempt {
     pub outcome: Outcome,
 }
 
-impl Attempt {
-    /// Returns the requests that were missed until this attempt ended. `next_due` is set while the sender is blocked.
-    fn settle(self, next_due: &mut Option<SimTime>, period: SimDuration) -> Missed {
-        if !self.outcome.is_error() {
+/// The due requests of a sender that waits for each response.
+#[derive(Clone, Copy, Debug, Default)]
+struct Sender {
+    /// When the next request is due. It is set only while the sender is blocked.
+    next_due: Option<SimTime>,
+}
+
+impl Sender {
+    /// Returns the requests that were missed until `attempt` ended. A failure blocks the sender until an attempt
+    /// succeeds.
+    fn on_attempt(&mut self, attempt: Attempt, period: SimDuration) -> Missed {
+        if !attempt.outcome.is_error() {
             // The attempt stands for the request that was due nearest to it.
-            let Some(first) = next_due.take() else { return Missed::default() };
-            return Missed { first, ..Missed::between(first + period / 2, self.sent_at, period) };
+            let Some(first) = self.next_due.take() else { return Missed::default() };
+            return Missed { first, ..Missed::between(first + period / 2, attempt.sent_at, period) };
         }
-        let mut missed = Missed::between(next_due.unwrap_or(self.sent_at), self.ended_at, period);
-        missed.count = missed.count.max(next_due.is_none().into());
-        *next_due = Some(missed.first + period * missed.count);
+        let mut missed = Missed::between(self.next_due.unwrap_or(attempt.sent_at), attempt.ended_at, period);
+        if self.next_due.is_none() {
+            // The first failure misses its own request, even if it took no time.
+            missed.count = missed.count.max(1);
+        }
+        self.next_due = Some(missed.first + period * missed.count);
         missed
     }
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 struct WorkerSchedule {
-    next_due: Option<SimTime>,
+    sender: Sender,
     /// How far slow responses have put the worker behind, in seconds.
     delay_s: f64,
     /// The fraction of a request that is missed, but not counted yet.
     owed: f64,
+}
+
+impl WorkerSchedule {
+    /// Adds the delay of a successful attempt. Returns the requests that the worker has fallen too far behind to send.
+    fn add_delay(&mut self, pace: &Pace, attempt: Attempt, period: SimDuration) -> Missed {
+        let latency = attempt.ended_at - attempt.sent_at;
+        let cycle_s = pace.idle_s + latency.as_secs_f64();
+        self.delay_s = (self.delay_s + cycle_s - pace.period_s(SLOW_MULTIPLE * pace.mean_latency_s)).max(0.0);
+        if self.delay_s <= DELAY_MAX_S {
+            return Missed { first: attempt.sent_at, period, count: 0 };
+        }
+        let owed = self.owed + cycle_s / period.as_secs_f64() - 1.0;
+        self.delay_s = DELAY_MAX_S;
+        self.owed = owed.fract();
+        let count = owed as u64;
+        Missed { first: attempt.sent_at, period: latency / count.max(1), count }
+    }
 }
 
 /// The pace of a client's workers on a healthy cluster.
@@ -145,19 +173,27 @@ impl Pace {
     fn usual_period(&self) -> SimDuration {
         SimDuration::from_secs_f64(self.period_s(self.mean_latency_s))
     }
+
+    /// Adds a response to the usual latency.
+    fn learn_latency(&mut self, latency: SimDuration, is_before_incident: bool) {
+        self.responses += 1;
+        self.mean_latency_s += (latency.as_secs_f64() - self.mean_latency_s) / self.responses as f64;
+        self.has_baseline = is_before_incident || self.responses >= FIRST_RESPONSES;
+    }
 }
 
 /// The schedules of all senders that wait for responses.
 #[derive(Clone, Debug)]
 pub(crate) struct Schedules {
-    pub incident_start: Option<SimTime>,
+    /// Responses up to this time give the usual latency of each client.
+    pub(in crate::engine::metrics) incident_start: Option<SimTime>,
     paces: Vec<Pace>,
     workers: Vec<WorkerSchedule>,
     /// When the next Lease request is due, for each kubelet and component whose latest one failed.
     blocked_leases: BTreeMap<u64, SimTime>,
     /// The times of the failures that have not been retried yet.
-    retried: BTreeMap<(Caller, ApiOp), VecDeque<SimTime>>,
-    /// When each process of an operator was lost with its node.
+    awaiting_retry: BTreeMap<(Caller, ApiOp), VecDeque<SimTime>>,
+    /// When each process of an operator was lost with its node. The handlers of `clients` keep it.
     pub lost_processes: BTreeMap<u32, SimTime>,
 }
 
@@ -178,7 +214,7 @@ impl Schedules {
             paces: paces.collect(),
             workers: Vec::new(),
             blocked_leases: BTreeMap::new(),
-            retried: BTreeMap::new(),
+            awaiting_retry: BTreeMap::new(),
             lost_processes: BTreeMap::new(),
         }
     }
@@ -192,33 +228,36 @@ impl Schedules {
         !self.blocked_leases.is_empty()
     }
 
-    /// Handles a Lease request. `sender` is any number that identifies its kubelet or component.
-    pub fn on_lease_attempt(&mut self, sender: u64, period: SimDuration, attempt: Attempt) -> Missed {
-        let blocked = self.blocked_leases.remove(&sender);
-        let mut next_due = blocked.filter(|due| attempt.sent_at <= *due + period * SILENT_PERIODS_MAX);
-        let missed = attempt.settle(&mut next_due, period);
-        self.blocked_leases.extend(next_due.map(|due| (sender, due)));
+    /// Handles a Lease request. `key` identifies its sender among all kubelets and components.
+    pub fn on_lease_attempt(&mut self, key: u64, period: SimDuration, attempt: Attempt) -> Missed {
+        let is_retried = |due: &SimTime| attempt.sent_at <= *due + period * SILENT_PERIODS_MAX;
+        let mut sender = Sender { next_due: self.blocked_leases.remove(&key).filter(is_retried) };
+        let missed = sender.on_attempt(attempt, period);
+        if let Some(due) = sender.next_due {
+            self.blocked_leases.insert(key, due);
+        }
         missed
     }
 
     /// Handles a failure of a request that is retried until it succeeds. Only its first attempt misses anything.
     pub fn on_failure_with_retries(&mut self, caller: Caller, op: ApiOp, attempt: Attempt) -> Missed {
         let is_retry = self.take_retried_failure(caller, op, attempt.sent_at);
-        self.retried.entry((caller, op)).or_default().push_back(attempt.ended_at);
+        self.awaiting_retry.entry((caller, op)).or_default().push_back(attempt.ended_at);
         if is_retry { Missed::default() } else { Missed::one(attempt.sent_at) }
     }
 
-    /// Returns whether an attempt is the retry of a failure, whose request has been counted already, and forgets that failure.
+    /// Returns whether an attempt is the retry of a failure, whose request has been counted already, and forgets that
+    /// failure.
     #[inline]
     pub fn take_retried_failure(&mut self, caller: Caller, op: ApiOp, sent_at: SimTime) -> bool {
-        let Some(failures) = self.retried.get_mut(&(caller, op)) else { return false };
+        let Some(failures) = self.awaiting_retry.get_mut(&(caller, op)) else { return false };
         let mut is_retry = false;
         while !is_retry && let Some(&failed_at) = failures.front().filter(|failed_at| **failed_at <= sent_at) {
             failures.pop_front();
             is_retry = sent_at <= failed_at + RETRY_DELAY_MAX;
         }
         if failures.is_empty() {
-            self.retried.remove(&(caller, op));
+            self.awaiting_retry.remove(&(caller, op));
         }
         is_retry
     }
@@ -226,53 +265,42 @@ impl Schedules {
     /// Handles a LIST or watch request of an informer.
     pub fn on_watch_attempt(&mut self, client: usize, worker: usize, attempt: Attempt) -> Missed {
         self.workers.resize(self.workers.len().max(worker + 1), WorkerSchedule::default());
-        let (period, next_due) = (self.paces[client].usual_period(), &mut self.workers[worker].next_due);
-        match (*next_due, attempt.outcome.is_error()) {
+        let (period, sender) = (self.paces[client].usual_period(), &mut self.workers[worker].sender);
+        match (sender.next_due, attempt.outcome.is_error()) {
             (None, true) => {
                 // A fault ends all watches at once, but their renewals would have been spread over the period.
-                *next_due = Some(attempt.sent_at + period.scaled(((worker + 1) as f64 * GOLDEN_RATIO).fract()));
+                sender.next_due = Some(attempt.sent_at + period.scaled(((worker + 1) as f64 * GOLDEN_RATIO).fract()));
                 Missed::one(attempt.sent_at)
             }
             (Some(first), false) => {
-                *next_due = None;
+                sender.next_due = None;
                 Missed::between(first, attempt.sent_at, period)
             }
-            _ => attempt.settle(next_due, period),
+            _ => sender.on_attempt(attempt, period),
         }
     }
 
-    /// Returns the requests that a worker missed because its attempts failed, and because this one was slow.
+    /// Returns the requests that a worker missed: first those due to failed attempts, then those due to slow responses.
     pub fn on_worker_attempt(&mut self, client: usize, worker: usize, attempt: Attempt) -> [Missed; 2] {
         self.workers.resize(self.workers.len().max(worker + 1), WorkerSchedule::default());
         let (pace, schedule) = (&mut self.paces[client], &mut self.workers[worker]);
         let period = pace.usual_period();
-        let failed = attempt.settle(&mut schedule.next_due, period);
+        let failed = schedule.sender.on_attempt(attempt, period);
         let mut delayed = Missed { first: attempt.sent_at, period, count: 0 };
-        if attempt.outcome != Outcome::Succeeded {
-            return [failed, delayed];
-        }
-        let latency = attempt.ended_at - attempt.sent_at;
-        let (latency_s, is_healthy) =
-            (latency.as_secs_f64(), self.incident_start.is_none_or(|at| attempt.ended_at <= at));
-        if is_healthy || !pace.has_baseline {
-            pace.responses += 1;
-            pace.mean_latency_s += (latency_s - pace.mean_latency_s) / pace.responses as f64;
-            pace.has_baseline = is_healthy || pace.responses >= FIRST_RESPONSES;
-            return [failed, delayed];
-        }
-        let cycle_s = pace.idle_s + latency_s;
-        schedule.delay_s = (schedule.delay_s + cycle_s - pace.period_s(SLOW_MULTIPLE * pace.mean_latency_s)).max(0.0);
-        if schedule.delay_s > DELAY_MAX_S {
-            let owed = schedule.owed + cycle_s / period.as_secs_f64() - 1.0;
-            (schedule.delay_s, schedule.owed, delayed.count) = (DELAY_MAX_S, owed.fract(), owed as u64);
-            delayed.period = latency / delayed.count.max(1);
+        if attempt.outcome == Outcome::Succeeded {
+            let is_before_incident = self.incident_start.is_none_or(|at| attempt.ended_at <= at);
+            if is_before_incident || !pace.has_baseline {
+                pace.learn_latency(attempt.ended_at - attempt.sent_at, is_before_incident);
+            } else {
+                delayed = schedule.add_delay(pace, attempt, period);
+            }
         }
         [failed, delayed]
     }
 
     /// Returns the requests that a worker has missed since its last attempt, when it stops or the run ends.
     pub fn on_worker_stopped(&mut self, now: SimTime, client: usize, worker: usize) -> Missed {
-        let next_due = self.workers.get_mut(worker).and_then(|schedule| std::mem::take(schedule).next_due);
+        let next_due = self.workers.get_mut(worker).and_then(|schedule| std::mem::take(schedule).sender.next_due);
         next_due.map_or_else(Missed::default, |first| Missed::between(first, now, self.paces[client].usual_period()))
     }
 }

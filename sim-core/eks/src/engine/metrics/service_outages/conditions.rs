@@ -61,7 +61,9 @@ impl Conditions {
             ..Conditions::default()
         };
         let tracked = (0..model.deployments.len()).filter(|workload| !graph.services_of(*workload).is_empty());
-        tracked.for_each(|workload| conditions.record(SimTime::ZERO, workload, workloads, false));
+        for workload in tracked {
+            conditions.record(SimTime::ZERO, workload, workloads, false);
+        }
         conditions
     }
 

@@ -1,11 +1,12 @@
 //! Evaluates the service graph at each change of a workload's or dependency's condition, keeps the periods that the
-//! requests confirm, adds the others in which they failed, and compares the resulting downtime of each service with its limit.
+//! requests confirm, adds the others in which they failed, and compares the resulting downtime of each service with its
+//! limit.
 
 use super::conditions::{Condition, OwnFailure};
 use super::evidence::{Confirmed, confirm};
 use super::requests::RequestOutage;
 use super::stream::Stream;
-use super::{MAX_OUTAGE_RECORDS, MeasurementPeriod};
+use super::{MAX_OUTAGE_RECORDS, MeasurementPeriod, push_bounded};
 use crate::objects::measurement_times::WAIT_FOR_REPAIR_MIN;
 use crate::objects::{Dependency, ServiceLimits};
 use crate::record::{DependencyOutage, DownPeriod, DownReason, LimitStatus, NeedKind, ServiceDowntime};
@@ -147,12 +148,38 @@ pub(super) struct Downtime {
 /// faults whose duration is assumed.
 pub(super) fn service_downtimes(
     graph: &ServiceGraph,
-    mut changes: Vec<MemberChange>,
+    changes: Vec<MemberChange>,
     failing_lookups: &[(SimTime, FailingLookups)],
     requests: Requests<'_, '_>,
     assumed_faults: &[Range<SimTime>],
     (start, end): (SimTime, SimTime),
 ) -> Vec<Downtime> {
+    let mut tallies = evaluate_graph(graph, changes, failing_lookups, (start, end));
+    let mut periods = Vec::new();
+    for (tally, stream) in tallies.iter_mut().zip(requests.streams) {
+        let failovers = tally.failovers.clone();
+        periods.push((tally.keep_confirmed(graph, stream.as_ref(), requests.error_rate, end), failovers));
+    }
+    // A service can be blamed for another's failed requests only once its own outages are known.
+    let (own, caused): (Vec<_>, Vec<_>) = requests.outages.iter().partition(|outage| outage.origin.is_none());
+    for outage in own.into_iter().chain(caused) {
+        add_request_outage(outage, &mut tallies);
+    }
+    let mut downtimes = Vec::new();
+    for (service, (tally, (without_requests, failovers))) in tallies.iter().zip(periods).enumerate() {
+        let record = tally.to_record(graph, service, assumed_faults, end);
+        downtimes.push(Downtime { record, without_requests, failovers });
+    }
+    downtimes
+}
+
+/// Returns the downtime of each service by the graph alone, from each interval in which no state changes.
+fn evaluate_graph(
+    graph: &ServiceGraph,
+    mut changes: Vec<MemberChange>,
+    failing_lookups: &[(SimTime, FailingLookups)],
+    (start, end): (SimTime, SimTime),
+) -> Vec<AccumulatedDowntime> {
     changes.compact_sort_by_key(|change| change.at);
     let idle = |member| MemberChange::new(SimTime::ZERO, member, MemberState::Idle);
     let mut members: Vec<MemberChange> = (0..graph.member_count()).map(idle).collect();
@@ -172,20 +199,7 @@ pub(super) fn service_downtimes(
             }
         }
     }
-    let mut periods = Vec::new();
-    for (tally, stream) in tallies.iter_mut().zip(requests.streams) {
-        let failovers = tally.failovers.clone();
-        periods.push((tally.keep_confirmed(graph, stream.as_ref(), requests.error_rate, end), failovers));
-    }
-    // A service can be blamed for another's failed requests only once its own outages are known.
-    let (own, caused): (Vec<_>, Vec<_>) = requests.outages.iter().partition(|outage| outage.origin.is_none());
-    own.into_iter().chain(caused).for_each(|outage| add_request_outage(outage, &mut tallies));
-    let mut downtimes = Vec::new();
-    for (service, (tally, (without_requests, failovers))) in tallies.iter().zip(periods).enumerate() {
-        let record = tally.to_record(graph, service, assumed_faults, end);
-        downtimes.push(Downtime { record, without_requests, failovers });
-    }
-    downtimes
+    tallies
 }
 
 /// Returns whether the requests of a stream would fail for `reason` if the graph were right.
@@ -203,25 +217,25 @@ fn can_show(stream: &Stream<'_>, reason: Reason, graph: &ServiceGraph) -> bool {
     }
 }
 
-/// Adds the parts of an outage in which the service is not down already. If the requests failed at another service, that
-/// service is the reason for as long as it is down itself.
-fn add_request_outage(outage: &RequestOutage, all: &mut [AccumulatedDowntime]) {
+/// Adds the parts of an outage in which the service is not down already. If the requests failed at another service,
+/// that service is the reason for as long as it is down itself.
+fn add_request_outage(outage: &RequestOutage, tallies: &mut [AccumulatedDowntime]) {
     if let Some((origin, kind)) = outage.origin {
         let clip = |from: SimTime, until: SimTime| from.max(outage.period.start)..until.min(outage.period.end);
-        let AccumulatedDowntime { periods, failovers, .. } = all[origin].clone();
+        let AccumulatedDowntime { periods, failovers, .. } = tallies[origin].clone();
         for period in periods {
             let root = match period.reason {
                 Reason::Needs { root, .. } => root,
                 Reason::Own(_) => origin,
             };
             let reason = Reason::Needs { service: origin, kind, root };
-            for added in all[outage.service].fill(clip(period.from, period.until), reason) {
+            for added in tallies[outage.service].fill(clip(period.from, period.until), reason) {
                 let excused = failovers.iter().map(|it| it.start.max(added.start)..it.end.min(added.end));
-                all[outage.service].failovers.extend(excused.filter(|period| !period.is_empty()));
+                tallies[outage.service].failovers.extend(excused.filter(|period| !period.is_empty()));
             }
         }
     }
-    all[outage.service].fill(outage.period.clone(), Reason::Own(outage.failure));
+    tallies[outage.service].fill(outage.period.clone(), Reason::Own(outage.failure));
 }
 
 /// Returns `members`, with each working member marked as down if its calls need one of the failing DNS `lookups`.
@@ -244,7 +258,7 @@ fn add_interval(
     members: &[MemberChange],
     lookups: FailingLookups,
     (from, until): (SimTime, SimTime),
-    all: &mut [AccumulatedDowntime],
+    tallies: &mut [AccumulatedDowntime],
 ) {
     let failures = graph.failures(&members.iter().map(|member| member.state).collect::<Vec<_>>());
     let without_failovers = members.iter().any(|member| member.is_documented_failover).then(|| {
@@ -256,7 +270,7 @@ fn add_interval(
         let services = graph.services_of(member);
         services.iter().find(|service| failures[**service].is_some()).or(services.first()).copied()
     };
-    for (service, tally) in all.iter_mut().enumerate() {
+    for (service, tally) in tallies.iter_mut().enumerate() {
         let own = &graph.services()[service].members;
         let lacks_dns = lookups == FailingLookups::All && own.iter().all(|member| graph.needs_dns(*member));
         let Some(failure) = failures[service] else {
@@ -273,7 +287,9 @@ fn add_interval(
             }
         };
         let is_only_failover = without_failovers.as_ref().is_some_and(|failures| failures[service].is_none());
-        tally.failovers.extend((is_only_failover && !lacks_dns).then_some(from..until));
+        if is_only_failover && !lacks_dns {
+            tally.failovers.push(from..until);
+        }
         tally.never_ran |= tally.periods.is_empty() && members[failure.root()].never_ran;
         tally.add(Period { from, until, reason });
     }
@@ -288,7 +304,8 @@ impl AccumulatedDowntime {
         }
     }
 
-    /// Drops the time in which the requests of `stream` were served. Returns the remaining periods that no request shows.
+    /// Drops the time in which the requests of `stream` were served. Returns the remaining periods that no request
+    /// shows.
     fn keep_confirmed(
         &mut self,
         graph: &ServiceGraph,
@@ -329,7 +346,9 @@ impl AccumulatedDowntime {
         let mut periods = std::mem::take(&mut self.periods);
         periods.extend(gaps.iter().map(|gap| Period { from: gap.start, until: gap.end, reason }));
         periods.compact_sort_by_key(|period| period.from);
-        periods.into_iter().for_each(|period| self.add(period));
+        for period in periods {
+            self.add(period);
+        }
         gaps
     }
 
@@ -337,21 +356,22 @@ impl AccumulatedDowntime {
     fn longest_periods(&self) -> Vec<Period> {
         let mut kept: Vec<Period> = Vec::new();
         for period in &self.periods {
-            kept.push(*period);
-            if kept.len() > MAX_OUTAGE_RECORDS {
-                let shortest = (0..MAX_OUTAGE_RECORDS).min_by_key(|index| kept[*index].until - kept[*index].from);
-                kept.remove(shortest.unwrap_or(0));
-            }
+            push_bounded(&mut kept, *period, MAX_OUTAGE_RECORDS, |period| period.until - period.from);
         }
         kept
     }
 
     /// Returns whether the service was down for nearly all of the time just before `repaired_at`.
-    fn waits_for(&self, repaired_at: SimTime) -> bool {
+    fn was_down_until(&self, repaired_at: SimTime) -> bool {
         let from = SimTime::from_nanos(repaired_at.as_nanos().saturating_sub(WAIT_FOR_REPAIR_MIN.as_nanos()));
         let overlaps = self.periods.iter().map(|it| it.until.min(repaired_at).saturating_since(it.from.max(from)));
         // Requests that were sent shortly before the repair can still succeed.
         overlaps.sum::<SimDuration>() >= WAIT_FOR_REPAIR_MIN.scaled(0.75)
+    }
+
+    /// Returns the duration of the longest of `faults` that kept the service down until it was repaired.
+    fn longest_awaited_fault(&self, faults: &[Range<SimTime>]) -> Option<SimDuration> {
+        faults.iter().filter(|fault| self.was_down_until(fault.end)).map(|fault| fault.end - fault.start).max()
     }
 
     fn to_record(
@@ -364,11 +384,11 @@ impl AccumulatedDowntime {
         let service = &graph.services()[index];
         let is_down_at_end = self.periods.last().is_some_and(|period| period.until == end);
         let down: SimDuration = self.periods.iter().map(|period| period.until - period.from).sum();
-        let failovers = self.failovers.iter().filter(|_| service.has_default_limit);
-        let excused: SimDuration = failovers.map(|period| period.end - period.start).sum();
-        let awaited =
-            assumed_faults.iter().filter(|fault| !is_down_at_end && !self.never_ran && self.waits_for(fault.end));
-        let awaited = awaited.map(|fault| fault.end - fault.start).max();
+        let excused: SimDuration = match service.has_default_limit {
+            true => self.failovers.iter().map(|period| period.end - period.start).sum(),
+            false => SimDuration::ZERO,
+        };
+        let awaited = if is_down_at_end || self.never_ran { None } else { self.longest_awaited_fault(assumed_faults) };
         let status = match service.limit {
             Some(limit) if down - excused > limit => LimitStatus::Over,
             Some(_) if awaited >= Some(ServiceLimits::DEFAULT_OTHER) => LimitStatus::Over,

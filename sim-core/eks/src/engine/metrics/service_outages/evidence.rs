@@ -9,9 +9,11 @@ use crate::engine::metrics::traffic::windows_overlapping;
 use sim_kernel::SimTime;
 use std::ops::Range;
 
-/// A period may begin before its first failed request, and end after its last, by this many mean intervals between requests.
+/// A period may begin before its first failed request, and end after its last, by this many mean intervals between
+/// requests.
 const REQUEST_INTERVALS_MAX: f64 = 3.0;
-/// A window in which less than this share of the requests fail is no part of an outage, whatever the other windows show.
+/// A window in which less than this share of the requests fail is no part of an outage, whatever the other windows
+/// show.
 const FAILED_SHARE_MIN: f64 = 0.5;
 
 /// A time in which a service was down.
@@ -33,10 +35,11 @@ enum Finding {
     SomeFailed,
 }
 
-/// Returns the parts of `period` in which the requests of `stream` were not served, in time order. `error_rate` is the share
-/// of failed requests from which a service is down.
+/// Returns the parts of `period` in which the requests of `stream` were not served, in time order. `error_rate` is the
+/// share of failed requests from which a service is down.
 pub(super) fn confirm(stream: &Stream<'_>, period: Range<SimTime>, error_rate: f64, end: SimTime) -> Vec<Confirmed> {
-    let (model, mut findings) = (stream.requests.model, Vec::new());
+    let model = stream.requests.model;
+    let mut findings = Vec::new();
     let (mut all_failed, mut all_due, mut is_served_in_whole_window) = (0.0, 0.0, false);
     for index in windows_overlapping(model, period.start, period.end) {
         let start = SimTime::ZERO + model.window() * index as u64;
@@ -44,7 +47,10 @@ pub(super) fn confirm(stream: &Stream<'_>, period: Range<SimTime>, error_rate: f
         let part = period.start.max(window.start)..period.end.min(window.end);
         let finding = examine_window(stream, index, &window, &part);
         match finding {
-            Finding::Failed { failed, due, .. } => (all_failed, all_due) = (all_failed + failed, all_due + due),
+            Finding::Failed { failed, due, .. } => {
+                all_failed += failed;
+                all_due += due;
+            }
             Finding::Served => is_served_in_whole_window |= part == window,
             Finding::NoRequests | Finding::SomeFailed => {}
         }
@@ -93,9 +99,9 @@ fn examine_window(stream: &Stream<'_>, index: usize, window: &Range<SimTime>, pa
         let first = SimTime::from_nanos(failing.first.as_nanos().saturating_sub(margin.as_nanos()));
         part = part.start.max(first)..part.end.min(failing.last + margin);
     }
-    let due = due * part.end.saturating_since(part.start).as_secs_f64() / failing.length.as_secs_f64();
-    match !part.is_empty() && failing.failed >= FAILED_SHARE_MIN * due {
-        true => Finding::Failed { part, failed: failing.failed.min(due), due },
+    let due_in_part = due * part.end.saturating_since(part.start).as_secs_f64() / failing.length.as_secs_f64();
+    match !part.is_empty() && failing.failed >= FAILED_SHARE_MIN * due_in_part {
+        true => Finding::Failed { part, failed: failing.failed.min(due_in_part), due: due_in_part },
         false => Finding::Served,
     }
 }

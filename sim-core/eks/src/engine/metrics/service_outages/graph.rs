@@ -4,7 +4,9 @@
 //! evaluated for these changes when the run ends, and held against the requests.
 
 use super::conditions::{Condition, Conditions, OwnFailure};
-use super::downtime::{FailingLookups, Requests, dependency_changes, service_downtimes, workload_changes};
+use super::downtime::{
+    FailingLookups, MemberChange, Requests, dependency_changes, service_downtimes, workload_changes,
+};
 use super::redundancy::{ReplicaRecovery, WaitingReplicas};
 use super::requests::{RequestReader, RequestResults, SimulatedRequests};
 use super::stores::Stores;
@@ -18,9 +20,10 @@ use crate::record::{
     DependencyRecord, LimitStatus, PUBLIC_DOWNTIME, ReducedRedundancy, RequestLoss, SERVICE_DOWNTIME, SERVICE_RECOVERY,
     SERVICES_OVER_LIMIT, SYNTHETIC_LOSS, ServiceDowntime, ServiceRequests, WORKLOADS_TOLD, service_downtime_metric,
 };
-use crate::spec::{ServiceGraph, Spec, StoreFailure};
+use crate::spec::{GraphService, ServiceGraph, Spec, StoreFailure};
 use sim_kernel::{RunKey, SimDuration, SimTime};
 use sim_study::Metric;
+use std::ops::Range;
 use std::sync::Arc;
 
 /// Collects the metrics of the service graph.
@@ -145,7 +148,9 @@ impl ServiceGraphMetrics {
 
     /// Records that a zone has failed or recovered.
     pub fn on_failed_zones_changed(&mut self, now: SimTime, workloads: Workloads<'_>) {
-        (0..workloads.deployments.len()).for_each(|workload| self.update_recovery(now, workload, workloads, false));
+        for workload in 0..workloads.deployments.len() {
+            self.update_recovery(now, workload, workloads, false);
+        }
     }
 
     /// Records whether faults make cluster DNS or the VPC resolver fail, although the CoreDNS pods may be serving.
@@ -156,13 +161,16 @@ impl ServiceGraphMetrics {
         is_upstream_failing: bool,
         workloads: Workloads<'_>,
     ) {
-        let lookups = match () {
-            () if is_failing && self.graph.cluster_dns().is_none() => FailingLookups::All,
-            () if is_upstream_failing => FailingLookups::External,
-            () => FailingLookups::None,
+        let lookups = if is_failing && self.graph.cluster_dns().is_none() {
+            FailingLookups::All
+        } else if is_upstream_failing {
+            FailingLookups::External
+        } else {
+            FailingLookups::None
         };
         self.failing_lookups.push((now, lookups));
-        (self.conditions.is_dns_failing, self.conditions.has_changed) = (is_failing, true);
+        self.conditions.is_dns_failing = is_failing;
+        self.conditions.has_changed = true;
         if let Some(dns) = self.graph.cluster_dns() {
             self.conditions.update(now, dns, workloads, None);
         }
@@ -191,7 +199,9 @@ impl ServiceGraphMetrics {
         if !workloads.failed_zones.is_empty() {
             let dependent_workloads = self.stores().dependents_of(workload);
             let related: Vec<usize> = self.service_peers(workload).chain(dependent_workloads).collect();
-            related.into_iter().for_each(|other| self.update_recovery(now, other, workloads, false));
+            for other in related {
+                self.update_recovery(now, other, workloads, false);
+            }
         }
     }
 
@@ -217,8 +227,8 @@ impl ServiceGraphMetrics {
         service.into_iter().flat_map(|service| self.graph.services()[*service].members.iter().copied())
     }
 
-    /// Returns the results of a run, and adds to `measured`. `unschedulable` has the creation time of each workload's oldest
-    /// unschedulable pod.
+    /// Returns the results of a run, and adds to `measured`. `unschedulable` has the creation time of each workload's
+    /// oldest unschedulable pod.
     pub fn results(
         &self,
         model: &Model,
@@ -228,25 +238,13 @@ impl ServiceGraphMetrics {
         measured: &mut RequestMeasurements<'_>,
     ) -> ServiceGraphResults {
         let (period, end) = (MeasurementPeriod::of(model), measured.end);
-        let mut changes = Vec::new();
-        for (workload, history) in self.conditions.histories().iter().enumerate() {
-            changes.extend(workload_changes(workload, history, period, end));
-        }
-        for ((spec, record), member) in
-            model.objects.dependencies.iter().zip(dependencies).zip(model.workload_count()..)
-        {
-            changes.extend(dependency_changes(member, spec, &record.outages));
-        }
+        let changes = self.member_changes(model, dependencies, period, end);
         let has_fault_without_traffic = self.has_fault_without_traffic;
         let mut results = ServiceGraphResults { has_fault_without_traffic, ..ServiceGraphResults::default() };
-        let is_small = self.graph.services().len() <= WORKLOADS_TOLD;
-        let mut assumed_faults = Vec::new();
-        for step in Spec::of(model).steps().filter(|step| step.is_fault()) {
-            let duration = step.duration().filter(|duration| model.objects.assumed_fault_durations.contains(duration));
-            assumed_faults.extend(duration.map(|duration| step.start_time()..step.start_time() + duration));
-        }
+        let assumed_faults = assumed_fault_periods(model);
         let evaluate = |graph: &ServiceGraph, follows_guesses| {
-            let (mut failed, start, conditions) = (RequestResults::default(), period.counted_from, &self.conditions);
+            let (start, conditions) = (period.counted_from, &self.conditions);
+            let mut failed = RequestResults::default();
             for requests in simulations {
                 RequestReader { requests, graph, conditions, measured: start..end, follows_guesses }
                     .add_to(&mut failed);
@@ -266,14 +264,8 @@ impl ServiceGraphMetrics {
             let excused = harms[service].downtime.excused;
             results.request_losses.push(RequestLoss { degraded: loss.degraded.max(excused) - excused, ..loss });
         }
-        for (service, downtime) in self.graph.services().iter().zip(harms.into_iter().map(|harm| harm.downtime)) {
-            let name = service_downtime_metric(&service.metric_name);
-            if !service.is_dependency && (is_small || model.objectives.iter().any(|it| it.measure == name)) {
-                results.unfinished_metrics.extend(downtime.is_down_at_end.then(|| name.clone()));
-                results.per_service.push(duration_metric(name, Some(downtime.down)));
-            }
-            let is_harmed = downtime.down > SimDuration::ZERO || downtime.status == LimitStatus::Over;
-            results.downtimes.extend((service.is_judged && is_harmed).then_some(downtime));
+        for (service, harm) in self.graph.services().iter().zip(harms) {
+            results.add_downtime(model, service, harm.downtime, self.graph.services().len() <= WORKLOADS_TOLD);
         }
         results.add_totals(model.objects.service_limits.is_some());
         let recovery = self.recovery.results(model, end, workloads.fault_times, unschedulable);
@@ -281,13 +273,61 @@ impl ServiceGraphMetrics {
         let synthetic = results.request_losses.iter().filter(|loss| loss.counts_as_synthetic_loss());
         let largest = synthetic.map(|loss| loss.lost).max().unwrap_or_default();
         results.totals.push(duration_metric(SYNTHETIC_LOSS, model.objects.synthetic_traffic.as_ref().map(|_| largest)));
-        results.unfinished_metrics.extend(recovery.is_unfinished.then(|| SERVICE_RECOVERY.to_owned()));
-        (results.reduced_redundancy, results.slowest_to_recover) = (recovery.reduced_redundancy, recovery.slowest);
+        if recovery.is_unfinished {
+            results.unfinished_metrics.push(SERVICE_RECOVERY.to_owned());
+        }
+        results.reduced_redundancy = recovery.reduced_redundancy;
+        results.slowest_to_recover = recovery.slowest;
         results
+    }
+
+    /// Returns the state changes of all workloads and external dependencies.
+    fn member_changes(
+        &self,
+        model: &Model,
+        dependencies: &[DependencyRecord],
+        period: MeasurementPeriod,
+        end: SimTime,
+    ) -> Vec<MemberChange> {
+        let mut changes = Vec::new();
+        for (workload, history) in self.conditions.histories().iter().enumerate() {
+            changes.extend(workload_changes(workload, history, period, end));
+        }
+        for ((spec, record), member) in
+            model.objects.dependencies.iter().zip(dependencies).zip(model.workload_count()..)
+        {
+            changes.extend(dependency_changes(member, spec, &record.outages));
+        }
+        changes
     }
 }
 
+/// Returns the periods of the faults whose duration is assumed, and not stated by the input.
+fn assumed_fault_periods(model: &Model) -> Vec<Range<SimTime>> {
+    let mut assumed_faults = Vec::new();
+    for step in Spec::of(model).steps().filter(|step| step.is_fault()) {
+        let duration = step.duration().filter(|duration| model.objects.assumed_fault_durations.contains(duration));
+        assumed_faults.extend(duration.map(|duration| step.start_time()..step.start_time() + duration));
+    }
+    assumed_faults
+}
+
 impl ServiceGraphResults {
+    /// Adds the downtime of one service. Unless the graph is small, it gets a metric only if an objective needs one.
+    fn add_downtime(&mut self, model: &Model, service: &GraphService, downtime: ServiceDowntime, is_small_graph: bool) {
+        let name = service_downtime_metric(&service.metric_name);
+        if !service.is_dependency && (is_small_graph || model.objectives.iter().any(|it| it.measure == name)) {
+            if downtime.is_down_at_end {
+                self.unfinished_metrics.push(name.clone());
+            }
+            self.per_service.push(duration_metric(name, Some(downtime.down)));
+        }
+        let is_harmed = downtime.down > SimDuration::ZERO || downtime.status == LimitStatus::Over;
+        if service.is_judged && is_harmed {
+            self.downtimes.push(downtime);
+        }
+    }
+
     fn add_totals(&mut self, has_limits: bool) {
         let count = |status| self.downtimes.iter().filter(|downtime| downtime.status == status).count();
         let (over, undecided) = (count(LimitStatus::Over), count(LimitStatus::Undecided));

@@ -77,8 +77,9 @@ impl ReplicaRecovery {
         is_lost: bool,
     ) {
         let Some(deployment) = workloads.deployments.get(workload) else { return };
-        let (waited, waits) = (self.replace_waiting(now, workload, waiting), waiting.map_or(0, |it| it.count));
-        let missing = deployment.desired_replicas().saturating_sub(deployment.serving + waits);
+        let waiting_before = self.replace_waiting(now, workload, waiting);
+        let waiting_now = waiting.map_or(0, |it| it.count);
+        let missing = deployment.desired_replicas().saturating_sub(deployment.serving + waiting_now);
         let before = std::mem::replace(&mut self.missing[workload], missing);
         self.total_missing = self.total_missing + u64::from(missing) - u64::from(before);
         match (before, missing) {
@@ -86,9 +87,10 @@ impl ReplicaRecovery {
             (_, 0) => self.longest_missing = self.longest_missing.max((now - self.missing_since[workload], workload)),
             _ => {}
         }
-        let is_lost = missing > before && (is_lost || waits < waited);
-        self.unrelated.update(now, workloads.fault_times, workload, [before, missing].map(u64::from), is_lost);
-        if is_lost {
+        // Replicas that no longer wait for their zone count as lost from now on.
+        let starts_recovery = missing > before && (is_lost || waiting_now < waiting_before);
+        self.unrelated.update(now, workloads.fault_times, workload, [before, missing].map(u64::from), starts_recovery);
+        if starts_recovery {
             self.timer.begin(workloads.fault_times.last_start_or_end(now));
         }
         let longest = self.timer.longest_duration().unwrap_or(SimDuration::ZERO);
@@ -158,7 +160,10 @@ impl WaitingReplicas {
     /// Counts a workload's replicas that have their volume in a failed zone. For an `OrderedReady` StatefulSet, also
     /// counts the later replicas, which are created only after such a replica is Ready.
     pub fn of(workload: usize, workloads: Workloads<'_>) -> Option<WaitingReplicas> {
-        let deployment = workloads.deployments.get(workload).filter(|_| !workloads.failed_zones.is_empty())?;
+        if workloads.failed_zones.is_empty() {
+            return None;
+        }
+        let deployment = workloads.deployments.get(workload)?;
         let desired = deployment.desired_replicas();
         let failed_zone = |ordinal: Option<u32>| {
             let zone = workloads.volumes.known_zone_for_new_pod(WorkloadId(workload as u32), ordinal);

@@ -39,11 +39,17 @@ impl Layout {
         let count = model.deployments.len();
         let mut layout = Layout { stores: Vec::new(), own_store: vec![None; count], memberships: vec![vec![]; count] };
         for workload in 0..count {
-            let is_new = layout.own_store[workload].is_none();
-            let Some(spec) = is_new.then(|| Spec::of(model).workload(workload).store()).flatten() else { continue };
+            if layout.own_store[workload].is_some() {
+                continue;
+            }
+            let Some(spec) = Spec::of(model).workload(workload).store() else { continue };
             let (index, members) = (layout.stores.len(), spec.workloads());
-            spec.peers.iter().for_each(|peer| layout.own_store[*peer] = Some(index));
-            members.iter().for_each(|member| layout.memberships[*member].push(index));
+            for &peer in &spec.peers {
+                layout.own_store[peer] = Some(index);
+            }
+            for &member in &members {
+                layout.memberships[member].push(index);
+            }
             layout.stores.push((spec, members));
         }
         layout
@@ -176,6 +182,7 @@ impl Stores {
             let (mut own, down): (Vec<_>, Vec<_>) = pods
                 .map(|pod| member(workload, workloads.pods[pod.index()].number(), Some(pod)))
                 .partition(|it| it.is_up);
+            // Ordinals from the top of the range cannot collide with the number of a pod.
             let absent = (0..desired).map(|number| member(workload, u32::MAX - number, None));
             own.extend(down.into_iter().chain(absent).take((desired as usize).saturating_sub(own.len())));
             own.compact_sort_by_key(|member| member.ordinal);

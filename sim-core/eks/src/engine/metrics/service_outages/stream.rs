@@ -1,7 +1,7 @@
 //! The requests that count together for one service, as the windows that [`crate::engine::metrics::requests`] measures.
 //!
-//! What was not simulated is filled in: the requests that a synthetic source skips in a pause, and those of an outage that
-//! no request could show, which `evidence` decides.
+//! What was not simulated is filled in: the requests that a synthetic source skips in a pause, and those of an outage
+//! that no request could show, which `evidence` decides.
 
 use super::requests::SimulatedRequests;
 use crate::engine::metrics::failing_periods::FailingWindow;
@@ -22,6 +22,7 @@ pub(super) struct StreamKey {
     pub is_gateway: bool,
 }
 
+/// The flows of one simulation that reach one service in the same way.
 pub(super) struct Stream<'a> {
     pub key: StreamKey,
     pub requests: &'a SimulatedRequests<'a>,
@@ -43,8 +44,9 @@ struct Tally {
     index: usize,
     period: Range<SimTime>,
     due: f64,
-    /// The requests that failed, and those that were due in an outage that no request shows.
-    failed: [f64; 2],
+    failed: f64,
+    /// The requests that were due in an outage that no request shows.
+    due_while_down: f64,
     failures: Option<(SimTime, SimTime)>,
 }
 
@@ -115,8 +117,8 @@ impl<'a> Stream<'a> {
         }
     }
 
-    /// Returns the windows that have requests. Unless `keeps` holds for its index, a window without failures joins the
-    /// like before it. `down` has the outages that no request shows.
+    /// Returns the windows that have requests. Unless `keeps` holds for its index, a window without failures is merged
+    /// with such a window before it. `down` has the outages that no request shows.
     fn tallies(&self, down: &[Range<SimTime>], end: SimTime, keeps: impl Fn(usize) -> bool) -> Vec<Tally> {
         let (model, mut failing) = (self.requests.model, self.failing.iter().peekable());
         let (mut tallies, mut can_join): (Vec<Tally>, _) = (Vec::new(), false);
@@ -126,10 +128,13 @@ impl<'a> Stream<'a> {
             let due = self.due(index, period.end - period.start);
             let tally = Tally::new(index, period.clone(), due, failing.next_if(|it| it.start == period.start), down);
             let is_quiet = due > 0.0 && tally.failures.is_none() && !keeps(index);
-            match tallies.last_mut().filter(|_| is_quiet && can_join && index != measured.start) {
-                Some(last) => (last.period.end, last.due) = (period.end, last.due + due),
-                None if due > 0.0 => tallies.push(tally),
-                None => {}
+            match tallies.last_mut() {
+                Some(last) if is_quiet && can_join && index != measured.start => {
+                    last.period.end = period.end;
+                    last.due += due;
+                }
+                _ if due > 0.0 => tallies.push(tally),
+                _ => {}
             }
             can_join = is_quiet;
         }
@@ -140,14 +145,14 @@ impl<'a> Stream<'a> {
     pub fn failures_outside(&self, down: &[Range<SimTime>], end: SimTime) -> Vec<RequestWindow> {
         let mut windows = Vec::new();
         for tally in self.tallies(down, end, |_| false) {
-            let (failed, mut served) = (tally.failed[0].round() as u64, LatencyHistogram::default());
+            let (failed, mut served) = (tally.failed.round() as u64, LatencyHistogram::default());
             served.record(Some(SimDuration::ZERO), tally.due.round() as u64 - failed);
             windows.push(tally.to_window(served, failed));
         }
         windows
     }
 
-    /// Returns the windows as users feel them.
+    /// Returns the windows with latencies, including the requests that were not simulated.
     pub fn windows(
         &self,
         down: &[Range<SimTime>],
@@ -158,7 +163,9 @@ impl<'a> Stream<'a> {
         let (mut recorder, mut usual, mut samples) = (LatencyRecorder::default(), LatencyHistogram::default(), vec![]);
         for tally in &tallies {
             for counts in self.flows.iter().filter_map(|flow| self.requests.flows[*flow].windows.get(tally.index)) {
-                counts.latencies.buckets().for_each(|(low, _, count)| recorder.record(low, count as u64));
+                for (low, _, count) in counts.latencies.buckets() {
+                    recorder.record(low, count as u64);
+                }
             }
             let sample = recorder.take();
             // The requests of the window just before the incident can be in flight when it begins.
@@ -172,7 +179,7 @@ impl<'a> Stream<'a> {
         }
         let mut windows = Vec::new();
         for (tally, mut served) in tallies.iter().zip(samples) {
-            let failed = (tally.failed[0] + tally.failed[1]).min(tally.due).round() as u64;
+            let failed = (tally.failed + tally.due_while_down).min(tally.due).round() as u64;
             let count = tally.due.round() as u64 - failed;
             match count.checked_sub(served.count()) {
                 Some(0) => {}
@@ -207,7 +214,14 @@ impl Tally {
             }
             failures = Some(failures.map_or((from, until), |(first, last)| (first.min(from), last.max(until))));
         }
-        Tally { index, period, due, failed: [failed.min(due - while_down).max(0.0), while_down], failures }
+        Tally {
+            index,
+            period,
+            due,
+            failed: failed.min(due - while_down).max(0.0),
+            due_while_down: while_down,
+            failures,
+        }
     }
 
     fn to_window(&self, mut requests: LatencyHistogram, failed: u64) -> RequestWindow {

@@ -1,7 +1,7 @@
 //! What the users of each service feel: its time lost, which is held against its limits, and its latency.
 //!
-//! Stated and synthetic requests are measured alike. With guessed calls, all is evaluated twice: limits and objectives go
-//! by what is certain, and a miss that needs the guesses is only a doubt.
+//! Stated and synthetic requests are measured alike. With guessed calls, all is evaluated twice: limits and objectives
+//! go by what is certain, and a miss that needs the guesses is only a doubt.
 
 use super::downtime::Downtime;
 use super::stream::{Stream, resized};
@@ -38,7 +38,9 @@ pub(super) fn streams_of_users<'a>(
     measured: &RequestMeasurements<'_>,
 ) -> Vec<Option<Stream<'a>>> {
     let mut by_service: Vec<Vec<Stream<'a>>> = graph.services().iter().map(|_| Vec::new()).collect();
-    all.into_iter().for_each(|stream| by_service[stream.key.service].push(stream));
+    for stream in all {
+        by_service[stream.key.service].push(stream);
+    }
     let whole_run = [SimTime::ZERO..measured.end];
     let worst = |streams| {
         nearest_to_users(streams, measured.end).into_iter().rev().max_by_key(|it| it.time_lost_in(&whole_run))
@@ -88,8 +90,8 @@ fn nearest_to_users(mut streams: Vec<Stream<'_>>, end: SimTime) -> Vec<Stream<'_
     streams
 }
 
-/// Holds the time lost against the service's limits. A limit that the user set on downtime alone can only raise a doubt.
-/// `excused` is the time lost in the documented failover of a database.
+/// Holds the time lost against the service's limits. A limit that the user set on downtime alone can only raise a
+/// doubt. `excused` is the time lost in the documented failover of a database.
 fn judge_time_lost(
     service: &GraphService,
     downtime: &mut ServiceDowntime,
@@ -106,36 +108,26 @@ fn judge_time_lost(
     } else if service.lost_limit.is_none() && !service.has_default_limit {
         Some(LimitDoubt::TimeLost(limit))
     } else {
-        (downtime.status, downtime.exceeded_lost_limit) = (LimitStatus::Over, Some(limit));
+        downtime.status = LimitStatus::Over;
+        downtime.exceeded_lost_limit = Some(limit);
         None
     }
 }
 
-/// Adds the metrics of all services, and returns their records. `felt` has the harm with the guessed calls.
+/// Adds the metrics of all services, and returns their records. `certain` has the harm without the guessed calls.
 pub(super) fn measure(
     model: &Model,
     graph: &ServiceGraph,
-    [certain, felt]: [&[ServiceHarm<'_>]; 2],
+    [certain, guessed]: [&[ServiceHarm<'_>]; 2],
     measured: &mut RequestMeasurements<'_>,
 ) -> Vec<ServiceRequests> {
-    for (name, is_only_public) in [(SERVICE_TIME_LOST, false), (PUBLIC_TIME_LOST, true)] {
-        let mut included =
-            graph.services().iter().zip(certain).filter(|(it, _)| it.is_judged && (it.is_public || !is_only_public));
-        // Without any request, the downtime would pass for all that is lost.
-        let has_requests = included.clone().any(|(_, harm)| harm.stream.is_some());
-        let most = included
-            .clone()
-            .map(|(_, harm)| harm.downtime.lost.as_secs_f64())
-            .reduce(f64::max)
-            .filter(|_| has_requests);
-        measured.add_time(name.to_owned(), most, included.any(|(_, harm)| harm.is_losing_at_end));
-    }
+    add_total_time_lost(graph, certain, measured);
     let run_s = measured.end.saturating_since(SimTime::ZERO + model.warm_up).as_secs_f64().max(f64::MIN_POSITIVE);
     let has_series = model.collection == Collection::Everything
-        && felt.iter().filter_map(ServiceHarm::own_requests).count() <= WORKLOADS_TOLD;
+        && guessed.iter().filter_map(ServiceHarm::own_requests).count() <= WORKLOADS_TOLD;
     let mut records = Vec::new();
-    for ((service, certain), felt) in graph.services().iter().zip(certain).zip(felt) {
-        let has_users = service.is_public && service.is_judged || felt.own_requests().is_some();
+    for ((service, certain), guessed) in graph.services().iter().zip(certain).zip(guessed) {
+        let has_users = service.is_public && service.is_judged || guessed.own_requests().is_some();
         let metric = Requester::Service(&service.metric_name).metric(RequestMetric::TimeLost);
         if !service.is_dependency && (has_users || model.objectives.iter().any(|it| it.measure == metric)) {
             measured.add_time(
@@ -144,7 +136,7 @@ pub(super) fn measure(
                 certain.is_losing_at_end,
             );
         }
-        let lost = felt.downtime.lost.max(certain.downtime.lost);
+        let lost = guessed.downtime.lost.max(certain.downtime.lost);
         if !has_users && (lost == SimDuration::ZERO || !service.is_judged) {
             continue;
         }
@@ -153,18 +145,20 @@ pub(super) fn measure(
             served: (1.0 - lost.as_secs_f64() / run_s).max(0.0),
             lost,
             lost_by_guess: lost - certain.downtime.lost,
-            down: felt.downtime.down.max(certain.downtime.down),
-            is_down_at_end: felt.downtime.is_down_at_end,
-            is_losing_at_end: felt.is_losing_at_end,
-            failed: felt.stream.iter().flat_map(|it| &it.failing).map(|it| it.failed as u64).sum(),
+            down: guessed.downtime.down.max(certain.downtime.down),
+            is_down_at_end: guessed.downtime.is_down_at_end,
+            is_losing_at_end: guessed.is_losing_at_end,
+            failed: guessed.stream.iter().flat_map(|it| &it.failing).map(|it| it.failed as u64).sum(),
             timing: None,
             doubt: certain.doubt.clone(),
         };
-        if guesses_decide(model, service, certain, felt) {
-            record.doubt = Some(LimitDoubt::GuessedCall(felt.origin(graph, measured.end).to_owned()));
+        if guesses_decide(model, service, certain, guessed) {
+            record.doubt = Some(LimitDoubt::GuessedCall(guessed.origin(graph, measured.end).to_owned()));
         }
-        if let Some(stream) = felt.own_requests().filter(|_| model.collection.collects_api_latency()) {
-            let windows = stream.windows(&felt.down_without_requests, measured.incident_start(), measured.end);
+        if model.collection.collects_api_latency()
+            && let Some(stream) = guessed.own_requests()
+        {
+            let windows = stream.windows(&guessed.down_without_requests, measured.incident_start(), measured.end);
             add_latency(service, stream, &windows, &mut record, measured);
             if has_series {
                 add_series(service, &windows, model.window(), measured);
@@ -175,16 +169,29 @@ pub(super) fn measure(
     records
 }
 
+/// Adds the most time that any service lost, and that any public one did.
+fn add_total_time_lost(graph: &ServiceGraph, harms: &[ServiceHarm<'_>], measured: &mut RequestMeasurements<'_>) {
+    for (name, is_only_public) in [(SERVICE_TIME_LOST, false), (PUBLIC_TIME_LOST, true)] {
+        let mut included =
+            graph.services().iter().zip(harms).filter(|(it, _)| it.is_judged && (it.is_public || !is_only_public));
+        // Without any request, the downtime would pass for all that is lost.
+        let has_requests = included.clone().any(|(_, harm)| harm.stream.is_some());
+        let lost_s = included.clone().map(|(_, harm)| harm.downtime.lost.as_secs_f64());
+        let most = if has_requests { lost_s.reduce(f64::max) } else { None };
+        measured.add_time(name.to_owned(), most, included.any(|(_, harm)| harm.is_losing_at_end));
+    }
+}
+
 /// Returns whether a service misses a limit or an objective only with its guessed calls.
-fn guesses_decide(model: &Model, service: &GraphService, certain: &ServiceHarm<'_>, felt: &ServiceHarm<'_>) -> bool {
+fn guesses_decide(model: &Model, service: &GraphService, certain: &ServiceHarm<'_>, guessed: &ServiceHarm<'_>) -> bool {
     let [passes, passes_with_guesses] =
-        [certain, felt].map(|it| it.downtime.status == LimitStatus::Within && it.doubt.is_none());
-    let [certain, felt] = [&certain.downtime, &felt.downtime];
+        [certain, guessed].map(|it| it.downtime.status == LimitStatus::Within && it.doubt.is_none());
+    let [certain, guessed] = [&certain.downtime, &guessed.downtime];
     let times = [
-        (RequestMetric::TimeDown, SERVICE_DOWNTIME, PUBLIC_DOWNTIME, [certain.down, felt.down]),
-        (RequestMetric::TimeLost, SERVICE_TIME_LOST, PUBLIC_TIME_LOST, [certain.lost, felt.lost]),
+        (RequestMetric::TimeDown, SERVICE_DOWNTIME, PUBLIC_DOWNTIME, [certain.down, guessed.down]),
+        (RequestMetric::TimeLost, SERVICE_TIME_LOST, PUBLIC_TIME_LOST, [certain.lost, guessed.lost]),
     ];
-    for (metric, of_all, of_public, times) in times.into_iter().filter(|(.., [certain, felt])| certain != felt) {
+    for (metric, of_all, of_public, times) in times.into_iter().filter(|(.., [certain, guessed])| certain != guessed) {
         let own = Requester::Service(&service.metric_name).metric(metric);
         for objective in &model.objectives {
             let applies = objective.measure == own
@@ -229,7 +236,8 @@ fn add_latency(
     let harmed = record.lost.max(record.down);
     let (served, mut timing) = measured.add_service(Requester::Service(&service.metric_name), &owners, windows, harmed);
     timing.is_assumed = stream.assumes_latency;
-    (record.served, record.timing) = (served.unwrap_or(record.served), Some(timing));
+    record.served = served.unwrap_or(record.served);
+    record.timing = Some(timing);
 }
 
 fn add_series(
