@@ -4,19 +4,27 @@
 //! requests over one HTTP/2 connection until that is full. It detects a dead network path only through timeouts and the
 //! HTTP/2 health check. Informers list, watch, resume and back off like client-go's reflector.
 //!
-//! Not modelled: HTTP/2 flow control except for slow watchers, and filtered watches of agents and operators. All informers of a client share one
-//! simulated request.
+//! Not modelled: HTTP/2 flow control except for slow watchers, and filtered watches of agents and operators. All
+//! informers of a client share one simulated request.
 //!
-//! | Files | Contents |
+//! | Rule | Decided in |
 //! | --- | --- |
-//! | `state` | all clients, and the timeouts of their requests |
-//! | `connections`, `dial` | the connection table, and the DNS lookup and handshakes of a dial |
-//! | `informer`, `backoff` | list-and-watch state |
-//! | `external`, `exec_streams` | administrators, CI systems and `kubectl exec` |
-//! | `in_cluster`, `operator_pod` | agents and operators that run on the nodes |
-//! | `sampling` | when only a sample of the open-loop requests is simulated |
-//! | `load_generator`, `runaway_client` | the load generator, and clients that fill etcd |
-//! | `outage` | the periods in which all requests of a client failed |
+//! | the request timeout of each kind of client | `state.rs` |
+//! | DNS lookup, SYN retransmission, which API server answers | `dial.rs` |
+//! | the dial timeout, the TLS handshake timeout, trying the next address | `handlers/dialing.rs` |
+//! | the HTTP/2 health check (`ReadIdleTimeout`, `PingTimeout`), the NLB idle timeout | `connections.rs` |
+//! | GOAWAY, TCP resets, dead network paths | `handlers/connection.rs` |
+//! | `MaxConcurrentStreams`, and when a client opens another connection | `connections/pool.rs` |
+//! | list or resume, bookmarks, watch timeouts, retries after a 429 | `informer.rs` |
+//! | the reflector's backoff | `backoff.rs` |
+//! | "too old resource version" (410 Gone) | `handlers/watches.rs` (kubelets), `handlers/worker_watches.rs` |
+//! | the QPS and burst of agents and operators, the cost of their LISTs | `in_cluster.rs` |
+//! | when an operator is evicted (`tolerationSeconds`), and where it goes | `operator_pod.rs` |
+//! | retries of kubectl and of CI jobs | `external.rs` |
+//! | `kubectl exec` sessions that fail, hang or end | `handlers/exec.rs` |
+//! | pod traces and pod churn | `handlers/pod_trace.rs`, `handlers/churn.rs` |
+//! | when only a sample of the open-loop requests is simulated | `sampling.rs` |
+//! | what counts as a client's outage | `outage.rs`, `handlers/outage_metrics.rs` |
 //!
 //! Entry points:
 //!
@@ -37,6 +45,7 @@ pub(crate) mod informer;
 pub(crate) mod load_generator;
 mod operator_pod;
 pub(crate) mod outage;
+mod rng_keys;
 pub(crate) mod runaway_client;
 pub(crate) mod sampling;
 pub(crate) mod state;

@@ -16,14 +16,27 @@
 //! Not modelled: memory use, etcd leases, restoring from a backup, flow control of replication, a follower resuming an
 //! interrupted catch-up with the leader, and heartbeats that are lost because of packet loss.
 //!
-//! | Files | Contents |
+//! | Rule | Decided in |
 //! | --- | --- |
-//! | `state.rs` | the whole cluster, and decisions such as routing a call or rejecting a put |
-//! | `consensus.rs`, `raft.rs`, `raft/` | Raft, and the requests that wait for it |
-//! | `environment.rs`, `cpu.rs`, `disk.rs`, `wal_volume.rs`, `batching.rs` | network, CPU and disk latencies |
-//! | `database.rs`, `defragmentation.rs`, `watch_cache_lag.rs`, `journal.rs` | database size and maintenance, watch cache lag, and the journal backend |
-//! | `handlers/request.rs`, `handlers/failure.rs` | the path of a request, and its failures |
-//! | other files in `handlers/` | elections, connections, member replacement and database repair |
+//! | `--election-timeout`, `--pre-vote`, votes | `raft/election.rs` |
+//! | `--heartbeat-interval`, CheckQuorum, the leader lease | `raft/heartbeats.rs` |
+//! | commit by a quorum, ReadIndex, catch-up and `--snapshot-count` | `raft/replication.rs` |
+//! | what a crash, a partition or a blocked leader loses | `raft/connectivity.rs` |
+//! | quorum size, learners and their promotion | `raft/membership.rs` |
+//! | requests that wait for a leader or a commit | `consensus.rs` |
+//! | `--max-request-bytes`, which member gets a call | `state.rs` |
+//! | `--quota-backend-bytes`, the NOSPACE alarm, what compaction frees | `database.rs` |
+//! | `--etcd-compaction-interval`, EKS's recovery from NOSPACE | `handlers/storage.rs` |
+//! | the order and duration of defragmentations | `defragmentation.rs` |
+//! | WAL fsync latency, slow and stalled disks | `wal_volume.rs`; batches in `disk.rs` |
+//! | CPU time and apply latency | `cpu.rs` |
+//! | peer latency, and reconnection after a partition | `environment.rs` |
+//! | consistent LISTs from the watch cache, progress notifications | `watch_cache_lag.rs` |
+//! | the path of a write or a linearizable read, etcd's request timeout | `handlers/request.rs` |
+//! | lost writes, retried reads, stalled calls | `handlers/failure.rs` |
+//! | gRPC keepalive and reconnection of an API server | `handlers/api_server_links.rs`, `handlers/load_balancer.rs` |
+//! | replacement of a failed member | `handlers/member_replacement.rs` |
+//! | the journal backend | `journal.rs`, `handlers/journal.rs` |
 //!
 //! Entry points:
 //!

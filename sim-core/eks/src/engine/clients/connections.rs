@@ -86,6 +86,16 @@ pub enum ConnectionState {
     },
 }
 
+impl ConnectionState {
+    /// Returns the same dial with another response from its address. Any other state is returned unchanged.
+    pub(super) fn with_peer(mut self, peer: Peer) -> Self {
+        if let ConnectionState::Dialing { far, .. } = &mut self {
+            *far = peer;
+        }
+        self
+    }
+}
+
 /// The response that a client gets when it dials an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Peer {
@@ -204,12 +214,13 @@ impl Connections {
     /// Handles a GOAWAY: marks the connection to be closed after its last request, and adds a replacement connection.
     /// Returns the index of the replacement.
     pub fn retire(&mut self, slot: u32) -> u32 {
-        let (owner, origin, dials) = (self.at(slot).owner, self.at(slot).origin, self.at(slot).dials);
+        let Connection { owner, origin, dials, .. } = *self.at(slot);
         let retired_connection = self.handle_of(slot);
         self.at_mut(slot).retired = true;
         let next = self.add(owner, origin);
         let entry = self.at_mut(next);
-        (entry.dials, entry.before) = (dials, Some(retired_connection));
+        entry.dials = dials;
+        entry.before = Some(retired_connection);
         next
     }
 
@@ -261,8 +272,10 @@ impl Connections {
     /// Marks a connection as open to `server` at `address`. `generations` is stored in [`Connection::met`].
     pub fn open(&mut self, slot: u32, address: Address, server: ApiServerId, generations: (u32, u32)) -> ConnectionRef {
         let connection = self.at_mut(slot);
-        (connection.met, connection.is_forgotten) = (generations, false);
-        (connection.unanswered, connection.unheard) = (None, None);
+        connection.met = generations;
+        connection.is_forgotten = false;
+        connection.unanswered = None;
+        connection.unheard = None;
         self.transition(slot, ConnectionState::Open { through: address, server, silent: None })
     }
 
@@ -281,18 +294,19 @@ impl Connections {
     /// Counts the open connections of one kind of client, such as `"kubelet"`. Returns two counts: the connections
     /// through the load balancer, and the connections through EKS network interfaces.
     pub(crate) fn count_open_by_endpoint_type(&self, class: &str) -> (usize, usize) {
-        let mut counts = (0, 0);
+        let mut through_balancer = 0;
+        let mut through_interface = 0;
         for slot in 0..self.slots() {
             let connection = self.at(slot);
             let ConnectionState::Open { through: address, .. } = connection.state else { continue };
             if client_class_name(connection.owner) == class {
                 match address.of() {
-                    AddressOwner::Balancer(_) => counts.0 += 1,
-                    AddressOwner::Interface(_) => counts.1 += 1,
+                    AddressOwner::Balancer(_) => through_balancer += 1,
+                    AddressOwner::Interface(_) => through_interface += 1,
                 }
             }
         }
-        counts
+        (through_balancer, through_interface)
     }
 
     /// Updates the last send time of a connection. Returns whether the load balancer had already dropped the
@@ -304,7 +318,6 @@ impl Connections {
         slot: u32,
     ) -> bool {
         let connection = self.at_mut(slot);
-
         let idle = connection.silent_for(now, parameters.connection.read_idle);
         connection.last_sent = now;
         let ConnectionState::Open { through: address, .. } = connection.state else { return false };

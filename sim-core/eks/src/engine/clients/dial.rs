@@ -2,6 +2,7 @@
 
 use crate::api_op::Caller;
 use crate::engine::clients::connections::{Connection, ConnectionOwner, ConnectionState, Connections, Peer};
+use crate::engine::clients::rng_keys::rng_key_of_owner;
 use crate::engine::cluster::ClusterState;
 use crate::engine::network::api_endpoint_dns::{Address, AddressOwner, Addresses};
 use crate::engine::network::view::NetworkView;
@@ -14,14 +15,19 @@ use crate::plan::Network;
 use sim_kernel::{Draw, RunKey, SimDuration, SimTime, StreamId};
 
 const DIAL_STREAM: StreamId = StreamId::new("connection/dial");
-/// Selects the random numbers that `rng_for_dial` returns for the network delay of a GOAWAY.
-pub(super) const GOAWAY_DELAY_SUBSTREAM: u64 = 127;
-/// Selects the random numbers that `rng_for_dial` returns for the network delay of a TCP reset.
-pub(super) const RESET_DELAY_SUBSTREAM: u64 = 125;
-/// Selects the random numbers that `rng_for_dial` returns for the choice of a `kubernetes` Service endpoint.
+
+// The substreams of `rng_for_dial`, one for each purpose.
+/// The DNS lookup, a dial over loopback, and a handshake whose server has failed.
+pub(super) const MAIN_SUBSTREAM: u64 = 0;
+/// The attempt on one address. The number of untried addresses is added.
+pub(super) const ADDRESS_SUBSTREAMS: u64 = 1;
+/// The choice of a `kubernetes` Service endpoint.
 pub(super) const ENDPOINT_CHOICE_SUBSTREAM: u64 = 124;
-/// Selects the random numbers that `rng_for_dial` returns for the server's CPU time in the TLS handshake.
+pub(super) const RESET_DELAY_SUBSTREAM: u64 = 125;
 const HANDSHAKE_CPU_SUBSTREAM: u64 = 126;
+pub(super) const GOAWAY_DELAY_SUBSTREAM: u64 = 127;
+/// The attempt on an address that has become reachable again. The number of untried addresses is added.
+pub(super) const RESUMED_ADDRESS_SUBSTREAMS: u64 = 128;
 
 impl NetworkView<'_> {
     /// Returns the API addresses that a client can dial. Pods use the endpoints of the `kubernetes` Service. All other
@@ -43,7 +49,7 @@ impl NetworkView<'_> {
         slot: u32,
     ) -> SimDuration {
         let dns = &self.model.parameters.dns;
-        let mut draw = connections.rng_for_dial(key, slot, 0);
+        let mut draw = connections.rng_for_dial(key, slot, MAIN_SUBSTREAM);
         let time = dns.lookup_time.duration(&mut draw);
         let connection = connections.at(slot);
         if matches!(connection.owner, ConnectionOwner::Workload(_)) {
@@ -62,23 +68,21 @@ impl NetworkView<'_> {
     /// Returns the response that a client gets when it dials an address. The client gets no response if security rules
     /// or routes block the network path. The same applies if any part of the path is down or partitioned.
     pub(crate) fn dial_result(&self, origin: Origin, address: Address, draw: &mut Draw) -> Peer {
-        let target = self
-            .vpc
-            .allows_connection(origin.site, address)
-            .then(|| self.pick_server_behind_address(address, draw))
-            .flatten();
-        let Some(server) = target.filter(|server| self.is_path_up(origin, address, *server)) else {
+        if !self.vpc.allows_connection(origin.site, address) {
             return Peer::Silent;
-        };
+        }
+        let Some(server) = self.pick_server_behind_address(address, draw) else { return Peer::Silent };
+        if !self.is_path_up(origin, address, server) {
+            return Peer::Silent;
+        }
         if self.api.servers[server.index()].listens() { Peer::Answers(server) } else { Peer::Refuses(server) }
     }
 
     /// Picks the API server that gets a new connection to an address.
     fn pick_server_behind_address(&self, address: Address, draw: &mut Draw) -> Option<ApiServerId> {
         match address.of() {
-            AddressOwner::Balancer(zone) => {
-                self.zones.has_power(zone).then(|| self.api.nlb.choose(zone, draw)).flatten()
-            }
+            AddressOwner::Balancer(zone) if self.zones.has_power(zone) => self.api.nlb.choose(zone, draw),
+            AddressOwner::Balancer(_) => None,
             AddressOwner::Interface(_) if self.model.parameters.endpoint.behind_balancer => {
                 let targets = self.api.nlb.choices_anywhere();
                 (!targets.is_empty()).then(|| targets[draw.below(targets.len() as u64) as usize])
@@ -290,15 +294,7 @@ pub(super) fn dns_resolver_index(model: &Model, owner: ConnectionOwner, location
     }
 }
 
-/// Returns the number that identifies a connection's owner when random numbers are seeded.
-pub(super) fn rng_key_of_owner(owner: ConnectionOwner) -> u64 {
-    match owner {
-        ConnectionOwner::Kubelet(node) => u64::from(node.0),
-        ConnectionOwner::Component(component, server) => {
-            1 << 32 | (component.index() as u64) << 8 | u64::from(server.0)
-        }
-        ConnectionOwner::Workload(process) => 8 << 32 | u64::from(process),
-        ConnectionOwner::External(client) => 2 << 32 | u64::from(client),
-        ConnectionOwner::Submitter => 3 << 32,
-    }
+/// Picks one of `addresses` at random. Draws nothing if there are none.
+pub(super) fn pick_address(addresses: Addresses, draw: &mut Draw) -> Option<Address> {
+    if addresses.is_empty() { None } else { addresses.nth(draw.below(addresses.len())) }
 }

@@ -92,7 +92,11 @@ impl Streams {
         stream.is_open = false;
         let hung = stream.silent.map_or(SimDuration::ZERO, |(since, _)| now.saturating_since(since));
         self.longest_hang = self.longest_hang.max(hung);
-        *if is_broken { &mut self.broken } else { &mut self.ended } += 1;
+        if is_broken {
+            self.broken += 1;
+        } else {
+            self.ended += 1;
+        }
     }
 
     /// Returns the metrics of `kubectl exec`. The metrics have no value if no client runs that command.

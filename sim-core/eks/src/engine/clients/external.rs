@@ -8,6 +8,9 @@ use crate::plan::ExternalClient;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeMap;
 
+/// Keeps the backoff of a CI job with very many attempts from overflowing.
+const MAX_BACKOFF_DOUBLINGS: u64 = 16;
+
 /// One administrator or CI system.
 #[derive(Clone, Debug)]
 pub struct ExternalClientState {
@@ -69,7 +72,8 @@ impl ExternalClientState {
         self.retried.get(&op).map(|command| command.due_at)
     }
 
-    /// Whether kubectl itself sends a failed request again. It does so `retries` times after a 429.
+    /// Counts a response, and returns whether kubectl itself sends the request again. It does so `retries` times after
+    /// a 429.
     pub(super) fn try_count_retry(&mut self, op: ApiOp, outcome: Outcome, retries: u64) -> bool {
         let Some(command) = self.retried.get_mut(&op) else { return false };
         let is_retried = outcome == Outcome::TooManyRequests && command.throttled < retries;
@@ -104,7 +108,7 @@ impl ExternalClientState {
         let failed = self.failed_attempts.entry(job).or_insert(0);
         *failed += 1;
         if *failed < retry.tries {
-            let doublings = (*failed - 1).min(16);
+            let doublings = (*failed - 1).min(MAX_BACKOFF_DOUBLINGS);
             return Some(retry.retry_backoff * (1 << doublings));
         }
         self.failed_attempts.remove(&job);

@@ -3,6 +3,7 @@
 mod callers;
 mod churn;
 mod connection;
+mod dialing;
 mod exec;
 mod external;
 mod in_cluster;

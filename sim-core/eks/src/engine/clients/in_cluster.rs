@@ -152,53 +152,67 @@ impl Worker {
     }
 }
 
-/// Returns the number that identifies a worker when random numbers are seeded. The number is unique among all API
-/// clients.
-pub(super) fn rng_key_of_worker(worker: u32) -> u64 {
-    7 << 32 | u64::from(worker)
-}
-
 impl Clients {
     /// Adds a stopped process of an in-cluster client on a node, with its workers. Returns the index of the process.
     pub(super) fn add_process(&mut self, model: &Model, client: u32, node: NodeId) -> u32 {
         let workload = &model.workloads[client as usize];
-        let (process, worker) = (self.in_cluster_processes.len() as u32, self.workers.len() as u32);
+        let process = self.in_cluster_processes.len() as u32;
+        let first_worker = self.workers.len() as u32;
         let limit = (workload.qps as f64, workload.burst);
-        self.in_cluster_processes.push(Process::new(client, node, 0, worker, limit));
+        let connection = 0; // the caller adds the connection, which needs the index of the process
+        self.in_cluster_processes.push(Process::new(client, node, connection, first_worker, limit));
         if is_operator(model, client as usize) {
             self.operators.push(OperatorPod::new(process));
         }
         let kinds = model.objects.api_load.indices_of_client(client as usize);
         self.open_loop_kinds.extend(kinds.map(Some));
-        if self.open_loop_kinds.len() == worker as usize {
+        let is_closed_loop = self.open_loop_kinds.len() == first_worker as usize;
+        if is_closed_loop {
             self.open_loop_kinds.extend((0..workload.workers).map(|_| None));
         }
         self.workers.extend((self.workers.len()..self.open_loop_kinds.len()).map(|_| Worker::new(process)));
+        self.place_process(process, node);
+        process
+    }
+
+    /// Adds a process to those of a node.
+    pub(super) fn place_process(&mut self, process: u32, node: NodeId) {
         if self.processes_by_node.len() <= node.index() {
             self.processes_by_node.resize(node.index() + 1, Vec::new());
         }
         self.processes_by_node[node.index()].push(process);
-        process
+    }
+
+    /// Returns the processes on a node, whether or not they run.
+    pub(super) fn processes_on(&self, node: NodeId) -> &[u32] {
+        self.processes_by_node.get(node.index()).map_or(&[], Vec::as_slice)
     }
 
     /// Gives each open-loop worker of a new process its part of the requests. The process is number `index` of `count`.
-    pub(super) fn draw_senders(&mut self, model: &Model, key: RunKey, process: u32, (index, count): (u32, u32)) {
+    pub(super) fn draw_senders(&mut self, model: &Model, key: RunKey, process: u32, index: u32, count: u32) {
         self.rate_factors.resize(self.workers.len(), 1.0);
         for worker in self.workers_of_process(process) {
             let requests = self.open_loop_requests(model, Caller::Workload(worker));
             let Some(ApiRequests { processes: Some(processes), sender, .. }) = requests else { continue };
             let sender = if model.objects.api_load.shares_one_server { "" } else { sender };
+            // Each recorded process of the sender is assigned to a simulated one. The draws depend on the sender's
+            // name, so all its kinds of requests get the same assignment.
             let entity = sender.bytes().fold(0_u64, |hash, byte| hash.wrapping_mul(131).wrapping_add(byte.into()));
             let draws =
                 (0..*processes).map(|it| key.draw(SENDER_STREAM, entity, it.into()).uniform() * f64::from(count));
-            let here = draws.filter(|drawn| *drawn as u32 == index).count();
-            self.rate_factors[worker as usize] = here as f64 * f64::from(count) / f64::from(*processes);
+            let assigned_here = draws.filter(|drawn| *drawn as u32 == index).count();
+            self.rate_factors[worker as usize] = assigned_here as f64 * f64::from(count) / f64::from(*processes);
         }
+    }
+
+    #[inline]
+    pub(super) fn process_of_worker(&self, worker: u32) -> &Process {
+        &self.in_cluster_processes[self.workers[worker as usize].process as usize]
     }
 
     /// Returns the index in `Plan::workloads` of a worker's client.
     pub(super) fn client_of_worker(&self, worker: u32) -> usize {
-        self.in_cluster_processes[self.workers[worker as usize].process as usize].client as usize
+        self.process_of_worker(worker).client as usize
     }
 
     /// Returns the indices of a process's workers.
@@ -289,7 +303,7 @@ impl Clients {
         caller: Caller,
     ) -> ExaminedPodCounts {
         let Caller::Workload(worker) = caller else { unreachable!("only workers send filtered LISTs") };
-        let process = &self.in_cluster_processes[self.workers[worker as usize].process as usize];
+        let process = self.process_of_worker(worker);
         let selection = &model.workloads[process.client as usize].selection;
         let mut listed = ExaminedPodCounts { matched: 0, skipped: 0 };
         let mut examine = |workload: WorkloadId, pods: u64| {
@@ -305,11 +319,14 @@ impl Clients {
             }
         };
         if selection.own_node {
-            let pods = cluster.nodes[process.node.index()].pods().iter();
-            pods.for_each(|pod| examine(cluster.pods[pod.index()].deployment, 1));
+            for pod in cluster.nodes[process.node.index()].pods() {
+                examine(cluster.pods[pod.index()].deployment, 1);
+            }
         } else {
             let workloads = model.deployments.len() + cluster.daemon_sets.len();
-            (0..workloads as u32).map(WorkloadId).for_each(|id| examine(id, cluster.pods.objects_of(id)));
+            for workload in (0..workloads as u32).map(WorkloadId) {
+                examine(workload, cluster.pods.objects_of(workload));
+            }
         }
         listed
     }

@@ -11,7 +11,7 @@ use crate::spec::Spec;
 /// The API client that creates the pods of a pod trace.
 #[derive(Clone, Debug, Default)]
 pub struct Submitter {
-    /// The index in the connection table of the client's only connection.
+    /// The index in the connection table of the client's main connection.
     pub connection: u32,
     /// The periods in which all of the client's requests failed.
     pub outage: OutageTracker,

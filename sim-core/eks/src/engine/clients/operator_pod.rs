@@ -13,9 +13,15 @@ use sim_kernel::SimTime;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct OperatorPod {
     pub process: u32,
-    /// The generation of the controller manager that has started the timer for the pod's deletion, and when it ends.
-    deletion: Option<(u32, SimTime)>,
+    deletion: Option<DeletionTimer>,
     is_deleted: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct DeletionTimer {
+    /// The generation of the leading controller manager that has started the timer.
+    leader: u32,
+    due: SimTime,
 }
 
 impl OperatorPod {
@@ -38,8 +44,8 @@ impl OperatorPod {
             self.deletion = None;
             return false;
         };
-        let due = self.deletion.filter(|(by, _)| *by == leader).map_or(due, |(_, earlier)| earlier.min(due));
-        self.deletion = Some((leader, due));
+        let due = self.deletion.filter(|timer| timer.leader == leader).map_or(due, |timer| timer.due.min(due));
+        self.deletion = Some(DeletionTimer { leader, due });
         self.is_deleted = due <= now;
         self.is_deleted
     }
@@ -57,7 +63,7 @@ impl Clients {
             let state = &cluster.nodes[node.index()];
             state.is_schedulable() && state.has_network() && self.kubelets[node.index()].is_running()
         });
-        usable.min_by_key(|node| self.processes_by_node.get(node.index()).map_or(0, Vec::len))
+        usable.min_by_key(|node| self.processes_on(*node).len())
     }
 
     /// Moves the stopped process of the operator at `index` to `node`.
@@ -66,7 +72,6 @@ impl Clients {
         self.operators[index] = OperatorPod::new(process);
         let old = std::mem::replace(&mut self.in_cluster_processes[process as usize].node, node);
         self.processes_by_node[old.index()].retain(|other| *other != process);
-        self.processes_by_node.resize(self.processes_by_node.len().max(node.index() + 1), Vec::new());
-        self.processes_by_node[node.index()].push(process);
+        self.place_process(process, node);
     }
 }

@@ -1,12 +1,14 @@
 //! Decides when only a sample of the open-loop requests is simulated, each of which then counts for many.
 //!
-//! A sample puts too little load on the control plane, so it is valid only while the whole load would be served at once.
-//! [`ApiLoad::sampling`](crate::objects::ApiLoad::sampling) says that this holds for the healthy cluster. Sampling pauses:
+//! A sample puts too little load on the control plane, so it is valid only while the whole load would be served at
+//! once. [`ApiLoad::sampling`](crate::objects::ApiLoad::sampling) says that this holds for the healthy cluster.
+//! Sampling pauses:
 //!
 //! - around a fault or change that can reach the control plane, and while such a fault slows it;
 //! - when a client starts or is lost, an API server comes or goes, or etcd has another leader;
 //! - while the control plane is busy, or etcd is nearly full or being defragmented;
-//! - when a request fails after it has connected, or is so slow that the whole load would fill a connection or a priority level.
+//! - when a request fails after it has connected, or is so slow that the whole load would fill a connection or a
+//!   priority level.
 //!
 //! The same checks see the whole load during a pause, so an overload extends the pause for as long as it lasts.
 //! The limits are assumptions, which `tests/generated/shortcuts.py` compares with `--exact`.
@@ -75,8 +77,8 @@ impl LoadSampling {
         };
         let mut clients = Vec::new();
         for (index, client) in model.workloads.iter().enumerate() {
-            let of_process: f64 = load.indices_of_client(index).map(|at| load.requests[at].per_second).sum();
-            let rate = of_process * f64::from(client.replicas.unwrap_or(model.cluster.nodes()));
+            let rate_per_process: f64 = load.indices_of_client(index).map(|at| load.requests[at].per_second).sum();
+            let rate = rate_per_process * f64::from(client.replicas.unwrap_or(model.cluster.nodes()));
             let sampled_rate =
                 if load.replaying_clients.contains(&index) { SAMPLED_RATE_MIN_OF_REPLAY } else { SAMPLED_RATE_MIN };
             clients.push(ClientSample {
@@ -113,9 +115,11 @@ impl LoadSampling {
 
     /// Plans a pause around `at`, when a step that can affect API requests starts or ends.
     pub fn expect_step(&mut self, at: SimTime, action: &Action) {
+        if !self.is_enabled() {
+            return;
+        }
         let end = match action {
-            _ if !self.is_enabled() => return,
-            Action::Fault(fault) if is_of_data_plane(&fault.target) => return,
+            Action::Fault(fault) if targets_data_plane(&fault.target) => return,
             Action::Change(Change::DrainNodes { .. } | Change::UpdateNodeGroup { .. } | Change::NewAmi { .. }) => {
                 return;
             }
@@ -131,28 +135,36 @@ impl LoadSampling {
         self.paused_until = self.paused_until.max(at + SAMPLING_SETTLING_TIME);
     }
 
+    /// Enlarges the sample if a request could not connect, and pauses if it has failed otherwise or was slow.
     pub fn on_response(&mut self, now: SimTime, sent_at: SimTime, client: usize, outcome: Outcome) {
         // A pause looks at as many latencies as a sample does. Among all of them, one would always be long.
         let weight = self.weight_at(client, sent_at);
-        let client = &mut self.clients[client];
-        let is_watched = client.unchecked + weight >= client.weight;
-        client.unchecked = if is_watched { 0 } else { client.unchecked + weight };
-        let in_flight = client.rate * now.saturating_since(sent_at).as_secs_f64();
+        let sample = &mut self.clients[client];
+        let is_checked = sample.unchecked + weight >= sample.weight;
+        sample.unchecked = if is_checked { 0 } else { sample.unchecked + weight };
+        let in_flight = sample.rate * now.saturating_since(sent_at).as_secs_f64();
         if matches!(outcome, Outcome::DialFailed | Outcome::Refused) {
             self.large_sample_until = now + SAMPLING_SETTLING_TIME;
-        } else if outcome.is_error() || is_watched && in_flight > IN_FLIGHT_MAX {
+        } else if outcome.is_error() || (is_checked && in_flight > IN_FLIGHT_MAX) {
             self.pause_through(now);
         }
     }
 
-    pub fn watch_control_plane(&mut self, now: SimTime, api: &ApiLayer, etcd: &EtcdCluster, faults: &Faults) {
+    /// Pauses if the control plane is busy, has changed or is slowed by a fault. Does nothing between measurements.
+    pub(super) fn pause_if_control_plane_is_disturbed(
+        &mut self,
+        now: SimTime,
+        api: &ApiLayer,
+        etcd: &EtcdCluster,
+        faults: &Faults,
+    ) {
         if !self.load.is_due(now) {
             return;
         }
         let is_busy = !self.load.measure(api, etcd, now) || self.load.has_busy_level();
         let layout = (api.servers.iter().filter(|server| server.is_ready()).count(), etcd.raft.leader());
         let has_changed = self.layout.replace(layout).is_some_and(|before| before != layout);
-        let is_slowed = faults.active().any(|it| !is_of_data_plane(&it.target) && !is_compatible_with_fast_path(it));
+        let is_slowed = faults.active().any(|it| !targets_data_plane(&it.target) && !is_compatible_with_fast_path(it));
         if is_busy || has_changed || is_slowed || etcd.database.is_nearly_full() || !etcd.defragmentations.is_empty() {
             self.pause_through(now);
         }
@@ -179,7 +191,7 @@ impl LoadSampling {
 }
 
 /// Whether a fault leaves the capacity of the control plane alone. What it does to a client shows in the responses.
-fn is_of_data_plane(target: &Target) -> bool {
+fn targets_data_plane(target: &Target) -> bool {
     matches!(target, Target::Nodes(_) | Target::Kubelets(_) | Target::CurrentAndFutureNodes(_) | Target::AwsApi(_))
 }
 

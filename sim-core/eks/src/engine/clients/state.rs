@@ -88,7 +88,8 @@ impl Clients {
 
     /// Returns whether an external client runs on a machine in a zone that has lost power.
     pub(super) fn is_external_client_host_down(&self, zones: &Zones, client: u32) -> bool {
-        matches!(self.external_clients[client as usize].origin.place, NetworkLocation::Zone(zone) if !zones.has_power(zone))
+        let location = self.external_clients[client as usize].origin.place;
+        matches!(location, NetworkLocation::Zone(zone) if !zones.has_power(zone))
     }
 
     /// Returns the caller's index in the per-client metrics. These metrics list the external clients first, and then

@@ -32,13 +32,25 @@ pub struct RaftCluster {
     requests_awaiting_leader: Vec<Vec<RequestRef>>,
     /// The writes whose outcome is still unknown to the member that received them from the API server.
     pending_writes: Vec<RequestRef>,
-    /// The writes that a follower has forwarded to the leader, and that a network partition is holding up. Each entry
-    /// holds the follower, the leader and the request.
-    stalled_forwarded_writes: Vec<(MemberId, MemberId, RequestRef)>,
+    stalled_forwarded_writes: Vec<StalledWrite>,
     /// The time at which the cluster lost its leader or quorum, and the cause. `None` while a leader has a quorum.
     leaderless_since: Option<(SimTime, Cause)>,
     /// The last leader that had a quorum.
     last_leader: MemberId,
+}
+
+/// A write that a follower has forwarded to the leader, and that a network partition is holding up.
+#[derive(Clone, Copy, Debug)]
+struct StalledWrite {
+    follower: MemberId,
+    leader: MemberId,
+    request: RequestRef,
+}
+
+impl StalledWrite {
+    fn is_between(&self, a: MemberId, b: MemberId) -> bool {
+        (self.follower, self.leader) == (a, b) || (self.follower, self.leader) == (b, a)
+    }
 }
 
 /// A change of leadership.
@@ -157,6 +169,11 @@ impl RaftCluster {
         self.down_since_by_member[member.index()]
     }
 
+    /// Returns the timeline event that explains why a member is down, if it is.
+    pub(super) fn crash_cause(&self, member: MemberId) -> Cause {
+        self.down_since(member).and_then(|(_, cause)| cause)
+    }
+
     /// Returns a counter that increases each time a member crashes. Comparing two values shows whether the member has
     /// crashed in between.
     pub fn generation(&self, member: MemberId) -> u32 {
@@ -193,15 +210,15 @@ impl RaftCluster {
     /// Queues a write that a follower has forwarded to the leader across a network partition. Returns `true` if no
     /// other write is queued between these two members.
     pub fn stall_forwarded_write(&mut self, from: MemberId, to: MemberId, request: RequestRef) -> bool {
-        let is_first = !self.stalled_forwarded_writes.iter().any(|(a, b, _)| is_same_pair((*a, *b), (from, to)));
-        self.stalled_forwarded_writes.push((from, to, request));
+        let is_first = !self.stalled_forwarded_writes.iter().any(|write| write.is_between(from, to));
+        self.stalled_forwarded_writes.push(StalledWrite { follower: from, leader: to, request });
         is_first
     }
 
     /// Removes and returns the writes that [`RaftCluster::stall_forwarded_write`] has queued between two members.
     pub fn take_stalled_writes(&mut self, a: MemberId, b: MemberId) -> Vec<RequestRef> {
-        let queued = self.stalled_forwarded_writes.extract_if(.., |(from, to, _)| is_same_pair((*from, *to), (a, b)));
-        queued.map(|(.., request)| request).collect()
+        let queued = self.stalled_forwarded_writes.extract_if(.., |write| write.is_between(a, b));
+        queued.map(|write| write.request).collect()
     }
 
     /// Returns the number of failures and other state changes that may have altered the outcome of requests in
@@ -331,7 +348,7 @@ impl RaftCluster {
             EtcdStep::PatienceEnds(member, generation) => self.raft.on_election_timeout(context, member, generation),
             EtcdStep::CheckQuorum(leader, check) => self.raft.on_check_quorum_timer(context, leader, check),
             EtcdStep::Hangs(leader) => self.raft.on_long_fsync(context, leader),
-            EtcdStep::Meet(a, b, transitions) => self.raft.reconnect(context, a, b, transitions),
+            EtcdStep::Meet(a, b, change_count) => self.raft.reconnect(context, a, b, change_count),
             // `handle_etcd_event` drops the writes that were queued on the closed connection. The Raft state does not
             // change.
             EtcdStep::StreamClosed(..) => {}
@@ -380,9 +397,4 @@ impl RaftCluster {
             _ => None,
         }
     }
-}
-
-/// Returns whether two pairs of members are equal, ignoring order.
-fn is_same_pair((a, b): (MemberId, MemberId), (c, d): (MemberId, MemberId)) -> bool {
-    (a, b) == (c, d) || (a, b) == (d, c)
 }

@@ -53,7 +53,7 @@ pub struct EtcdMachines {
     request_cpu: SimDuration,
     proposal_cpu: SimDuration,
     raft_loop_time: SimDuration,
-    apply: SimDuration,
+    apply_cpu: SimDuration,
     latency_overhead: Distribution,
     /// One divided by the median of `latency_overhead` in seconds, or 0 if that median is 0.
     inverse_median_overhead: f64,
@@ -150,7 +150,7 @@ impl MemberCpu {
     /// Adds `work`, which runs between `from` and `until`, to the etcd process's CPU time. If the process was idle, two
     /// more costs are added: one Raft loop iteration (`loop_time`) to wake up, and the time that its threads spent
     /// spinning before they slept.
-    fn record_cpu_time(&mut self, (from, until): (SimTime, SimTime), work: SimDuration, loop_time: SimDuration) {
+    fn record_cpu_time(&mut self, from: SimTime, until: SimTime, work: SimDuration, loop_time: SimDuration) {
         self.cpu_time += work;
         if from > self.busy_until {
             self.cpu_time += loop_time + from.saturating_since(self.busy_until).min(self.spin_time);
@@ -162,15 +162,14 @@ impl MemberCpu {
 impl EtcdMachines {
     /// Creates `members` identical, idle machines.
     pub fn new(members: u8, parameters: &EtcdParameters) -> Self {
+        let median_overhead = parameters.overhead.median();
         EtcdMachines {
             machines: (0..members).map(|_| MemberCpu::new(parameters)).collect(),
             request_cpu: parameters.request_cpu,
             proposal_cpu: parameters.proposal_cpu,
             raft_loop_time: parameters.turn_cpu,
-            apply: parameters.apply_cpu,
-            inverse_median_overhead: Some(parameters.overhead.median())
-                .filter(|median| *median > 0.0)
-                .map_or(0.0, f64::recip),
+            apply_cpu: parameters.apply_cpu,
+            inverse_median_overhead: if median_overhead > 0.0 { median_overhead.recip() } else { 0.0 },
             latency_overhead: parameters.overhead.clone(),
         }
     }
@@ -204,7 +203,7 @@ impl EtcdMachines {
     fn queue_cpu_work(&mut self, member: MemberId, now: SimTime, work: SimDuration, loop_time: SimDuration) -> SimTime {
         let machine = &mut self.machines[member.index()];
         let done = machine.cores.serve(now, work);
-        machine.record_cpu_time((now, done + loop_time), work, loop_time);
+        machine.record_cpu_time(now, done + loop_time, work, loop_time);
         done
     }
 
@@ -264,7 +263,7 @@ impl EtcdMachines {
     ) -> SimTime {
         let handled = self.handle(member, now, speed);
         let at_leader = handled + delay(member, leader) + speed.overhead;
-        let confirmed = confirm(at_leader + self.raft_loop_time).map_or(at_leader, |at| at);
+        let confirmed = confirm(at_leader + self.raft_loop_time).unwrap_or(at_leader);
         let round_trip = (confirmed + delay(leader, member)).saturating_since(handled);
         let batch_end = self.machines[member.index()].read_index_batches.add_work(handled, |_| round_trip);
         // The result is the end of the batch minus one round trip (`round_trip`). If an earlier read started the batch,
@@ -291,7 +290,8 @@ impl EtcdMachines {
         }
         let handled = self.handle(leader, now, speed);
         self.machines[leader.index()].record_cpu_time(
-            (handled, handled + self.raft_loop_time),
+            handled,
+            handled + self.raft_loop_time,
             self.raft_loop_time,
             SimDuration::ZERO,
         );
@@ -351,8 +351,8 @@ impl EtcdMachines {
         for (id, machine) in (0u8..).map(MemberId).zip(&mut self.machines) {
             let reached = if id == leader { notified } else { notified + delay(leader, id) + self.raft_loop_time };
             machine.last_entry_queued_at = machine.last_entry_queued_at.max(reached);
-            machine.last_entry_applied_at = machine.last_entry_applied_at.max(reached) + self.apply;
-            machine.record_cpu_time((reached, machine.last_entry_applied_at), self.apply, self.raft_loop_time);
+            machine.last_entry_applied_at = machine.last_entry_applied_at.max(reached) + self.apply_cpu;
+            machine.record_cpu_time(reached, machine.last_entry_applied_at, self.apply_cpu, self.raft_loop_time);
         }
     }
 
@@ -365,7 +365,7 @@ impl EtcdMachines {
             return confirmed.max(machine.last_entry_applied_at);
         }
         // The read waits for the entries that are already queued to be applied, but not for entries that arrive later.
-        confirmed + machine.last_entry_applied_at.saturating_since(machine.last_entry_queued_at + self.apply)
+        confirmed + machine.last_entry_applied_at.saturating_since(machine.last_entry_queued_at + self.apply_cpu)
     }
 
     /// Blocks a member for defragmentation. It neither applies entries nor responds before `until`.

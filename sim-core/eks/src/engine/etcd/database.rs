@@ -39,8 +39,8 @@ pub struct Database {
 }
 
 impl Database {
-    /// Creates a database that is replicated on `members` members. It holds `live_bytes` bytes of current objects and no old
-    /// revisions.
+    /// Creates a database that is replicated on `members` members. It holds `live_bytes` bytes of current objects and
+    /// no old revisions.
     pub fn new(members: u8, live_bytes: u64, quota: u64) -> Self {
         Database {
             initial_bytes: live_bytes,
@@ -81,15 +81,16 @@ impl Database {
         self.peak_file_size.max(self.largest_file())
     }
 
-    /// Removes the revisions that were superseded before the previous compaction. `live_bytes` is the size in bytes of the
-    /// current objects.
+    /// Removes the revisions that were superseded before the previous compaction. `live_bytes` is the size in bytes of
+    /// the current objects.
     pub fn compact(&mut self, live_bytes: u64) {
         self.update_file_sizes();
         self.compacted_bytes = self.compactable_bytes;
         self.compactable_bytes = self.superseded_bytes(live_bytes).max(self.compacted_bytes);
     }
 
-    /// Removes all superseded revisions, however recent they are. `live_bytes` is the size in bytes of the current objects.
+    /// Removes all superseded revisions, however recent they are. `live_bytes` is the size in bytes of the current
+    /// objects.
     pub fn compact_all(&mut self, live_bytes: u64) {
         self.compact(live_bytes);
         self.compacted_bytes = self.compactable_bytes;
@@ -100,10 +101,7 @@ impl Database {
     }
 
     fn update_file_sizes(&mut self) {
-        let used = self.used();
-        for file in &mut self.file_sizes {
-            *file = used.max(*file);
-        }
+        self.extend_files_to(self.used());
         self.peak_file_size = self.largest_seen();
     }
 
@@ -122,7 +120,9 @@ impl Database {
 
     /// Gives each member's file at least this size. The excess consists of free pages.
     pub(crate) fn extend_files_to(&mut self, bytes: u64) {
-        self.file_sizes.iter_mut().for_each(|file| *file = bytes.max(*file));
+        for file in &mut self.file_sizes {
+            *file = bytes.max(*file);
+        }
     }
 
     /// Returns the bytes by which the largest file can still grow.
@@ -164,6 +164,11 @@ impl Database {
     /// Returns the start time and timeline event of the NOSPACE alarm, if it is active.
     pub fn alarm(&self) -> Option<(SimTime, Cause)> {
         self.alarm
+    }
+
+    /// Returns the timeline event that reports the NOSPACE alarm, if it is active.
+    pub(super) fn alarm_cause(&self) -> Cause {
+        self.alarm.and_then(|(_, cause)| cause)
     }
 
     /// Returns the number of alarms raised so far.

@@ -2,7 +2,8 @@
 //!
 //! A defragmentation locks a member's database, but not its Raft log. So the member keeps its role, and the others are
 //! not slowed. Writes sent to it are committed, but fail if it cannot apply them within etcd's request timeout. Reads
-//! sent to it wait. Source: etcd-io/etcd server/storage/backend/backend.go, and the recordings in `tests/real-software/`.
+//! sent to it wait. Source: etcd-io/etcd server/storage/backend/backend.go, and the recordings in
+//! `tests/real-software/`.
 //!
 //! Not modelled: the delay of the watch caches that this member feeds, and failures of `/readyz`. A write through this
 //! member reaches its watchers only when the defragmentation ends.

@@ -26,15 +26,17 @@ impl Disk {
         write_time: SimDuration,
         fsync: impl FnOnce(SimTime) -> SimDuration,
     ) -> SimTime {
-        let backlog = self.database_write_backlog
-            - self.database_write_backlog.min(now.saturating_since(self.fsyncs.last_batch_end()));
+        let idle_time = now.saturating_since(self.fsyncs.last_batch_end());
+        let backlog = self.database_write_backlog - self.database_write_backlog.min(idle_time);
         let mut starts_batch = false;
         self.fsyncs.add_work(now, |at| {
             starts_batch = true;
             backlog + fsync(at + backlog)
         });
-        self.database_write_backlog =
-            write_time + if starts_batch { SimDuration::ZERO } else { self.database_write_backlog };
+        if starts_batch {
+            self.database_write_backlog = SimDuration::ZERO; // the new fsync has waited for it
+        }
+        self.database_write_backlog += write_time;
         self.fsyncs.extend_last_batch(write_time)
     }
 

@@ -3,7 +3,7 @@
 //! The random duration of an fsync depends only on which write starts it, not on how many fsyncs came before. Adding a
 //! write to a scenario therefore does not change the fsync durations of other writes.
 
-use crate::engine::etcd::raft::RaftEnvironment;
+use crate::engine::etcd::raft::{CLIENT_WRITE_FSYNC, RaftEnvironment};
 use crate::engine::etcd::wal_volume::LogVolumes;
 use crate::engine::network::zones::Zones;
 use crate::ids::MemberId;
@@ -38,8 +38,11 @@ pub(crate) struct ClusterEnvironment<'a> {
 }
 
 /// Builds a `ClusterEnvironment` from a `World`. This is a macro so that it borrows individual fields, which leaves the
-/// Raft state free to be borrowed mutably.
+/// Raft state free to be borrowed mutably. The second argument is the `write_draw_key`, if a write is being logged.
 macro_rules! etcd_environment {
+    ($world:ident) => {
+        etcd_environment!($world, (0, 0))
+    };
     ($world:ident, $write:expr) => {
         ClusterEnvironment {
             zones: &$world.zones,
@@ -74,7 +77,7 @@ impl RaftEnvironment for ClusterEnvironment<'_> {
 
     fn fsync(&self, member: MemberId, ordinal: u64, at: SimTime) -> SimDuration {
         let (entity, count) = self.write_draw_key;
-        let mut draw = if ordinal == 0 {
+        let mut draw = if ordinal == CLIENT_WRITE_FSYNC {
             self.key.draw(FSYNC_TIME_STREAM, entity, count << 8 | u64::from(member.0))
         } else {
             self.key.draw(VOTE_FSYNC_TIME_STREAM, u64::from(member.0), ordinal)
@@ -90,14 +93,17 @@ impl RaftEnvironment for ClusterEnvironment<'_> {
         self.parameters.etcd.transfer_time(self.database_bytes)
     }
 
-    /// Returns the time at which two members can exchange messages again after a partition that began at `partitioned_at`.
+    /// Returns the time at which two members can exchange messages again after a partition that began at
+    /// `partitioned_at`.
     ///
     /// After a short partition, TCP retransmits the first lost message. If the peer timeout expires before that, the
     /// members close the connection and redial until a SYN gets through (etcd-io/etcd, server/etcdserver/api/rafthttp).
     fn carries_on(&self, a: MemberId, b: MemberId, partitioned_at: SimTime, now: SimTime) -> SimTime {
-        let (etcd, delay) = (&self.parameters.etcd, self.delay(a, b));
-        let sent = first_lost_message_time(self.key, (a, b), partitioned_at, etcd.heartbeat_interval);
-        let (retransmitted, closed) = (self.zones.next_retransmission_at(sent, delay, now), sent + etcd.peer_timeout);
+        let parameters = &self.parameters.etcd;
+        let delay = self.delay(a, b);
+        let sent = first_lost_message_time(self.key, (a, b), partitioned_at, parameters.heartbeat_interval);
+        let retransmitted = self.zones.next_retransmission_at(sent, delay, now);
+        let closed = sent + parameters.peer_timeout;
         if retransmitted < closed {
             return retransmitted + delay;
         }

@@ -17,6 +17,9 @@
 //! lease, a new leader's no-op entry, CheckQuorum, ReadIndex, lagging followers, catch-up by entries or snapshot, and
 //! membership changes with learners. Not modelled: leadership transfer, flow control of appends, and resuming an
 //! interrupted catch-up.
+//!
+//! This file has the state and its queries. The transitions are in `election`, `heartbeats`, `replication`,
+//! `membership` and `connectivity`.
 
 mod connectivity;
 mod election;
@@ -39,6 +42,9 @@ use std::collections::VecDeque;
 
 const TICK_PHASE_STREAM: StreamId = StreamId::new("etcd/tick-phase");
 const LOG_LENGTH_STREAM: StreamId = StreamId::new("etcd/log-length");
+
+/// The `ordinal` that [`RaftEnvironment::fsync`] gets for the fsync of a client write.
+pub(super) const CLIENT_WRITE_FSYNC: u64 = 0;
 
 /// The network and disk latencies that the members experience.
 pub trait RaftEnvironment {
@@ -134,7 +140,7 @@ pub struct Raft {
     messages: InFlightMessages,
     config: RaftConfig,
     key: RunKey,
-    /// The voting members, as a bit set indexed by member ID.
+    /// The voting members, as a set of [`member_bit`].
     voters: u32,
     /// The pending membership change.
     pending_change: Option<PendingChange>,
@@ -173,9 +179,8 @@ struct Member {
     generation: u32,
     term: Term,
     voted_for: Option<MemberId>,
-    /// The terms and votes that the member has written to disk, each with the time at which it becomes durable. The
-    /// first item is already durable.
-    hard_states: VecDeque<(SimTime, Term, Option<MemberId>)>,
+    /// The terms and votes that the member has written to disk, oldest first. The first one is already durable.
+    hard_states: VecDeque<HardState>,
     role: Role,
     /// The member that this member considers the leader. If that leader fails, the value stays until the election
     /// timeout expires.
@@ -189,6 +194,7 @@ struct Member {
     last_contact_at: SimTime,
     /// The arrival time of the last heartbeat, if heartbeats are simulated as messages.
     last_heartbeat_received_at: SimTime,
+    /// The voters that have granted or refused their vote in the current campaign, as sets of [`member_bit`].
     votes_granted: u32,
     votes_refused: u32,
     election_timer_generation: u32,
@@ -197,13 +203,26 @@ struct Member {
     /// The number of fsyncs that were not caused by client writes.
     internal_fsync_count: u64,
     log: Log,
-    /// The batches of entries that are not yet durable. Each item holds the end time of the batch's fsync and the index
-    /// of the batch's first entry.
-    unsynced_entries: Vec<(SimTime, Index)>,
+    unsynced_batches: Vec<UnsyncedBatch>,
     /// The commit index of a member that is neither a leader nor in contact with one. For all other members this value
     /// may be outdated, and the commit index is computed from the leader's state.
     commit_index: Index,
     leader_state: Option<Box<LeaderState>>,
+}
+
+/// A term and vote that a member has written to its WAL, like `raftpb.HardState`.
+#[derive(Clone, Copy, Debug)]
+struct HardState {
+    durable_at: SimTime,
+    term: Term,
+    voted_for: Option<MemberId>,
+}
+
+/// Log entries that a member has appended, and that it loses if it crashes before their fsync ends.
+#[derive(Clone, Copy, Debug)]
+struct UnsyncedBatch {
+    durable_at: SimTime,
+    first_index: Index,
 }
 
 /// A period in which a follower is in uninterrupted contact with its leader. During this period, message times are
@@ -351,7 +370,7 @@ impl RaftConfig {
 impl Raft {
     /// Creates a healthy cluster in which all members follow `leader` and have its log.
     pub(super) fn new(
-        members: u8,
+        member_count: u8,
         leader: MemberId,
         parameters: &EtcdParameters,
         explicit_heartbeats: bool,
@@ -362,7 +381,7 @@ impl Raft {
         let length = config.snapshot_count + key.draw(LOG_LENGTH_STREAM, 0, 0).below(config.snapshot_count) + 1;
         let log = Log::with_entries(1, length);
         let member = |id: u8| Member::new(id, leader, &log, config.tick_interval, key);
-        let mut members: Vec<Member> = (0..members).map(member).collect();
+        let mut members: Vec<Member> = (0..member_count).map(member).collect();
         let count = members.len();
         members[leader.index()].role = Role::Leader;
         members[leader.index()].leader_contact = None;
@@ -443,12 +462,12 @@ impl Raft {
 
     /// Returns whether two members are connected.
     pub(super) fn are_connected(&self, a: MemberId, b: MemberId) -> bool {
-        a == b || self.links[a.index() * self.members.len() + b.index()].is_connected
+        a == b || self.link(a, b).is_connected
     }
 
     /// Returns the time at which the latest partition between two members began.
     pub(super) fn partitioned_since(&self, a: MemberId, b: MemberId) -> SimTime {
-        self.links[a.index() * self.members.len() + b.index()].partitioned_at
+        self.link(a, b).partitioned_at
     }
 
     /// Returns the earliest time, not before `at`, at which a member can send a message. A member cannot send while its
@@ -480,7 +499,7 @@ impl Raft {
 
     /// Returns the time at which a member became leader, or [`SimTime::MAX`] if it is not a leader.
     pub(super) fn leader_since(&self, member: MemberId) -> SimTime {
-        self.member(member).leader_state.as_ref().map_or(SimTime::MAX, |leader_state| leader_state.elected_at)
+        self.leader_state(member).map_or(SimTime::MAX, |leader_state| leader_state.elected_at)
     }
 
     fn is_leader(&self, member: MemberId) -> bool {
@@ -495,9 +514,27 @@ impl Raft {
         &mut self.members[member.index()]
     }
 
+    #[inline]
+    fn leader_state(&self, member: MemberId) -> Option<&LeaderState> {
+        self.member(member).leader_state.as_deref()
+    }
+
+    fn leader_state_mut(&mut self, member: MemberId) -> Option<&mut LeaderState> {
+        self.member_mut(member).leader_state.as_deref_mut()
+    }
+
+    #[inline]
+    fn link(&self, from: MemberId, to: MemberId) -> Link {
+        self.links[from.index() * self.members.len() + to.index()]
+    }
+
+    fn link_mut(&mut self, from: MemberId, to: MemberId) -> &mut Link {
+        &mut self.links[from.index() * self.members.len() + to.index()]
+    }
+
     /// Returns whether a follower is in contact with a leader in that leader's current term.
     fn is_in_contact(&self, follower: MemberId, leader: MemberId) -> bool {
-        let Some(leader_state) = &self.member(leader).leader_state else { return false };
+        let Some(leader_state) = self.leader_state(leader) else { return false };
         self.member(follower)
             .leader_contact
             .is_some_and(|contact| contact.leader == leader && contact.term == leader_state.term)
@@ -552,7 +589,7 @@ impl Raft {
             leader_state.commit_time(index)
         } else {
             let leader = state.leader_contact.filter(|contact| self.is_in_contact(member, contact.leader))?.leader;
-            let leader_state = self.member(leader).leader_state.as_deref()?;
+            let leader_state = self.leader_state(leader)?;
             let commit = leader_state.commit_time(index);
             let durable = leader_state.progress[member.index()].durable_time(index)?;
             if commit == SimTime::MAX { commit } else { durable.max(commit + delay) }
@@ -580,7 +617,7 @@ impl Member {
             generation: 0,
             term: 1,
             voted_for: Some(leader),
-            hard_states: VecDeque::from([(SimTime::ZERO, 1, Some(leader))]),
+            hard_states: VecDeque::from([HardState { durable_at: SimTime::ZERO, term: 1, voted_for: Some(leader) }]),
             role: Role::Follower,
             leader: Some(leader),
             leader_contact: Some(contact),
@@ -594,9 +631,16 @@ impl Member {
             disk: Disk::default(),
             internal_fsync_count: 0,
             log: log.clone(),
-            unsynced_entries: Vec::new(),
+            unsynced_batches: Vec::new(),
             commit_index: log.last_index(),
             leader_state: None,
+        }
+    }
+
+    /// Forgets the hard states that a later one, which is durable at `now`, has replaced.
+    fn prune_hard_states(&mut self, now: SimTime) {
+        while self.hard_states.get(1).is_some_and(|next| next.durable_at <= now) {
+            self.hard_states.pop_front();
         }
     }
 }
@@ -610,7 +654,8 @@ impl LeaderState {
             progress.state = ProgressState::Streaming;
             progress.match_index = length;
         }
-        leader_state.progress[leader.index()].state = ProgressState::NoContact; // the leader's own disk is counted separately
+        // The leader's own disk is counted separately.
+        leader_state.progress[leader.index()].state = ProgressState::NoContact;
         leader_state
     }
 
@@ -662,6 +707,12 @@ impl Progress {
         let at = self.inflights.partition_point(|append| append.index < index);
         self.inflights.get(at).map(|append| append.durable_at)
     }
+}
+
+/// Returns the bit that stands for a member in a set of members.
+#[inline]
+fn member_bit(member: MemberId) -> u32 {
+    1 << member.0
 }
 
 #[cfg(test)]

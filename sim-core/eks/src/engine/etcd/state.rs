@@ -154,6 +154,17 @@ impl EtcdCluster {
         self.raft.vacant_since().and_then(|(_, cause)| cause).or(self.connectivity_change_cause)
     }
 
+    /// Returns the subject of a timeline event about a member. The timeline drops repeated events with one subject, so
+    /// each failure of the member has its own.
+    pub(super) fn timeline_subject(&self, member: MemberId) -> u64 {
+        u64::from(self.raft.generation(member)) << 8 | u64::from(member.0)
+    }
+
+    /// Returns whether members can be added and removed, which needs a quorum unless the journal holds the log.
+    pub(super) fn can_change_membership(&self) -> bool {
+        self.uses_journal_backend() || self.raft.vacant_since().is_none()
+    }
+
     pub(super) fn runaway_client_index(&self, caller: Caller) -> Option<usize> {
         let Caller::External(client) = caller else { return None };
         self.runaway_clients.iter().position(|runaway| runaway.client == client)
@@ -166,10 +177,9 @@ impl EtcdCluster {
     }
 
     pub(crate) fn stop_runaway_client(&mut self, step: u32) {
-        self.runaway_clients
-            .iter_mut()
-            .filter(|runaway| runaway.step == step)
-            .for_each(|runaway| runaway.active = false);
+        for runaway in self.runaway_clients.iter_mut().filter(|runaway| runaway.step == step) {
+            runaway.active = false;
+        }
     }
 
     /// Returns the size in bytes of the object that a request writes.
@@ -195,15 +205,18 @@ impl EtcdCluster {
 
     /// Sets a member's disk latency from the worst of its active faults.
     pub(crate) fn apply_disk_faults(&mut self, model: &Model, faults: &Faults, member: MemberId) {
-        let etcd = &model.parameters.etcd;
-        let (mut slowdowns, mut stalled_until, mut latest_cause) = (Vec::new(), SimTime::ZERO, None);
+        let parameters = &model.parameters.etcd;
+        let mut slowdowns = Vec::new();
+        let mut stalled_until = SimTime::ZERO;
+        let mut latest_cause = None;
         for fault in faults
             .active()
             .filter(|fault| fault.control_plane_processes.contains(&ControlPlaneProcess::EtcdMember(member)))
         {
             match &fault.effect {
                 Effect::SlowFsync { distribution, times: factor } => {
-                    let default = (*factor <= 1).then_some(&etcd.slow_fsync);
+                    // A fault that states neither a distribution nor a factor gets the default slow disk.
+                    let default = (*factor <= 1).then_some(&parameters.slow_fsync);
                     slowdowns.push((distribution.as_ref().or(default).cloned(), (*factor).max(1)));
                 }
                 Effect::StallDisk => stalled_until = stalled_until.max(fault.ends_at.unwrap_or(model.end())),
@@ -211,7 +224,7 @@ impl EtcdCluster {
             }
             latest_cause = fault.cause;
         }
-        self.wal_volumes.heal(member, etcd);
+        self.wal_volumes.heal(member, parameters);
         self.wal_volumes.slow_down(member, &slowdowns);
         self.wal_volumes.stall(member, stalled_until);
         self.wal_volumes.set_fault_cause(member, latest_cause);
@@ -234,8 +247,15 @@ impl EtcdCluster {
     }
 
     /// Returns the time at which the connection between two partitioned members times out.
-    pub(super) fn peer_timeout_at(&self, key: RunKey, etcd: &EtcdParameters, a: MemberId, b: MemberId) -> SimTime {
-        first_lost_message_time(key, (a, b), self.raft.cut_since(a, b), etcd.heartbeat_interval) + etcd.peer_timeout
+    pub(super) fn peer_timeout_at(
+        &self,
+        key: RunKey,
+        parameters: &EtcdParameters,
+        a: MemberId,
+        b: MemberId,
+    ) -> SimTime {
+        first_lost_message_time(key, (a, b), self.raft.cut_since(a, b), parameters.heartbeat_interval)
+            + parameters.peer_timeout
     }
 
     /// Selects the zone for a member's replacement. Among the zones that have power, it picks one with the fewest
@@ -275,8 +295,8 @@ impl EtcdCluster {
         if request.asks == WorkKind::Write {
             return self.raft.commit_known_at(member, now, request.index, return_delay).is_some_and(|at| at <= now);
         }
-        let (received_at, at) = (request.at_member, request.commit);
-        self.raft.was_confirmed((leader, member), received_at, (at, at + return_delay))
+        let confirmed_at = request.commit;
+        self.raft.was_confirmed((leader, member), request.at_member, (confirmed_at, confirmed_at + return_delay))
     }
 
     /// Returns the current status of a write's log entry.

@@ -11,11 +11,13 @@ use crate::objects::go_clients::{IDLE_TIMEOUT, STREAMS_MAX};
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 
-/// What the released [`super::Connection`] has no fields for.
+/// A connection's place in its client's pool. It is kept apart because the fields of [`super::Connection`] are public
+/// API.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Membership {
     /// The client's main connection, if this is another one.
     main: Option<u32>,
+    /// The number of requests on the connection.
     streams: u32,
     /// For a main connection, the number of others so far.
     others_added: u32,
@@ -25,7 +27,7 @@ pub(super) struct Membership {
 pub(super) struct Pool {
     /// The open connections and the main one, in the order in which they opened.
     by_age: Vec<u32>,
-    /// The other connections, by their sequence numbers.
+    /// The other connections that are still being dialed, by their sequence numbers.
     dialing: BTreeMap<u32, u32>,
 }
 
@@ -79,7 +81,8 @@ impl Connections {
         self.memberships[slot as usize].main = Some(main);
         self.memberships[main as usize].others_added += 1;
         let number = self.memberships[main as usize].others_added;
-        (self.at_mut(slot).number, self.at_mut(slot).cause) = (number, cause);
+        self.at_mut(slot).number = number;
+        self.at_mut(slot).cause = cause;
         let pool = self.pools.entry(main).or_insert_with(|| Pool { by_age: vec![main], dialing: BTreeMap::new() });
         pool.dialing.insert(number, slot);
         slot

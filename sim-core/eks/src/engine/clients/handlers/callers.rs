@@ -6,7 +6,9 @@
 use crate::api_op::Caller;
 use crate::engine::api_server::state::ApiLayer;
 use crate::engine::clients::connections::{ConnectionOwner, Connections};
-use crate::engine::clients::in_cluster::rng_key_of_worker;
+use crate::engine::clients::rng_keys::{
+    rng_key_of_churn_deletion, rng_key_of_owner, rng_key_of_trace_row, rng_key_of_worker,
+};
 use crate::engine::clients::state::Clients;
 use crate::engine::node_autoscaling::autoscaler::NodeAutoscaler;
 use crate::engine::world::World;
@@ -41,17 +43,12 @@ impl Callers<'_> {
             Caller::Submitter(_) | Caller::Churn(_) => self.clients.load_generator.connection,
             Caller::Workload(worker) => match caller.as_autoscaler_lease_client() {
                 Some(client) => self.node_autoscaler.leader_candidate(client).connection,
-                None => {
-                    self.clients.in_cluster_processes[self.clients.workers[worker as usize].process as usize].connection
-                }
+                None => self.clients.process_of_worker(worker).connection,
             },
             Caller::External(client) => {
-                let (origin, requests) = (
-                    self.clients.external_clients[client as usize].origin,
-                    self.clients.external_clients[client as usize].requests,
-                );
-                let slot = self.connections.add(ConnectionOwner::External(client), origin);
-                self.connections.at_mut(slot).number = requests + 1;
+                let external = &self.clients.external_clients[client as usize];
+                let slot = self.connections.add(ConnectionOwner::External(client), external.origin);
+                self.connections.at_mut(slot).number = external.requests + 1;
                 slot
             }
         }
@@ -62,9 +59,9 @@ impl Callers<'_> {
     #[inline]
     pub(crate) fn next_request_rng_key(&mut self, caller: Caller) -> (u64, u64) {
         match caller {
-            Caller::Churn(number) => (5 << 32 | u64::from(number), 0),
+            Caller::Churn(number) => (rng_key_of_churn_deletion(number), 0),
             Caller::Submitter(row) => {
-                (4 << 32 | u64::from(row), u64::from(self.clients.load_generator.next_request(row)))
+                (rng_key_of_trace_row(row), u64::from(self.clients.load_generator.next_request(row)))
             }
             _ => {
                 let (entity, count) = self.caller_key_and_request_counter(caller);
@@ -89,7 +86,7 @@ impl Callers<'_> {
             Caller::Kubelet(node) => (u64::from(node.0), &mut self.clients.kubelets[node.index()].requests),
             Caller::Component(component, server) => {
                 let count = &mut self.api.component_clients[component.index()][server.index()].request_count;
-                (1 << 32 | (component.index() as u64) << 8 | u64::from(server.0), count)
+                (rng_key_of_owner(ConnectionOwner::Component(component, server)), count)
             }
             Caller::Workload(worker) => match caller.as_autoscaler_lease_client() {
                 Some(client) => {
@@ -98,7 +95,8 @@ impl Callers<'_> {
                 None => (rng_key_of_worker(worker), &mut self.clients.workers[worker as usize].requests),
             },
             Caller::External(client) => {
-                (2 << 32 | u64::from(client), &mut self.clients.external_clients[client as usize].requests)
+                let count = &mut self.clients.external_clients[client as usize].requests;
+                (rng_key_of_owner(ConnectionOwner::External(client)), count)
             }
             Caller::Submitter(_) | Caller::Churn(_) => unreachable!("the submitter counts its requests by pod"),
         }

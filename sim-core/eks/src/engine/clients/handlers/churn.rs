@@ -9,6 +9,7 @@
 use crate::api_op::{ApiOp, Caller};
 use crate::engine::clients::connections::ConnectionOwner;
 use crate::engine::clients::load_generator::pod_submitter_origin;
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::PodObjectState;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
@@ -41,17 +42,23 @@ impl World {
     /// Deletes a random running pod, and schedules the next deletion.
     pub(crate) fn on_churn_deletion_due(&mut self, now: SimTime, number: u32, calendar: &mut Calendar) {
         calendar.schedule(deletion_time(&self.model, self.key, number + 1).max(now), Event::Churn(number + 1));
-        let pods = self.cluster.pods.len() as u64;
-        let mut draw = self.key.draw(POD_CHOICE_STREAM, u64::from(number), 0);
-        let picks = (0..MAX_POD_PICK_ATTEMPTS).map_while(|_| (pods > 0).then(|| PodId(draw.below(pods) as u32)));
-        let is_running = |pod: &PodId| {
-            let state = &self.cluster.pods[pod.index()];
-            state.object() == PodObjectState::Bound && state.is_service_endpoint()
-        };
-        if let Some(pod) = { picks }.find(is_running) {
+        if let Some(pod) = pick_running_pod(&self.cluster, self.key, number) {
             self.send_api_request(now, Caller::Churn(number), ApiOp::DeleteAnyPod(pod), None, calendar);
         }
     }
+}
+
+/// Picks the pod for the deletion with sequence number `number`.
+fn pick_running_pod(cluster: &ClusterState, key: RunKey, number: u32) -> Option<PodId> {
+    let pod_count = cluster.pods.len() as u64;
+    if pod_count == 0 {
+        return None;
+    }
+    let mut draw = key.draw(POD_CHOICE_STREAM, u64::from(number), 0);
+    (0..MAX_POD_PICK_ATTEMPTS).map(|_| PodId(draw.below(pod_count) as u32)).find(|pod| {
+        let state = &cluster.pods[pod.index()];
+        state.object() == PodObjectState::Bound && state.is_service_endpoint()
+    })
 }
 
 /// Returns the time of the deletion with sequence number `number`. Time is divided into equal intervals. Each interval

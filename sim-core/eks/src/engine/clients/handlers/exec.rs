@@ -59,10 +59,8 @@ impl World {
         };
         let timeout = self.model.parameters.exec.dial_timeout;
         if let Some(reason) = self.network_view().describe_kubelet_dial_failure(&self.cluster, server, node) {
-            let (cause, site) = (
-                self.network.vpc_change_cause.or(self.cluster.nodes[node.index()].story),
-                self.node_network().origin_of(node).site,
-            );
+            let cause = self.network.vpc_change_cause.or(self.cluster.nodes[node.index()].story);
+            let site = self.node_network().origin_of(node).site;
             self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ExecUnreached, u64::from(site.0), || {
                 format!("kubectl exec fails because the API server cannot reach the kubelet: {reason}")
             });
@@ -86,10 +84,15 @@ impl World {
             return self.finish_request_on_server(now, slot, Outcome::Succeeded, calendar);
         };
         let origin = connection.origin;
-        let generations =
-            (self.api.servers[server.index()].generation(), self.cluster.nodes[node.index()].generation());
-        let (stream_slot, generation) =
-            self.clients.exec_streams.open(client, origin, address, (server, generations.0), (node, generations.1));
+        let server_generation = self.api.servers[server.index()].generation();
+        let node_generation = self.cluster.nodes[node.index()].generation();
+        let (stream_slot, generation) = self.clients.exec_streams.open(
+            client,
+            origin,
+            address,
+            (server, server_generation),
+            (node, node_generation),
+        );
         let ApiOp::Exec(command) = op else { unreachable!("only exec opens streams") };
         let exec = &self.model.parameters.exec;
         let duration =
@@ -115,6 +118,7 @@ impl World {
         for (slot, generation) in self.clients.exec_streams.open_ones() {
             let Some(stream) = self.clients.exec_streams.at(slot, generation).copied() else { continue };
             let (server, server_generation) = stream.server;
+            let (node, node_generation) = stream.node;
             let process = &self.api.servers[server.index()];
             if process.generation() != server_generation && !process.is_silent() {
                 self.clients.exec_streams.disconnect(
@@ -128,9 +132,9 @@ impl World {
             }
             let is_reachable = process.generation() == server_generation
                 && self.network_view().is_path_up(stream.origin, stream.through, server)
-                && self.cluster.nodes[stream.node.0.index()].generation() == stream.node.1
+                && self.cluster.nodes[node.index()].generation() == node_generation
                 // Routes and security groups are not checked, because they only affect new connections.
-                && self.network_view().describe_kubelet_path_failure(&self.cluster, server, stream.node.0).is_none();
+                && self.network_view().describe_kubelet_path_failure(&self.cluster, server, node).is_none();
             match (is_reachable, stream.silent) {
                 (false, None) => {
                     self.clients.exec_streams.set_silent(slot, Some((now, cause)));

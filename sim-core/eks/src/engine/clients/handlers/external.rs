@@ -12,8 +12,7 @@
 use super::outage_metrics::log_failed_command;
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
-use crate::engine::clients::connections::ConnectionOwner;
-use crate::engine::clients::connections::NONE;
+use crate::engine::clients::connections::{ConnectionOwner, NONE};
 use crate::engine::event::{Calendar, Event};
 use crate::engine::network::vpc::SiteId;
 use crate::engine::network::zones::{NetworkLocation, Origin};
@@ -77,9 +76,9 @@ impl World {
         }
         // Skip the runaway clients, which fill etcd, because no user waits for them. They are the only external clients
         // with the location `SiteId::CONTROL_PLANE`.
-        let is_in_zone =
+        let is_user_in_zone =
             |origin: &Origin| origin.place == NetworkLocation::Zone(zone) && origin.site != SiteId::CONTROL_PLANE;
-        for external in self.clients.external_clients.iter_mut().filter(|external| is_in_zone(&external.origin)) {
+        for external in self.clients.external_clients.iter_mut().filter(|external| is_user_in_zone(&external.origin)) {
             external.users_outage.record_failure(now);
         }
     }
@@ -123,9 +122,10 @@ impl World {
             }
             _ => self.on_cluster_deletion_response(now, client, op, outcome, cause),
         }
-        match outcome {
-            Outcome::Succeeded => _ = self.clients.external_clients[client as usize].end_command(op),
-            _ => log_failed_command(self, client, op),
+        if outcome == Outcome::Succeeded {
+            self.clients.external_clients[client as usize].end_command(op);
+        } else {
+            log_failed_command(self, client, op);
         }
     }
 }

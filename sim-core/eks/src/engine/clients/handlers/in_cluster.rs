@@ -8,12 +8,14 @@
 //!
 //! `worker_watches.rs` has the informers of the clients that watch.
 
+use super::outage_metrics::{log_lost_process, log_stopped_worker};
 use crate::api_op::{ApiOp, Caller, InClusterCall, Outcome, User};
 use crate::engine::api_server::state::ApiLayer;
 use crate::engine::clients::connections::{ConnectionOwner, ConnectionState, Connections};
-use crate::engine::clients::in_cluster::{Process, call_of, is_operator, rng_key_of_worker};
+use crate::engine::clients::in_cluster::{Process, call_of, is_operator};
 use crate::engine::clients::informer::{NextInformerRequest, draw_watch_timeout};
 use crate::engine::clients::operator_pod::was_drained;
+use crate::engine::clients::rng_keys::rng_key_of_worker;
 use crate::engine::clients::state::Clients;
 use crate::engine::event::steps::ApiClientStep;
 use crate::engine::event::{Calendar, Event};
@@ -66,7 +68,7 @@ impl World {
                     continue; // the client starts on this node once the node has joined
                 }
                 let process = self.clients.add_process(&self.model, client, node);
-                self.clients.draw_senders(&model, self.key, process, (index, processes));
+                self.clients.draw_senders(&model, self.key, process, index, processes);
                 let origin = self.node_network().origin_of(node);
                 if !is_client_deployed(&self.model, SimTime::ZERO, client) {
                     self.clients.in_cluster_processes[process as usize].connection =
@@ -89,9 +91,7 @@ impl World {
     /// Starts the in-cluster clients on a node whose network has become ready. These are the clients that run on every
     /// node, and the clients that ran on this node before the node failed.
     pub(crate) fn start_in_cluster_clients_on_node(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
-        let has_processes =
-            self.clients.processes_by_node.get(node.index()).is_some_and(|processes| !processes.is_empty());
-        if !has_processes {
+        if self.clients.processes_on(node).is_empty() {
             for client in 0..self.model.workloads.len() as u32 {
                 if self.model.workloads[client as usize].replicas.is_some() {
                     continue; // a client with a fixed number of replicas moves only when it is evicted
@@ -102,8 +102,8 @@ impl World {
                     self.connections.add(ConnectionOwner::Workload(process), origin);
             }
         }
-        for index in 0..self.clients.processes_by_node.get(node.index()).map_or(0, Vec::len) {
-            let process = self.clients.processes_by_node[node.index()][index];
+        for index in 0..self.clients.processes_on(node).len() {
+            let process = self.clients.processes_on(node)[index];
             let state = &self.clients.in_cluster_processes[process as usize];
             if !state.is_running() && is_client_deployed(&self.model, now, state.client) {
                 self.start_client_process(now, process, calendar);
@@ -113,8 +113,8 @@ impl World {
 
     /// Stops the in-cluster clients on a node that has failed.
     pub(crate) fn stop_in_cluster_clients_on_node(&mut self, now: SimTime, node: NodeId) {
-        for index in 0..self.clients.processes_by_node.get(node.index()).map_or(0, Vec::len) {
-            let process = self.clients.processes_by_node[node.index()][index];
+        for index in 0..self.clients.processes_on(node).len() {
+            let process = self.clients.processes_on(node)[index];
             let state = &self.clients.in_cluster_processes[process as usize];
             if state.is_running()
                 && is_operator(&self.model, state.client as usize)
@@ -161,7 +161,7 @@ impl World {
     }
 
     fn start_client_process(&mut self, now: SimTime, process: u32, calendar: &mut Calendar) {
-        super::outage_metrics::log_lost_process(self, now, process);
+        log_lost_process(self, now, process);
         if self.clients.may_sample(self.clients.in_cluster_processes[process as usize].worker) {
             self.clients.sampling.pause_through(now);
             update_sampling(self, now, calendar);
@@ -185,7 +185,7 @@ impl World {
         for worker in self.clients.workers_of_process(process) {
             self.client_workers().stop_watch(worker, None);
             self.clients.workers[worker as usize].informer.lag = None;
-            super::outage_metrics::log_stopped_worker(self, now, worker);
+            log_stopped_worker(self, now, worker);
         }
         self.clients.in_cluster_processes[process as usize].outage.on_client_stopped(now);
     }
@@ -234,9 +234,8 @@ impl World {
     }
 
     pub(super) fn send_worker_request(&mut self, now: SimTime, worker: u32, calendar: &mut Calendar) {
-        let process = self.clients.workers[worker as usize].process as usize;
-        let workload = &self.model.workloads[self.clients.in_cluster_processes[process].client as usize];
-        let client = self.clients.in_cluster_processes[process].client;
+        let client = self.clients.process_of_worker(worker).client;
+        let workload = &self.model.workloads[client as usize];
         let account = if workload.system { User::KubeSystem(client) } else { User::ServiceAccount(client) };
         let requests = self.clients.open_loop_requests(&self.model, Caller::Workload(worker));
         let call = match (workload.does, self.clients.workers[worker as usize].informer.next()) {
@@ -269,9 +268,7 @@ impl World {
                 self.on_worker_watch_accepted(now, worker, calendar)
             }
             (Outcome::Succeeded, _) => {
-                let process = self.clients.workers[worker as usize].process as usize;
-                let interval =
-                    self.model.workloads[self.clients.in_cluster_processes[process].client as usize].interval;
+                let interval = self.model.workloads[self.clients.client_of_worker(worker)].interval;
                 self.client_workers().schedule_request(now + interval, worker, calendar);
             }
             (Outcome::TooManyRequests, _) if informer.try_count_retry(self.model.parameters.informer.retries) => {
@@ -286,8 +283,7 @@ impl World {
 impl ClientWorkers<'_> {
     fn start_at_time_zero(&mut self, worker: u32, calendar: &mut Calendar) {
         let fraction = self.key.draw(FIRST_REQUEST_OFFSET_STREAM, u64::from(worker), 0).uniform();
-        let process = self.clients.workers[worker as usize].process;
-        let state = &self.clients.in_cluster_processes[process as usize];
+        let state = self.clients.process_of_worker(worker);
         let workload = &self.model.workloads[state.client as usize];
         if let Some(interval) = self.clients.draw_open_loop_interval(self.model, self.key, worker, true) {
             let due = Event::InClusterClient(worker, state.generation(), ApiClientStep::Due);
@@ -311,8 +307,7 @@ impl ClientWorkers<'_> {
     /// Schedules the retry of a worker's failed request. A client that is configured without backoff retries
     /// immediately.
     pub(super) fn retry_request(&mut self, now: SimTime, worker: u32, calendar: &mut Calendar) {
-        let process = self.clients.workers[worker as usize].process as usize;
-        if !self.model.workloads[self.clients.in_cluster_processes[process].client as usize].back_off {
+        if !self.model.workloads[self.clients.client_of_worker(worker)].back_off {
             return self.schedule_request(now, worker, calendar);
         }
         let backoff = &mut self.clients.workers[worker as usize].informer.backoff;
@@ -322,8 +317,7 @@ impl ClientWorkers<'_> {
     }
 
     fn schedule_request(&mut self, at: SimTime, worker: u32, calendar: &mut Calendar) {
-        let generation =
-            self.clients.in_cluster_processes[self.clients.workers[worker as usize].process as usize].generation();
+        let generation = self.clients.process_of_worker(worker).generation();
         let think_time = self.clients.draw_think_time(&self.model.parameters, self.key, worker);
         calendar.schedule(at + think_time, Event::InClusterClient(worker, generation, ApiClientStep::Due));
     }
@@ -342,21 +336,26 @@ pub(crate) fn replace_evicted_operators(world: &mut World, now: SimTime, leader:
         }
         let is_deployed = is_client_deployed(&world.model, now, client);
         world.stop_client_process(now, process);
-        match world.api.leader(Component::Scheduler).and_then(|_| world.clients.node_for_operator(&world.cluster)) {
-            Some(node) => {
-                world.clients.move_operator(index, node);
-                world.connections.at_mut(connection).origin = world.node_network().origin_of(node);
+        let has_scheduler = world.api.leader(Component::Scheduler).is_some();
+        let new_node = if has_scheduler { world.clients.node_for_operator(&world.cluster) } else { None };
+        match new_node {
+            Some(new_node) => {
+                world.clients.move_operator(index, new_node);
+                world.connections.at_mut(connection).origin = world.node_network().origin_of(new_node);
                 if is_deployed {
                     world.start_client_process(now, process, calendar);
                 }
             }
-            None if is_deployed => _ = world.metrics.schedules.lost_processes.entry(process).or_insert(now),
+            None if is_deployed => {
+                world.metrics.schedules.lost_processes.entry(process).or_insert(now);
+            }
             None => {}
         }
     }
 }
 
-/// Each due request of a lost process is counted, so those of its replicas must be too.
+/// Pauses sampling while a process is lost with its node. Each request that is due from it then counts as missed, so
+/// the requests of its replicas must be counted one by one too.
 fn pause_sampling_if_lost(world: &mut World, now: SimTime, process: u32) {
     let worker = world.clients.in_cluster_processes[process as usize].worker;
     if world.clients.may_sample(worker) && world.metrics.schedules.lost_processes.contains_key(&process) {
@@ -370,7 +369,7 @@ pub(super) fn update_sampling(world: &mut World, now: SimTime, calendar: &mut Ca
     if !clients.sampling.is_enabled() {
         return;
     }
-    clients.sampling.watch_control_plane(now, &world.api, &world.etcd, &world.faults);
+    clients.sampling.pause_if_control_plane_is_disturbed(now, &world.api, &world.etcd, &world.faults);
     if !clients.sampling.update(now) {
         return;
     }

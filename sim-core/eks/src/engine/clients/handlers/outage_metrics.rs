@@ -3,6 +3,7 @@
 //! An outage is a period in which all requests of one client fail.
 
 use crate::api_op::{ApiOp, Caller, ClientClass, Outcome, Resource, WorkKind};
+use crate::engine::clients::outage::OutageTracker;
 use crate::engine::metrics::requests::schedule::{Attempt, Missed, candidate_period};
 use crate::engine::world::World;
 use crate::plan::WorkloadCall;
@@ -49,18 +50,7 @@ impl World {
                 self.metrics.clients.record_outage(metrics_index, duration);
             }
         }
-        let outage = match caller {
-            Caller::Kubelet(node) => &mut self.clients.kubelets[node.index()].outage,
-            Caller::Submitter(_) | Caller::Churn(_) => &mut self.clients.load_generator.outage,
-            Caller::Workload(worker) => {
-                let process = self.clients.workers[worker as usize].process;
-                &mut self.clients.in_cluster_processes[process as usize].outage
-            }
-            Caller::External(client) => &mut self.clients.external_clients[client as usize].outage,
-            Caller::Component(component, server) => {
-                &mut self.api.component_clients[component.index()][server.index()].outage
-            }
-        };
+        let outage = outage_tracker(self, caller);
         if let Some(duration) = outage.record_outcome(now, started_at, outcome) {
             self.metrics.requests.record_outage(op.class(), duration);
             if let (Caller::Workload(_), Some(metrics_index)) = (caller, metrics_index) {
@@ -71,8 +61,12 @@ impl World {
 
     /// Records the outages that are still ongoing at the end of the run.
     pub(crate) fn record_ongoing_outages(&mut self, end: SimTime) {
-        (0..self.clients.workers.len() as u32).for_each(|worker| log_stopped_worker(self, end, worker));
-        (0..self.clients.in_cluster_processes.len() as u32).for_each(|process| log_lost_process(self, end, process));
+        for worker in 0..self.clients.workers.len() as u32 {
+            log_stopped_worker(self, end, worker);
+        }
+        for process in 0..self.clients.in_cluster_processes.len() as u32 {
+            log_lost_process(self, end, process);
+        }
         self.metrics.requests.log_silent_controllers(end);
         for client in 0..self.clients.external_clients.len() as u32 {
             for op in self.clients.external_clients[client as usize].retried_commands() {
@@ -114,6 +108,22 @@ pub(crate) fn record_attempt(world: &mut World, caller: Caller, op: ApiOp, attem
         world.metrics.requests.record_served((due_at, ended_at.saturating_since(due_at)), op, weight);
     }
     world.record_client_outcome(ended_at, sent_at, caller, op, outcome);
+}
+
+#[inline]
+fn outage_tracker(world: &mut World, caller: Caller) -> &mut OutageTracker {
+    match caller {
+        Caller::Kubelet(node) => &mut world.clients.kubelets[node.index()].outage,
+        Caller::Submitter(_) | Caller::Churn(_) => &mut world.clients.load_generator.outage,
+        Caller::Workload(worker) => {
+            let process = world.clients.workers[worker as usize].process;
+            &mut world.clients.in_cluster_processes[process as usize].outage
+        }
+        Caller::External(client) => &mut world.clients.external_clients[client as usize].outage,
+        Caller::Component(component, server) => {
+            &mut world.api.component_clients[component.index()][server.index()].outage
+        }
+    }
 }
 
 /// Returns when an external client's command was due, if an attempt of it has failed.
@@ -166,7 +176,9 @@ fn log_attempt(world: &mut World, caller: Caller, op: ApiOp, attempt: Attempt) {
         _ => {}
     }
     let weight = world.clients.request_weight(caller, attempt.sent_at);
-    missed.into_iter().for_each(|missed| log_missed(world, caller, op.class(), missed, weight));
+    for requests in missed {
+        log_missed(world, caller, op.class(), requests, weight);
+    }
 }
 
 /// Logs the requests that were due from a blocked worker until it stopped, or until the run ended.

@@ -7,8 +7,7 @@
 //! the client observes the finished pod -> DeleteFinishedPod: removed
 //! ```
 //!
-//! The pods are bare: they have no controller, Service or readiness probe. The client uses one connection for all its
-//! requests, and has no rate limit.
+//! The pods are bare: they have no controller, Service or readiness probe. The client has no rate limit.
 
 use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
@@ -27,12 +26,11 @@ impl World {
     /// Connects the client that submits the pod trace, and schedules the arrival of the first pod.
     pub(crate) fn start_pod_trace(&mut self, calendar: &mut Calendar) {
         let model = self.model.clone();
-        let Some(first) = model.pod_trace.as_ref().and_then(|trace| trace.rows.first()) else { return };
+        let Some(trace) = &model.pod_trace else { return };
+        let Some(first) = trace.rows.first() else { return };
         let connection =
             self.open_initial_connection(ConnectionOwner::Submitter, pod_submitter_origin(&self.model), calendar);
-        self.clients
-            .load_generator
-            .initialize(connection, model.pod_trace.as_ref().map_or(0, |trace| trace.rows.len()));
+        self.clients.load_generator.initialize(connection, trace.rows.len());
         calendar.schedule(first.arrival, Event::PodArrives(0));
     }
 

@@ -11,8 +11,8 @@ use crate::api_op::Resource;
 use crate::cause::Cause;
 use crate::engine::api_server::pod_watches::{Delivery, LagReason, PodWatch};
 use crate::engine::clients::connections::ConnectionState;
-use crate::engine::clients::in_cluster::{Process, rng_key_of_worker};
 use crate::engine::clients::informer::{Lag, draw_watch_timeout, last_bookmark_time};
+use crate::engine::clients::rng_keys::rng_key_of_worker;
 use crate::engine::event::steps::ApiClientStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
@@ -22,7 +22,7 @@ use sim_kernel::SimTime;
 
 impl World {
     pub(super) fn on_worker_watch_accepted(&mut self, now: SimTime, worker: u32, calendar: &mut Calendar) {
-        let connection = self.connections.at(process_of(self, worker).connection);
+        let connection = self.connections.at(self.clients.process_of_worker(worker).connection);
         let ConnectionState::Open { server, .. } = connection.state else { return };
         let informer = self.clients.workers[worker as usize].informer;
         let synced_until = informer.synced_until().unwrap_or(SimTime::ZERO);
@@ -44,8 +44,8 @@ impl World {
         calendar.schedule(ends_at, Event::InClusterClient(worker, generation, ApiClientStep::WatchEnded));
     }
 
-    /// Lets the API server end a worker's watch, which the worker then resumes. `lag` has the reason and the cause of the
-    /// latest change, or is `None` if the watch has timed out.
+    /// Lets the API server end a worker's watch, which the worker then resumes. `lag` has the reason and the cause of
+    /// the latest change, or is `None` if the watch has timed out.
     pub(crate) fn end_worker_watch(
         &mut self,
         now: SimTime,
@@ -54,14 +54,14 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let Some(server) = self.clients.workers[worker as usize].informer.server() else { return };
-        let connection = self.connections.at(process_of(self, worker).connection);
+        let connection = self.connections.at(self.clients.process_of_worker(worker).connection);
         if !matches!(connection.state, ConnectionState::Open { silent: None, .. }) {
             return; // the connection hangs, so the client only notices when the connection fails
         }
-        let server = &self.api.servers[server.index()];
+        let api_server = &self.api.servers[server.index()];
         let Delivery { synced_until, read_at } =
-            server.pod_watches.of_worker(worker).delivery(now, &server.watch_cache);
-        let last_sent_at = now + server.cores.wait();
+            api_server.pod_watches.of_worker(worker).delivery(now, &api_server.watch_cache);
+        let last_sent_at = now + api_server.cores.wait();
         self.client_workers().stop_watch(worker, Some(synced_until));
         match lag {
             Some((reason, cause)) => record_lag(self, now, worker, reason, cause),
@@ -69,7 +69,8 @@ impl World {
             None => return self.send_worker_request(now, worker, calendar),
         }
         // client-go neither backs off nor limits the rate of this request.
-        let resume = Event::InClusterClient(worker, process_of(self, worker).generation(), ApiClientStep::Turn);
+        let resume =
+            Event::InClusterClient(worker, self.clients.process_of_worker(worker).generation(), ApiClientStep::Turn);
         calendar.schedule(read_at.max(last_sent_at), resume);
     }
 }
@@ -79,9 +80,9 @@ impl ClientWorkers<'_> {
     pub(super) fn open_watch(&mut self, now: SimTime, worker: u32, server: ApiServerId) -> u32 {
         let reader = self.clients.slow_reader(self.model, worker);
         let informer = &mut self.clients.workers[worker as usize].informer;
-        let process = &mut self.api.servers[server.index()];
-        let watch = PodWatch::new(now, informer.synced_until().unwrap_or(now), reader, &process.watch_cache);
-        process.pod_watches.open(worker, watch);
+        let api_server = &mut self.api.servers[server.index()];
+        let watch = PodWatch::new(now, informer.synced_until().unwrap_or(now), reader, &api_server.watch_cache);
+        api_server.pod_watches.open(worker, watch);
         self.api.watchers[server.index()].workloads += 1;
         informer.start_watches(server)
     }
@@ -106,8 +107,8 @@ impl ClientWorkers<'_> {
     ) {
         for worker in self.clients.workers_of_process(process) {
             let Some(server) = self.clients.workers[worker as usize].informer.server() else { continue };
-            let server = &self.api.servers[server.index()];
-            let synced_until = match server.pod_watches.of_worker(worker).read_until(now, &server.watch_cache) {
+            let api_server = &self.api.servers[server.index()];
+            let synced_until = match api_server.pod_watches.of_worker(worker).read_until(now, &api_server.watch_cache) {
                 _ if !was_reset => None,
                 Some(read_until) => Some(read_until.min(path_failed_at.unwrap_or(now))),
                 None => {
@@ -119,10 +120,6 @@ impl ClientWorkers<'_> {
             self.retry_request(now, worker, calendar);
         }
     }
-}
-
-fn process_of(world: &World, worker: u32) -> &Process {
-    &world.clients.in_cluster_processes[world.clients.workers[worker as usize].process as usize]
 }
 
 /// Records that a worker's watch was ended because it lags. `origin` is the cause of the changes.

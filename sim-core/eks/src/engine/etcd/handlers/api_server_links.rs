@@ -85,8 +85,8 @@ impl EtcdLinks<'_> {
         member: MemberId,
         calendar: &mut Calendar,
     ) {
-        let etcd = &self.model.parameters.etcd;
-        self.schedule_close(now + etcd.keepalive + etcd.member_give_up, server, member, calendar);
+        let parameters = &self.model.parameters.etcd;
+        self.schedule_close(now + parameters.keepalive + parameters.member_give_up, server, member, calendar);
     }
 
     /// Starts the keepalive timeout of every connection that crosses a partition.
@@ -129,7 +129,7 @@ impl EtcdLinks<'_> {
         calendar: &mut Calendar,
     ) {
         let zone = self.model.zone_name(self.etcd.zone_of(member));
-        let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
+        let cause = self.etcd.raft.crash_cause(member);
         let is_server_up = self.servers[server.index()].is_up();
         let link = &mut self.servers[server.index()].links[member.index()];
         if !is_server_up || link.generation != generation {
@@ -171,11 +171,8 @@ impl EtcdLinks<'_> {
         link.generation += 1;
         link.state = LinkState::Broken;
         let entity = u64::from(server.0) << 8 | u64::from(member.0);
-        let backoff = self.model.parameters.etcd.reconnect_time.duration(&mut self.key.draw(
-            RECONNECT_STREAM,
-            entity,
-            u64::from(link.generation),
-        ));
+        let mut draw = self.key.draw(RECONNECT_STREAM, entity, u64::from(link.generation));
+        let backoff = self.model.parameters.etcd.reconnect_time.duration(&mut draw);
         calendar.schedule(now + backoff, Event::EtcdLink(server, member, link.generation, LinkStep::Reconnected));
     }
 }

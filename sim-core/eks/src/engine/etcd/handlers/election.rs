@@ -45,16 +45,16 @@ impl World {
 
     /// Handles a Raft message or timer.
     pub(crate) fn handle_etcd_event(&mut self, now: SimTime, step: EtcdStep, calendar: &mut Calendar) {
-        self.step_raft(now, None, calendar, |etcd, context| etcd.step(context, step));
+        self.step_raft(now, None, calendar, |raft, context| raft.step(context, step));
         match step {
             EtcdStep::Meet(a, b, _) if self.etcd.raft.is_linked(a, b) => {
-                self.etcd_failure_handler().deliver_forwarded_writes(now, (a, b), calendar)
+                self.etcd_failure_handler().deliver_forwarded_writes(now, a, b, calendar)
             }
             EtcdStep::StreamClosed(a, b)
                 if !self.etcd.raft.is_linked(a, b)
                     && now >= self.etcd.peer_timeout_at(self.key, &self.model.parameters.etcd, a, b) =>
             {
-                self.etcd_failure_handler().drop_forwarded_writes(now, (a, b));
+                self.etcd_failure_handler().drop_forwarded_writes(now, a, b);
             }
             _ => {}
         }
@@ -71,10 +71,10 @@ impl World {
     ) {
         let mut effects = Vec::new();
         let mut cause = cause.or(self.etcd.connectivity_change_cause);
-        let environment = etcd_environment!(self, (0, 0));
+        let environment = etcd_environment!(self);
         let version = self.etcd.raft.state_version();
         step(&mut self.etcd.raft, &mut RaftContext { now, ground: &environment, effects: &mut effects });
-        let mut notified = Vec::new();
+        let mut members_with_new_leader = Vec::new();
         for effect in effects {
             match effect {
                 Effect::Message(at, slot) => calendar.schedule(at, Event::Etcd(EtcdStep::Message(slot))),
@@ -89,11 +89,11 @@ impl World {
                     cause = self.etcd_membership().record_leader_blocked_on_fsync(now, leader, until);
                     calendar.schedule(until, Event::Etcd(EtcdStep::Hangs(leader)));
                 }
-                Effect::Meet(at, a, b, transitions) => {
-                    calendar.schedule(at, Event::Etcd(EtcdStep::Meet(a, b, transitions)))
+                Effect::Meet(at, a, b, change_count) => {
+                    calendar.schedule(at, Event::Etcd(EtcdStep::Meet(a, b, change_count)))
                 }
                 Effect::Decides(at) => calendar.schedule(at, Event::Etcd(EtcdStep::Decided)),
-                Effect::Leads(member) | Effect::Follows(member) => notified.push(member),
+                Effect::Leads(member) | Effect::Follows(member) => members_with_new_leader.push(member),
                 Effect::StepsDown(member, saw_higher_term) => {
                     self.etcd_membership().record_step_down(now, member, saw_higher_term)
                 }
@@ -104,7 +104,7 @@ impl World {
         }
         self.etcd_membership().update_leadership(now, cause);
         self.update_stale_api_servers(now, calendar);
-        for member in notified {
+        for member in members_with_new_leader {
             self.etcd_failure_handler().on_leader_found(now, member, calendar);
         }
         // The Raft state change may have committed or lost the log entries of pending writes.
@@ -137,13 +137,13 @@ impl World {
         };
         let weight = if was_leader { Weight::Turn } else { Weight::Step };
         let kind = if was_leader { EventKind::EtcdLeaderLost } else { EventKind::EtcdFollowerLost };
-        let subject = u64::from(self.etcd.raft.generation(member)) << 8 | u64::from(member.0);
+        let subject = self.etcd.timeline_subject(member);
         let recorded = self
             .metrics
             .timeline
             .record(now, weight, cause, kind, subject, || format!("etcd {role} in {zone} is down"));
         let cause = recorded.or(cause);
-        self.step_raft(now, cause, calendar, |etcd, context| etcd.crash(context, member, cause));
+        self.step_raft(now, cause, calendar, |raft, context| raft.crash(context, member, cause));
         self.etcd_membership().schedule_failure_detection(now, member, calendar);
         if failure == EtcdFailure::Killed {
             return self.etcd_links().close_from_member(now, member, calendar);
@@ -156,11 +156,11 @@ impl World {
     /// Restarts a failed etcd member. The API servers reconnect to the member unless it is a learner.
     pub(crate) fn restart_etcd_member(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let zone = self.model.zone_name(self.etcd.zone_of(member));
-        let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
+        let cause = self.etcd.raft.crash_cause(member);
         self.metrics.timeline.record(now, Weight::Step, cause, EventKind::EtcdMemberBack, u64::from(member.0), || {
             format!("etcd member in {zone} is running again")
         });
-        self.step_raft(now, cause, calendar, |etcd, context| etcd.start(context, member));
+        self.step_raft(now, cause, calendar, |raft, context| raft.start(context, member));
         self.etcd.cpus.restart(member, &self.model.parameters.etcd);
         let failure = self.etcd.failures[member.index()].take();
         if !self.etcd.raft.is_voter(member) {
@@ -187,8 +187,8 @@ impl World {
         let pairs = self.etcd.raft.ids().flat_map(|a| self.etcd.raft.ids().map(move |b| (a, b)));
         let partitioned: Vec<(MemberId, MemberId)> = pairs.filter(|(a, b)| is_partitioned(a, b)).collect();
         self.etcd.connectivity_change_cause = cause;
-        self.step_raft(now, cause, calendar, |etcd, context| {
-            etcd.set_connectivity(context, |a, b| !partitioned.contains(&(a, b)))
+        self.step_raft(now, cause, calendar, |raft, context| {
+            raft.set_connectivity(context, |a, b| !partitioned.contains(&(a, b)))
         });
         self.update_stale_api_servers(now, calendar);
     }
@@ -197,8 +197,8 @@ impl World {
 impl EtcdMembership<'_> {
     /// Adds a timeline event for a leader that is blocked on an fsync for so long that it misses heartbeats.
     fn record_leader_blocked_on_fsync(&mut self, now: SimTime, leader: MemberId, until: SimTime) -> Cause {
-        let (zone, cause) =
-            (self.model.zone_name(self.etcd.zone_of(leader)), self.etcd.wal_volumes.fault_cause(leader));
+        let zone = self.model.zone_name(self.etcd.zone_of(leader));
+        let cause = self.etcd.wal_volumes.fault_cause(leader);
         let blocked = format_elapsed(until.saturating_since(now));
         self.timeline.record(now, Weight::Step, cause, EventKind::EtcdHangs, u64::from(leader.0), || {
             format!("etcd leader in {zone} blocks on fsync for {blocked} and sends no heartbeats")
@@ -211,19 +211,14 @@ impl EtcdMembership<'_> {
         }
         let cause = self.etcd.failure_cause();
         let zone = self.model.zone_name(self.etcd.zone_of(member));
-        self.timeline.record(
-            now,
-            Weight::Turn,
-            cause,
-            EventKind::EtcdStepsDown,
-            u64::from(member.0) << 1 | u64::from(saw_higher_term),
-            || {
-                let reason = if saw_higher_term { "has seen a higher term" } else { "has lost contact with a quorum" };
-                format!("etcd leader in {zone} steps down: it {reason}")
-            },
-        );
+        let subject = u64::from(member.0) << 1 | u64::from(saw_higher_term);
+        self.timeline.record(now, Weight::Turn, cause, EventKind::EtcdStepsDown, subject, || {
+            let reason = if saw_higher_term { "has seen a higher term" } else { "has lost contact with a quorum" };
+            format!("etcd leader in {zone} steps down: it {reason}")
+        });
     }
 
+    /// Records the end of a period without a leader. `cause` is kept as the reason if such a period begins instead.
     fn update_leadership(&mut self, now: SimTime, cause: Cause) {
         let Some(LeadershipChange::Taken { by, again, since, cause }) =
             self.etcd.raft.poll_leadership_change(now, cause)
@@ -233,11 +228,10 @@ impl EtcdMembership<'_> {
         if self.etcd.uses_journal_backend() {
             return; // The journal backend has no leader to report.
         }
-        let elapsed = now.saturating_since(since);
-        self.etcd.longest_leaderless_time =
-            Some(self.etcd.longest_leaderless_time.map_or(elapsed, |longest| longest.max(elapsed)));
+        let leaderless_time = now.saturating_since(since);
+        self.etcd.longest_leaderless_time = self.etcd.longest_leaderless_time.max(Some(leaderless_time));
         let (zone, term) = (self.model.zone_name(self.etcd.zone_of(by)), self.etcd.raft.term(by));
-        let elapsed = format_elapsed(elapsed);
+        let elapsed = format_elapsed(leaderless_time);
         self.timeline.record(now, Weight::Turn, cause, EventKind::EtcdElected, u64::from(by.0), || {
             if again {
                 format!("etcd leader in {zone} regains its quorum after {elapsed}, and writes resume")

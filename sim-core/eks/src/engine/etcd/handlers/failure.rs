@@ -14,10 +14,8 @@
 use super::request::{attempt_event, request_timeout, rng_for_attempt};
 use crate::api_op::{Outcome, WorkKind};
 use crate::cause::Cause;
-use crate::engine::api_server::requests::Requests;
-use crate::engine::api_server::requests::{LogEntryState, MemberCall, Request};
-use crate::engine::api_server::server::ApiServer;
-use crate::engine::api_server::server::LinkState;
+use crate::engine::api_server::requests::{LogEntryState, MemberCall, Request, Requests};
+use crate::engine::api_server::server::{ApiServer, LinkState};
 use crate::engine::etcd::raft::EntryStatus;
 use crate::engine::etcd::state::EtcdCluster;
 use crate::engine::event::steps::{EtcdStep, LinkStep, RequestStep};
@@ -30,8 +28,7 @@ use crate::ids::{ApiServerId, MemberId};
 use crate::model::Model;
 use crate::objects::EtcdFailure;
 use crate::record::{EventKind, Weight};
-use sim_kernel::RunKey;
-use sim_kernel::{SimTime, StreamId};
+use sim_kernel::{RunKey, SimTime, StreamId};
 
 const RESUME_DELAY_STREAM: StreamId = StreamId::new("request/etcd-wake");
 
@@ -156,7 +153,7 @@ impl EtcdFailureHandler<'_> {
         let is_reconnected = is_ready && self.etcd.raft.is_up(member);
         let closes_at =
             if is_reconnected { now } else { self.send_on_unresponsive_connection(now, server, member, calendar) };
-        let crash_cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
+        let crash_cause = self.etcd.raft.crash_cause(member);
         self.fail_call_at(now, slot, closes_at, failure_cause.or(crash_cause), calendar);
     }
 
@@ -186,7 +183,6 @@ impl EtcdFailureHandler<'_> {
 
     /// Resumes the requests that were queued at a member, because the member has found a leader.
     pub(super) fn on_leader_found(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
-        let distribution = &self.model.parameters.network.loopback;
         for request in self.etcd.raft.take_requests_awaiting_leader(member) {
             let is_waiting = |entry: &Request| entry.is_pending_on_server() && entry.member == member;
             if self.requests.is_current(request) && is_waiting(self.requests.at(request.slot)) {
@@ -194,13 +190,7 @@ impl EtcdFailureHandler<'_> {
                 self.timeline.record(now, Weight::Step, cause, EventKind::EtcdWaited, (), || {
                     "etcd request resumes after waiting for a leader".to_owned()
                 });
-                // A random delay keeps the requests from resuming at the same instant.
-                let delay = distribution.duration(&mut rng_for_attempt(
-                    self.key,
-                    self.requests.at(request.slot),
-                    RESUME_DELAY_STREAM,
-                ));
-                calendar.schedule(now + delay, attempt_event(self.requests, request.slot, RequestStep::AtMember));
+                self.schedule_resumption(now, request.slot, RequestStep::AtMember, calendar);
             }
         }
     }
@@ -223,29 +213,25 @@ impl EtcdFailureHandler<'_> {
 
     /// Delivers the forwarded writes that a partition between two members had held up, after their connection has
     /// recovered.
-    pub(super) fn deliver_forwarded_writes(
-        &mut self,
-        now: SimTime,
-        (a, b): (MemberId, MemberId),
-        calendar: &mut Calendar,
-    ) {
-        let distribution = &self.model.parameters.network.loopback;
+    pub(super) fn deliver_forwarded_writes(&mut self, now: SimTime, a: MemberId, b: MemberId, calendar: &mut Calendar) {
         for request in self.etcd.raft.take_stalled_writes(a, b) {
             if self.requests.is_current(request) && self.requests.at(request.slot).is_pending_on_server() {
-                // A random delay keeps the writes from arriving at the same instant.
-                let delay = distribution.duration(&mut rng_for_attempt(
-                    self.key,
-                    self.requests.at(request.slot),
-                    RESUME_DELAY_STREAM,
-                ));
-                calendar.schedule(now + delay, attempt_event(self.requests, request.slot, RequestStep::AtLeader));
+                self.schedule_resumption(now, request.slot, RequestStep::AtLeader, calendar);
             }
         }
     }
 
+    /// Continues a queued request with `step`. A random delay keeps the requests of one queue from arriving at the same
+    /// instant.
+    fn schedule_resumption(&self, now: SimTime, slot: u32, step: fn(u8) -> RequestStep, calendar: &mut Calendar) {
+        let mut draw = rng_for_attempt(self.key, self.requests.at(slot), RESUME_DELAY_STREAM);
+        let delay = self.model.parameters.network.loopback.duration(&mut draw);
+        calendar.schedule(now + delay, attempt_event(self.requests, slot, step));
+    }
+
     /// Drops the forwarded writes that a partition between two members had held up, after the members have closed their
     /// connection.
-    pub(super) fn drop_forwarded_writes(&mut self, now: SimTime, (a, b): (MemberId, MemberId)) {
+    pub(super) fn drop_forwarded_writes(&mut self, now: SimTime, a: MemberId, b: MemberId) {
         let failure_cause = self.etcd.failure_cause();
         for request in self.etcd.raft.take_stalled_writes(a, b) {
             if self.requests.is_current(request) {
@@ -258,20 +244,16 @@ impl EtcdFailureHandler<'_> {
     /// lost and times out.
     pub(super) fn on_forwarded_request_lost(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
-        let crash_cause = self.etcd.raft.down_since(request.leader).and_then(|(_, cause)| cause);
+        let crash_cause = self.etcd.raft.crash_cause(request.leader);
         let failure_cause = crash_cause.or_else(|| self.etcd.failure_cause());
         if request.asks != WorkKind::Write {
             return self.retry_read_index(now, slot, calendar);
         }
-        self.record_lost_write(
-            now,
-            failure_cause,
-            if crash_cause.is_some() {
-                WriteLossReason::ForwardedToFailedLeader
-            } else {
-                WriteLossReason::InFlightDuringPartition
-            },
-        );
+        let reason = match crash_cause {
+            Some(_) => WriteLossReason::ForwardedToFailedLeader,
+            None => WriteLossReason::InFlightDuringPartition,
+        };
+        self.record_lost_write(now, failure_cause, reason);
         self.start_request_timeout(now, slot, failure_cause, calendar);
     }
 

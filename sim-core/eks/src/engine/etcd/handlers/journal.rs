@@ -18,12 +18,15 @@ use sim_kernel::{SimTime, StreamId};
 
 const JOURNAL_LATENCY_STREAM: StreamId = StreamId::new("etcd/journal");
 
+/// The number of control plane zones that must have power for the journal to be available.
+const JOURNAL_QUORUM: usize = 2;
+
 impl World {
     /// Handles a request that has reached a running etcd member, in a cluster that uses the EKS journal backend instead
     /// of Raft.
     pub(super) fn on_journal_request(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let zones = self.etcd.raft.ids().map(|member| self.etcd.zone_of(member));
-        if zones.filter(|zone| self.zones.has_power(*zone)).count() < 2 {
+        if zones.filter(|zone| self.zones.has_power(*zone)).count() < JOURNAL_QUORUM {
             let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::EtcdNoJournal, (), || {
                 "etcd request times out: the journal is unavailable because two zones are down".to_owned()
             });
@@ -46,7 +49,9 @@ impl World {
         };
         let invalidation_count = self.etcd.raft.invalidation_count();
         let request = self.requests.at_mut(slot);
-        (request.leader, request.commit, request.breaks) = (member, decided_at, invalidation_count);
+        request.leader = member;
+        request.commit = decided_at;
+        request.breaks = invalidation_count;
         request.entry = if is_write { LogEntryState::Proposed } else { LogEntryState::Absent };
         self.schedule_etcd_response(slot, self.etcd.cpus.response_sent_at(member, response_ready_at), calendar);
     }

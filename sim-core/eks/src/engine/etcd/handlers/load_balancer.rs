@@ -19,15 +19,16 @@ use sim_kernel::SimTime;
 impl EtcdLinks<'_> {
     /// Opens an API server's connection to etcd through the load balancer, which picks a member at random.
     pub(crate) fn dial_load_balancer(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
-        let etcd = &self.model.parameters.etcd;
-        let detection_time = etcd.balancer_check_interval * etcd.balancer_threshold;
+        let parameters = &self.model.parameters.etcd;
+        let detection_time = parameters.balancer_check_interval * parameters.balancer_threshold;
         let is_healthy = |member: &MemberId| match self.etcd.raft.down_since(*member) {
             Some((since, _)) => now < since + detection_time,
             None => self.etcd.raft.is_voter(*member),
         };
         let healthy: Vec<MemberId> = self.etcd.raft.ids().filter(is_healthy).collect();
         if self.etcd.member_by_api_server.len() <= server.index() {
-            self.etcd.member_by_api_server.resize(server.index() + 1, MemberId(0)); // a new API server
+            // A new API server dials the first member if none is healthy.
+            self.etcd.member_by_api_server.resize(server.index() + 1, MemberId(0));
         }
         let previous_member = self.etcd.member_by_api_server[server.index()];
         let dial_number =
@@ -42,11 +43,11 @@ impl EtcdLinks<'_> {
         } else if self.etcd.failures[chosen.index()] == Some(EtcdFailure::Killed) {
             (now + GRPC_BACKOFF, LinkStep::GivenUp)
         } else {
-            (now + etcd.dial_timeout, LinkStep::GivenUp)
+            (now + parameters.dial_timeout, LinkStep::GivenUp)
         };
         let link = &mut self.servers[server.index()].links[chosen.index()];
         link.generation += 1;
-        link.state = LinkState::Broken;
+        link.state = LinkState::Broken; // unusable until the dial succeeds
         calendar.schedule(dial_ends_at, Event::EtcdLink(server, chosen, link.generation, step));
     }
 }

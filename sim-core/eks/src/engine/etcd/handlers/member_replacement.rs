@@ -72,15 +72,11 @@ impl World {
         }
         let generation = self.etcd.raft.generation(member);
         let (from, to) = (self.model.zone_name(self.etcd.zone_of(member)), self.model.zone_name(target_zone));
-        let subject = u64::from(generation) << 8 | u64::from(member.0);
-        self.metrics.timeline.record(
-            now,
-            Weight::Step,
-            self.etcd.connectivity_change_cause,
-            EventKind::EtcdGoesHome,
-            subject,
-            || format!("EKS moves the etcd member in {from} back to {to} to restore one member per zone"),
-        );
+        let subject = self.etcd.timeline_subject(member);
+        let cause = self.etcd.connectivity_change_cause;
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::EtcdGoesHome, subject, || {
+            format!("EKS moves the etcd member in {from} back to {to} to restore one member per zone")
+        });
         self.etcd.replacements[member.index()] = Some(MemberReplacement::Elsewhere(target_zone));
         let launch = &self.model.parameters.etcd.launch_time;
         let launch_duration =
@@ -123,7 +119,8 @@ impl World {
             MemberReplacement::Learns => MemberChange::Promote(member),
         };
         let ready_fraction = self.model.parameters.etcd.learner_ready_share;
-        let (generation, mut next_check_at) = (self.etcd.raft.generation(member), None);
+        let generation = self.etcd.raft.generation(member);
+        let mut next_check_at = None;
         match self.etcd.raft.poll_pending_change(now) {
             Some((committed_change, EntryStatus::Committed)) => {
                 self.apply_membership_change(now, committed_change, calendar);
@@ -132,14 +129,16 @@ impl World {
                 }
             }
             Some((_, EntryStatus::Lost)) => {
-                self.step_raft(now, None, calendar, |etcd, context| etcd.settle_change(context))
+                self.step_raft(now, None, calendar, |raft, context| raft.settle_change(context))
             }
             Some((_, EntryStatus::Due(at))) => next_check_at = Some(at),
-            Some(_) => {}
+            Some((_, EntryStatus::Open)) => {}
             None if replacement == MemberReplacement::Learns
                 && !self.etcd.raft.has_caught_up(now, member, ready_fraction) => {}
             None => {
-                let environment = etcd_environment!(self, (u64::MAX - u64::from(member.0), now.as_nanos()));
+                // The IDs of API clients are small, so the largest ones are free for membership changes.
+                let write_draw_key = (u64::MAX - u64::from(member.0), now.as_nanos());
+                let environment = etcd_environment!(self, write_draw_key);
                 next_check_at = self.etcd.raft.propose_change(now, change, &environment);
             }
         }
@@ -156,7 +155,7 @@ impl World {
         {
             self.etcd_links().close_from_member(now, member, calendar);
         }
-        self.step_raft(now, None, calendar, |etcd, context| etcd.settle_change(context));
+        self.step_raft(now, None, calendar, |raft, context| raft.settle_change(context));
         match change {
             MemberChange::Replace(member) => {
                 if let Some(MemberReplacement::Elsewhere(zone)) = self.etcd.replacements[member.index()] {
@@ -174,8 +173,9 @@ impl World {
         self.etcd.replacements[member.index()] = None;
         let name = self.model.zone_name(self.etcd.zone_of(member));
         let (voters, quorum) = self.etcd.raft.voters();
-        let subject = u64::from(self.etcd.raft.generation(member)) << 8 | u64::from(member.0);
-        self.metrics.timeline.record(now, Weight::Turn, self.etcd.connectivity_change_cause, EventKind::EtcdPromoted, subject, || {
+        let subject = self.etcd.timeline_subject(member);
+        let cause = self.etcd.connectivity_change_cause;
+        self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::EtcdPromoted, subject, || {
             format!(
                 "etcd learner in {name} has caught up and is promoted to a voting member (quorum: {quorum} of {voters})"
             )
@@ -186,10 +186,10 @@ impl World {
 
     /// Starts a learner with an empty log in `zone`. The learner takes over the ID of the removed member.
     fn add_etcd_learner(&mut self, now: SimTime, member: MemberId, zone: ZoneId, calendar: &mut Calendar) {
-        let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
+        let cause = self.etcd.raft.crash_cause(member);
         let (from, to) = (self.model.zone_name(self.etcd.zone_of(member)), self.model.zone_name(zone));
         let (voters, quorum) = self.etcd.raft.voters();
-        let subject = u64::from(self.etcd.raft.generation(member)) << 8 | u64::from(member.0);
+        let subject = self.etcd.timeline_subject(member);
         let recorded = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::EtcdLeft, subject, || {
             format!(
                 "etcd member in {from} is removed (quorum: {quorum} of {voters}), and its replacement in \
@@ -234,34 +234,31 @@ impl EtcdMembership<'_> {
     /// Launches a replacement for a failed instance.
     fn launch_replacement(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let (old_zone, generation) = (self.etcd.zone_of(member), self.etcd.raft.generation(member));
-        let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
+        let cause = self.etcd.raft.crash_cause(member);
         let from = self.model.zone_name(old_zone);
         let draw_for = |stream| self.key.draw(stream, u64::from(member.0), u64::from(generation));
-        let etcd = &self.model.parameters.etcd;
-        let mut ready_at = now + etcd.launch_time.duration(&mut draw_for(LAUNCH_TIME_STREAM));
-        let subject = u64::from(generation) << 8 | u64::from(member.0);
+        let parameters = &self.model.parameters.etcd;
+        let mut ready_at = now + parameters.launch_time.duration(&mut draw_for(LAUNCH_TIME_STREAM));
+        let subject = self.etcd.timeline_subject(member);
         if self.zones.has_power(old_zone) {
-            ready_at += etcd.volume_move.duration(&mut draw_for(VOLUME_REATTACH_TIME_STREAM));
+            ready_at += parameters.volume_move.duration(&mut draw_for(VOLUME_REATTACH_TIME_STREAM));
             self.etcd.replacements[member.index()] = Some(MemberReplacement::InPlace);
             self.timeline.record(now, Weight::Step, cause, EventKind::EtcdReplaced, subject, || {
                 format!("EKS replaces the instance of the etcd member in {from} and reattaches its volume")
             });
-        } else {
-            let Some(zone) = self
-                .etcd
-                .select_replacement_zone(self.key, self.zones, member)
-                .filter(|_| self.etcd.uses_journal_backend() || self.etcd.raft.vacant_since().is_none())
-            else {
-                self.timeline.record(now, Weight::Step, cause, EventKind::EtcdNotReplaced, subject, || {
-                    format!("etcd member in {from} cannot be replaced: a membership change requires a quorum")
-                });
-                return self.schedule_step_retry(now, member, MemberStep::FoundDead, calendar);
-            };
+        } else if let Some(zone) = self.etcd.select_replacement_zone(self.key, self.zones, member)
+            && self.etcd.can_change_membership()
+        {
             let to = self.model.zone_name(zone);
             self.etcd.replacements[member.index()] = Some(MemberReplacement::Elsewhere(zone));
             self.timeline.record(now, Weight::Turn, cause, EventKind::EtcdReplaced, subject, || {
                 format!("EKS replaces the etcd member in {from} with a new, empty member in {to}")
             });
+        } else {
+            self.timeline.record(now, Weight::Step, cause, EventKind::EtcdNotReplaced, subject, || {
+                format!("etcd member in {from} cannot be replaced: a membership change requires a quorum")
+            });
+            return self.schedule_step_retry(now, member, MemberStep::FoundDead, calendar);
         }
         calendar.schedule(ready_at, Event::Member(member, generation, MemberStep::Launched));
     }

@@ -45,26 +45,28 @@ impl World {
     pub(crate) fn send_etcd_attempt(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
         request.start_etcd_attempt();
-        let (server, work) = (request.server.index(), request.asks);
+        let (server, work) = (request.server, request.asks);
         let mut draw = rng_for_attempt(self.key, self.requests.at(slot), MEMBER_CALL_STREAM);
-        let api_server = &self.api.servers[server];
-        let Some(member) = self.etcd.select_member(now, server, api_server, &mut draw) else {
+        let api_server = &self.api.servers[server.index()];
+        let Some(member) = self.etcd.select_member(now, server.index(), api_server, &mut draw) else {
             return self.finish_request_on_server(now, slot, Outcome::ServerError, calendar);
         };
         let parameters = &self.model.parameters;
         let mut delay = self.zones.delay(api_server.zone, self.etcd.zone_of(member), &mut draw);
         if work == WorkKind::List && parameters.api_server.lists_from_cache {
             let interval = parameters.api_server.list_progress.duration(&mut draw);
-            let (resource, server) = (self.requests.at(slot).aim.resource(), self.requests.at(slot).server);
+            let resource = self.requests.at(slot).aim.resource();
             if let Some(requested) = self.etcd.watch_cache_lag.request_watch_progress(now, server, resource, interval) {
+                // The LIST waits for the progress request, and for its round trip.
                 delay += requested.saturating_since(now) + delay * 2;
             }
             let deadline = now + parameters.api_server.list_freshness_wait;
             calendar.schedule(deadline, attempt_event(&self.requests, slot, RequestStep::EtcdFailed));
         }
         let request = self.requests.at_mut(slot);
-        (request.member, request.at_member) = (member, now + delay);
-        if self.api.servers[server].links[member.index()].state == LinkState::Ready {
+        request.member = member;
+        request.at_member = now + delay;
+        if self.api.servers[server.index()].links[member.index()].state == LinkState::Ready {
             calendar.schedule(now + delay, attempt_event(&self.requests, slot, RequestStep::AtMember));
         } else {
             self.etcd_failure_handler().stall_call(now, slot, calendar);
@@ -111,9 +113,12 @@ impl World {
     /// Returns the randomly drawn speed at which etcd processes a request. Repeated calls for the same attempt of the
     /// request return the same speed.
     pub(crate) fn draw_etcd_request_speed(&self, slot: u32) -> RequestSpeed {
-        let etcd = &self.model.parameters.etcd;
-        let rate =
-            if self.requests.at(slot).asks == WorkKind::Write { etcd.write_mb_per_s } else { etcd.read_mb_per_s };
+        let parameters = &self.model.parameters.etcd;
+        let rate = if self.requests.at(slot).asks == WorkKind::Write {
+            parameters.write_mb_per_s
+        } else {
+            parameters.read_mb_per_s
+        };
         let bytes =
             self.request_costs().bytes_listed_from_etcd(slot).unwrap_or_else(|| self.requests.at(slot).body_bytes);
         let copy_time = SimDuration::from_secs_f64(bytes as f64 * 1e-6 / rate);
@@ -132,7 +137,7 @@ impl World {
         if request.asks == WorkKind::Write {
             return self.etcd.cpus.receive(member, now, speed.without_copies());
         }
-        let environment = ClusterEnvironment { overhead: speed.overhead, ..etcd_environment!(self, (0, 0)) };
+        let environment = ClusterEnvironment { overhead: speed.overhead, ..etcd_environment!(self) };
         let confirm = |requested_at| self.etcd.raft.confirm(requested_at, leader, &environment);
         self.etcd.cpus.request_read_index(member, leader, (now, speed), |a, b| environment.delay(a, b), confirm)
     }
@@ -149,13 +154,10 @@ impl World {
             MemberRole::Down | MemberRole::Leaderless => {
                 self.etcd_failure_handler().on_forwarded_request_lost(now, slot, calendar)
             }
-            MemberRole::Follows(other) => {
-                let delay = self.zones.delay(
-                    self.etcd.zone_of(leader),
-                    self.etcd.zone_of(other),
-                    &mut rng_for_attempt(self.key, self.requests.at(slot), FORWARD_DELAY_STREAM),
-                );
-                self.requests.at_mut(slot).leader = other;
+            MemberRole::Follows(new_leader) => {
+                let mut draw = rng_for_attempt(self.key, self.requests.at(slot), FORWARD_DELAY_STREAM);
+                let delay = self.zones.delay(self.etcd.zone_of(leader), self.etcd.zone_of(new_leader), &mut draw);
+                self.requests.at_mut(slot).leader = new_leader;
                 calendar.schedule(now + delay, attempt_event(&self.requests, slot, RequestStep::AtLeader));
             }
             MemberRole::Leads if work == WorkKind::Write => self.propose_write(now, slot, calendar),
@@ -166,24 +168,26 @@ impl World {
     /// Proposes a write to the Raft log, and computes the times at which the write is committed and applied.
     fn propose_write(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
-        let (member, leader, write) = (request.member, request.leader, (request.entity, request.ordinal));
+        let (member, leader) = (request.member, request.leader);
+        let write_draw_key = (request.entity, request.ordinal);
         self.etcd.raft.append_fast_path_writes(leader, std::mem::take(&mut self.api_fast_path.writes_not_in_raft_log));
         let speed = self.draw_etcd_request_speed(slot);
         let object = ObjectTimes::of(self.requests.at(slot).body_bytes, &self.model.parameters.etcd);
         let transfer_time = if member == leader { object.network } else { object.network * 2 };
-        let base = etcd_environment!(self, write);
+        let base = etcd_environment!(self, write_draw_key);
         // The object travels only from the leader to the followers, but `overhead` is added in both directions. Adding
         // half of the object's transfer time therefore gives the correct round-trip time.
         let overhead = speed.overhead + object.network / 2;
         let environment =
             ClusterEnvironment { entry_write_time: object.disk, overhead, loop_time: speed.of(base.loop_time), ..base };
-        let (etcd, mut entry) = (&mut self.etcd.raft, None);
+        let raft = &mut self.etcd.raft;
+        let mut entry = None;
         let completion = self.etcd.cpus.write(
             member,
             leader,
             (now, speed),
             |a, b| environment.delay(a, b),
-            |ready| entry.insert(etcd.replicate(now, ready + transfer_time, leader, &environment)).commit,
+            |ready| entry.insert(raft.replicate(now, ready + transfer_time, leader, &environment)).commit,
         );
         let entry = entry.expect("a leader appends every write");
         if let Some(at) = entry.hangs {
@@ -191,7 +195,9 @@ impl World {
         }
         let invalidation_count = self.etcd.raft.invalidation_count();
         let request = self.requests.at_mut(slot);
-        (request.entry, request.term, request.index) = (LogEntryState::Proposed, entry.term, entry.index);
+        request.entry = LogEntryState::Proposed;
+        request.term = entry.term;
+        request.index = entry.index;
         request.breaks = invalidation_count;
         let Some(completion) = completion else {
             return self.etcd_failure_handler().on_write_without_quorum(now, slot, calendar);
@@ -218,10 +224,11 @@ impl World {
         let request = self.requests.at(slot);
         let (member, leader) = (request.member, request.leader);
         let speed = self.draw_etcd_request_speed(slot);
-        let environment = ClusterEnvironment { overhead: speed.overhead, ..etcd_environment!(self, (0, 0)) };
+        let environment = ClusterEnvironment { overhead: speed.overhead, ..etcd_environment!(self) };
         let confirm = |requested_at| self.etcd.raft.confirm(requested_at, leader, &environment);
         let completion = self.etcd.cpus.read(member, leader, (now, speed), |a, b| environment.delay(a, b), confirm);
-        let (index, return_delay) = (self.etcd.raft.read_index(leader, now), environment.delay(leader, member));
+        let index = self.etcd.raft.read_index(leader, now);
+        let return_delay = environment.delay(leader, member);
         let commit_known_at =
             if member == leader { Some(now) } else { self.etcd.raft.commit_known_at(member, now, index, return_delay) };
         let (Some(completion), Some(commit_known_at)) = (completion, commit_known_at) else {
@@ -229,7 +236,8 @@ impl World {
         };
         let invalidation_count = self.etcd.raft.invalidation_count();
         let request = self.requests.at_mut(slot);
-        (request.commit, request.breaks) = (completion.decided, invalidation_count);
+        request.commit = completion.decided;
+        request.breaks = invalidation_count;
         self.schedule_etcd_response(slot, commit_known_at.max(completion.answered), calendar);
     }
 
@@ -237,12 +245,9 @@ impl World {
     /// a batch of requests arrive at different times.
     pub(super) fn schedule_etcd_response(&mut self, slot: u32, responded_at: SimTime, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
-        let server = self.api.servers[request.server.index()].zone;
-        let delay = self.zones.delay(
-            self.etcd.zone_of(request.member),
-            server,
-            &mut rng_for_attempt(self.key, self.requests.at(slot), RESPONSE_DELAY_STREAM),
-        );
+        let server_zone = self.api.servers[request.server.index()].zone;
+        let mut draw = rng_for_attempt(self.key, request, RESPONSE_DELAY_STREAM);
+        let delay = self.zones.delay(self.etcd.zone_of(request.member), server_zone, &mut draw);
         if self.etcd.times_out(request, request.at_member, responded_at, &self.model.parameters.etcd) {
             let defragmentation = self.etcd.defragmentations.cause_of_blocking(request.member);
             let failure = defragmentation.or(self.etcd.wal_volumes.fault_cause(request.leader));
@@ -352,6 +357,6 @@ pub(super) fn attempt_event(requests: &Requests, slot: u32, step: fn(u8) -> Requ
 
 /// Returns how long a member waits for a request to complete (etcd's `ReqTimeout`).
 #[inline]
-pub(super) fn request_timeout(etcd: &EtcdParameters) -> SimDuration {
-    etcd.request_timeout + etcd.election_timeout * 2
+pub(super) fn request_timeout(parameters: &EtcdParameters) -> SimDuration {
+    parameters.request_timeout + parameters.election_timeout * 2
 }

@@ -16,8 +16,7 @@ use crate::engine::cluster::ClusterState;
 use crate::engine::etcd::cpu::RequestSpeed;
 use crate::engine::etcd::database::Database;
 use crate::engine::etcd::defragmentation::DefragmentationReason;
-use crate::engine::etcd::state::EtcdCluster;
-use crate::engine::etcd::state::WriteRejection;
+use crate::engine::etcd::state::{EtcdCluster, WriteRejection};
 use crate::engine::event::steps::StorageStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Timeline;
@@ -25,11 +24,9 @@ use crate::engine::world::World;
 use crate::fault::Effect;
 use crate::ids::MemberId;
 use crate::model::Model;
-use crate::quantity::counted;
-use crate::quantity::{BYTES_PER_GB, format_elapsed};
+use crate::quantity::{BYTES_PER_GB, counted, format_elapsed};
 use crate::record::{EventKind, Weight};
-use sim_kernel::RunKey;
-use sim_kernel::{SimDuration, SimTime, StreamId};
+use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 
 const REPAIR_DELAY_STREAM: StreamId = StreamId::new("etcd/repair-delay");
 const PERIODIC_TASK_OFFSET_STREAM: StreamId = StreamId::new("etcd/storage-phase");
@@ -94,7 +91,10 @@ impl World {
     /// Sends a runaway client's request to create its next object. The client does not wait for responses.
     fn create_runaway_object(&mut self, now: SimTime, client_index: u32, object: u32, calendar: &mut Calendar) {
         let runaway = self.etcd.runaway_clients[client_index as usize];
-        let fault = self.faults.active().find(|fault| fault.step_index == runaway.step && runaway.active);
+        if !runaway.active {
+            return;
+        }
+        let fault = self.faults.active().find(|fault| fault.step_index == runaway.step);
         let Some(Effect::CreateObjects { per_second, .. }) = fault.map(|fault| &fault.effect) else { return };
         let mut draw = self.key.draw(OBJECT_CREATION_INTERVAL_STREAM, u64::from(client_index), u64::from(object));
         // The interval is drawn uniformly between zero and twice its mean, which keeps clients from running in
@@ -114,9 +114,9 @@ impl World {
 impl EtcdStorage<'_> {
     /// Sets the initial size of the database, and schedules the first compaction and the first poll of the size.
     pub(crate) fn initialize(&mut self, calendar: &mut Calendar) {
-        let etcd = &self.model.parameters.etcd;
+        let parameters = &self.model.parameters.etcd;
         let members = self.etcd.raft.ids().count() as u8;
-        let quota_gb = if self.etcd.uses_journal_backend() { etcd.journal_quota_gb } else { etcd.quota_gb };
+        let quota_gb = if self.etcd.uses_journal_backend() { parameters.journal_quota_gb } else { parameters.quota_gb };
         let quota_bytes = (quota_gb * BYTES_PER_GB) as u64;
         self.etcd.database = Database::new(members, self.live_object_bytes(), quota_bytes);
         self.etcd.database.extend_files_to(self.model.objects.api_load.observed.initial_etcd_file_bytes(quota_bytes));
@@ -125,7 +125,8 @@ impl EtcdStorage<'_> {
         let phase = |task, interval: SimDuration| {
             interval.scaled(self.key.draw(PERIODIC_TASK_OFFSET_STREAM, task, 0).uniform())
         };
-        let (compaction_offset, poll_offset) = (phase(0, etcd.compaction_interval), phase(1, etcd.database_poll));
+        let (compaction_offset, poll_offset) =
+            (phase(0, parameters.compaction_interval), phase(1, parameters.database_poll));
         calendar.schedule(SimTime::ZERO + compaction_offset, Event::EtcdStorage(StorageStep::Compacts));
         calendar.schedule(SimTime::ZERO + poll_offset, Event::EtcdStorage(StorageStep::Polled));
     }
@@ -148,8 +149,8 @@ impl EtcdStorage<'_> {
     /// Runs the API server's periodic compaction. The compactor first writes its own key to etcd, so compaction fails
     /// while the NOSPACE alarm is raised.
     fn compact(&mut self, now: SimTime, calendar: &mut Calendar) {
-        let etcd = &self.model.parameters.etcd;
-        calendar.schedule(now + etcd.compaction_interval, Event::EtcdStorage(StorageStep::Compacts));
+        let parameters = &self.model.parameters.etcd;
+        calendar.schedule(now + parameters.compaction_interval, Event::EtcdStorage(StorageStep::Compacts));
         let has_api_server = self.api.servers.iter().any(|server| server.is_up());
         if has_api_server && self.etcd.raft.leader().is_some() && self.etcd.database.alarm().is_none() {
             self.etcd.database.compact(self.live_object_bytes());
@@ -161,7 +162,7 @@ impl EtcdStorage<'_> {
         if self.etcd.nospace_recovery.is_some() {
             return;
         }
-        let cause = self.etcd.database.alarm().and_then(|(_, cause)| cause);
+        let cause = self.etcd.database.alarm_cause();
         let objects: u64 = self.etcd.runaway_clients.iter().map(|runaway| runaway.objects).sum();
         let number = u64::from(self.etcd.database.alarms());
         let recorded = self.timeline.record(now, Weight::Turn, cause, EventKind::EtcdRepair, number, || {
@@ -267,7 +268,7 @@ impl EtcdFailureHandler<'_> {
         if self.etcd.database.raise(now) {
             self.on_alarm_raised(now, member, calendar);
         }
-        let cause = self.etcd.database.alarm().and_then(|(_, cause)| cause);
+        let cause = self.etcd.database.alarm_cause();
         self.timeline.record(now, Weight::Step, cause, EventKind::EtcdNoSpace, (), || {
             "etcd rejects a write (database space exceeded), and the client gets a 5xx".to_owned()
         });
@@ -282,11 +283,8 @@ impl EtcdFailureHandler<'_> {
             format!("etcd raises the NOSPACE alarm at {size:.2} GB and rejects all writes except deletes")
         });
         self.etcd.database.set_alarm_cause(recorded);
-        let delay = self.model.parameters.etcd.repair_delay.duration(&mut self.key.draw(
-            REPAIR_DELAY_STREAM,
-            0,
-            u64::from(alarm),
-        ));
+        let mut draw = self.key.draw(REPAIR_DELAY_STREAM, 0, u64::from(alarm));
+        let delay = self.model.parameters.etcd.repair_delay.duration(&mut draw);
         calendar.schedule(now + delay, Event::EtcdStorage(StorageStep::RepairBegins(alarm)));
     }
 
@@ -308,13 +306,10 @@ impl EtcdFailureHandler<'_> {
             WriteRejection::NoSpace => self.on_quota_exceeded(now, slot, calendar),
         };
         let request = self.requests.at(slot);
-        let (member, server) = (request.member, self.servers[request.server.index()].zone);
-        let handled_at = self.etcd.cpus.handle(member, now, speed);
-        let response_delay = self.zones.delay(
-            self.etcd.zone_of(member),
-            server,
-            &mut rng_for_attempt(self.key, self.requests.at(slot), RESPONSE_DELAY_STREAM),
-        );
+        let server_zone = self.servers[request.server.index()].zone;
+        let handled_at = self.etcd.cpus.handle(request.member, now, speed);
+        let mut draw = rng_for_attempt(self.key, request, RESPONSE_DELAY_STREAM);
+        let response_delay = self.zones.delay(self.etcd.zone_of(request.member), server_zone, &mut draw);
         self.fail_call_at(now, slot, handled_at + response_delay, cause, calendar);
     }
 }

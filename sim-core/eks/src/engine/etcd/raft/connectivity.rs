@@ -4,7 +4,8 @@ use super::heartbeats::subtract_saturating;
 use super::log::Index;
 use super::messages::Payload;
 use super::{
-    Effect, InflightAppend, LeaderContact, LeaderState, ProgressState, Raft, RaftContext, RaftEnvironment, Role, Term,
+    Effect, HardState, LeaderContact, LeaderState, ProgressState, Raft, RaftContext, RaftEnvironment, Role, Term,
+    UnsyncedBatch,
 };
 use crate::ids::MemberId;
 use sim_kernel::{SimDuration, SimTime};
@@ -41,20 +42,20 @@ impl Raft {
         self.end_leadership(context, member);
         self.end_leader_contact(context, member, ContactLoss::FollowerFailed);
         let state = self.member_mut(member);
-        let first_lost_index =
-            state.unsynced_entries.iter().filter(|(at, _)| *at > context.now).map(|(_, from)| *from).min();
-        if let Some(from) = first_lost_index {
-            state.log.truncate(from - 1);
+        let lost_batches = state.unsynced_batches.iter().filter(|batch| batch.durable_at > context.now);
+        if let Some(first_lost_index) = lost_batches.map(|batch| batch.first_index).min() {
+            state.log.truncate(first_lost_index - 1);
         }
-        state.unsynced_entries.clear();
+        state.unsynced_batches.clear();
         state.commit_index = state.commit_index.min(state.log.last_index());
-        while state.hard_states.get(1).is_some_and(|(at, ..)| *at <= context.now) {
-            state.hard_states.pop_front();
-        }
+        state.prune_hard_states(context.now);
         state.hard_states.truncate(1);
-        let (_, term, vote) = state.hard_states[0];
-        (state.term, state.voted_for) = (term, vote);
-        (state.role, state.leader, state.is_up) = (Role::Follower, None, false);
+        let HardState { term, voted_for, .. } = state.hard_states[0];
+        state.term = term;
+        state.voted_for = voted_for;
+        state.role = Role::Follower;
+        state.leader = None;
+        state.is_up = false;
         state.disk = Default::default();
         state.election_timer_generation += 1;
         state.generation += 1;
@@ -88,26 +89,37 @@ impl Raft {
     ) {
         for a in self.member_ids() {
             for b in self.member_ids().filter(|b| *b > a) {
-                let is_connected = reaches(a, b) && reaches(b, a);
-                let (was_connected, link) =
-                    (self.are_connected(a, b), self.links[a.index() * self.members.len() + b.index()]);
-                if is_connected == link.is_path_up {
-                    continue;
-                }
-                let (partitioned_at, transitions) =
-                    (if was_connected { context.now } else { link.partitioned_at }, link.partition_change_count + 1);
-                for (from, to) in [(a, b), (b, a)] {
-                    let link = &mut self.links[from.index() * self.members.len() + to.index()];
-                    (link.is_path_up, link.partitioned_at, link.partition_change_count) =
-                        (is_connected, partitioned_at, transitions);
-                }
-                if is_connected {
-                    let at = context.ground.carries_on(a, b, partitioned_at, context.now);
-                    context.effects.push(Effect::Meet(at, a, b, transitions));
-                } else if was_connected {
-                    self.disconnect(context, a, b);
-                }
+                self.set_path_up(context, a, b, reaches(a, b) && reaches(b, a));
             }
+        }
+    }
+
+    /// Starts or ends a partition between two members. They disconnect at once, but reconnect only when TCP does.
+    fn set_path_up<G: RaftEnvironment>(
+        &mut self,
+        context: &mut RaftContext<'_, G>,
+        a: MemberId,
+        b: MemberId,
+        is_path_up: bool,
+    ) {
+        let previous = self.link(a, b);
+        if is_path_up == previous.is_path_up {
+            return;
+        }
+        // A partition that begins before the members have reconnected continues the previous one.
+        let partitioned_at = if previous.is_connected { context.now } else { previous.partitioned_at };
+        let partition_change_count = previous.partition_change_count + 1;
+        for (from, to) in [(a, b), (b, a)] {
+            let link = self.link_mut(from, to);
+            link.is_path_up = is_path_up;
+            link.partitioned_at = partitioned_at;
+            link.partition_change_count = partition_change_count;
+        }
+        if is_path_up {
+            let at = context.ground.carries_on(a, b, partitioned_at, context.now);
+            context.effects.push(Effect::Meet(at, a, b, partition_change_count));
+        } else if previous.is_connected {
+            self.disconnect(context, a, b);
         }
     }
 
@@ -129,10 +141,10 @@ impl Raft {
         context: &mut RaftContext<'_, G>,
         a: MemberId,
         b: MemberId,
-        transitions: u32,
+        partition_change_count: u32,
     ) {
-        let link = self.links[a.index() * self.members.len() + b.index()];
-        if link.is_connected || link.partition_change_count != transitions {
+        let link = self.link(a, b);
+        if link.is_connected || link.partition_change_count != partition_change_count {
             return;
         }
         self.set_link_connected(a, b, true);
@@ -148,8 +160,8 @@ impl Raft {
         context: &mut RaftContext<'_, G>,
         leader: MemberId,
     ) {
-        let until = self.next_send_time(leader, context.now);
-        let Some(leader_state) = &mut self.member_mut(leader).leader_state else { return };
+        let fsync_ends_at = self.next_send_time(leader, context.now);
+        let Some(leader_state) = self.leader_state_mut(leader) else { return };
         let blocked_until = leader_state.blocked_until;
         if blocked_until.is_some_and(|until| until > context.now) {
             return;
@@ -158,20 +170,20 @@ impl Raft {
         if blocked_until.is_some() {
             self.unblock_leader(context, leader);
         }
-        if until.saturating_since(context.now) >= self.config.long_fsync_threshold {
-            self.block_leader(context, leader, until);
+        if fsync_ends_at.saturating_since(context.now) >= self.config.long_fsync_threshold {
+            self.block_leader(context, leader, fsync_ends_at);
         }
     }
 
     /// Marks a leader as blocked on an fsync. The leader sends neither heartbeats nor entries before `until`.
     fn block_leader<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, leader: MemberId, until: SimTime) {
-        self.member_mut(leader).leader_state.as_mut().expect("the member is a leader").blocked_until = Some(until);
+        self.leader_state_mut(leader).expect("the member is a leader").blocked_until = Some(until);
         for follower in self.member_ids() {
             if self.is_in_contact(follower, leader) {
                 self.end_leader_contact(context, follower, ContactLoss::LeaderBlocked);
             }
         }
-        for progress in &mut self.member_mut(leader).leader_state.as_mut().expect("the member is a leader").progress {
+        for progress in &mut self.leader_state_mut(leader).expect("the member is a leader").progress {
             progress.state = ProgressState::NoContact;
         }
         context.effects.push(Effect::Hangs(until, leader));
@@ -187,15 +199,10 @@ impl Raft {
         }
         // The leader did not tick while blocked, so CheckQuorum runs a full election timeout from now.
         let due = self.next_tick_after(leader, context.now) + self.config.tick_interval * self.config.election_ticks;
-        if let Some(leader_state) = self
-            .member_mut(leader)
-            .leader_state
-            .as_mut()
-            .filter(|leader_state| leader_state.check_quorum_due_at.is_none())
+        if let Some(leader_state) = self.leader_state_mut(leader)
+            && leader_state.check_quorum_due_at.is_none()
         {
-            leader_state.check_quorum_generation += 1;
-            leader_state.check_quorum_due_at = Some(due);
-            context.effects.push(Effect::CheckQuorum(due, leader, leader_state.check_quorum_generation));
+            context.effects.push(leader_state.start_check_quorum_timer(leader, due));
         }
     }
 
@@ -220,7 +227,7 @@ impl Raft {
 
     pub(super) fn set_link_connected(&mut self, a: MemberId, b: MemberId, is_connected: bool) {
         for (from, to) in [(a, b), (b, a)] {
-            let link = &mut self.links[from.index() * self.members.len() + to.index()];
+            let link = self.link_mut(from, to);
             link.is_connected = is_connected;
             link.generation += 1;
         }
@@ -233,7 +240,7 @@ impl Raft {
         leader: MemberId,
         follower: MemberId,
     ) {
-        if let Some(leader_state) = &mut self.member_mut(leader).leader_state {
+        if let Some(leader_state) = self.leader_state_mut(leader) {
             leader_state.progress[follower.index()].state = ProgressState::NoContact;
             self.schedule_check_quorum(context, leader);
         }
@@ -248,7 +255,7 @@ impl Raft {
         follower: MemberId,
     ) {
         let is_reachable = leader != follower && self.member(follower).is_up && self.are_connected(leader, follower);
-        if let Some(leader_state) = self.member(leader).leader_state.as_ref().filter(|_| is_reachable) {
+        if is_reachable && let Some(leader_state) = self.leader_state(leader) {
             let term = leader_state.term;
             let at = self.next_tick_after(leader, context.now);
             self.set_timer(context, leader, at, Payload::SendProbe { follower, term });
@@ -264,22 +271,20 @@ impl Raft {
         follower: MemberId,
         term: Term,
     ) {
-        let is_leader = |raft: &Raft| {
-            raft.member(leader).leader_state.as_ref().filter(|leader_state| leader_state.term == term).is_some()
-        };
+        let is_leader = |raft: &Raft| raft.leader_state(leader).is_some_and(|leader_state| leader_state.term == term);
         if is_leader(self) {
-            self.check_quorum_if_due(context, leader);
+            self.check_quorum_if_due(context, leader); // the leader may step down here
         }
         if !is_leader(self) || !self.member(follower).is_up || !self.are_connected(leader, follower) {
             return;
         }
-        let leader_state = self.member(leader).leader_state.as_deref().expect("the member is a leader");
+        let leader_state = self.leader_state(leader).expect("the member is a leader");
         let progress = &leader_state.progress[follower.index()];
         if progress.state == ProgressState::NoContact && leader_state.blocked_until.is_none() {
-            let from = if progress.match_index > 0 { progress.match_index } else { leader_state.noop_index - 1 };
+            let previous = if progress.match_index > 0 { progress.match_index } else { leader_state.noop_index - 1 };
             let last_index =
-                self.last_index_for_probe(leader_state, self.member(leader).log.last_index(), from, context.now);
-            self.send_probe(context, leader, follower, (from, last_index));
+                self.last_index_for_probe(leader_state, self.member(leader).log.last_index(), previous, context.now);
+            self.send_probe(context, leader, follower, previous, last_index);
         }
     }
 
@@ -304,11 +309,13 @@ impl Raft {
         if let Some(first) = leader_state.recent_entries.iter().find(|entry| entry.proposed_at > now) {
             state.log.truncate(first.index - 1);
         }
-        state.unsynced_entries.retain(|(at, _)| *at > now);
-        state.unsynced_entries.extend(
-            leader_state.recent_entries.iter().filter(|entry| entry.durable_at > now).map(|e| (e.durable_at, e.index)),
-        );
-        (state.role, state.leader) = (Role::Follower, None);
+        state.unsynced_batches.retain(|batch| batch.durable_at > now);
+        let unsynced = leader_state.recent_entries.iter().filter(|entry| entry.durable_at > now);
+        state
+            .unsynced_batches
+            .extend(unsynced.map(|entry| UnsyncedBatch { durable_at: entry.durable_at, first_index: entry.index }));
+        state.role = Role::Follower;
+        state.leader = None;
     }
 
     /// Ends a follower's contact with its leader, and invalidates the precomputed replication times that are still in
@@ -322,17 +329,17 @@ impl Raft {
         let Some(contact) = self.member(follower).leader_contact else { return };
         let (now, leader) = (context.now, contact.leader);
         let delay = context.ground.delay(leader, follower);
-        let last_contact = self.last_contact_at(follower, contact, (now, delay), loss);
-        let last_acked_at = self.last_response_at(follower, contact, (now, delay));
-        let commit = self.known_commit_index(follower, contact, (now, delay));
+        let last_contact = self.last_contact_at(follower, contact, now, delay, loss);
+        let last_acked_at = self.last_response_at(follower, contact, now, delay);
+        let commit = self.known_commit_index(follower, contact, now, delay);
         let mut leader_state =
             self.member_mut(leader).leader_state.take().expect("a follower is only in contact with a leader");
         let progress = &mut leader_state.progress[follower.index()];
         progress.state = ProgressState::NoContact;
         progress.last_acked_at = last_acked_at;
-        self.apply_replication_until(now, (leader, follower), &mut leader_state);
+        self.apply_replication_until(now, leader, follower, &mut leader_state);
         if loss.keeps_in_flight_messages() {
-            self.convert_in_flight_appends_to_messages(context, (leader, follower), &leader_state);
+            self.convert_in_flight_appends_to_messages(context, leader, follower, &leader_state);
         }
         leader_state.progress[follower.index()].inflights.clear();
         self.member_mut(leader).leader_state = Some(leader_state);
@@ -360,7 +367,8 @@ impl Raft {
     fn apply_replication_until(
         &mut self,
         now: SimTime,
-        (leader, follower): (MemberId, MemberId),
+        leader: MemberId,
+        follower: MemberId,
         leader_state: &mut LeaderState,
     ) {
         let progress = &mut leader_state.progress[follower.index()];
@@ -369,22 +377,20 @@ impl Raft {
         let mut unsynced = Vec::new();
         for inflight in progress.inflights.iter().take_while(|inflight| inflight.arrives_at <= now) {
             if inflight.durable_at > now {
-                unsynced.push((inflight.durable_at, last_index + 1));
+                unsynced.push(UnsyncedBatch { durable_at: inflight.durable_at, first_index: last_index + 1 });
             }
             durable_at = durable_at.max(inflight.durable_at);
             last_index = inflight.index;
         }
-        let is_acked = |inflight: &&InflightAppend| inflight.acked_at <= now;
-        let matched =
-            progress.inflights.iter().take_while(is_acked).last().map_or(progress.match_index, |last| last.index);
-        progress.match_index = matched;
+        progress.match_index = progress.acknowledged_index_at(now);
         let log = std::mem::take(&mut self.member_mut(leader).log);
         let state = self.member_mut(follower);
-        state.unsynced_entries.retain(|(at, _)| *at > now);
-        state.unsynced_entries.append(&mut unsynced);
+        state.unsynced_batches.retain(|batch| batch.durable_at > now);
+        state.unsynced_batches.append(&mut unsynced);
         state.log.copy_entries_from(&log, last_index);
-        let other_fsync_ends =
-            state.unsynced_entries.iter().map(|(at, _)| *at).chain(state.hard_states.iter().map(|(at, ..)| *at));
+        // The disk has been booked for appends that now never arrive. Only the writes that it has received remain.
+        let batch_fsync_ends = state.unsynced_batches.iter().map(|batch| batch.durable_at);
+        let other_fsync_ends = batch_fsync_ends.chain(state.hard_states.iter().map(|hard_state| hard_state.durable_at));
         state.disk.cancel_after(other_fsync_ends.fold(durable_at, SimTime::max));
         self.member_mut(leader).log = log;
     }
@@ -394,7 +400,8 @@ impl Raft {
     fn convert_in_flight_appends_to_messages<G: RaftEnvironment>(
         &mut self,
         context: &mut RaftContext<'_, G>,
-        (leader, follower): (MemberId, MemberId),
+        leader: MemberId,
+        follower: MemberId,
         leader_state: &LeaderState,
     ) {
         let progress = &leader_state.progress[follower.index()];
@@ -421,10 +428,10 @@ impl Raft {
         &self,
         follower: MemberId,
         contact: LeaderContact,
-        (now, delay): (SimTime, SimDuration),
+        now: SimTime,
+        delay: SimDuration,
     ) -> Index {
-        let leader_state =
-            self.member(contact.leader).leader_state.as_deref().expect("a follower is only in contact with a leader");
+        let leader_state = self.leader_state(contact.leader).expect("a follower is only in contact with a leader");
         leader_state
             .commit_index_at(subtract_saturating(now, delay))
             .min(leader_state.progress[follower.index()].durable_index_at(now))
@@ -442,7 +449,7 @@ impl Raft {
             (Some(leader_state), _) => leader_state.commit_index_at(now),
             (None, Some(contact)) => {
                 let delay = environment.delay(contact.leader, member);
-                state.commit_index.max(self.known_commit_index(member, contact, (now, delay)))
+                state.commit_index.max(self.known_commit_index(member, contact, now, delay))
             }
             (None, None) => state.commit_index,
         }

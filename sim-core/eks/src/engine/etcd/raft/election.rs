@@ -5,9 +5,11 @@
 //!                  -> request votes -> voters persist term and vote -> quorum -> Leader: append a no-op entry
 //! ```
 
-use super::log::{Index, Term};
-use super::messages::Payload;
-use super::{ContactLoss, Effect, LeaderState, Raft, RaftContext, RaftEnvironment, RecentEntry, Role};
+use super::log::Term;
+use super::messages::{Payload, VoteRequest};
+use super::{
+    ContactLoss, Effect, HardState, LeaderState, Raft, RaftContext, RaftEnvironment, RecentEntry, Role, member_bit,
+};
 use crate::ids::MemberId;
 use sim_kernel::{SimDuration, SimTime, StreamId};
 
@@ -63,8 +65,10 @@ impl Raft {
             return self.become_candidate(context, member);
         }
         let state = self.member_mut(member);
-        (state.role, state.leader) = (Role::PreCandidate, None);
-        (state.votes_granted, state.votes_refused) = (1 << member.0, 0);
+        state.role = Role::PreCandidate;
+        state.leader = None;
+        state.votes_granted = member_bit(member);
+        state.votes_refused = 0;
         self.reset_election_timer(context, member, context.now);
         self.request_votes(context, member, true);
         self.tally_votes(context, member);
@@ -74,8 +78,10 @@ impl Raft {
         let state = self.member_mut(member);
         state.term += 1;
         state.voted_for = Some(member);
-        (state.role, state.leader) = (Role::Candidate, None);
-        (state.votes_granted, state.votes_refused) = (0, 0);
+        state.role = Role::Candidate;
+        state.leader = None;
+        state.votes_granted = 0;
+        state.votes_refused = 0;
         let term = state.term;
         let durable_at = self.persist_term_and_vote(context, member);
         self.reset_election_timer(context, member, context.now);
@@ -91,12 +97,11 @@ impl Raft {
         let state = self.member_mut(member);
         state.internal_fsync_count += 1;
         let (disk, fsyncs) = (&mut state.disk, state.internal_fsync_count);
-        let at = disk.append_and_fsync(context.now, SimDuration::ZERO, |at| context.ground.fsync(member, fsyncs, at));
-        while state.hard_states.get(1).is_some_and(|(at, ..)| *at <= context.now) {
-            state.hard_states.pop_front();
-        }
-        state.hard_states.push_back((at, state.term, state.voted_for));
-        at
+        let durable_at =
+            disk.append_and_fsync(context.now, SimDuration::ZERO, |at| context.ground.fsync(member, fsyncs, at));
+        state.prune_hard_states(context.now);
+        state.hard_states.push_back(HardState { durable_at, term: state.term, voted_for: state.voted_for });
+        durable_at
     }
 
     pub(super) fn on_vote_persisted<G: RaftEnvironment>(
@@ -107,7 +112,7 @@ impl Raft {
     ) {
         let state = self.member_mut(member);
         if state.role == Role::Candidate && state.term == term {
-            state.votes_granted |= 1 << member.0;
+            state.votes_granted |= member_bit(member);
             self.request_votes(context, member, false);
             self.tally_votes(context, member);
         }
@@ -120,11 +125,13 @@ impl Raft {
         is_pre_vote: bool,
     ) {
         let state = self.member(member);
-        let term = state.term + Term::from(is_pre_vote);
-        let (last_term, last) = (state.log.last_term(), state.log.last_index());
+        // A pre-vote asks about the term in which the member would campaign.
+        let term = if is_pre_vote { state.term + 1 } else { state.term };
+        let request =
+            VoteRequest { term, last_term: state.log.last_term(), last_index: state.log.last_index(), is_pre_vote };
         let voters = self.voters;
-        for voter in self.member_ids().filter(|voter| *voter != member && voters & (1 << voter.0) != 0) {
-            self.send(context, member, voter, Payload::RequestVote { term, last_term, last, pre: is_pre_vote });
+        for voter in self.member_ids().filter(|voter| *voter != member && voters & member_bit(*voter) != 0) {
+            self.send(context, member, voter, Payload::RequestVote(request));
         }
     }
 
@@ -134,8 +141,7 @@ impl Raft {
         context: &mut RaftContext<'_, G>,
         voter: MemberId,
         candidate: MemberId,
-        (term, is_pre_vote): (Term, bool),
-        (last_term, last): (Term, Index),
+        VoteRequest { term, last_term, last_index, is_pre_vote }: VoteRequest,
     ) {
         let current_term = self.member(voter).term;
         if term > current_term && self.config.check_quorum && self.is_in_leader_lease(context, voter) {
@@ -147,7 +153,7 @@ impl Raft {
                     context,
                     voter,
                     candidate,
-                    Payload::VoteResponse { term: current_term, granted: false, pre: is_pre_vote },
+                    Payload::VoteResponse { term: current_term, granted: false, is_pre_vote },
                 );
             }
             return;
@@ -160,14 +166,14 @@ impl Raft {
         let has_no_vote_or_leader = state.voted_for.is_none() && state.leader.is_none();
         let can_vote =
             state.voted_for == Some(candidate) || has_no_vote_or_leader || (is_pre_vote && term > state.term);
-        let granted = can_vote && state.log.is_candidate_log_up_to_date(last_term, last);
+        let granted = can_vote && state.log.is_candidate_log_up_to_date(last_term, last_index);
         if is_pre_vote {
             let term = if granted { term } else { state.term };
             return self.send_after_fsync(
                 context,
                 voter,
                 candidate,
-                Payload::VoteResponse { term, granted, pre: is_pre_vote },
+                Payload::VoteResponse { term, granted, is_pre_vote },
             );
         }
         if granted {
@@ -177,7 +183,7 @@ impl Raft {
         let durable_at = self.persist_term_and_vote(context, voter);
         let response = Payload::SendAfterFsync {
             to: candidate,
-            content: Box::new(Payload::VoteResponse { term, granted, pre: is_pre_vote }),
+            content: Box::new(Payload::VoteResponse { term, granted, is_pre_vote }),
         };
         self.set_timer(context, voter, durable_at, response);
     }
@@ -190,11 +196,11 @@ impl Raft {
         to: MemberId,
         content: Payload,
     ) {
-        match self.next_send_time(from, context.now) {
-            at if at > context.now => {
-                self.set_timer(context, from, at, Payload::SendAfterFsync { to, content: Box::new(content) })
-            }
-            _ => self.send(context, from, to, content),
+        let send_at = self.next_send_time(from, context.now);
+        if send_at > context.now {
+            self.set_timer(context, from, send_at, Payload::SendAfterFsync { to, content: Box::new(content) });
+        } else {
+            self.send(context, from, to, content);
         }
     }
 
@@ -204,9 +210,11 @@ impl Raft {
         context: &mut RaftContext<'_, G>,
         member: MemberId,
         voter: MemberId,
-        (term, is_pre_vote): (Term, bool),
+        term: Term,
+        is_pre_vote: bool,
         granted: bool,
     ) {
+        // A granted pre-vote carries a future term, which must not be adopted.
         if !(is_pre_vote && granted) {
             self.observe_term(context, member, term);
         }
@@ -217,9 +225,9 @@ impl Raft {
             return;
         }
         if granted {
-            state.votes_granted |= 1 << voter.0;
+            state.votes_granted |= member_bit(voter);
         } else {
-            state.votes_refused |= 1 << voter.0;
+            state.votes_refused |= member_bit(voter);
         }
         self.tally_votes(context, member);
     }
@@ -275,9 +283,11 @@ impl Raft {
         self.end_leader_contact(context, member, ContactLoss::FollowerChangedTerm);
         self.reset_election_timer(context, member, context.now);
         let state = self.member_mut(member);
-        (state.role, state.leader) = (Role::Follower, None);
+        state.role = Role::Follower;
+        state.leader = None;
         if is_newer_term {
-            (state.term, state.voted_for) = (term, None);
+            state.term = term;
+            state.voted_for = None;
         }
         is_newer_term
     }
@@ -286,7 +296,8 @@ impl Raft {
     fn become_leader<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, member: MemberId) {
         let (now, members) = (context.now, self.members.len());
         let state = self.member_mut(member);
-        (state.role, state.leader) = (Role::Leader, Some(member));
+        state.role = Role::Leader;
+        state.leader = Some(member);
         state.election_timer_generation += 1;
         state.internal_fsync_count += 1;
         let previous_index = state.log.last_index();
@@ -304,7 +315,7 @@ impl Raft {
         context.effects.push(Effect::Leads(member));
         for follower in self.member_ids().filter(|id| *id != member) {
             if self.member(follower).is_up && self.are_connected(member, follower) {
-                self.send_probe(context, member, follower, (previous_index, index));
+                self.send_probe(context, member, follower, previous_index, index);
             }
         }
         self.recompute_commits(context, member);

@@ -5,7 +5,7 @@
 
 use super::connectivity::ContactLoss;
 use super::messages::Payload;
-use super::{Effect, LeaderContact, Raft, RaftContext, RaftEnvironment, Term};
+use super::{Effect, LeaderContact, LeaderState, Raft, RaftContext, RaftEnvironment, Term};
 use crate::ids::MemberId;
 use sim_kernel::{SimDuration, SimTime};
 
@@ -13,7 +13,7 @@ impl Raft {
     /// Returns the time of a member's first tick that is later than `after`.
     pub(super) fn next_tick_after(&self, member: MemberId, after: SimTime) -> SimTime {
         let first = SimTime::ZERO + self.member(member).first_tick_offset;
-        if after < first { first } else { first + self.config.tick_interval * (self.tick_count_at(member, after)) }
+        if after < first { first } else { first + self.config.tick_interval * self.tick_count_at(member, after) }
     }
 
     /// Returns the number of times that a member has ticked up to `at`.
@@ -31,11 +31,10 @@ impl Raft {
     /// sent none since its election.
     fn last_heartbeat_send_time(&self, leader: MemberId, at: SimTime) -> Option<SimTime> {
         let ticks = self.tick_count_at(leader, at);
-        let since =
-            self.member(leader).leader_state.as_deref().map_or(SimTime::MAX, |leader_state| leader_state.elected_at);
+        let elected_at = self.leader_since(leader);
         let last =
             SimTime::ZERO + self.member(leader).first_tick_offset + self.config.tick_interval * ticks.checked_sub(1)?;
-        (last > since).then_some(last)
+        (last > elected_at).then_some(last)
     }
 
     /// Returns the time of the last message that a follower received from its leader.
@@ -43,11 +42,11 @@ impl Raft {
         &self,
         follower: MemberId,
         contact: LeaderContact,
-        (now, delay): (SimTime, SimDuration),
+        now: SimTime,
+        delay: SimDuration,
         loss: ContactLoss,
     ) -> SimTime {
-        let leader_state =
-            self.member(contact.leader).leader_state.as_deref().expect("a follower is only in contact with a leader");
+        let leader_state = self.leader_state(contact.leader).expect("a follower is only in contact with a leader");
         // A leader that steps down does so on a tick, instead of sending that tick's heartbeat. A heartbeat at exactly
         // `now` therefore does not count.
         let one_nanosecond = SimDuration::from_nanos(1);
@@ -74,10 +73,10 @@ impl Raft {
         &self,
         follower: MemberId,
         contact: LeaderContact,
-        (now, delay): (SimTime, SimDuration),
+        now: SimTime,
+        delay: SimDuration,
     ) -> SimTime {
-        let leader_state =
-            self.member(contact.leader).leader_state.as_deref().expect("a follower is only in contact with a leader");
+        let leader_state = self.leader_state(contact.leader).expect("a follower is only in contact with a leader");
         let progress = &leader_state.progress[follower.index()];
         let heartbeat = if self.config.simulates_heartbeat_messages {
             Some(progress.heartbeat_acked_at)
@@ -104,7 +103,7 @@ impl Raft {
         let last_contact = match state.leader_contact {
             Some(contact) => {
                 let delay = context.ground.delay(contact.leader, member);
-                self.last_contact_at(member, contact, (context.now, delay), ContactLoss::Partition)
+                self.last_contact_at(member, contact, context.now, delay, ContactLoss::Partition)
             }
             None => state.last_contact_at,
         };
@@ -120,7 +119,7 @@ impl Raft {
     ) {
         let has_quorum = self.has_quorum(leader);
         let (tick, election_ticks) = (self.config.tick_interval, self.config.election_ticks);
-        let Some(leader_state) = self.member(leader).leader_state.as_deref() else { return };
+        let Some(leader_state) = self.leader_state(leader) else { return };
         if !self.config.check_quorum
             || has_quorum
             || leader_state.check_quorum_due_at.is_some()
@@ -132,10 +131,8 @@ impl Raft {
         let period = tick * election_ticks;
         let elapsed_periods = context.now.saturating_since(first).as_nanos() / period.as_nanos();
         let due = if context.now < first { first } else { first + period * (elapsed_periods + 1) };
-        let leader_state = self.member_mut(leader).leader_state.as_mut().expect("the member is a leader");
-        leader_state.check_quorum_generation += 1;
-        leader_state.check_quorum_due_at = Some(due);
-        context.effects.push(Effect::CheckQuorum(due, leader, leader_state.check_quorum_generation));
+        let leader_state = self.leader_state_mut(leader).expect("the member is a leader");
+        context.effects.push(leader_state.start_check_quorum_timer(leader, due));
     }
 
     /// Makes a leader step down unless a quorum has responded since the previous check.
@@ -145,12 +142,7 @@ impl Raft {
         leader: MemberId,
         generation: u32,
     ) {
-        if self
-            .member(leader)
-            .leader_state
-            .as_ref()
-            .is_some_and(|leader_state| leader_state.check_quorum_generation == generation)
-        {
+        if self.leader_state(leader).is_some_and(|leader_state| leader_state.check_quorum_generation == generation) {
             self.check_quorum_if_due(context, leader);
         }
     }
@@ -160,11 +152,8 @@ impl Raft {
         context: &mut RaftContext<'_, G>,
         leader: MemberId,
     ) {
-        let Some(leader_state) = self
-            .member_mut(leader)
-            .leader_state
-            .as_mut()
-            .filter(|leader_state| leader_state.check_quorum_due_at == Some(context.now))
+        let Some(leader_state) =
+            self.leader_state_mut(leader).filter(|leader_state| leader_state.check_quorum_due_at == Some(context.now))
         else {
             return;
         };
@@ -190,12 +179,12 @@ impl Raft {
         follower: MemberId,
         since: SimTime,
     ) -> bool {
-        let leader_state = self.member(leader).leader_state.as_deref().expect("only a leader checks its quorum");
-        let last = match self.member(follower).leader_contact.filter(|_| self.is_in_contact(follower, leader)) {
-            Some(contact) => {
-                self.last_response_at(follower, contact, (context.now, context.ground.delay(leader, follower)))
+        let leader_state = self.leader_state(leader).expect("only a leader checks its quorum");
+        let last = match self.member(follower).leader_contact {
+            Some(contact) if self.is_in_contact(follower, leader) => {
+                self.last_response_at(follower, contact, context.now, context.ground.delay(leader, follower))
             }
-            None => leader_state.progress[follower.index()].last_acked_at,
+            _ => leader_state.progress[follower.index()].last_acked_at,
         };
         last > since
     }
@@ -221,7 +210,7 @@ impl Raft {
     ) {
         let now = context.now;
         self.check_quorum_if_due(context, leader);
-        match &mut self.member_mut(leader).leader_state {
+        match self.leader_state_mut(leader) {
             Some(leader_state) if leader_state.term != term => return,
             Some(leader_state) if leader_state.blocked_until.is_some() => {
                 return self.schedule_heartbeat(context, leader);
@@ -256,11 +245,19 @@ impl Raft {
         term: Term,
     ) {
         if self.is_in_contact(follower, leader)
-            && let Some(leader_state) =
-                self.member_mut(leader).leader_state.as_mut().filter(|leader_state| leader_state.term == term)
+            && let Some(leader_state) = self.leader_state_mut(leader).filter(|leader_state| leader_state.term == term)
         {
             leader_state.progress[follower.index()].heartbeat_acked_at = context.now;
         }
+    }
+}
+
+impl LeaderState {
+    /// Returns the timer of a CheckQuorum at `due`, and makes earlier timers stale.
+    pub(super) fn start_check_quorum_timer(&mut self, leader: MemberId, due: SimTime) -> Effect {
+        self.check_quorum_generation += 1;
+        self.check_quorum_due_at = Some(due);
+        Effect::CheckQuorum(due, leader, self.check_quorum_generation)
     }
 }
 

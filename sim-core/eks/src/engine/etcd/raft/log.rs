@@ -108,8 +108,8 @@ impl Log {
         if run == 0 { 0 } else { self.runs[run - 1].last_index }
     }
 
-    /// Copies the entries of `other` up to the index `last_index`. If an entry of this log conflicts with a copied entry,
-    /// this log is first truncated there.
+    /// Copies the entries of `other` up to the index `last_index`. If an entry of this log conflicts with a copied
+    /// entry, this log is first truncated there.
     pub(super) fn copy_entries_from(&mut self, other: &Log, last_index: Index) {
         let matching_index = self.last_matching_index(other);
         if matching_index >= last_index {

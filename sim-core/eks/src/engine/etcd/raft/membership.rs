@@ -6,7 +6,7 @@
 //! milliseconds later.
 
 use super::log::{Index, Log, Term};
-use super::{EntryStatus, Progress, Proposal, Raft, RaftContext, RaftEnvironment, Role};
+use super::{EntryStatus, HardState, Progress, Proposal, Raft, RaftContext, RaftEnvironment, Role, member_bit};
 use crate::ids::MemberId;
 use sim_kernel::SimTime;
 use std::collections::VecDeque;
@@ -35,7 +35,7 @@ impl Raft {
     }
 
     pub(in crate::engine::etcd) fn is_voter(&self, member: MemberId) -> bool {
-        self.voters & (1 << member.0) != 0
+        self.voters & member_bit(member) != 0
     }
 
     /// Returns the number of voters.
@@ -54,7 +54,8 @@ impl Raft {
         if self.pending_change.is_some() {
             return None;
         }
-        let proposed = self.propose(now, now, leader, environment);
+        let ready_at = now; // a membership change needs no CPU time
+        let proposed = self.propose(now, ready_at, leader, environment);
         self.pending_change = Some(PendingChange { change, term: proposed.term, index: proposed.index });
         Some(proposed)
     }
@@ -83,8 +84,8 @@ impl Raft {
         self.pending_change = None;
         let (MemberChange::Replace(member) | MemberChange::Promote(member)) = change;
         for state in &mut self.members {
-            state.votes_granted &= !(1 << member.0);
-            state.votes_refused &= !(1 << member.0);
+            state.votes_granted &= !member_bit(member);
+            state.votes_refused &= !member_bit(member);
         }
         match change {
             MemberChange::Replace(_) => {
@@ -93,7 +94,7 @@ impl Raft {
                 }
                 self.erase_member(member);
             }
-            MemberChange::Promote(_) => self.voters |= 1 << member.0,
+            MemberChange::Promote(_) => self.voters |= member_bit(member),
         }
         self.invalidation_count += 1;
         self.state_version += 1;
@@ -107,27 +108,32 @@ impl Raft {
     /// Erases a removed member's state, every leader's replication progress for that member, and the member's in-flight
     /// messages.
     pub(super) fn erase_member(&mut self, member: MemberId) {
-        self.voters &= !(1 << member.0);
+        self.voters &= !member_bit(member);
         for other in self.member_ids().filter(|id| *id != member) {
+            // This starts a new generation of the link, which drops the messages on it.
             self.set_link_connected(member, other, self.are_connected(member, other));
-            if let Some(leader_state) = &mut self.member_mut(other).leader_state {
+            if let Some(leader_state) = self.leader_state_mut(other) {
                 leader_state.progress[member.index()] = Progress::without_contact();
             }
         }
         let state = self.member_mut(member);
-        (state.term, state.voted_for, state.role, state.leader) = (0, None, Role::Follower, None);
-        state.hard_states = VecDeque::from([(SimTime::ZERO, 0, None)]);
-        (state.log, state.commit_index) = (Log::default(), 0);
-        state.unsynced_entries.clear();
-        (state.leader_contact, state.previous_leader_contact) = (None, None);
+        state.term = 0;
+        state.voted_for = None;
+        state.role = Role::Follower;
+        state.leader = None;
+        state.hard_states = VecDeque::from([HardState { durable_at: SimTime::ZERO, term: 0, voted_for: None }]);
+        state.log = Log::default();
+        state.commit_index = 0;
+        state.unsynced_batches.clear();
+        state.leader_contact = None;
+        state.previous_leader_contact = None;
     }
 
     /// Returns whether a learner has persisted at least `fraction` (0 to 1) of the leader's log.
     pub(in crate::engine::etcd) fn has_caught_up(&self, now: SimTime, learner: MemberId, fraction: f64) -> bool {
         let is_learners_leader = |leader: &MemberId| self.is_in_contact(learner, *leader);
         let Some(leader) = self.member_ids().find(is_learners_leader) else { return false };
-        let leader_state =
-            self.member(leader).leader_state.as_deref().expect("a follower is only in contact with a leader");
+        let leader_state = self.leader_state(leader).expect("a follower is only in contact with a leader");
         let last = self.member(leader).log.last_index();
         leader_state.progress[learner.index()].acknowledged_index_at(now) as f64 >= last as f64 * fraction
     }
@@ -147,7 +153,7 @@ impl Progress {
     }
 
     /// Returns the highest index that the follower has acknowledged by `now`.
-    fn acknowledged_index_at(&self, now: SimTime) -> Index {
+    pub(super) fn acknowledged_index_at(&self, now: SimTime) -> Index {
         let acked = self.inflights.iter().take_while(|inflight| inflight.acked_at <= now);
         acked.last().map_or(self.match_index, |inflight| inflight.index)
     }

@@ -15,9 +15,9 @@ pub(super) enum Payload {
     /// The follower rejects an append because it lacks the preceding entry.
     AppendRejected { term: Term },
     /// A vote or pre-vote request.
-    RequestVote { term: Term, last_term: Term, last: Index, pre: bool },
+    RequestVote(VoteRequest),
     /// A response to a vote or pre-vote request.
-    VoteResponse { term: Term, granted: bool, pre: bool },
+    VoteResponse { term: Term, granted: bool, is_pre_vote: bool },
     /// The sender has a higher term than the receiver.
     NewerTerm { term: Term },
     /// A heartbeat. Used only if heartbeats are simulated as messages.
@@ -34,6 +34,15 @@ pub(super) enum Payload {
     Discarded,
     /// Timer: an fsync has completed, so the enclosed message can be sent.
     SendAfterFsync { to: MemberId, content: Box<Payload> },
+}
+
+/// `MsgVote` or `MsgPreVote`. `last_term` and `last_index` describe the end of the candidate's log.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct VoteRequest {
+    pub term: Term,
+    pub last_term: Term,
+    pub last_index: Index,
+    pub is_pre_vote: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -123,9 +132,8 @@ impl Raft {
         if !self.member(to).is_up || !self.are_connected(from, to) {
             return;
         }
-        let link = self.links[from.index() * self.members.len() + to.index()].generation;
-        let message =
-            Message { from, to, receiver_generation: self.member(to).generation, link_generation: link, payload };
+        let link_generation = self.link(from, to).generation;
+        let message = Message { from, to, receiver_generation: self.member(to).generation, link_generation, payload };
         context.effects.push(Effect::Message(at, self.messages.add(message)));
     }
 
@@ -142,12 +150,12 @@ impl Raft {
 
     /// Delivers a message, unless its receiver crashed or the link was partitioned in the meantime.
     pub(in crate::engine::etcd) fn deliver<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, slot: u32) {
-        let Message { from, to, receiver_generation, link_generation: link, payload } = self.messages.take(slot);
-        let current_link = self.links[from.index() * self.members.len() + to.index()];
+        let Message { from, to, receiver_generation, link_generation, payload } = self.messages.take(slot);
+        let current_link = self.link(from, to);
         if !self.member(to).is_up
             || self.member(to).generation != receiver_generation
             || !current_link.is_connected
-            || current_link.generation != link
+            || current_link.generation != link_generation
         {
             return;
         }
@@ -157,11 +165,9 @@ impl Raft {
             }
             Payload::AppendAccepted { term, matched } => self.on_append_accepted(context, to, from, term, matched),
             Payload::AppendRejected { term } => self.on_append_rejected(context, to, from, term),
-            Payload::RequestVote { term, last_term, last, pre } => {
-                self.on_vote_request(context, to, from, (term, pre), (last_term, last));
-            }
-            Payload::VoteResponse { term, granted, pre } => {
-                self.on_vote_response(context, to, from, (term, pre), granted)
+            Payload::RequestVote(request) => self.on_vote_request(context, to, from, request),
+            Payload::VoteResponse { term, granted, is_pre_vote } => {
+                self.on_vote_response(context, to, from, term, is_pre_vote, granted)
             }
             Payload::NewerTerm { term } => self.observe_term(context, to, term),
             Payload::Heartbeat { term } => self.on_heartbeat(context, to, from, term),

@@ -3,8 +3,8 @@
 use super::log::{Index, Log, Term};
 use super::messages::Payload;
 use super::{
-    InflightAppend, LeaderContact, LeaderState, Progress, ProgressState, Proposal, Raft, RaftContext, RaftEnvironment,
-    RecentEntry, Role,
+    CLIENT_WRITE_FSYNC, InflightAppend, LeaderContact, LeaderState, Progress, ProgressState, Proposal, Raft,
+    RaftContext, RaftEnvironment, RecentEntry, Role, UnsyncedBatch, member_bit,
 };
 use crate::ids::MemberId;
 use sim_kernel::{SimDuration, SimTime};
@@ -58,18 +58,21 @@ impl Raft {
         let state = self.member_mut(leader);
         let index = state.log.append(leader_state.term);
         let write_time = environment.write();
-        let durable = state.disk.append_and_fsync(ready_at, write_time, |at| environment.fsync(leader, 0, at));
+        let durable =
+            state.disk.append_and_fsync(ready_at, write_time, |at| environment.fsync(leader, CLIENT_WRITE_FSYNC, at));
         let sent_at = state.disk.last_fsync_start();
         let mut responses = ResponseTimes::new();
         for (follower, progress) in (0u8..).map(MemberId).zip(&mut leader_state.progress) {
             if progress.state == ProgressState::Streaming {
                 let disk = &mut self.members[follower.index()].disk;
-                let sync =
-                    |arrives| disk.append_and_fsync(arrives, write_time, |at| environment.fsync(follower, 0, at));
-                let delays = (environment.way(leader, follower, index), environment.way(follower, leader, index));
-                leader_state.longest_follower_delay = leader_state.longest_follower_delay.max(delays.0);
-                let acked = progress.send_entries(sent_at, delays, index, sync);
-                if self.voters & (1 << follower.0) != 0 {
+                let sync = |arrives| {
+                    disk.append_and_fsync(arrives, write_time, |at| environment.fsync(follower, CLIENT_WRITE_FSYNC, at))
+                };
+                let outbound = environment.way(leader, follower, index);
+                let inbound = environment.way(follower, leader, index);
+                leader_state.longest_follower_delay = leader_state.longest_follower_delay.max(outbound);
+                let acked = progress.send_entries(sent_at, outbound, inbound, index, sync);
+                if self.voters & member_bit(follower) != 0 {
                     responses.add(acked);
                 }
             }
@@ -103,9 +106,7 @@ impl Raft {
     /// Returns whether Raft will be idle at and after the time `by`. This requires a leader with a quorum, no pending
     /// membership change, and no replication that ends after `by`.
     pub(in crate::engine::etcd) fn is_fully_replicated_by(&self, by: SimTime) -> bool {
-        let Some(leader_state) =
-            self.leader_with_quorum().and_then(|leader| self.member(leader).leader_state.as_deref())
-        else {
+        let Some(leader_state) = self.leader_with_quorum().and_then(|leader| self.leader_state(leader)) else {
             return false;
         };
         let is_caught_up = |progress: &Progress| match progress.state {
@@ -128,7 +129,7 @@ impl Raft {
         member == leader
             || self.is_in_contact(member, leader)
                 && self.are_connected(member, leader)
-                && self.member(leader).leader_state.as_deref().is_some_and(is_streaming)
+                && self.leader_state(leader).is_some_and(is_streaming)
     }
 
     /// Returns the time at which a quorum has confirmed that `leader` is still the leader, as a linearizable read
@@ -139,7 +140,7 @@ impl Raft {
         leader: MemberId,
         environment: &G,
     ) -> Option<SimTime> {
-        let leader_state = self.member(leader).leader_state.as_deref().expect("only a leader confirms");
+        let leader_state = self.leader_state(leader).expect("only a leader confirms");
         if leader_state.noop_committed_at == SimTime::MAX {
             return None;
         }
@@ -157,9 +158,7 @@ impl Raft {
     /// Returns the commit index that a linearizable read must wait for (ReadIndex). The read reaches the leader at
     /// `requested_at`.
     pub(in crate::engine::etcd) fn read_index(&self, leader: MemberId, requested_at: SimTime) -> Index {
-        self.member(leader)
-            .leader_state
-            .as_deref()
+        self.leader_state(leader)
             .map_or(0, |leader_state| leader_state.commit_index_at(requested_at.max(leader_state.noop_committed_at)))
     }
 
@@ -177,17 +176,14 @@ impl Raft {
         context: &mut RaftContext<'_, G>,
         leader: MemberId,
         follower: MemberId,
-        (previous, last_index): (Index, Index),
+        previous: Index,
+        last_index: Index,
     ) {
-        let commit = self
-            .member(leader)
-            .leader_state
-            .as_deref()
-            .map_or(0, |leader_state| leader_state.commit_index_at(context.now));
+        let commit = self.leader_state(leader).map_or(0, |leader_state| leader_state.commit_index_at(context.now));
         let term = self.member(leader).term;
         let mut entries = self.member(leader).log.clone();
         entries.truncate(last_index);
-        if let Some(leader_state) = &mut self.member_mut(leader).leader_state {
+        if let Some(leader_state) = self.leader_state_mut(leader) {
             leader_state.progress[follower.index()].state = ProgressState::Probing;
         }
         self.send(context, leader, follower, Payload::Append { term, previous, entries, commit });
@@ -220,7 +216,7 @@ impl Raft {
             if has_new_entries {
                 let state = self.member_mut(follower);
                 state.log.copy_entries_from(entries, matched);
-                state.unsynced_entries.push((durable, previous + 1));
+                state.unsynced_batches.push(UnsyncedBatch { durable_at: durable, first_index: previous + 1 });
             }
         }
         if !is_consistent {
@@ -228,7 +224,8 @@ impl Raft {
         }
         let state = self.member_mut(follower);
         state.commit_index = state.commit_index.max(commit.min(matched));
-        let fsync_ends = state.unsynced_entries.iter().filter(|(_, from)| *from <= matched).map(|(at, _)| *at);
+        let fsync_ends =
+            state.unsynced_batches.iter().filter(|batch| batch.first_index <= matched).map(|batch| batch.durable_at);
         let durable = fsync_ends.max().unwrap_or(context.now).max(context.now);
         let response =
             Payload::SendAfterFsync { to: leader, content: Box::new(Payload::AppendAccepted { term, matched }) };
@@ -248,9 +245,7 @@ impl Raft {
         // A leader that is blocked on an fsync sent this message before the fsync began. That leader sends no
         // heartbeats until the fsync ends, so the follower's election timer must keep running.
         let is_active_leader = self
-            .member(leader)
-            .leader_state
-            .as_ref()
+            .leader_state(leader)
             .is_some_and(|leader_state| leader_state.term == term && leader_state.blocked_until.is_none());
         let now = context.now;
         let state = self.member_mut(member);
@@ -279,12 +274,12 @@ impl Raft {
     ) {
         if self.is_probing(leader, follower, term) {
             let matching_index = self.member(leader).log.last_matching_index(&self.member(follower).log);
-            self.send_probe(context, leader, follower, (matching_index, matching_index));
+            self.send_probe(context, leader, follower, matching_index, matching_index);
         }
     }
 
     fn is_probing(&self, leader: MemberId, follower: MemberId, term: Term) -> bool {
-        let leader_state = self.member(leader).leader_state.as_ref().filter(|leader_state| leader_state.term == term);
+        let leader_state = self.leader_state(leader).filter(|leader_state| leader_state.term == term);
         leader_state.is_some_and(|leader_state| leader_state.progress[follower.index()].state == ProgressState::Probing)
             && self.is_in_contact(follower, leader)
     }
@@ -299,7 +294,7 @@ impl Raft {
         term: Term,
         matched: Index,
     ) {
-        if self.record_ack_if_blocked(context, leader, follower, (term, matched))
+        if self.record_ack_if_blocked(context, leader, follower, term, matched)
             || !self.is_probing(leader, follower, term)
         {
             return;
@@ -311,7 +306,8 @@ impl Raft {
         // The model appends entries ahead of their proposal time. An entry whose proposal time is still in the future
         // is not part of the catch-up, and is sent at its proposal time.
         let unsent = leader_state.recent_entries.iter().filter(|entry| entry.proposed_at > context.now).count() as u64;
-        let transfer = self.catch_up_transfer_time(context, &leader_state, (matched, last - unsent));
+        let last_proposed = last - unsent;
+        let transfer = self.catch_up_transfer_time(context, &leader_state, matched, last_proposed);
         let progress = &mut leader_state.progress[follower.index()];
         progress.state = ProgressState::Streaming;
         progress.match_index = matched;
@@ -321,13 +317,14 @@ impl Raft {
         let mut send = |ready_at, index| {
             state.internal_fsync_count += 1;
             let (disk, fsyncs) = (&mut state.disk, state.internal_fsync_count);
-            let delays = (context.ground.way(leader, follower, index), context.ground.way(follower, leader, index));
-            progress.send_entries(ready_at, delays, index, |arrives| {
+            let outbound = context.ground.way(leader, follower, index);
+            let inbound = context.ground.way(follower, leader, index);
+            progress.send_entries(ready_at, outbound, inbound, index, |arrives| {
                 disk.append_and_fsync(arrives, SimDuration::ZERO, |at| context.ground.fsync(follower, fsyncs, at))
             });
         };
-        if last - unsent > matched {
-            send(context.now + transfer, last - unsent);
+        if last_proposed > matched {
+            send(context.now + transfer, last_proposed);
         }
         for entry in leader_state.recent_entries.iter().filter(|entry| entry.proposed_at > context.now) {
             send(entry.proposed_at, entry.index);
@@ -343,10 +340,11 @@ impl Raft {
         context: &mut RaftContext<'_, G>,
         leader: MemberId,
         follower: MemberId,
-        (term, matched): (Term, Index),
+        term: Term,
+        matched: Index,
     ) -> bool {
         let Some(leader_state) =
-            self.member_mut(leader).leader_state.as_mut().filter(|leader_state| leader_state.blocked_until.is_some())
+            self.leader_state_mut(leader).filter(|leader_state| leader_state.blocked_until.is_some())
         else {
             return false;
         };
@@ -365,7 +363,8 @@ impl Raft {
         &self,
         context: &RaftContext<'_, G>,
         leader_state: &LeaderState,
-        (matched, last_index): (Index, Index),
+        matched: Index,
+        last_index: Index,
     ) -> SimDuration {
         let applied = leader_state.commit_index_at(context.now);
         let snapshot = applied - applied % self.config.snapshot_count;
@@ -380,19 +379,20 @@ impl Raft {
     pub(super) fn recompute_commits<G: RaftEnvironment>(&mut self, context: &mut RaftContext<'_, G>, leader: MemberId) {
         let now = context.now;
         self.state_version += 1;
-        let (followers, voters) = (self.quorum() - 1, self.voters);
-        let Some(leader_state) = &mut self.member_mut(leader).leader_state else { return };
+        let (acks_needed, voters) = (self.quorum() - 1, self.voters);
+        let Some(leader_state) = self.leader_state_mut(leader) else { return };
         let mut previous_commit = SimTime::ZERO;
         let mut entries = std::mem::take(&mut leader_state.recent_entries);
         for entry in &mut entries {
             if entry.committed_at > now {
                 let mut responses = ResponseTimes::new();
-                let is_voter = |(follower, _): &(u32, &Progress)| voters & (1 << follower) != 0;
-                for (_, progress) in (0u32..).zip(&leader_state.progress).filter(is_voter) {
-                    responses.add(progress.ack_time(entry.index, now));
+                for (follower, progress) in (0u8..).map(MemberId).zip(&leader_state.progress) {
+                    if voters & member_bit(follower) != 0 {
+                        responses.add(progress.ack_time(entry.index, now));
+                    }
                 }
                 entry.committed_at =
-                    entry.durable_at.max(responses.nth_arrival(followers)).max(previous_commit).max(now);
+                    entry.durable_at.max(responses.nth_arrival(acks_needed)).max(previous_commit).max(now);
             }
             previous_commit = entry.committed_at;
         }
@@ -424,20 +424,22 @@ impl LeaderState {
                 }
                 progress.inflights.pop_front();
                 progress.match_index = first.index;
-                (progress.last_append_arrived_at, progress.last_acked_at) = (first.arrives_at, first.acked_at);
+                progress.last_append_arrived_at = first.arrives_at;
+                progress.last_acked_at = first.acked_at;
             }
         }
     }
 }
 
 impl Progress {
-    /// Sends the entries up to `index` at the time `ready_at`, and returns the time at which the acknowledgement reaches
-    /// the leader. Messages stay in order, as on one TCP stream. `sync` maps the time at which the entries arrive to
-    /// the time at which the follower has persisted them.
+    /// Sends the entries up to `index` at the time `ready_at`, and returns the time at which the acknowledgement
+    /// reaches the leader. Messages stay in order, as on one TCP stream. `sync` maps the time at which the entries
+    /// arrive to the time at which the follower has persisted them.
     fn send_entries(
         &mut self,
         ready_at: SimTime,
-        (outbound, inbound): (SimDuration, SimDuration),
+        outbound: SimDuration,
+        inbound: SimDuration,
         index: Index,
         sync: impl FnOnce(SimTime) -> SimTime,
     ) -> SimTime {
