@@ -12,10 +12,11 @@
 //!
 //! | Files | Contents |
 //! | --- | --- |
-//! | `tasks` | the state of each task, and the polling strategies |
+//! | `tasks` | when a task may start, its state, and the backoff of eksctl's waiters |
+//! | `handlers/task_runner` | stack durations, polling intervals, `--timeout`, and `CreateCluster`'s subnet checks |
+//! | `handlers` | add-ons, node group launch, `NodeCreationFailure`, and moving CoreDNS to Fargate |
 //! | `listing` | the output of `kubectl get` when eksctl ends |
 //! | `record` | the report of the tasks and their times in the run's results |
-//! | `handlers` | the event handlers; `task_runner` has the steps that do not change the cluster |
 //!
 //! Entry points: `start_cluster_creation`, `handle_creation_event`, `record_node_join_time`,
 //! `notify_eksctl_of_ready_node` and `creation_record`.

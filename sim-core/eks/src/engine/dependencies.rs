@@ -11,7 +11,8 @@
 //!
 //! | Files | Contents |
 //! | --- | --- |
-//! | `failover` | the state machine of one dependency and its clients' connections |
+//! | `failover` | Multi-AZ failover: detection, promotion of a standby, DNS TTL, and the timeout of dead connections |
+//! | `handlers` | how zone faults and network ACLs affect an instance, and the timeline of an outage |
 //! | `state` | the outages of each dependency, and the servers that represent it in the traffic simulation |
 //!
 //! Entry points: `sync_dependencies` when a fault begins or ends, `force_dependency_failover`, and `advance_dependency`

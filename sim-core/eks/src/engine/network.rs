@@ -11,14 +11,28 @@
 //!
 //! | Files | Contents |
 //! | --- | --- |
-//! | `zones.rs`, `regions.rs`, `pod_link_quality.rs` | latencies, power failures, partitions and packet loss |
-//! | `vpc.rs`, `vpc/`, `security_groups.rs` | routes, NAT gateways, security groups, network ACLs and endpoint access |
-//! | `view.rs`, `path_failure.rs`, `paths.rs` | reachability at one instant, and its description |
-//! | `node_network.rs` | the location, subnet, network ACL and reachability of a node |
-//! | `interfaces.rs`, `api_endpoint_dns.rs` | the EKS network interfaces and the endpoint's DNS records |
-//! | `vpc_cni.rs`, `coredns.rs`, `zonal_shift.rs` | address pools, cluster DNS and zonal shifts |
-//! | `initial_addresses.rs` | the addresses of the nodes and pods when a run starts |
-//! | `state.rs` | the remaining network state, such as DNS and registries |
+//! | `zones`, `regions` | latency between zones, power failures, partitions, packet loss and TCP retransmission |
+//! | `pod_link_quality` | the delay and packet loss that faults add to one pod |
+//! | `vpc` | the hosts in the VPC, and whether the endpoint resolves to public or private addresses |
+//! | `vpc/routing` | route tables, `publicAccessCidrs`, VPC endpoints and IPv6 |
+//! | `security_groups`, `vpc/network_acls` | inbound and outbound rules; subnets that a network ACL cuts off |
+//! | `vpc/nat`, `handlers/nat_gateway` | NAT gateway faults; expansion and failover of a regional gateway |
+//! | `view`, `node_network`, `path_failure` | whether a path works at one instant, and which hop has failed |
+//! | `paths`, `needed_flows`, `closed_flows` | `ekssim paths`; the flows that a cluster needs, and those it lacks |
+//! | `api_endpoint_dns` | the endpoint's DNS records, their TTL and the resolvers' caches |
+//! | `interfaces` | the EKS network interfaces, and the free IP addresses of subnets |
+//! | `handlers/private_endpoint` | the endpoints of the `kubernetes` Service and their leases; private DNS updates |
+//! | `handlers/endpoint_access` | updates of `endpointPublicAccess` and `endpointPrivateAccess` |
+//! | `handlers/partitions`, `handlers/subnet_disruption` | connections that hang in a partition, and how they resume |
+//! | `handlers/vpc_changes` | changes of security group rules, VPC faults and cluster deletion |
+//! | `handlers/reachability` | the periods in which hosts cannot reach the endpoint |
+//! | `vpc_cni` | `WARM_ENI_TARGET`, `WARM_IP_TARGET`, `MINIMUM_IP_TARGET`, prefix delegation and the IP cooldown |
+//! | `handlers/vpc_cni` | pods stuck in ContainerCreating without an IP address, full subnets and EC2 throttling |
+//! | `initial_addresses` | the addresses of the nodes and pods when a run starts |
+//! | `coredns` | CoreDNS overload, client retries, and the VPC resolver's packet limit |
+//! | `handlers/coredns` | the queries per lookup (search path, caches), and DNS faults |
+//! | `zonal_shift`, `handlers/zonal_shift` | zonal shift and autoshift: which endpoints are left out; cordoning |
+//! | `state` | the remaining state, and the free addresses that a control plane update needs |
 //!
 //! Entry points:
 //!

@@ -4,8 +4,7 @@
 //! which catches up to the current time whenever the cluster reports a change or reads a result. Changes of pods,
 //! endpoints, failed nodes and faults are reported immediately. A periodic sync, once a second, reports the state of
 //! nodes, zones, CoreDNS and load balancer controllers. The sync also reads back probe results, readiness gates and CPU
-//! usage. Synthetic requests run in a second simulation, which has no
-//! effect on CPU or DNS, and syncs less often.
+//! usage. Synthetic requests run in a second simulation, which has no effect on CPU or DNS, and syncs less often.
 //!
 //! Modelled here: preStop hooks and SIGTERM, sidecar shutdown, the readiness gates and fail-open rules of the AWS Load
 //! Balancer Controller, AWS credentials at startup, and the DNS load of new connections. Routing, connections, health
@@ -14,15 +13,23 @@
 //! | Files | Contents |
 //! | --- | --- |
 //! | `simulations` | the simulations of stated and of synthetic requests |
-//! | `state` | one traffic simulation, and the pods that serve requests with their probes and readiness gates |
-//! | `fail_open` | the load balancer targets that stay registered while no target is ready |
-//! | `proxies` | gateways and sidecars |
+//! | `state` | one traffic simulation and its pods; the `periodSeconds` and `failureThreshold` of probes |
+//! | `handlers` | the start of the traffic, and the order of the periodic sync |
+//! | `handlers/pods` | preStop hooks, SIGTERM, and ready or terminating endpoints |
+//! | `handlers/readiness_and_probes` | pod readiness gates; readiness and liveness probes that time out under load |
+//! | `handlers/infrastructure` | zones, links, and which nodes are targets (`exclude-from-external-load-balancers`) |
+//! | `handlers/load_balancer_controller` | the leader of the AWS Load Balancer Controller |
+//! | `handlers/load_balancer_addresses` | the free subnet addresses that an ALB needs in order to scale |
+//! | `fail_open` | the load balancer targets that stay registered while no target is ready (`EndpointsFailOpen`) |
+//! | `proxies`, `handlers/proxies` | the shutdown of gateways and sidecars, and stale endpoints without istiod |
+//! | `handlers/credentials` | IRSA and Pod Identity at a pod's start |
+//! | `dns_load`, `handlers/dns_load` | the query backlog, OOM kill and record expiry of CoreDNS replicas |
+//! | `handlers/pod_faults`, `handlers/network_acls` | injected faults on pods and subnets |
+//! | `handlers/outages`, `handlers/dependencies` | stores without quorum or primary; databases outside the cluster |
 //! | `warm_up` | the slow first requests of a new container |
 //! | `load_history` | the values of an HPA's custom and external metrics |
-//! | `dns_load` | the query backlog and record expiry of CoreDNS replicas |
 //! | `aggregation` | whether traffic may be extrapolated from a sample of requests, or thinned |
-//! | `causes` | the timeline events that explain failed requests, failed probes and the exits of pods |
-//! | `handlers` | the event handlers, which exchange state between the cluster and the traffic simulation |
+//! | `causes`, `handlers/timeline` | the timeline events about failed requests, probes and targets, and their causes |
 //!
 //! Entry points: `start_traffic`, `handle_traffic_event`, `sync_pod_to_traffic`, `sync_node_to_traffic`,
 //! `sync_infrastructure_to_traffic`, and `traffic_link` for a pod's endpoint, faults and preStop hook.

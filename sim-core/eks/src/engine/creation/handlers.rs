@@ -20,7 +20,7 @@ use crate::engine::event::steps::CreationStep;
 use crate::engine::world::World;
 use crate::ids::{GroupId, NodeId, WorkloadId};
 use crate::model::Model;
-use crate::plan::{CreationAction, EndpointAccess};
+use crate::plan::{CreationAction, EndpointAccess, PlannedWorkload};
 use crate::quantity::{counted, format_elapsed};
 use crate::record::{CreationRecord, EventKind, Weight};
 use sim_kernel::SimTime;
@@ -102,7 +102,8 @@ impl World {
         step: CreationStep,
         calendar: &mut Calendar,
     ) {
-        let (task, action) = (usize::from(task), task_action(&self.model, usize::from(task)).clone());
+        let task = usize::from(task);
+        let action = task_action(&self.model, task).clone();
         let is_running = self.cluster_creation_mut().is_running(task);
         match step {
             CreationStep::Prepared => self.on_eksctl_task_prerequisites_created(now, task, &action, calendar),
@@ -150,7 +151,7 @@ impl World {
 
     /// Patches CoreDNS as eksctl does, so that its new pods run on Fargate if a profile selects them.
     fn move_coredns_to_fargate(&mut self, now: SimTime, task: usize, action: &CreationAction, calendar: &mut Calendar) {
-        let Some(coredns) = find_coredns(&self.model) else {
+        let Some(coredns) = find_system_workload(&self.model, "coredns") else {
             return self.finish_eksctl_task(now, task, Ok(()), calendar);
         };
         self.start_workload_rollout(now, task as u32, coredns, calendar);
@@ -187,18 +188,16 @@ impl World {
 
     /// Starts the DaemonSet or Deployment of the add-on `name`, unless that workload is already running.
     fn apply_addon_workload(&mut self, now: SimTime, name: &str, calendar: &mut Calendar) {
-        let sets = &self.model.cluster.daemon_sets;
-        let set = sets.iter().position(|set| set.name == name && set.created.is_none());
-        if let Some(index) = set.filter(|index| !self.cluster.daemon_sets[*index].exists) {
+        let daemon_sets = &self.model.cluster.daemon_sets;
+        if let Some(index) = daemon_sets.iter().position(|set| set.name == name && set.created.is_none())
+            && !self.cluster.daemon_sets[index].exists
+        {
             self.create_daemon_set(now, self.cluster.daemon_set_id(index), calendar);
         }
-        let model = self.model.clone();
-        let is_match =
-            |config: &crate::plan::PlannedWorkload| config.namespace == SYSTEM_NAMESPACE && config.name == name;
-        let found = (0..).map(WorkloadId).zip(&model.deployments).find(|(_, config)| is_match(config));
-        if let Some((id, config)) = found.filter(|(id, _)| self.cluster.deployments[id.index()].desired_replicas() == 0)
+        if let Some(id) = find_system_workload(&self.model, name)
+            && self.cluster.deployments[id.index()].desired_replicas() == 0
         {
-            self.scale_workload(now, id, config.replicas, calendar);
+            self.scale_workload(now, id, self.model.deployments[id.index()].replicas, calendar);
         }
     }
 
@@ -208,7 +207,7 @@ impl World {
         let message =
             || format!("the Auto Scaling group for {name} launches {}", counted(desired as usize, "instance"));
         let event = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::CreationLaunches, id, message);
-        self.ec2.set_initial_desired_size(GroupId(group as u16), desired, event);
+        self.ec2.set_initial_desired_size(id, desired, event);
         self.reconcile_node_group(now, id, calendar);
         if managed {
             self.cluster_creation_mut().start_phase(
@@ -232,26 +231,26 @@ impl World {
         calendar: &mut Calendar,
     ) {
         let CreationAction::NodeGroupStack { group } = *action else { return };
-        let launched = self.cluster_creation_mut().phases(task).last().map_or(now, |phase| phase.begun);
+        let launched_at = self.cluster_creation_mut().phases(task).last().map_or(now, |phase| phase.begun);
         let desired = self.model.cluster.node_groups[group].desired;
         if count_ready_nodes(&self.cluster, group) >= desired {
             return self.task_runner(now, task, calendar).schedule_stack_completion();
         }
-        if now.saturating_since(launched) < self.model.parameters.creation.group_join_limit {
+        if now.saturating_since(launched_at) < self.model.parameters.creation.group_join_limit {
             let check = self.cluster_creation_mut().count_response(task);
             return self.task_runner(now, task, calendar).schedule_node_check(check);
         }
-        let reason = match self.ec2.node_groups()[group].instance_count() < desired {
-            true => {
-                let zones = &self.model.cluster.node_groups[group].zones;
-                let (_, missing) = self.ec2_capacity().explain_launch_failure(GroupId(group as u16), zones);
-                format!("AsgInstanceLaunchFailures: no {missing} in any of its zones")
-            }
-            false => "NodeCreationFailure: instances failed to join the kubernetes cluster".to_owned(),
+        let id = GroupId(group as u16);
+        let reason = if self.ec2.node_groups()[group].instance_count() < desired {
+            let zones = &self.model.cluster.node_groups[group].zones;
+            let (_, missing) = self.ec2_capacity().explain_launch_failure(id, zones);
+            format!("AsgInstanceLaunchFailures: no {missing} in any of its zones")
+        } else {
+            "NodeCreationFailure: instances failed to join the kubernetes cluster".to_owned()
         };
         self.task_runner(now, task, calendar).roll_back(reason);
-        self.ec2.clear_desired_size(GroupId(group as u16));
-        self.reconcile_node_group(now, GroupId(group as u16), calendar);
+        self.ec2.clear_desired_size(id);
+        self.reconcile_node_group(now, id, calendar);
     }
 
     /// Continues an eksctl task after AWS has created the task's resource.
@@ -296,12 +295,11 @@ impl World {
 
     /// Runs one of eksctl's status checks for a task, and finishes the task if it has succeeded or failed.
     fn poll_eksctl_task(&mut self, now: SimTime, task: usize, action: &CreationAction, calendar: &mut Calendar) {
-        let done = match action {
+        let is_done = match action {
             CreationAction::ControlPlaneReady => {
                 let is_serving = self.api.servers.iter().any(|server| server.is_ready());
-                is_serving
-                    && self.cluster_creation_mut().count_response(task)
-                        >= self.model.parameters.creation.api_answers as u32
+                let required_responses = self.model.parameters.creation.api_answers as u32;
+                is_serving && self.cluster_creation_mut().count_response(task) >= required_responses
             }
             CreationAction::NodesReady { group } => {
                 count_ready_nodes(&self.cluster, *group) >= self.model.cluster.node_groups[*group].min
@@ -322,8 +320,9 @@ impl World {
                 }
             },
         };
-        match (done, action) {
+        match (is_done, action) {
             (true, _) => self.finish_eksctl_task(now, task, Ok(()), calendar),
+            // eksctl watches the nodes, so `notify_eksctl_of_ready_node` triggers the next check.
             (false, CreationAction::NodesReady { .. }) => {}
             (false, _) => self.task_runner(now, task, calendar).schedule_poll(action),
         }
@@ -364,6 +363,7 @@ impl World {
     /// Notifies eksctl that a node is Ready, in case it is waiting for nodes.
     pub(crate) fn notify_eksctl_of_ready_node(&mut self, now: SimTime, calendar: &mut Calendar) {
         if self.creation.is_some() {
+            // The runner selects the waiting task itself, so the task that is passed here is ignored.
             self.task_runner(now, 0, calendar).deliver_node_watch_event();
         }
     }
@@ -388,16 +388,15 @@ impl World {
     }
 }
 
-/// Returns the CoreDNS Deployment, if the cluster has one.
-fn find_coredns(model: &Model) -> Option<WorkloadId> {
-    let is_coredns =
-        |config: &crate::plan::PlannedWorkload| config.namespace == SYSTEM_NAMESPACE && config.name == "coredns";
-    model.deployments.iter().position(is_coredns).map(|index| WorkloadId(index as u32))
+/// Returns the workload in `kube-system` with this name, if the cluster has one.
+fn find_system_workload(model: &Model, name: &str) -> Option<WorkloadId> {
+    let is_match = |config: &PlannedWorkload| config.namespace == SYSTEM_NAMESPACE && config.name == name;
+    model.deployments.iter().position(is_match).map(|index| WorkloadId(index as u32))
 }
 
 /// Returns whether the number of CoreDNS pods equals the desired replicas, and all of them are Ready on Fargate.
 fn is_coredns_on_fargate(model: &Model, cluster: &ClusterState) -> bool {
-    let Some(id) = find_coredns(model) else { return true };
+    let Some(id) = find_system_workload(model, "coredns") else { return true };
     let is_coredns = |pod: &&Pod| pod.deployment == id && pod.object() != PodObjectState::Gone;
     let pods: Vec<&Pod> = cluster.pods.iter().filter(is_coredns).collect();
     let desired = cluster.deployments[id.index()].desired_replicas() as usize;

@@ -4,6 +4,7 @@
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::Ready;
 use crate::engine::cluster::pod::{Containers, Pod, PodObjectState};
+use crate::engine::network::vpc_cni::subnet_index_in_zone;
 use crate::ids::{NodeId, WorkloadId};
 use crate::model::Model;
 use crate::record::{DaemonSetLine, Listing, NodeLine, PodLine, ServiceLine};
@@ -18,9 +19,11 @@ const POD_TEMPLATE_HASH_STREAM: StreamId = StreamId::new("listing/hash");
 const NAME_SUFFIX_ALPHABET: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
 /// The offset of the `kube-dns` ClusterIP from the start of the Service CIDR on EKS, as in `10.100.0.10`.
 const KUBE_DNS_ADDRESS_OFFSET: u32 = 10;
+const POD_NAME_SUFFIX_LEN: usize = 5;
+const POD_TEMPLATE_HASH_LEN: usize = 10;
 
 /// A read-only view of the cluster that lists its objects as `kubectl get` does.
-pub(crate) struct KubectlGet<'a> {
+pub(super) struct KubectlGet<'a> {
     pub(super) model: &'a Model,
     pub(super) key: RunKey,
     pub(super) cluster: &'a ClusterState,
@@ -85,13 +88,13 @@ impl KubectlGet<'_> {
     /// Returns a node name such as `ip-192-168-1-2.eu-west-1.compute.internal`.
     fn node_name(&self, node: NodeId) -> String {
         let state = &self.cluster.nodes[node.index()];
-        let (zones, subnets) = self.model.cluster.places_of(state.group.index());
-        let nth = zones.iter().position(|zone| *zone == state.zone).expect("a node is in a zone of its group");
-        let subnet = &self.model.cluster.network.subnets[subnets[nth]];
-        let mut draw = self.key.draw(NODE_ADDRESS_STREAM, subnets[nth] as u64, 0);
+        let subnet_index = subnet_index_in_zone(&self.model.cluster, state.group.index(), state.zone);
+        let subnet = &self.model.cluster.network.subnets[subnet_index];
+        let mut draw = self.key.draw(NODE_ADDRESS_STREAM, subnet_index as u64, 0);
         // Node `n` gets the address at offset `(first + step * n) % size` in its subnet. Because `step` and `size` are
         // coprime, the nodes get distinct addresses.
-        let (first, size) = (draw.below(u64::from(subnet.size().max(1))), u64::from(subnet.size().max(1)));
+        let size = u64::from(subnet.size().max(1));
+        let first = draw.below(size);
         let step = (1..).map(|n| size / 3 * 2 + n).find(|step| are_coprime(*step, size)).expect("some step is coprime");
         let address = subnet.address(((first + step * u64::from(node.0)) % size) as u32);
         let dashed = address.to_string().replace(['.', ':'], "-");
@@ -130,7 +133,7 @@ impl KubectlGet<'_> {
         let owner = self.model.workload_name(workload.index());
         let namespace =
             self.model.deployments.get(workload.index()).map_or("kube-system", |config| config.namespace.as_str());
-        let suffix = self.random_suffix(POD_NAME_SUFFIX_STREAM, pod.entity(), 5);
+        let suffix = self.random_suffix(POD_NAME_SUFFIX_STREAM, pod.entity(), POD_NAME_SUFFIX_LEN);
         let name = match pod.is_daemon() {
             true => format!("{owner}-{suffix}"),
             false => format!("{owner}-{}-{suffix}", self.template_hash(workload, pod.revision)),
@@ -147,7 +150,8 @@ impl KubectlGet<'_> {
 
     /// Returns the `pod-template-hash` of a Deployment's revision.
     fn template_hash(&self, workload: WorkloadId, revision: u32) -> String {
-        self.random_suffix(POD_TEMPLATE_HASH_STREAM, (u64::from(workload.0) << 8) + u64::from(revision), 10)
+        let entity = (u64::from(workload.0) << 8) + u64::from(revision);
+        self.random_suffix(POD_TEMPLATE_HASH_STREAM, entity, POD_TEMPLATE_HASH_LEN)
     }
 
     fn random_suffix(&self, stream: StreamId, entity: u64, count: usize) -> String {
@@ -158,8 +162,7 @@ impl KubectlGet<'_> {
     }
 }
 
-fn are_coprime(one: u64, other: u64) -> bool {
-    let (mut one, mut other) = (one, other);
+fn are_coprime(mut one: u64, mut other: u64) -> bool {
     while other != 0 {
         (one, other) = (other, one % other);
     }

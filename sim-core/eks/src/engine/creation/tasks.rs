@@ -2,7 +2,7 @@
 //!
 //! A task starts once all its dependencies have succeeded. AWS creates the task's resource asynchronously, and eksctl
 //! learns the result at its next poll. If a task fails, the tasks that depend on it never start. Tasks that are already
-//! running continue.
+//! running continue. A task is identified by its index in the plan's list of tasks.
 
 use sim_kernel::SimTime;
 
@@ -65,8 +65,8 @@ impl Creation {
     /// Creates the tasks, none of them started. For each task, `dependencies` yields the indices of the tasks that must
     /// succeed first.
     pub fn new(dependencies: impl Iterator<Item = Vec<usize>>) -> Self {
-        let task = |prerequisites| Task {
-            dependencies: prerequisites,
+        let task = |dependencies| Task {
+            dependencies,
             state: State::Waiting,
             resource_status: ResourceStatus::InProgress,
             poll_count: 0,
@@ -91,13 +91,15 @@ impl Creation {
     /// Starts a task.
     pub fn start_task(&mut self, task: usize, now: SimTime) {
         let task = &mut self.tasks[task];
-        (task.state, task.started_at) = (State::Running, Some(now));
+        task.state = State::Running;
+        task.started_at = Some(now);
     }
 
     /// Marks a task as succeeded or failed. An `Err` holds the reason for the failure.
     pub fn finish_task(&mut self, task: usize, now: SimTime, result: Result<(), String>) {
         let task = &mut self.tasks[task];
-        (task.state, task.ended_at) = (if result.is_ok() { State::Done } else { State::Failed }, Some(now));
+        task.state = if result.is_ok() { State::Done } else { State::Failed };
+        task.ended_at = Some(now);
         task.failure_reason = result.err().unwrap_or_default();
     }
 

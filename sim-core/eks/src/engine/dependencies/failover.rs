@@ -107,6 +107,15 @@ pub(crate) struct DependencyState {
     random_draw_count: u64,
 }
 
+impl ClientConnections {
+    fn times_out_at(self) -> Option<SimTime> {
+        match self {
+            ClientConnections::Hanging(_, until) => Some(until),
+            ClientConnections::Open(_) | ClientConnections::Closed => None,
+        }
+    }
+}
+
 impl Instance {
     fn is_healthy(&self) -> bool {
         self.zone_state == ZoneState::Healthy && self.ready_at.is_none()
@@ -117,12 +126,10 @@ impl DependencyState {
     /// Creates a healthy dependency. The dependency's random numbers are derived from its name, so adding another
     /// dependency to the scenario does not change them.
     pub(super) fn new(spec: &Dependency, cluster_zones: &[ZoneId], key: RunKey) -> Self {
-        let hashed_name = spec.name.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
-            (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3) // FNV-1a
-        });
+        let name_hash = fnv1a(&spec.name);
         let zones = match spec.kind {
             DependencyKind::Regional => vec![None],
-            _ => choose_instance_zones(spec, cluster_zones, &mut key.draw(ZONE_PLACEMENT_STREAM, hashed_name, 0))
+            _ => choose_instance_zones(spec, cluster_zones, &mut key.draw(ZONE_PLACEMENT_STREAM, name_hash, 0))
                 .into_iter()
                 .map(Some)
                 .collect(),
@@ -141,7 +148,7 @@ impl DependencyState {
             was_accepting_writes: true,
             last_client_wait: None,
             was_usable_by_clients: true,
-            name_hash: hashed_name,
+            name_hash,
             random_draw_count: 0,
         }
     }
@@ -166,7 +173,9 @@ impl DependencyState {
                 _ => self.instances[index].ready_at,
             };
             let instance = &mut self.instances[index];
-            (instance.zone_state, instance.zone_state_since, instance.ready_at) = (state, now, ready_at);
+            instance.zone_state = state;
+            instance.zone_state_since = now;
+            instance.ready_at = ready_at;
         }
     }
 
@@ -189,16 +198,22 @@ impl DependencyState {
         let has_failover_begun = self.begin_failover_if_needed(now, spec, key);
         // Report the outage before finishing the failover. Otherwise a failover that takes no time would show no
         // outage, although it still breaks connections and changes the DNS record.
-        if !self.accepts_writes() && std::mem::take(&mut self.was_accepting_writes) {
+        if self.was_accepting_writes && !self.accepts_writes() {
+            self.was_accepting_writes = false;
             self.was_usable_by_clients = false;
             transitions.push(DependencyTransition::WritesStopped);
         }
-        transitions.extend(has_failover_begun.then_some(DependencyTransition::FailoverStarted));
+        if has_failover_begun {
+            transitions.push(DependencyTransition::FailoverStarted);
+        }
         self.update_connections(now, spec);
         let promoted = self.finish_failover_if_due(now, spec);
         transitions.extend(promoted.map(DependencyTransition::StandbyPromoted));
-        if self.accepts_writes() && !std::mem::replace(&mut self.was_accepting_writes, true) && promoted.is_none() {
-            transitions.push(DependencyTransition::WritesRestored);
+        if !self.was_accepting_writes && self.accepts_writes() {
+            self.was_accepting_writes = true;
+            if promoted.is_none() {
+                transitions.push(DependencyTransition::WritesRestored);
+            }
         }
         if self.dns_expires_at.take_if(|at| *at <= now).is_some() {
             self.dns_target_instance = self.primary;
@@ -208,8 +223,10 @@ impl DependencyState {
         self.last_client_wait = self.client_wait();
         if self.accepts_writes() && self.last_client_wait.is_none() {
             self.connections = ClientConnections::Open(self.primary);
-            let is_new = !std::mem::replace(&mut self.was_usable_by_clients, true);
-            transitions.extend(is_new.then_some(DependencyTransition::UsableByClients(waited_for)));
+            if !self.was_usable_by_clients {
+                self.was_usable_by_clients = true;
+                transitions.push(DependencyTransition::UsableByClients(waited_for));
+            }
         }
         transitions
     }
@@ -219,7 +236,7 @@ impl DependencyState {
         let primary = &self.instances[self.primary];
         let detected =
             (primary.zone_state == ZoneState::Isolated).then(|| primary.zone_state_since + spec.detection_time);
-        let times_out_at = if let ClientConnections::Hanging(_, until) = self.connections { Some(until) } else { None };
+        let times_out_at = self.connections.times_out_at();
         let restarts = self.instances.iter().map(|instance| instance.ready_at);
         let timers = [self.failover_ends_at, self.dns_expires_at, detected, times_out_at].into_iter().chain(restarts);
         timers.flatten().filter(|at| *at > now).min()
@@ -233,8 +250,8 @@ impl DependencyState {
     /// Returns the reason why clients cannot use the service although it accepts writes. Returns `None` if clients can
     /// use the service, or if the service does not accept writes.
     pub fn client_wait(&self) -> Option<ClientWait> {
-        let times_out_at = if let ClientConnections::Hanging(_, until) = self.connections { Some(until) } else { None };
-        let dns_expires_at = self.dns_expires_at.filter(|_| self.dns_target_instance != self.primary);
+        let times_out_at = self.connections.times_out_at();
+        let dns_expires_at = if self.dns_target_instance == self.primary { None } else { self.dns_expires_at };
         // If clients wait for both DNS and dead connections, report the wait that ends later.
         let wait =
             if times_out_at > dns_expires_at { ClientWait::ConnectionTimeout } else { ClientWait::DnsCacheExpiry };
@@ -267,6 +284,7 @@ impl DependencyState {
         }
     }
 
+    /// Returns the standby to promote. The service does not see network ACLs, so a standby behind one also qualifies.
     fn healthy_standby(&self) -> Option<usize> {
         let first_in = |state: ZoneState| {
             let is_ready = |instance: &Instance| instance.zone_state == state && instance.ready_at.is_none();
@@ -277,8 +295,9 @@ impl DependencyState {
 
     fn begin_failover_if_needed(&mut self, now: SimTime, spec: &Dependency, key: RunKey) -> bool {
         let Instance { zone_state: state, zone_state_since: since, .. } = self.instances[self.primary];
+        let has_just_failed = std::mem::take(&mut self.has_primary_just_failed);
         let lost_at = match state {
-            _ if std::mem::take(&mut self.has_primary_just_failed) => now,
+            _ if has_just_failed => now,
             ZoneState::Down => now,
             ZoneState::Isolated if since + spec.detection_time <= now => since,
             _ => return false,
@@ -348,4 +367,11 @@ fn choose_instance_zones(spec: &Dependency, cluster_zones: &[ZoneId], draw: &mut
         zones[index] = Some(emptiest[draw.below(emptiest.len() as u64) as usize].clone());
     }
     zones.into_iter().flatten().collect()
+}
+
+/// Returns the 64-bit FNV-1a hash of `text`.
+fn fnv1a(text: &str) -> u64 {
+    const OFFSET_BASIS: u64 = 0xcbf2_9ce4_8422_2325;
+    const PRIME: u64 = 0x0100_0000_01b3;
+    text.bytes().fold(OFFSET_BASIS, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(PRIME))
 }

@@ -31,11 +31,14 @@ impl World {
         self.sync_infrastructure_to_traffic(now);
         for index in 0..self.dependencies.len() {
             let (spec, zones, vpc) = (&self.model.objects.dependencies[index], &self.zones, &self.vpc);
-            let (tracked, outage) = (&mut self.dependencies[index], self.faults.dependency_outage_cause(&spec.name));
-            if outage.is_some() && !tracked.state.has_outage_fault {
-                tracked.latest_event = outage.flatten().or(cause);
+            let tracked = &mut self.dependencies[index];
+            let outage_fault = self.faults.dependency_outage_cause(&spec.name);
+            if let Some(fault_cause) = outage_fault
+                && !tracked.state.has_outage_fault
+            {
+                tracked.latest_event = fault_cause.or(cause);
             }
-            tracked.state.has_outage_fault = outage.is_some();
+            tracked.state.has_outage_fault = outage_fault.is_some();
             tracked
                 .state
                 .update_zone_states(now, spec, self.key, |zone| instance_zone_state(zones, vpc, spec.kind, zone));
@@ -92,7 +95,7 @@ impl TrackedDependency {
 
         transition: DependencyTransition,
     ) {
-        let promoted = if let DependencyTransition::StandbyPromoted(to) = transition {
+        let promoted_zone = if let DependencyTransition::StandbyPromoted(to) = transition {
             self.instance_zone_name(model, to)
         } else {
             None
@@ -111,9 +114,10 @@ impl TrackedDependency {
                 (EventKind::DependencyFailover, Weight::Step, format!("{name} begins to fail over"))
             }
             DependencyTransition::StandbyPromoted(_) => {
-                let text = format!("the {name} standby in {} is promoted", promoted.as_deref().unwrap_or("?"));
+                let text = format!("the {name} standby in {} is promoted", promoted_zone.as_deref().unwrap_or("?"));
                 self.failover_count += 1;
-                (outage.restored, outage.promoted) = (self.state.accepts_writes().then_some(now), promoted);
+                outage.restored = self.state.accepts_writes().then_some(now);
+                outage.promoted = promoted_zone;
                 (EventKind::DependencyPromoted, Weight::Turn, text)
             }
             DependencyTransition::WritesRestored => {
@@ -121,7 +125,8 @@ impl TrackedDependency {
                 (EventKind::DependencyRestored, Weight::Turn, format!("{name} accepts writes again"))
             }
             DependencyTransition::UsableByClients(wait) => {
-                (outage.until, outage.kept_dead_connections) = (Some(now), wait == Some(ClientWait::ConnectionTimeout));
+                outage.until = Some(now);
+                outage.kept_dead_connections = wait == Some(ClientWait::ConnectionTimeout);
                 (EventKind::DependencyUsable, Weight::Outcome, format!("clients can use {name} again"))
             }
         };

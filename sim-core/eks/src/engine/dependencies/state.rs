@@ -45,8 +45,8 @@ pub(crate) struct DependencyServer {
 
 /// Creates the dependencies of a model, healthy and placed in their zones.
 pub(crate) fn create_dependencies(model: &Model, key: RunKey) -> Vec<TrackedDependency> {
-    let zones = (0..).map(ZoneId).zip(&model.cluster.zones).filter(|(_, zone)| zone.in_cluster);
-    let zones: Vec<ZoneId> = zones.map(|(id, _)| id).collect();
+    let in_cluster = (0..).map(ZoneId).zip(&model.cluster.zones).filter(|(_, zone)| zone.in_cluster);
+    let zones: Vec<ZoneId> = in_cluster.map(|(id, _)| id).collect();
     let tracked = |spec| TrackedDependency {
         state: DependencyState::new(spec, &zones, key),
         outages: Vec::new(),

@@ -100,7 +100,7 @@ impl Addresses {
 
     /// Iterates over the addresses in order.
     pub fn iter(self) -> impl Iterator<Item = Address> {
-        (0..32).map(Address).filter(move |address| self.contains(*address))
+        (0..u32::BITS as u8).map(Address).filter(move |address| self.contains(*address))
     }
 
     /// Returns the `n`th address, counting from 0.
@@ -172,7 +172,8 @@ impl Dns {
         let record = self.published(view);
         let cache = &mut self.resolvers[resolver];
         if now >= cache.expires_at && !is_partitioned && !cache.never_refreshes {
-            (cache.cached_record, cache.expires_at) = (record, now + self.ttl);
+            cache.cached_record = record;
+            cache.expires_at = now + self.ttl;
         }
         cache.cached_record
     }

@@ -13,43 +13,53 @@ use crate::spec::Spec;
 pub struct ClosedFlow {
     /// The nodes, the workload or the control plane that needs it.
     pub user: String,
-    /// What it leads to.
+    /// The flow's destination.
     pub purpose: Purpose,
-    /// How sure the harm is.
+    /// How certain it is that the cluster needs the flow.
     pub necessity: Necessity,
     /// What closes it. A missing rule names one security group at each end, so that it holds in every zone.
     pub reason: BlockReason,
 }
 
+impl ClosedFlow {
+    /// Returns whether `flows` has a flow with the same user and purpose.
+    fn is_among(&self, flows: &[ClosedFlow]) -> bool {
+        flows.iter().any(|flow| flow.user == self.user && flow.purpose == self.purpose)
+    }
+
+    /// Notes that the flow is only closed or needed under `assumption`. An optional flow stays optional.
+    fn add_assumption(&mut self, assumption: &'static str) {
+        self.necessity = self.necessity.max(Necessity::Assumed(assumption));
+    }
+}
+
 /// Returns the closed flows of a model at the start of a run.
 pub fn closed_flows(model: &Model) -> Vec<ClosedFlow> {
     let facts = &model.objects.vpc;
-    let vpc = Vpc::with_hosts(&model.cluster, &[], &[], facts);
-    let mut closed = trace_all(needed_flows(model, &vpc), &vpc, facts);
+    let closed_in = |vpc: &Vpc| find_closed(needed_flows(model, vpc), vpc, facts);
+    let mut closed = closed_in(&Vpc::with_hosts(&model.cluster, &[], &[], facts));
+    // A flow that the scenario opens later is closed on purpose.
     if !closed.is_empty()
-        && let Some(changed) = after_changes(model)
+        && let Some(vpc) = vpc_after_changes(model)
     {
-        let lasting = trace_all(needed_flows(model, &changed), &changed, facts);
-        for flow in &mut closed {
-            if !lasting.iter().any(|it| (&it.user, &it.purpose) == (&flow.user, &flow.purpose)) {
-                flow.necessity = Necessity::Optional;
-            }
+        let still_closed = closed_in(&vpc);
+        for flow in closed.iter_mut().filter(|flow| !flow.is_among(&still_closed)) {
+            flow.necessity = Necessity::Optional;
         }
     }
-    // What runs in a dump has some way out, which the input may not show.
-    for flow in closed.iter_mut().filter(|it| matches!(it.purpose, Purpose::Api | Purpose::Aws(_))) {
-        if !model.objects.nodes.is_empty() {
-            flow.necessity =
-                flow.necessity.max(Necessity::Assumed("the running nodes use no proxy or shared endpoint"));
+    // The nodes of a cluster dump are running, so they have some egress, which the input may not show.
+    if !model.objects.nodes.is_empty() {
+        for flow in closed.iter_mut().filter(|flow| matches!(flow.purpose, Purpose::Api | Purpose::Aws(_))) {
+            flow.add_assumption("the running nodes use no proxy or shared endpoint");
         }
     }
-    if let Some(other) = without_assumed_cluster_group(model) {
-        let mut doubtful = trace_all(needed_flows(model, &other), &other, facts);
-        doubtful.retain(|flow| !closed.iter().any(|it| (&it.user, &it.purpose) == (&flow.user, &flow.purpose)));
-        for flow in &mut doubtful {
-            flow.necessity = flow.necessity.max(Necessity::Assumed("the nodes lack the cluster security group"));
+    if let Some(vpc) = vpc_without_assumed_cluster_group(model) {
+        let mut possibly_closed = closed_in(&vpc);
+        possibly_closed.retain(|flow| !flow.is_among(&closed));
+        for flow in &mut possibly_closed {
+            flow.add_assumption("the nodes lack the cluster security group");
         }
-        closed.extend(doubtful);
+        closed.extend(possibly_closed);
     }
     closed
 }
@@ -59,39 +69,52 @@ pub fn closed_flows_of_nodes(cluster: &Cluster, facts: &VpcFacts) -> Vec<ClosedF
     let vpc = Vpc::with_hosts(cluster, &[], &[], facts);
     let classes = 0..cluster.node_groups.len() + cluster.fargate_profiles.len();
     let used = classes.filter(|class| cluster.node_groups.get(*class).is_none_or(|group| group.desired > 0));
-    trace_all(Flows::of_nodes(cluster, &vpc, used.collect()).all, &vpc, facts)
+    find_closed(Flows::of_nodes(cluster, &vpc, used.collect()).all, &vpc, facts)
 }
 
-fn trace_all(flows: Vec<NeededFlow>, vpc: &Vpc, facts: &VpcFacts) -> Vec<ClosedFlow> {
+/// Traces each of `flows` through the routes and security rules, and returns those that are blocked.
+fn find_closed(flows: Vec<NeededFlow>, vpc: &Vpc, facts: &VpcFacts) -> Vec<ClosedFlow> {
+    let has_assumed_groups = |site| vpc.class_of(site).is_some_and(|class| facts.assumed_members.contains(&class));
     let mut closed = Vec::new();
-    for NeededFlow { user, purpose, mut necessity, from, to } in flows {
+    for NeededFlow { user, purpose, necessity, from, to } in flows {
         let Some(mut reason) = vpc.trace_connection(from, to).closed else { continue };
-        let ends = [vpc.security_groups_of(from), &vpc.security_groups_at(to)];
-        // The first group is the cluster security group if an end has it, and so never one that is only assumed.
-        let [near, far] =
-            ends.map(|groups| groups.iter().min().map(|it| vpc.network().security_groups[*it].name.clone()));
-        let mut filtering: &[usize] = &[];
-        match &mut reason {
-            BlockReason::NoRuleInbound { groups, source, .. } => {
-                (*groups, *source, filtering) = (far.unwrap_or_default(), near.unwrap_or(source.clone()), ends[1])
-            }
-            BlockReason::NoRuleOutbound { groups, to, .. } => {
-                (*groups, *to, filtering) = (near.unwrap_or_default(), far.unwrap_or(to.clone()), ends[0])
-            }
-            _ => {}
+        let source_groups = vpc.security_groups_of(from);
+        let destination_groups = vpc.security_groups_at(to);
+        name_one_group_at_each_end(&mut reason, vpc, source_groups, &destination_groups);
+        let blocking_groups: &[usize] = match reason {
+            BlockReason::NoRuleInbound { .. } => &destination_groups,
+            BlockReason::NoRuleOutbound { .. } => source_groups,
+            _ => &[],
+        };
+        let is_end_assumed =
+            has_assumed_groups(from) || matches!(to, Target::Host(site, _) if has_assumed_groups(site));
+        let mut flow = ClosedFlow { user, purpose, necessity, reason };
+        if blocking_groups.iter().any(|group| is_end_assumed || facts.incomplete_groups.contains(group)) {
+            flow.add_assumption("no security group or rule outside the input allows it");
         }
-        let is_guess = |site| facts.assumed_members.contains(&vpc.class_of(site).unwrap_or(usize::MAX));
-        let has_guess = is_guess(from) || matches!(to, Target::Host(site, _) if is_guess(site));
-        if filtering.iter().any(|it| has_guess || facts.incomplete_groups.contains(it)) {
-            necessity = necessity.max(Necessity::Assumed("no security group or rule outside the input allows it"));
-        }
-        closed.push(ClosedFlow { user, purpose, necessity, reason });
+        closed.push(flow);
     }
     closed
 }
 
+/// Rewrites a missing rule in terms of security groups instead of address ranges, so that it holds in every zone.
+fn name_one_group_at_each_end(reason: &mut BlockReason, vpc: &Vpc, source: &[usize], destination: &[usize]) {
+    // The first group is the cluster security group if an end has it, and so never one that is only assumed.
+    let first_name =
+        |groups: &[usize]| groups.iter().min().map(|group| vpc.network().security_groups[*group].name.clone());
+    let (groups, peer, own_end, peer_end) = match reason {
+        BlockReason::NoRuleInbound { groups, source: peer, .. } => (groups, peer, destination, source),
+        BlockReason::NoRuleOutbound { groups, to: peer, .. } => (groups, peer, source, destination),
+        _ => return,
+    };
+    *groups = first_name(own_end).unwrap_or_default();
+    if let Some(name) = first_name(peer_end) {
+        *peer = name;
+    }
+}
+
 /// Returns the VPC after the scenario's changes of rules and endpoint access, if it has any.
-fn after_changes(model: &Model) -> Option<Vpc> {
+fn vpc_after_changes(model: &Model) -> Option<Vpc> {
     let mut cluster = model.cluster.clone();
     for change in Spec::of(model).planned_changes() {
         match change {
@@ -105,9 +128,9 @@ fn after_changes(model: &Model) -> Option<Vpc> {
     (cluster.network != model.cluster.network).then(|| Vpc::with_hosts(&cluster, &[], &[], &model.objects.vpc))
 }
 
-/// Nodes whose security groups are unknown get the cluster security group, which opens everything. A launch template may
-/// leave it out, as that of terraform-aws-eks does. Returns that VPC, if the other groups would let a kubelet work.
-fn without_assumed_cluster_group(model: &Model) -> Option<Vpc> {
+/// Nodes whose security groups are unknown get the cluster security group, which opens everything. A launch template
+/// may leave it out, as that of terraform-aws-eks does. Returns that VPC, if the other groups would let a kubelet work.
+fn vpc_without_assumed_cluster_group(model: &Model) -> Option<Vpc> {
     let facts = &model.objects.vpc;
     let first = *facts.assumed_members.first()?;
     let mut cluster = model.cluster.clone();

@@ -44,12 +44,12 @@ pub fn pods_without_address_at_start(model: &Model) -> BTreeMap<AddressLimit, u3
     let InitialState { cluster, ip_address_pools, .. } = InitialState::example_steady_state(model);
     let mut pods = BTreeMap::new();
     for id in cluster.pods.iter().filter(|pod| cluster.lacks_initial_address(model, pod)).filter_map(|pod| pod.node) {
-        let node = &cluster.nodes[id.index()];
-        let (group, settings) = (node.group.index(), address_pool_settings(model, node.offering));
+        let group = cluster.nodes[id.index()].group.index();
+        let (subnet, settings) = subnet_and_settings(model, &cluster, id);
         let (max_pods, addresses) = (settings.max_pods, settings.max_addresses());
         let limit = match ip_address_pools[id.index()].used() == addresses {
             true => AddressLimit::Node { group, max_pods, addresses },
-            false => AddressLimit::Subnet(subnet_index_in_zone(&model.cluster, group, node.zone)),
+            false => AddressLimit::Subnet(subnet),
         };
         *pods.entry(limit).or_default() += 1;
     }
@@ -97,15 +97,12 @@ impl InitialState {
     pub(crate) fn assign_initial_addresses(&mut self, model: &Model, subnets: &mut Interfaces) {
         self.ip_address_pools = vec![AddressPool::new(SimTime::ZERO); self.cluster.nodes.len()];
         let was_seen_running = self.pods_started_in_dump(model);
-        let pool_of = |cluster: &ClusterState, node: NodeId| {
-            let node = &cluster.nodes[node.index()];
-            (
-                subnet_index_in_zone(&model.cluster, node.group.index(), node.zone),
-                address_pool_settings(model, node.offering),
-            )
-        };
+
         let mut nodes: Vec<NodeId> = (0..self.cluster.node_count()).map(NodeId).collect();
-        nodes.iter().for_each(|node| subnets.charge(pool_of(&self.cluster, *node).0, 1));
+        for &node in &nodes {
+            let (subnet, _) = subnet_and_settings(model, &self.cluster, node);
+            subnets.charge(subnet, 1);
+        }
         let is_ipv4 = model.pods_use_vpc_ipv4();
         nodes.retain(|node| {
             is_ipv4 && self.cluster.nodes[node.index()].has_network() && !self.cluster.is_micro_vm(*node)
@@ -113,7 +110,7 @@ impl InitialState {
 
         let mut remaining_pods = Vec::new();
         for &node in &nodes {
-            let (subnet, settings) = pool_of(&self.cluster, node);
+            let (subnet, settings) = subnet_and_settings(model, &self.cluster, node);
             let mut pods = self.cluster.nodes[node.index()].pods().to_vec();
             pods.retain(|pod| !self.cluster.uses_host_network(&self.cluster.pods[pod.index()]));
             pods.sort_by_key(|pod| !was_seen_running[pod.index()]);
@@ -125,14 +122,15 @@ impl InitialState {
             pods.retain(|pod| self.cluster.pods[pod.index()].eni.is_none() && !was_seen_running[pod.index()]);
             remaining_pods.extend(pods.into_iter().map(|pod| (pod, node)));
         }
+        // Warm pools take their addresses before the remaining pods do.
         for &node in &nodes {
-            let (subnet, settings) = pool_of(&self.cluster, node);
+            let (subnet, settings) = subnet_and_settings(model, &self.cluster, node);
             self.ip_address_pools[node.index()]
                 .grow_to_targets(&settings, &mut |count| subnets.take_all(subnet, count));
         }
         remaining_pods.sort_unstable();
         for (pod, node) in remaining_pods {
-            let (subnet, settings) = pool_of(&self.cluster, node);
+            let (subnet, settings) = subnet_and_settings(model, &self.cluster, node);
             let pool = &mut self.ip_address_pools[node.index()];
             let eni = pool.assign(SimTime::ZERO, &settings);
             pool.grow_to_targets(&settings, &mut |count| subnets.take_all(subnet, count));
@@ -162,7 +160,9 @@ impl InitialState {
             true
         });
         self.ip_address_pools[node.index()] = pool;
-        pods.iter().zip(enis).for_each(|(pod, eni)| self.cluster.pods[pod.index()].eni = Some(eni));
+        for (pod, eni) in pods.iter().zip(enis) {
+            self.cluster.pods[pod.index()].eni = Some(eni);
+        }
     }
 
     /// Returns, for each pod, whether a cluster dump shows that the pod has started on its node. DaemonSet pods are
@@ -201,4 +201,10 @@ impl InitialState {
             self.cluster.replica_sets[set.index()].record_readiness_change(false);
         }
     }
+}
+
+/// Returns the index of a node's subnet, and the settings of the node's address pool.
+fn subnet_and_settings(model: &Model, cluster: &ClusterState, node: NodeId) -> (usize, PoolSettings) {
+    let node = &cluster.nodes[node.index()];
+    (subnet_index_in_zone(&model.cluster, node.group.index(), node.zone), address_pool_settings(model, node.offering))
 }

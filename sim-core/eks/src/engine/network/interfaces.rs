@@ -10,6 +10,7 @@ use crate::cause::Cause;
 use crate::ids::ApiServerId;
 use crate::plan::{Network, ZoneId};
 use sim_kernel::SimTime;
+use std::cmp::Reverse;
 use std::net::IpAddr;
 
 /// An EKS network interface.
@@ -43,12 +44,19 @@ pub struct Interface {
     pub cause: Cause,
 }
 
+/// The active faults on the interfaces of one zone. `since` and `cause` are those of the first fault.
+#[derive(Clone, Copy, Debug)]
+struct ZoneFaults {
+    count: u32,
+    since: SimTime,
+    cause: Cause,
+}
+
 /// All EKS network interfaces, and the free addresses of each subnet.
 #[derive(Clone, Debug)]
 pub struct Interfaces {
     slots: Vec<Interface>,
-    /// For each zone: the number of active faults on its interfaces, and the start time and cause of the first fault.
-    faults_by_zone: Vec<(u32, SimTime, Cause)>,
+    faults_by_zone: Vec<ZoneFaults>,
     /// The free addresses per subnet. Negative if the initial pods need more than the subnet has.
     free_addresses: Vec<i64>,
     /// The number of addresses that EKS interfaces have taken from each subnet.
@@ -82,8 +90,10 @@ impl Interfaces {
         for (server, zone) in (0..).map(ApiServerId).zip(servers) {
             let Some(slot) = interfaces.attach(network, server, *zone) else { continue };
             let interface = &mut interfaces.slots[slot];
-            (interface.is_named, interface.is_endpoint) = (true, true);
-            (interface.works, interface.serves) = (true, true);
+            interface.is_named = true;
+            interface.is_endpoint = true;
+            interface.works = true;
+            interface.serves = true;
         }
         interfaces
     }
@@ -164,8 +174,8 @@ impl Interfaces {
         let has_free = |subnet: &&usize| self.free_addresses[**subnet] > 0;
         let candidates = || network.control_plane_subnets.iter().filter(has_free);
         let same_zone = candidates().find(|subnet| network.subnets[**subnet].zone == zone);
-        let other = candidates().max_by_key(|subnet| (self.free_addresses[**subnet], usize::MAX - **subnet));
-        let Some(subnet) = same_zone.or(other).copied() else {
+        let emptiest = candidates().max_by_key(|subnet| (self.free_addresses[**subnet], Reverse(**subnet)));
+        let Some(subnet) = same_zone.or(emptiest).copied() else {
             self.failed_attachments += 1;
             return None;
         };
@@ -191,8 +201,9 @@ impl Interfaces {
         };
         if slot == self.slots.len() {
             self.slots.push(interface);
+        } else {
+            self.slots[slot] = interface;
         }
-        self.slots[slot] = interface;
         Some(slot)
     }
 
@@ -217,19 +228,20 @@ impl Interfaces {
     /// affects interfaces that are created while it is active.
     pub fn update_zone_fault_count(&mut self, zone: ZoneId, fails: bool, now: SimTime, cause: Cause) {
         if self.faults_by_zone.len() <= zone.index() {
-            self.faults_by_zone.resize(zone.index() + 1, (0, SimTime::ZERO, None));
+            self.faults_by_zone.resize(zone.index() + 1, ZoneFaults { count: 0, since: SimTime::ZERO, cause: None });
         }
-        let (faults, since, first_cause) = &mut self.faults_by_zone[zone.index()];
-        if fails && *faults == 0 {
-            (*since, *first_cause) = (now, cause);
+        let faults = &mut self.faults_by_zone[zone.index()];
+        if fails && faults.count == 0 {
+            faults.since = now;
+            faults.cause = cause;
         }
-        *faults = if fails { *faults + 1 } else { faults.saturating_sub(1) };
+        faults.count = if fails { faults.count + 1 } else { faults.count.saturating_sub(1) };
     }
 
     /// Returns the start time and cause of the active fault on a zone's interfaces.
     pub fn zone_fault(&self, zone: ZoneId) -> Option<(SimTime, Cause)> {
-        let (faults, since, cause) = *self.faults_by_zone.get(zone.index())?;
-        (faults > 0).then_some((since, cause))
+        let faults = self.faults_by_zone.get(zone.index())?;
+        (faults.count > 0).then_some((faults.since, faults.cause))
     }
 
     /// Returns the index of an API server's interface.

@@ -30,7 +30,7 @@ use crate::plan::{AwsService, Cluster};
 use crate::record::trace::DNS_PORT;
 use crate::spec::Spec;
 
-/// What a flow leads to.
+/// The destination of a flow.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Purpose {
     /// The API endpoint, which kubelets use.
@@ -47,7 +47,7 @@ pub enum Purpose {
     Call(String),
 }
 
-/// How sure it is that a closed flow does harm.
+/// How certain it is that a cluster needs a flow. The variants are ordered from most to least certain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Necessity {
     /// The input shows it.
@@ -68,17 +68,18 @@ pub(crate) struct NeededFlow {
     pub to: Target,
 }
 
-/// The list, while it is built.
+/// Builds the list of needed flows.
 pub(super) struct Flows<'a> {
     cluster: &'a Cluster,
     vpc: &'a Vpc,
     /// The sites that stand for each class.
     sites: Vec<Vec<SiteId>>,
-    /// The connections that are known to be open.
-    open: SortedSet<(SiteId, SiteId, u16)>,
+    /// The source, destination and port of the connections that are known to be open.
+    known_open: SortedSet<(SiteId, SiteId, u16)>,
     pub all: Vec<NeededFlow>,
 }
 
+/// Lists the flows that the nodes, the workloads and the control plane need.
 pub(crate) fn needed_flows(model: &Model, vpc: &Vpc) -> Vec<NeededFlow> {
     let (cluster, classes) = (&model.cluster, classes_by_workload(model));
     let with_nodes = (0..cluster.node_groups.len()).filter(|group| cluster.node_groups[*group].desired > 0);
@@ -101,15 +102,20 @@ pub(crate) fn needed_flows(model: &Model, vpc: &Vpc) -> Vec<NeededFlow> {
 
 /// Returns the classes in which each workload can have pods.
 fn classes_by_workload(model: &Model) -> Vec<Vec<usize>> {
-    let (groups, mut classes) = (&model.cluster.node_groups, fitting_groups(model));
-    let grows = Scaler::ClusterAutoscaler.config(model).is_some();
-    for (workload, own) in model.deployments.iter().zip(&mut classes) {
-        own.retain(|it| groups[*it].desired > 0 || groups[*it].pool.is_some() || grows && groups[*it].max > 0);
+    let groups = &model.cluster.node_groups;
+    let mut classes = fitting_groups(model);
+    let has_cluster_autoscaler = Scaler::ClusterAutoscaler.config(model).is_some();
+    let can_have_nodes = |class: &usize| {
+        let group = &groups[*class];
+        group.desired > 0 || group.pool.is_some() || has_cluster_autoscaler && group.max > 0
+    };
+    for (workload, own_classes) in model.deployments.iter().zip(&mut classes) {
+        own_classes.retain(can_have_nodes);
         if let Some(profile) = model.cluster.fargate_profile_of(workload) {
-            *own = vec![groups.len() + profile];
+            *own_classes = vec![groups.len() + profile];
         }
         if workload.replicas == 0 && workload.control.job.is_none() {
-            own.clear();
+            own_classes.clear();
         }
     }
     classes
@@ -128,7 +134,7 @@ impl<'a> Flows<'a> {
     /// Starts the list with what the nodes of the `used` classes need.
     pub fn of_nodes(cluster: &'a Cluster, vpc: &'a Vpc, used: SortedSet<usize>) -> Self {
         let sites = vec![Vec::new(); cluster.node_groups.len() + cluster.fargate_profiles.len()];
-        let mut flows = Flows { cluster, vpc, sites, open: SortedSet::new(), all: Vec::new() };
+        let mut flows = Flows { cluster, vpc, sites, known_open: SortedSet::new(), all: Vec::new() };
         let mut first_alike = SortedMap::new();
         for class in used {
             for (nth, subnet) in cluster.places_of(class).1.iter().enumerate() {
@@ -175,9 +181,9 @@ impl<'a> Flows<'a> {
     ) {
         for &from in sources {
             for &to in destinations {
-                if !self.open.contains(&(from, to, port)) {
+                if !self.known_open.contains(&(from, to, port)) {
                     if self.vpc.trace_connection(from, Target::Host(to, port)).closed.is_none() {
-                        self.open.insert((from, to, port));
+                        self.known_open.insert((from, to, port));
                     }
                     self.add(user, purpose.clone(), necessity, from, Target::Host(to, port));
                 }
@@ -217,13 +223,13 @@ impl<'a> Flows<'a> {
         {
             return;
         }
-        let (own, necessity) =
+        let (own_classes, necessity) =
             match model.deployments.iter().position(|it| it.name.contains("load-balancer-controller")) {
                 Some(workload) => (classes[workload].clone(), Necessity::Certain),
                 None => (classes.concat(), Necessity::Assumed("it can run on these nodes")),
             };
         let service = AwsService::Elasticloadbalancing;
-        for site in self.sites_of(&own) {
+        for site in self.sites_of(&own_classes) {
             self.add(
                 "the load balancer controller",
                 Purpose::Aws(service.name()),
@@ -269,7 +275,7 @@ impl<'a> Flows<'a> {
         let sites: SortedMap<String, _> = classes
             .iter()
             .enumerate()
-            .map(|(index, own)| (model.workload_full_name(index), self.sites_of(own)))
+            .map(|(index, own_classes)| (model.workload_full_name(index), self.sites_of(own_classes)))
             .collect();
         for (from, to, ports, necessity) in calls {
             let ends = [from, to].map(|name| sites.get(name).cloned().unwrap_or_default());

@@ -24,9 +24,7 @@ impl<'a> NodeNetwork<'a> {
     /// Returns the network location of a node.
     pub(crate) fn origin_of(&self, node: NodeId) -> Origin {
         let state = &self.cluster.nodes[node.index()];
-        let (zones, _) = self.model.cluster.places_of(state.group.index());
-        let nth = zones.iter().position(|zone| *zone == state.zone).expect("a node is in a zone of its group");
-        let site = self.vpc.nodes(state.group.index(), nth);
+        let site = self.vpc.nodes_in_zone(&self.model.cluster, state.group.index(), state.zone);
         Origin { place: NetworkLocation::Zone(state.zone), site, is_isolated: self.faults.is_node_isolated(node) }
     }
 
@@ -41,7 +39,8 @@ impl<'a> NodeNetwork<'a> {
     }
 
     pub(crate) fn is_pod_reachable(&self, zones: &Zones, pod: PodId, node: NodeId) -> bool {
-        let is_partitioned = self.faults.can_affect_pods() && self.faults.pod_link(self.cluster, pod).loss >= 1.0;
+        let is_partitioned =
+            self.faults.can_affect_pods() && self.faults.pod_link(self.cluster, pod).drops_all_packets();
         !is_partitioned && self.can_requests_reach_node(zones, node)
     }
 

@@ -108,9 +108,7 @@ impl NetworkView<'_> {
                 DnsView::Nothing => NO_NAMES.to_owned(),
                 _ => "it has no DNS records".to_owned(),
             };
-            let trace = self.vpc.trace_connection(site, Target::Interface);
-            let trace = Trace { closed: Some(BlockReason::NoAddress { why: reason }), ..trace };
-            return self.build_path(Flow::Endpoint, site, to, trace, None);
+            return self.path_without_address(Flow::Endpoint, site, to, reason);
         }
         self.path_to_addresses(Flow::Endpoint, site, to, addresses)
     }
@@ -123,15 +121,18 @@ impl NetworkView<'_> {
         Path { from, ..path }
     }
 
+    fn path_without_address(&self, flow: Flow, site: SiteId, to: &str, why: String) -> Path {
+        let trace = self.vpc.trace_connection(site, Target::Interface);
+        self.build_path(flow, site, to, Trace { closed: Some(BlockReason::NoAddress { why }), ..trace })
+    }
+
+    /// Returns the path to the first of `addresses` that accepts connections, or to the first address if none does.
     fn path_to_addresses(&self, flow: Flow, site: SiteId, to: &str, addresses: Addresses) -> Path {
         let origin = self.representative_origin(site);
         let reachable: Vec<Address> = addresses.iter().filter(|address| self.can_connect(origin, *address)).collect();
         let shown = reachable.first().copied().or_else(|| addresses.nth(0));
         let Some(address) = shown else {
-            let trace = self.vpc.trace_connection(site, Target::Interface);
-            let reason = "it has no endpoints".to_owned();
-            let trace = Trace { closed: Some(BlockReason::NoAddress { why: reason }), ..trace };
-            return self.build_path(flow, site, to, trace, None);
+            return self.path_without_address(flow, site, to, "it has no endpoints".to_owned());
         };
         let mut trace = self.trace_to_address(origin, address);
         if trace.closed.is_none() && !reachable.contains(&address) {
@@ -139,9 +140,9 @@ impl NetworkView<'_> {
         }
         let responding = if self.zone_outage_at(site).is_some() { 0 } else { reachable.len() as u32 };
         let address_counts = (addresses.len() > 1).then_some((addresses.len() as u32, responding));
-        let time = reachable.first().and_then(|address| self.mean_round_trip_s(origin, *address));
-        let path = self.build_path(flow, site, to, trace, None);
-        Path { addresses: address_counts, round_trip_s: time.filter(|_| path.open), ..path }
+        let round_trip_s = reachable.first().and_then(|address| self.mean_round_trip_s(origin, *address));
+        let path = self.build_path(flow, site, to, trace);
+        Path { addresses: address_counts, round_trip_s: if path.open { round_trip_s } else { None }, ..path }
     }
 
     /// Traces the routes and security rules from `origin` to an address of the API endpoint. If the connection is
@@ -241,28 +242,30 @@ impl NetworkView<'_> {
         if trace.decided_by.is_empty() {
             trace.decided_by = "its own internet access".to_owned();
         }
-        let zone = self.vpc.zone_of(site).filter(|_| !self.vpc.has_endpoint(service));
-        let nat = trace.nat.map(|nat| nat as u8);
-        if let Some(acl) = self.vpc.acl_denying_service(site, service).filter(|_| trace.closed.is_none()) {
-            trace.closed = Some(self.network_acl_reason(acl.disruption.zone));
+        if trace.closed.is_none() {
+            trace.closed = self.failed_hop_to_aws(site, service, trace.nat.map(|nat| nat as u8));
         }
-        if let Some(zone) = zone.filter(|_| trace.closed.is_none() && !self.has_egress(site, nat)) {
-            let what = match nat.filter(|nat| !self.is_nat_up(*nat)) {
+        self.build_path(Flow::Aws, site, &format!("AWS {}", service.name()), trace)
+    }
+
+    /// Returns the fault that blocks an allowed path to an AWS service. `nat` is the NAT gateway on the path, if any.
+    fn failed_hop_to_aws(&self, site: SiteId, service: AwsService, nat: Option<u8>) -> Option<BlockReason> {
+        if let Some(acl) = self.vpc.acl_denying_service(site, service) {
+            return Some(self.network_acl_reason(acl.disruption.zone));
+        }
+        let zone = self.vpc.zone_of(site)?; // The other faults affect only hosts in the VPC.
+        let what = if !self.vpc.has_endpoint(service) && !self.has_egress(site, nat) {
+            match nat.filter(|nat| !self.is_nat_up(*nat)) {
                 Some(nat) => format!("the NAT gateway in {}", self.model.zone_name(self.vpc.zone_of_nat(nat))),
                 None => format!("egress from {}", self.model.zone_name(zone)),
-            };
-            trace.closed = Some(BlockReason::Dead { what });
-        }
-        if let Some(fault) =
-            self.aws_service_outage(service).filter(|_| trace.closed.is_none() && self.vpc.zone_of(site).is_some())
-        {
-            let what = match fault.target {
+            }
+        } else {
+            match self.aws_service_outage(service)?.target {
                 fault::Target::UpstreamDns => "the VPC resolver".to_owned(),
                 _ => format!("AWS {}", service.name()),
-            };
-            trace.closed = Some(BlockReason::Dead { what });
-        }
-        self.build_path(Flow::Aws, site, &format!("AWS {}", service.name()), trace, None)
+            }
+        };
+        Some(BlockReason::Dead { what })
     }
 
     /// Explains why the hosts of `site` cannot reach an AWS service.
@@ -306,13 +309,9 @@ impl NetworkView<'_> {
     pub(super) fn path_of(&self, flow: &NeededFlow) -> Option<Path> {
         let path = match (&flow.purpose, flow.to) {
             (_, Target::Service(service)) => self.path_to_aws(flow.from, service),
-            (Purpose::Aws(name), to) => self.build_path(
-                Flow::Aws,
-                flow.from,
-                &format!("AWS {name}"),
-                self.vpc.trace_connection(flow.from, to),
-                None,
-            ),
+            (Purpose::Aws(name), to) => {
+                self.build_path(Flow::Aws, flow.from, &format!("AWS {name}"), self.vpc.trace_connection(flow.from, to))
+            }
             (Purpose::Webhook(name), Target::Host(to, port)) => {
                 self.path_between_hosts(Flow::Webhook, flow.from, to, port, &format!("webhook {name}"))
             }
@@ -334,10 +333,10 @@ impl NetworkView<'_> {
     }
 
     pub(super) fn paths_from_bastions(&self) -> Vec<Path> {
-        let bastions = self.vpc.sites().filter(|(site, _)| *site >= self.vpc.client(0));
-        let inside = bastions.filter(|(_, at)| !matches!(at.at, SiteLocation::Internet(_)));
+        let clients = self.vpc.sites().filter(|(site, _)| *site >= self.vpc.client(0));
+        let bastions = clients.filter(|(_, hosts)| !matches!(hosts.at, SiteLocation::Internet(_)));
         let ssh = |(from, to)| self.path_between_hosts(Flow::Ssh, from, to, Network::SSH_PORT, "ssh");
-        inside.flat_map(|(from, _)| self.node_host_sets().map(move |to| (from, to))).map(ssh).collect()
+        bastions.flat_map(|(from, _)| self.node_host_sets().map(move |to| (from, to))).map(ssh).collect()
     }
 
     /// Returns the path from the hosts of `from` to a port on the hosts of `to`. If `from` is the control plane, the
@@ -363,7 +362,7 @@ impl NetworkView<'_> {
         } else {
             self.vpc.site(to).name.clone()
         };
-        let path = self.build_path(flow, from, &format!("{destination}: {label}, port {port}"), trace, None);
+        let path = self.build_path(flow, from, &format!("{destination}: {label}, port {port}"), trace);
         let addresses = (is_from_servers && slots.len() > 1).then_some((slots.len() as u32, working_interfaces as u32));
         Path { nodes: self.node_group_of_hosts(to), addresses, ..path }
     }
@@ -389,11 +388,11 @@ impl NetworkView<'_> {
 
     /// Returns the node group and zone of the hosts at `site`, or `None` if the hosts are not nodes.
     pub(super) fn node_group_of_hosts(&self, site: SiteId) -> Option<NodeGroupInZone> {
-        let zone = self.vpc.zone_of(site).filter(|_| self.node_host_sets().any(|known| known == site))?;
+        let zone = self.vpc.zone_of(site)?;
         Some(NodeGroupInZone { group: self.vpc.group_of(self.model, site)?.to_owned(), zone })
     }
 
-    fn build_path(&self, flow: Flow, from: SiteId, to: &str, trace: Trace, time: Option<f64>) -> Path {
+    fn build_path(&self, flow: Flow, from: SiteId, to: &str, trace: Trace) -> Path {
         let trace = Trace { closed: self.zone_outage_at(from).or(trace.closed), ..trace };
         Path {
             flow,
@@ -406,7 +405,7 @@ impl NetworkView<'_> {
             decided_by: trace.closed.as_ref().map_or(trace.decided_by, ToString::to_string),
             opened_by: trace.closed.as_ref().map(BlockReason::remedy).unwrap_or_default(),
             way: trace.hops,
-            round_trip_s: time,
+            round_trip_s: None,
         }
     }
 
@@ -424,8 +423,7 @@ impl NetworkView<'_> {
     }
 
     pub(super) fn endpoint_path_per_client(&self) -> Vec<EndpointPath> {
-        let kinds = 0..self.model.clients.len();
-        kinds
+        (0..self.model.clients.len())
             .map(|client_index| {
                 EndpointPath::from_path(&self.client_paths_to_endpoint(self.vpc.client(client_index))[0])
             })

@@ -77,8 +77,9 @@ impl Distances {
         if low == high || high >= region.zone_count {
             return None;
         }
-        let before = low * region.zone_count - low * (low + 1) / 2;
-        Some(region.round_trips_ms[before + high - low - 1] / 1000.0)
+        // The number of pairs whose first zone is below `low`.
+        let earlier_pairs = low * region.zone_count - low * (low + 1) / 2;
+        Some(region.round_trips_ms[earlier_pairs + high - low - 1] / 1000.0)
     }
 }
 

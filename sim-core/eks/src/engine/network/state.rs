@@ -152,23 +152,22 @@ impl Network {
 
     /// Says why the control plane's subnets have too few free addresses for an update, if they have.
     pub(crate) fn address_shortage_for_update(&self, model: &Model, vpc: &Vpc) -> Option<String> {
-        let (network, needed) = (vpc.network(), &model.parameters.endpoint);
-        let (mut total, mut by_zone) = (0, vec![0; model.cluster.zones.len()]);
+        let (network, required) = (vpc.network(), model.parameters.endpoint.addresses_for_update);
+        let mut total = 0;
+        let mut most_free_by_zone = vec![0; model.cluster.zones.len()];
         for &subnet in &network.control_plane_subnets {
             // The simulated nodes may hold fewer addresses than the real ones.
-            let observed = model.objects.vpc.free_addresses.iter().find(|it| it.0 == subnet);
-            let free = u64::from(self.interfaces.free_in(subnet).min(observed.map_or(u32::MAX, |it| it.1)));
-            let most = &mut by_zone[network.subnets[subnet].zone.index()];
-            (total, *most) = (total + free, free.max(*most));
+            let observed = model.objects.vpc.free_addresses.iter().find(|(index, _)| *index == subnet);
+            let free = u64::from(self.interfaces.free_in(subnet).min(observed.map_or(u32::MAX, |(_, free)| *free)));
+            let most_free = &mut most_free_by_zone[network.subnets[subnet].zone.index()];
+            *most_free = free.max(*most_free);
+            total += free;
         }
-        if total < needed.addresses_for_update {
-            return Some(format!(
-                "the cluster subnets have {total} free IP addresses, but {} are required",
-                needed.addresses_for_update
-            ));
+        if total < required {
+            return Some(format!("the cluster subnets have {total} free IP addresses, but {required} are required"));
         }
-        let least = ZONE_ADDRESSES_FOR_UPDATE.min(needed.addresses_for_update);
-        let zone = network.control_plane_zones().into_iter().find(|zone| by_zone[zone.index()] < least)?;
+        let least = ZONE_ADDRESSES_FOR_UPDATE.min(required);
+        let zone = network.control_plane_zones().into_iter().find(|zone| most_free_by_zone[zone.index()] < least)?;
         Some(format!(
             "no cluster subnet in {} has the {least} free IP addresses that are required",
             model.zone_name(zone)

@@ -95,12 +95,18 @@ impl<'a> NetworkView<'a> {
         self.vpc.listed_subnet(usize::from(self.network.interfaces.at(slot).subnet))
     }
 
-    /// Returns whether packets pass between a client and an endpoint address.
-    pub(crate) fn can_reach_address(&self, origin: Origin, through: Address) -> bool {
-        let nat = match through.of() {
+    /// Returns the NAT gateway on a client's route to an endpoint address. A private address is reached without one.
+    #[inline]
+    fn nat_towards(&self, origin: Origin, address: Address) -> Option<u8> {
+        match address.of() {
             AddressOwner::Balancer(_) => self.vpc.access_of(origin.site).public_nat,
             AddressOwner::Interface(_) => None,
-        };
+        }
+    }
+
+    /// Returns whether packets pass between a client and an endpoint address.
+    pub(crate) fn can_reach_address(&self, origin: Origin, through: Address) -> bool {
+        let nat = self.nat_towards(origin, through);
         let zone = self.network.zone_of_address(through);
         match nat {
             _ if origin.is_isolated || self.acl_denying_address(origin, through).is_some() => false,
@@ -221,12 +227,10 @@ impl<'a> NetworkView<'a> {
 
     /// Returns the zone of the NAT gateway whose failure keeps a client from reaching `address`, if any.
     pub(crate) fn failed_nat_zone_for_address(&self, origin: Origin, address: Address) -> Option<ZoneId> {
-        let is_public = matches!(address.of(), AddressOwner::Balancer(_)) && !origin.is_isolated;
-        let nat = self
-            .vpc
-            .access_of(origin.site)
-            .public_nat
-            .filter(|_| is_public && self.vpc.allows_connection(origin.site, address))?;
+        let nat = self.nat_towards(origin, address)?;
+        if origin.is_isolated || !self.vpc.allows_connection(origin.site, address) {
+            return None;
+        }
         self.is_nat_unreachable(origin.site, nat).then(|| self.vpc.zone_of_nat(nat))
     }
 
@@ -237,7 +241,10 @@ impl<'a> NetworkView<'a> {
             return None;
         }
         let trace = self.vpc.trace_connection(site, Target::Service(service));
-        let nat = trace.nat.filter(|_| trace.closed.is_none())? as u8;
+        if trace.closed.is_some() {
+            return None;
+        }
+        let nat = trace.nat? as u8;
         self.is_nat_unreachable(site, nat).then(|| self.vpc.zone_of_nat(nat))
     }
 
@@ -280,18 +287,19 @@ impl<'a> NetworkView<'a> {
 
     /// Returns the timeline event that explains why a client gets no response from an address.
     pub(crate) fn unreachable_address_cause(&self, origin: Origin, address: Address) -> Cause {
-        if let Some(partition) = self.faults.latest_node_partition().filter(|_| origin.is_isolated) {
+        if origin.is_isolated
+            && let Some(partition) = self.faults.latest_node_partition()
+        {
             return partition.cause;
         }
         if let Some(acl) = self.acl_denying_address(origin, address) {
             return acl.cause;
         }
-        let nat =
-            self.vpc.access_of(origin.site).public_nat.filter(|_| matches!(address.of(), AddressOwner::Balancer(_)));
-        let gateway_outage = |nat| self.zones.power_off_since(self.vpc.zone_of_nat(nat));
-        let gateway = nat.filter(|nat| !self.is_nat_up(*nat));
-        let gateway =
-            gateway.and_then(|nat| gateway_outage(nat).map_or(self.network.vpc_change_cause, |(_, cause)| cause));
+        let failed_nat = self.nat_towards(origin, address).filter(|nat| !self.is_nat_up(*nat));
+        let nat_failure = failed_nat.and_then(|nat| match self.zones.power_off_since(self.vpc.zone_of_nat(nat)) {
+            Some((_, cause)) => cause,
+            None => self.network.vpc_change_cause,
+        });
         let zone = self.network.zone_of_address(address);
         let zone_outage = self.zones.power_off_since(zone).and_then(|(_, cause)| cause);
         let interface_failure = match address.of() {
@@ -301,16 +309,16 @@ impl<'a> NetworkView<'a> {
         let is_behind = |server: &&ApiServer| self.api.nlb.cross_zone() || server.zone == zone;
         let server_failure =
             || self.api.servers.iter().filter(is_behind).find_map(ApiServer::down_since).and_then(|(_, cause)| cause);
-        let client_zone =
-            self.vpc.zone_of(origin.site).and_then(|client_zone| self.faults.latest_cause_by_zone[client_zone.index()]);
+        let client_zone_event =
+            self.vpc.zone_of(origin.site).and_then(|zone| self.faults.latest_cause_by_zone[zone.index()]);
         // The failed NAT gateway, interface or server may already have recovered. In that case, use the latest timeline
         // event in the address's zone, or else in the client's zone.
-        gateway
+        nat_failure
             .or(interface_failure)
             .or(zone_outage)
             .or_else(server_failure)
             .or(self.faults.latest_cause_by_zone[zone.index()])
-            .or(client_zone)
+            .or(client_zone_event)
     }
 
     /// Returns whether a node's subnet is cut off and the node can still reach the API endpoint. Such a node stays

@@ -19,9 +19,9 @@ use crate::model::Model;
 use crate::objects::VpcFacts;
 use crate::parameters::NetworkParameters;
 use crate::plan::{
-    AwsService, ClientLocation, Cluster, Connection, EndpointAccess, Family, Network, Plan, Rule, ZoneId,
+    AwsService, Client, ClientLocation, Cluster, Connection, EndpointAccess, Family, Network, Plan, Rule, Webhook,
+    ZoneId,
 };
-use crate::plan::{Client, Webhook};
 use ipnet::IpNet;
 pub use nat::NatGateways;
 pub(crate) use network_acls::{NetworkAcl, SubnetRef};
@@ -146,6 +146,7 @@ pub struct Vpc {
     acls: Vec<NetworkAcl>,
     /// The number of active faults on each service's VPC endpoint.
     vpc_endpoint_faults: Vec<u32>,
+    /// The known security groups of the services' VPC endpoints.
     endpoint_groups: Vec<(AwsService, usize)>,
     /// The API endpoint's access mode that the DNS records reflect. During an update of the access mode, the DNS
     /// records switch to the new mode before the update ends.
@@ -183,9 +184,9 @@ impl Vpc {
     pub(crate) fn with_hosts(cluster: &Cluster, clients: &[Client], webhooks: &[Webhook], facts: &VpcFacts) -> Self {
         let network = cluster.network.clone();
         let mut sites = vec![Site { name: "control plane".to_owned(), at: SiteLocation::Interfaces }];
-        let mut groups = Vec::new();
+        let mut first_host_set_by_group = Vec::new();
         for group in &cluster.node_groups {
-            groups.push(sites.len() as u16);
+            first_host_set_by_group.push(sites.len() as u16);
             for (zone, subnet) in group.zones.iter().zip(&group.subnets) {
                 let name = format!("nodes of {} in {}", group.name, zone_name(cluster, *zone));
                 let at = SiteLocation::Subnet { subnet: *subnet, address: None, groups: group.security_groups.clone() };
@@ -193,7 +194,7 @@ impl Vpc {
             }
         }
         for profile in &cluster.fargate_profiles {
-            groups.push(sites.len() as u16);
+            first_host_set_by_group.push(sites.len() as u16);
             for (zone, subnet) in profile.zones.iter().zip(&profile.subnets) {
                 let name = format!("nodes of Fargate profile {} in {}", profile.name, zone_name(cluster, *zone));
                 let at = SiteLocation::Subnet { subnet: *subnet, address: None, groups: vec![Network::CLUSTER_GROUP] };
@@ -201,19 +202,8 @@ impl Vpc {
             }
         }
         let first_client_host_set = sites.len() as u16;
-        for client in clients {
-            let at = match &client.place {
-                ClientLocation::Internet(address) => SiteLocation::Internet(*address),
-                ClientLocation::Connected { network, address } => {
-                    SiteLocation::Connected { network: *network, address: *address }
-                }
-                ClientLocation::Subnet { subnet, address, groups } => {
-                    SiteLocation::Subnet { subnet: *subnet, address: Some(*address), groups: groups.clone() }
-                }
-            };
-            sites.push(Site { name: client.name.clone(), at });
-        }
-        let published_access = network.access.clone();
+        sites.extend(clients.iter().map(site_of_client));
+        let access_in_dns = network.access.clone();
         let mut vpc = Vpc {
             nat_gateways: NatGateways::new(network.nat_gateways.len()),
             acls: Vec::new(),
@@ -222,9 +212,9 @@ impl Vpc {
             access_by_host_set: Vec::new(),
             network,
             sites,
-            first_host_set_by_group: groups,
+            first_host_set_by_group,
             first_client_host_set,
-            access_in_dns: published_access,
+            access_in_dns,
             access_update: None,
             access_update_count: 0,
             webhook_access: webhooks
@@ -250,6 +240,11 @@ impl Vpc {
         (0u16..).map(SiteId).zip(&self.sites)
     }
 
+    /// Returns every [`Site`] except that of the control plane: first the nodes, then the external clients.
+    pub(super) fn client_and_node_sites(&self) -> impl Iterator<Item = (SiteId, &Site)> {
+        self.sites().skip(1)
+    }
+
     /// Returns the [`Site`] with this ID.
     pub fn site(&self, site: SiteId) -> &Site {
         &self.sites[site.index()]
@@ -259,6 +254,13 @@ impl Vpc {
     /// index into the node groups followed by the Fargate profiles.
     pub fn nodes(&self, group: usize, nth: usize) -> SiteId {
         SiteId(self.first_host_set_by_group[group] + nth as u16)
+    }
+
+    /// Returns the ID of the [`Site`] that consists of a node group's nodes in `zone`, which must be one of its zones.
+    #[inline]
+    pub(super) fn nodes_in_zone(&self, cluster: &Cluster, group: usize, zone: ZoneId) -> SiteId {
+        let (zones, _) = cluster.places_of(group);
+        self.nodes(group, zones.iter().position(|known| *known == zone).expect("a node is in a zone of its group"))
     }
 
     /// Returns the name of the node group whose nodes form `site`, or `None` if the hosts are not nodes.
@@ -279,6 +281,7 @@ impl Vpc {
 
     /// Returns whether routes and security rules let the API servers call a webhook's pods on the nodes of `site`.
     pub fn admits_webhook(&self, webhook: usize, site: SiteId) -> bool {
+        // The list omits the first site, which is the control plane.
         self.webhook_access[webhook].is_reachable_by_host_set[site.index() - 1]
     }
 
@@ -360,16 +363,14 @@ impl Vpc {
             Target::Interface => self.network.control_plane_groups.clone(),
             Target::Host(site, _) => self.security_groups_of(site).to_vec(),
             Target::Service(service) => {
-                self.endpoint_groups.iter().filter(|it| it.0 == service).map(|it| it.1).collect()
+                self.endpoint_groups.iter().filter(|(of, _)| *of == service).map(|(_, group)| *group).collect()
             }
         }
     }
 
     /// Returns the destinations that the nodes of a node group or Fargate profile in `zone` may reach.
     pub(crate) fn access_of_nodes(&self, plan: &Plan, group: usize, zone: ZoneId) -> SiteAccess {
-        let (zones, _) = plan.cluster.places_of(group);
-        let nth = zones.iter().position(|known| *known == zone).expect("a node is in a zone of its group");
-        self.access_of(self.nodes(group, nth))
+        self.access_of(self.nodes_in_zone(&plan.cluster, group, zone))
     }
 
     /// Returns the kind of address that the API endpoint's DNS name resolves to inside the VPC.
@@ -572,8 +573,12 @@ impl Vpc {
         for service in AwsService::ALL {
             let trace = self.trace_connection(site, Target::Service(service));
             let bit = 1 << service as u16;
-            access.allowed_services |= if trace.closed.is_none() { bit } else { 0 };
-            access.services_via_internet |= if self.has_endpoint(service) { 0 } else { bit };
+            if trace.closed.is_none() {
+                access.allowed_services |= bit;
+            }
+            if !self.has_endpoint(service) {
+                access.services_via_internet |= bit;
+            }
         }
         access
     }
@@ -603,6 +608,19 @@ impl Vpc {
             }
         }
     }
+}
+
+fn site_of_client(client: &Client) -> Site {
+    let at = match &client.place {
+        ClientLocation::Internet(address) => SiteLocation::Internet(*address),
+        ClientLocation::Connected { network, address } => {
+            SiteLocation::Connected { network: *network, address: *address }
+        }
+        ClientLocation::Subnet { subnet, address, groups } => {
+            SiteLocation::Subnet { subnet: *subnet, address: Some(*address), groups: groups.clone() }
+        }
+    };
+    Site { name: client.name.clone(), at }
 }
 
 fn zone_name(cluster: &Cluster, zone: ZoneId) -> &str {

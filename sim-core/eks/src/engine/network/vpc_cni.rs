@@ -65,9 +65,7 @@ impl PoolSettings {
             decrease_pause: parameters.pool_decrease_pause,
         }
     }
-}
 
-impl PoolSettings {
     /// Returns the number of addresses in one allocation unit: 16 with prefix delegation, otherwise 1.
     pub fn block(&self) -> u32 {
         if self.prefixes { ADDRESSES_PER_PREFIX } else { 1 }
@@ -257,10 +255,9 @@ impl AddressPool {
     /// Returns the waiting pod whose sandbox retry is scheduled for `now`, if any, and records the attempt.
     pub fn take_due_sandbox_retry(&mut self, now: SimTime) -> Option<PodId> {
         let (_, pod) = self.turn.take_if(|(at, _)| *at == now)?;
-        self.waiting_pods
-            .iter_mut()
-            .filter(|waiting| waiting.pod == pod)
-            .for_each(|waiting| waiting.last_attempt = now);
+        for waiting in self.waiting_pods.iter_mut().filter(|waiting| waiting.pod == pod) {
+            waiting.last_attempt = now;
+        }
         Some(pod)
     }
 
@@ -296,10 +293,13 @@ impl AddressPool {
     /// waiting for an address.
     pub fn unassign_all(&mut self) -> impl Iterator<Item = PodId> + use<> {
         for eni in &mut self.enis {
-            (eni.assigned_addresses, eni.addresses_in_cooldown) = (0, 0);
+            eni.assigned_addresses = 0;
+            eni.addresses_in_cooldown = 0;
         }
         self.cooldowns.clear();
-        (self.assigned_addresses, self.alarm, self.turn) = (0, None, None);
+        self.assigned_addresses = 0;
+        self.alarm = None;
+        self.turn = None;
         std::mem::take(&mut self.waiting_pods).into_iter().map(|waiting| waiting.pod)
     }
 
@@ -323,12 +323,15 @@ impl AddressPool {
             return None;
         }
         if self.needs_more_addresses(settings) {
-            return (now >= self.next_allocation_at).then(|| self.next_allocation(settings)).flatten();
+            return if now >= self.next_allocation_at { self.next_allocation(settings) } else { None };
         }
-        let decrease = self.next_release(settings).filter(|_| now >= self.changed_at + settings.decrease_pause);
-        decrease.or_else(|| {
-            self.removable_eni(settings).filter(|(_, from)| now >= *from).map(|(eni, _)| detach_eni_change(eni))
-        })
+        if let Some(release) = self.next_release(settings)
+            && now >= self.changed_at + settings.decrease_pause
+        {
+            return Some(release);
+        }
+        let (eni, removable_at) = self.removable_eni(settings)?;
+        (now >= removable_at).then_some(PoolChange::Detach { eni: eni as u8 })
     }
 
     /// Returns the time at which the pool may next need to allocate or release addresses, assuming that no pod starts
@@ -343,10 +346,14 @@ impl AddressPool {
         }
         let decrease = self.next_release(settings).map(|_| (self.changed_at + settings.decrease_pause).max(now));
         let detach = self.removable_eni(settings).map(|(_, from)| from.max(now));
-        let cooldown_end = self.cooldowns.back().map(|(until, _)| *until).filter(|_| self.may_have_surplus(settings));
+        let cooldown_end = match self.cooldowns.back() {
+            Some((until, _)) if self.may_have_surplus(settings) => Some(*until),
+            _ => None,
+        };
         [decrease, detach, cooldown_end].into_iter().flatten().min()
     }
 
+    /// Returns whether the pool is below its targets, like ipamd's `isDatastorePoolTooLow`.
     fn needs_more_addresses(&self, settings: &PoolSettings) -> bool {
         if self.total_addresses >= settings.max_pods {
             return false;
@@ -441,8 +448,8 @@ impl AddressPool {
                 || available / ADDRESSES_PER_PREFIX >= settings.warm_prefixes;
             index > 0 && eni.assigned_addresses + eni.addresses_in_cooldown == 0 && keeps_targets && keeps_prefixes
         };
-        let found = self.attached_enis().find(|(index, eni)| is_free(*index, eni))?;
-        Some((found.0, found.1.attached_at + settings.eni_life))
+        let (index, eni) = self.attached_enis().find(|(index, eni)| is_free(*index, eni))?;
+        Some((index, eni.attached_at + settings.eni_life))
     }
 
     /// Adds a completed allocation to the pool.
@@ -528,10 +535,6 @@ impl AddressPool {
             self.increase_pool(SimTime::ZERO, granted, settings);
         }
     }
-}
-
-fn detach_eni_change(eni: usize) -> PoolChange {
-    PoolChange::Detach { eni: eni as u8 }
 }
 
 /// Returns the index of the subnet that a node group or Fargate profile uses in a zone.

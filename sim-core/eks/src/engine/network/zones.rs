@@ -209,13 +209,12 @@ impl Zones {
         if self.impairments.is_empty() {
             return self.mean(a, b);
         }
-        let crossed = self
-            .impairments
-            .iter()
-            .filter(|impairment| crosses_zone_boundary((NetworkLocation::Zone(a), b), impairment.zone));
-        crossed.fold(self.mean(a, b), |one_way, impairment| {
-            one_way + SimDuration::from_secs_f64(impairment.latency.mean())
-        })
+        self.mean(a, b) + self.mean_added_latency((NetworkLocation::Zone(a), b))
+    }
+
+    /// Returns the mean round-trip time between the first two zones, which stands for that of any pair of zones.
+    pub(crate) fn typical_cross_zone_round_trip(&self) -> SimDuration {
+        self.mean(ZoneId(0), ZoneId(1)) * 2
     }
 
     /// Returns the mean latency that impairments add to one hop.
@@ -373,10 +372,13 @@ impl Zones {
         }
     }
 
+    fn other_zones(&self, zone: ZoneId) -> impl Iterator<Item = ZoneId> + use<> {
+        (0..self.power_failures.len() as u8).map(ZoneId).filter(move |other| *other != zone)
+    }
+
     /// Returns the links from a zone to all other zones.
     pub fn links_from(&self, zone: ZoneId) -> Vec<NetworkLink> {
-        let others = (0..self.power_failures.len() as u8).map(ZoneId).filter(|other| *other != zone);
-        others.map(|other| NetworkLink::Between(zone, other)).collect()
+        self.other_zones(zone).map(|other| NetworkLink::Between(zone, other)).collect()
     }
 
     /// Returns whether two zones are connected, regardless of power. A zone always reaches itself.
@@ -386,7 +388,7 @@ impl Zones {
 
     /// Returns whether a zone is partitioned from all others. If only two zones exist, a partition isolates both.
     pub(crate) fn is_isolated(&self, zone: ZoneId) -> bool {
-        let mut others = (0..self.power_failures.len() as u8).map(ZoneId).filter(|other| *other != zone).peekable();
+        let mut others = self.other_zones(zone).peekable();
         others.peek().is_some() && others.all(|other| !self.reaches(zone, other))
     }
 
@@ -394,13 +396,18 @@ impl Zones {
     pub fn passes(&self, (place, zone): Leg) -> bool {
         match place {
             NetworkLocation::Zone(from) => self.reaches(from, zone),
-            NetworkLocation::Internet(_) => self.partition_counts[self.pair_index(zone, zone)] == 0,
+            NetworkLocation::Internet(_) => !self.is_partitioned_from_internet(zone),
         }
+    }
+
+    #[inline]
+    fn is_partitioned_from_internet(&self, zone: ZoneId) -> bool {
+        self.partition_counts[self.pair_index(zone, zone)] > 0
     }
 
     /// Returns whether a zone is reachable from the internet.
     pub fn is_reachable_from_internet(&self, zone: ZoneId) -> bool {
-        self.has_power(zone) && self.partition_counts[self.pair_index(zone, zone)] == 0
+        self.has_power(zone) && !self.is_partitioned_from_internet(zone)
     }
 
     /// Returns the number of times that a zone became unreachable from the internet, by a power failure or a partition.

@@ -57,17 +57,26 @@ pub(super) fn aggregation_settings(model: &Model) -> Option<Aggregation> {
     settings.simulates_failures = metrics()
         .any(|metric| FAILURE_TIMING_METRICS.iter().any(|suffix| metric.ends_with(suffix)))
         || model.stop_conditions.iter().any(|condition| matches!(condition.metric, StopMetric::Requests));
+    watch_latency_objectives(model, &mut settings);
+    (settings.tolerated_failures, settings.tolerated_time_lost) = failure_tolerance(model);
+    Some(settings)
+}
+
+fn is_request_metric(metric: &str) -> bool {
+    REQUEST_METRIC_PREFIXES.iter().any(|prefix| metric.starts_with(prefix))
+}
+
+/// Adds the percentile and threshold of each objective on request latency to `settings`.
+fn watch_latency_objectives(model: &Model, settings: &mut Aggregation) {
     for objective in &model.objectives {
         let metric = objective.measure.as_str();
         let Some((_, statistic)) = metric.split_once("latency.") else { continue };
-        if REQUEST_METRIC_PREFIXES.iter().any(|it| metric.starts_with(it)) {
+        if is_request_metric(metric) {
             settings.watches_latency = true;
             let percentile = statistic.split('.').find_map(|word| word.strip_prefix('p')?.parse().ok());
             settings.latency_targets.extend(percentile.zip(Some(SimDuration::from_secs_f64(objective.threshold))));
         }
     }
-    (settings.tolerated_failures, settings.tolerated_time_lost) = failure_tolerance(model);
-    Some(settings)
 }
 
 /// Returns the fewest failed requests, and the least time lost, that the objectives and limits allow.
@@ -75,11 +84,10 @@ fn failure_tolerance(model: &Model) -> (u64, SimDuration) {
     let (mut failures, mut time_lost) = (u64::MAX, model.duration);
     for objective in &model.objectives {
         let (metric, threshold) = (objective.measure.as_str(), objective.threshold);
-        let is_of_requests = REQUEST_METRIC_PREFIXES.iter().any(|prefix| metric.starts_with(prefix));
-        let Some(definition) = measures::find(metric).filter(|_| is_of_requests && metric != SERVICES_OVER_LIMIT)
-        else {
+        if !is_request_metric(metric) || metric == SERVICES_OVER_LIMIT {
             continue;
-        };
+        }
+        let Some(definition) = measures::find(metric) else { continue };
         match (definition.unit, definition.better) {
             (Unit::Share, Better::Up) => {
                 let is_of_phase = ["before", "during", "after"].iter().any(|phase| metric.ends_with(phase));
@@ -95,10 +103,11 @@ fn failure_tolerance(model: &Model) -> (u64, SimDuration) {
     }
     if let Some(limits) = &model.objects.service_limits {
         // A limit on downtime also judges the time lost, unless that has its own.
-        let of_some =
+        let specific_limits =
             limits.namespaces.values().chain(limits.services.values()).flat_map(|it| [it.limit, it.time_lost]);
-        let all =
-            of_some.chain([limits.public, limits.other, limits.public_time_lost, limits.other_time_lost]).flatten();
+        let all = specific_limits
+            .chain([limits.public, limits.other, limits.public_time_lost, limits.other_time_lost])
+            .flatten();
         time_lost = all.filter_map(DowntimeLimit::duration).fold(time_lost, SimDuration::min);
     }
     (failures, time_lost)

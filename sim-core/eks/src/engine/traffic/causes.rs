@@ -54,7 +54,9 @@ impl TrafficSimulations {
         kind: TrafficKind,
         server: usize,
     ) -> Cause {
-        let (traffic, mut latest) = (&self[kind], None);
+        let traffic = &self[kind];
+        // Timeline events are numbered in order, so the greatest cause is the latest.
+        let mut latest = None;
         for &backend in &traffic.backends[server] {
             let workload = traffic.model.traffic.servers[backend].deployment;
             let slowdowns = faults.with_target(Target::Workload(workload));

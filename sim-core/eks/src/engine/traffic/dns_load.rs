@@ -31,7 +31,8 @@ pub(crate) struct DnsReplica {
 impl DnsLoad {
     /// Returns the queries per second that reach CoreDNS for new connections, excluding retries.
     pub fn queries_per_second(&self, coredns: &CorednsParameters) -> f64 {
-        let queries = (1 + coredns.call_search_queries) * (1 + u64::from(coredns.both_families));
+        let families = if coredns.both_families { 2 } else { 1 }; // A and AAAA
+        let queries = (1 + coredns.call_search_queries) * families;
         self.lookups_per_second * queries as f64 * (1.0 - coredns.node_cache_hits)
     }
 }
@@ -47,7 +48,11 @@ impl DnsReplica {
     /// Returns the fraction of the replica's DNS records that have expired since the replica lost its API server watch.
     /// The records' ages are assumed to be uniformly distributed. A zero `lifetime` disables expiry.
     pub(super) fn expired_fraction(&self, now: SimTime, lifetime: SimDuration) -> f64 {
-        let since = self.disconnected_at.filter(|_| lifetime > SimDuration::ZERO);
-        since.map_or(0.0, |since| ((now - since).as_secs_f64() / lifetime.as_secs_f64()).min(1.0))
+        match self.disconnected_at {
+            Some(since) if lifetime > SimDuration::ZERO => {
+                ((now - since).as_secs_f64() / lifetime.as_secs_f64()).min(1.0)
+            }
+            _ => 0.0,
+        }
     }
 }

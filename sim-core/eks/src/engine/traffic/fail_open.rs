@@ -22,20 +22,11 @@ impl TrafficState {
         if !self.has_fail_open_targets && !cluster.nodes.iter().any(|node| node.ready() == Some(Ready::Unknown)) {
             return;
         }
-        let (mut has_ready, mut without_ready) = (vec![false; self.frontends.len()], self.frontends.len());
-        for entry in self.pods.values().filter(|entry| entry.endpoint == Endpoint::Ready) {
-            without_ready -= usize::from(!std::mem::replace(&mut has_ready[entry.server_index], true));
-            if without_ready == 0 {
-                break;
-            }
-        }
-        let has_no_ready_endpoint =
-            |service: &usize| !self.backends[*service].iter().any(|backend| has_ready[*backend]);
-        let should_fail_open: Vec<bool> =
-            self.frontends.iter().map(|services| services.iter().any(has_no_ready_endpoint)).collect();
-        if !std::mem::take(&mut self.has_fail_open_targets) && !should_fail_open.contains(&true) {
+        let should_fail_open = self.servers_that_fail_open();
+        if !self.has_fail_open_targets && !should_fail_open.contains(&true) {
             return;
         }
+        self.has_fail_open_targets = false;
         let mut changed: Vec<(PodId, Endpoint)> = Vec::new();
         for (pod, entry) in &mut self.pods {
             let is_unknown = || cluster.nodes[entry.node.index()].ready() == Some(Ready::Unknown);
@@ -51,7 +42,27 @@ impl TrafficState {
                 _ => {}
             }
         }
-        changed.into_iter().for_each(|(pod, endpoint)| self.set_endpoint_state(now, pod, endpoint));
+        for (pod, endpoint) in changed {
+            self.set_endpoint_state(now, pod, endpoint);
+        }
+    }
+
+    /// Returns, for each entry of `traffic.servers`, whether one of the Services of its pods has no ready endpoint.
+    fn servers_that_fail_open(&self) -> Vec<bool> {
+        let mut has_ready = vec![false; self.frontends.len()];
+        let mut without_ready = self.frontends.len();
+        for entry in self.pods.values().filter(|entry| entry.endpoint == Endpoint::Ready) {
+            if !has_ready[entry.server_index] {
+                has_ready[entry.server_index] = true;
+                without_ready -= 1;
+            }
+            if without_ready == 0 {
+                break;
+            }
+        }
+        let has_no_ready_endpoint =
+            |service: &usize| !self.backends[*service].iter().any(|backend| has_ready[*backend]);
+        self.frontends.iter().map(|services| services.iter().any(has_no_ready_endpoint)).collect()
     }
 }
 

@@ -26,6 +26,7 @@ use crate::engine::event::steps::TrafficStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::state::Faults;
 use crate::engine::metrics::timeline::Timeline;
+use crate::engine::network::zones::Zones;
 use crate::engine::node_autoscaling::lease_owner::LeaseOwner;
 use crate::engine::traffic::aggregation;
 use crate::engine::traffic::simulations::{TrafficKind, TrafficSimulations};
@@ -70,31 +71,10 @@ impl World {
     /// Starts the traffic in its steady state, with all running pods as endpoints and healthy targets.
     pub(crate) fn start_traffic(&mut self, calendar: &mut Calendar) {
         let now = SimTime::ZERO;
-        let new_state = |kind, model: Arc<Model>| {
-            let mut topology = model.traffic_topology();
-            topology.layout.network.round_trip_in_zone = self.zones.mean(ZoneId(0), ZoneId(0)) * 2;
-            topology.layout.network.round_trip_across_zones = self.zones.mean(ZoneId(0), ZoneId(1)) * 2;
-            let simulation = Traffic::of_topology(topology, self.key).expect("a plan's traffic has been checked");
-            let simulation = match kind {
-                TrafficKind::Stated => {
-                    aggregation::aggregation_settings(&model).into_iter().fold(simulation, Traffic::aggregating)
-                }
-                TrafficKind::Synthetic => {
-                    let mut simulation = simulation.intermittent(SyntheticTraffic::INTERVAL);
-                    let mut ends = Vec::from_iter(Spec::of(&model).steps().map(|step| step.start_time()));
-                    ends.extend(ends.is_empty().then_some(now + SyntheticTraffic::LEAD_TIME));
-                    for at in ends {
-                        let from = at.as_nanos().saturating_sub(SyntheticTraffic::LEAD_TIME.as_nanos());
-                        simulation.send_throughout(SimTime::from_nanos(from)..at);
-                    }
-                    simulation
-                }
-            };
-            Box::new(TrafficState::new(kind, model, simulation))
-        };
+        let new_state = |kind, model| Box::new(new_traffic_state(kind, model, &self.zones, self.key));
         self.traffic.stated = self.model.has_traffic().then(|| new_state(TrafficKind::Stated, self.model.clone()));
-        let copy = self.model.objects.synthetic_traffic.is_some().then(|| self.model.without_further_offerings());
-        self.traffic.synthetic = copy
+        let model_copy = self.model.objects.synthetic_traffic.is_some().then(|| self.model.without_further_offerings());
+        self.traffic.synthetic = model_copy
             .and_then(Model::into_synthetic_traffic)
             .map(|model| new_state(TrafficKind::Synthetic, Arc::new(model)));
         if !self.traffic.is_any() {
@@ -120,7 +100,7 @@ impl World {
         }
     }
 
-    /// Handles the periodic traffic sync, the end of a store's failover, or a pod's SIGTERM.
+    /// Handles the periodic traffic sync, or a pod's SIGTERM.
     #[cold]
     pub(crate) fn handle_traffic_event(&mut self, now: SimTime, step: TrafficStep, calendar: &mut Calendar) {
         match step {
@@ -141,8 +121,8 @@ impl World {
         }
     }
 
-    /// Exchanges state with one simulation. Synthetic requests put no load on CoreDNS, CPU or memory, and their failures
-    /// and targets stay out of the timeline.
+    /// Exchanges state with one simulation. Synthetic requests put no load on CoreDNS, CPU or memory, and their
+    /// failures and targets stay out of the timeline.
     fn sync_traffic(&mut self, now: SimTime, kind: TrafficKind, calendar: &mut Calendar) {
         let is_stated = kind == TrafficKind::Stated;
         if is_stated {
@@ -164,7 +144,8 @@ impl World {
         }
         self.poll_readiness_gates(now, kind, calendar);
         for pod in self.traffic[kind].advance_warm_ups(now) {
-            let (server, cause) = (self.traffic[kind].pods[&pod].server_index, self.cluster.pods[pod.index()].story);
+            let server = self.traffic[kind].pods[&pod].server_index;
+            let cause = self.cluster.pods[pod.index()].story;
             let action = "gets its first request, and is slow until it has warmed up";
             self.traffic_link().record_pod_event(now, (kind, server), cause, EventKind::TrafficWarmsUp, action);
         }
@@ -178,5 +159,37 @@ impl World {
         self.sample_service_pod_counts(now, kind, !has_balancers || self.is_lb_controller_working(now, kind));
         self.traffic[kind].record_target_health(now);
         self.traffic[kind].plan_next_sync(now, self.faults.can_fail_probes());
+    }
+}
+
+/// Creates the simulation of one kind of traffic, without any pods.
+fn new_traffic_state(kind: TrafficKind, model: Arc<Model>, zones: &Zones, key: RunKey) -> TrafficState {
+    let mut topology = model.traffic_topology();
+    topology.layout.network.round_trip_in_zone = zones.mean(ZoneId(0), ZoneId(0)) * 2;
+    topology.layout.network.round_trip_across_zones = zones.typical_cross_zone_round_trip();
+    let mut simulation = Traffic::of_topology(topology, key).expect("a plan's traffic has been checked");
+    match kind {
+        TrafficKind::Stated => {
+            if let Some(settings) = aggregation::aggregation_settings(&model) {
+                simulation = simulation.aggregating(settings);
+            }
+        }
+        TrafficKind::Synthetic => {
+            simulation = simulation.intermittent(SyntheticTraffic::INTERVAL);
+            send_before_each_step(&model, &mut simulation);
+        }
+    }
+    TrafficState::new(kind, model, simulation)
+}
+
+/// Makes synthetic requests flow without a pause before each step of the scenario, or at the start if it has no steps.
+fn send_before_each_step(model: &Model, simulation: &mut Traffic) {
+    let mut step_starts = Vec::from_iter(Spec::of(model).steps().map(|step| step.start_time()));
+    if step_starts.is_empty() {
+        step_starts.push(SimTime::ZERO + SyntheticTraffic::LEAD_TIME);
+    }
+    for start in step_starts {
+        let from = start.as_nanos().saturating_sub(SyntheticTraffic::LEAD_TIME.as_nanos());
+        simulation.send_throughout(SimTime::from_nanos(from)..start);
     }
 }

@@ -33,15 +33,18 @@ impl LoadHistory {
         }
     }
 
-    /// Returns the value that the source of a metric reports now. The load before the run is taken to be that of its start.
+    /// Returns the value that the source of a metric reports now. The load before the run is taken to be that of its
+    /// start.
     pub fn read(&self, metric: &LoadMetric) -> Option<f64> {
         let ((first, _), (now, _)) = (*self.samples.front()?, *self.samples.back()?);
+        // The source reports with a delay, and only at multiples of its interval.
         let delayed = now.as_nanos().saturating_sub(metric.delay.as_nanos());
         let until = SimDuration::from_nanos(delayed - delayed % metric.interval.as_nanos().max(1));
         self.mean(metric.signal, metric.window, (SimTime::ZERO + until).max(first + LOAD_HISTORY_MIN))
     }
 
-    /// Returns the mean of a signal over the `window` that ends with the first sample from `until`, for all pods together.
+    /// Returns the mean of a signal over the `window` that ends with the first sample from `until`, for all pods
+    /// together.
     fn mean(&self, signal: LoadSignal, window: SimDuration, until: SimTime) -> Option<f64> {
         let last = self.samples.partition_point(|(at, _)| *at < until).min(self.samples.len().checked_sub(1)?);
         let (end, _) = self.samples[last];

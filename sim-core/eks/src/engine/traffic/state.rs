@@ -75,7 +75,7 @@ pub(crate) struct TrafficState {
     pub(super) last_pod_exit_causes: Vec<Cause>,
     pub pod_history: ServicePodHistory,
     /// For each target group, the periods without a healthy target. An unfinished period ends at `SimTime::MAX`.
-    without_target: Vec<Vec<Range<SimTime>>>,
+    periods_without_target: Vec<Vec<Range<SimTime>>>,
     /// The Deployment of the AWS Load Balancer Controller, if the plan has it.
     pub(super) lb_controller: Option<WorkloadId>,
     /// The node on which the AWS Load Balancer Controller's leader is assumed to run, and the time at which the leader
@@ -132,29 +132,26 @@ pub(crate) struct Prober {
 impl TrafficState {
     /// Creates the state without any pods.
     pub(super) fn new(kind: TrafficKind, model: Arc<Model>, simulation: Traffic) -> Self {
-        let (mut backends, mut frontends) = (model.service_members(), vec![Vec::new(); model.traffic.servers.len()]);
-        for (server, backends) in backends.iter_mut().enumerate() {
-            if backends.is_empty() {
-                backends.push(server);
+        let mut backends = model.service_members();
+        let mut frontends = vec![Vec::new(); model.traffic.servers.len()];
+        for (server, members) in backends.iter_mut().enumerate() {
+            if members.is_empty() {
+                members.push(server);
             }
             if model.traffic.is_addressed(server) {
-                backends.iter().for_each(|backend| frontends[*backend].push(server));
+                for backend in members {
+                    frontends[*backend].push(server);
+                }
             }
         }
         let mut server_by_workload = vec![None; model.deployments.len()];
         for (index, server) in model.traffic.servers.iter().enumerate() {
             server_by_workload[server.deployment] = Some(index);
         }
-        let (mut load_histories, mut warm_ups) = (BTreeMap::new(), BTreeMap::new());
-        for hpa in model.objects.pod_autoscalers.iter().filter(|_| kind == TrafficKind::Stated) {
-            let Some(window) = hpa.load_metrics().map(|it| it.window + it.delay + it.interval).max() else { continue };
-            let servers =
-                workloads_with_full_name(&model, &hpa.workload).filter_map(|it| *server_by_workload.get(it)?);
-            load_histories.extend(servers.map(|server| (server, LoadHistory::new(window))));
-        }
-        for (index, server) in model.traffic.servers.iter().enumerate() {
-            warm_ups.extend(model.objects.traffic.servers.get(&server.name).and_then(|it| Some((index, it.warm_up?))));
-        }
+        let load_histories = match kind {
+            TrafficKind::Stated => new_load_histories(&model, &server_by_workload),
+            TrafficKind::Synthetic => BTreeMap::new(),
+        };
         let balancers = model.traffic.load_balancers.iter().enumerate();
         let limited = balancers.filter_map(|(index, it)| Some((index, model.limited_zones_of(it)?.clone())));
         TrafficState {
@@ -179,11 +176,11 @@ impl TrafficState {
             last_change_at: SimTime::ZERO,
             last_pod_exit_causes: vec![None; model.traffic.servers.len()],
             pod_history: ServicePodHistory::new(model.traffic.servers.len()),
-            without_target: vec![Vec::new(); model.traffic.load_balancers.len()],
+            periods_without_target: vec![Vec::new(); model.traffic.load_balancers.len()],
             lb_controller: LeaseOwner::LoadBalancerController.workload(&model),
             assumed_lb_leader: None,
             load_histories,
-            warm_ups,
+            warm_ups: warm_ups_by_server(&model),
             model,
         }
     }
@@ -227,7 +224,7 @@ impl TrafficState {
     pub(super) fn record_target_health(&mut self, now: SimTime) {
         let previous_sync = SimTime::from_nanos(now.as_nanos().saturating_sub(self.longest_sync_period().as_nanos()));
         self.simulation.at(now);
-        for (group, periods) in (0..).map(GroupId).zip(&mut self.without_target) {
+        for (group, periods) in (0..).map(GroupId).zip(&mut self.periods_without_target) {
             let has_target = self.simulation.targets(group).any(|(_, is_healthy)| is_healthy);
             match periods.last_mut().filter(|period| period.end == SimTime::MAX) {
                 Some(current) if has_target => current.end = now,
@@ -241,7 +238,13 @@ impl TrafficState {
     pub fn finished_requests<'a>(&'a self, flows: &'a [Flow]) -> SimulatedRequests<'a> {
         let is_synthetic = self.kind == TrafficKind::Synthetic;
         let with_waits = self.simulation.with_waits_as_failures(flows);
-        SimulatedRequests { model: &self.model, is_synthetic, flows, with_waits, without_target: &self.without_target }
+        SimulatedRequests {
+            model: &self.model,
+            is_synthetic,
+            flows,
+            with_waits,
+            without_target: &self.periods_without_target,
+        }
     }
 
     /// Returns a workload's index in the plan's `traffic.servers`, or `None` if the workload receives no requests.
@@ -284,7 +287,8 @@ impl TrafficState {
     /// Reports a pod's process state to the traffic simulation if the state has changed.
     pub(super) fn set_process_state(&mut self, now: SimTime, pod: PodId, process: Process) {
         if let Some(entry) = self.pods.get_mut(&pod).filter(|entry| entry.process != process) {
-            (entry.process, self.last_change_at) = (process, now);
+            entry.process = process;
+            self.last_change_at = now;
             self.simulation.change(now, Change::Process(sim_traffic::PodId(pod.0), process));
             self.remove_if_gone(pod);
         }
@@ -318,10 +322,12 @@ impl TrafficState {
         }
     }
 
-    /// Makes a container that begins to serve cold, if its workload has a warm-up. The pods of the initial state are warm.
+    /// Makes a container that begins to serve cold, if its workload has a warm-up. The pods of the initial state are
+    /// warm.
     pub(super) fn start_warm_up(&mut self, now: SimTime, pod: PodId) {
         let id = sim_traffic::PodId(pod.0);
-        if let Some(entry) = self.pods.get_mut(&pod).filter(|_| now > SimTime::ZERO)
+        if now > SimTime::ZERO
+            && let Some(entry) = self.pods.get_mut(&pod)
             && let Some(warm_up) = self.warm_ups.get(&entry.server_index)
         {
             entry.warmth = Warmth::Cold { accepted: self.simulation.at(now).pod(id).map_or(0, |load| load.accepted) };
@@ -355,7 +361,8 @@ impl TrafficState {
         if self.load_histories.is_empty() {
             return;
         }
-        let (reader, mut samples) = (self.simulation.at(now), vec![LoadSample::default(); self.backends.len()]);
+        let reader = self.simulation.at(now);
+        let mut samples = vec![LoadSample::default(); self.backends.len()];
         for (pod, entry) in &mut self.pods {
             let id = sim_traffic::PodId(pod.0);
             if self.load_histories.contains_key(&entry.server_index)
@@ -363,8 +370,8 @@ impl TrafficState {
                 && let Some((load, [busy_workers, queued])) = reader.pod(id).zip(reader.busy_workers_and_queue(id))
             {
                 let sample = &mut samples[entry.server_index];
-                sample.accepted +=
-                    load.accepted.saturating_sub(std::mem::replace(&mut entry.sampled_requests, load.accepted));
+                sample.accepted += load.accepted.saturating_sub(entry.sampled_requests);
+                entry.sampled_requests = load.accepted;
                 sample.busy_workers += busy_workers;
                 sample.queued += queued;
             }
@@ -423,6 +430,24 @@ impl TrafficState {
     }
 }
 
+/// Creates an empty history for each entry of `traffic.servers` whose HPA has a custom or external metric.
+fn new_load_histories(model: &Model, server_by_workload: &[Option<usize>]) -> BTreeMap<usize, LoadHistory> {
+    let mut histories = BTreeMap::new();
+    for hpa in &model.objects.pod_autoscalers {
+        let Some(retention) = hpa.load_metrics().map(|it| it.window + it.delay + it.interval).max() else { continue };
+        let servers = workloads_with_full_name(model, &hpa.workload).filter_map(|it| *server_by_workload.get(it)?);
+        histories.extend(servers.map(|server| (server, LoadHistory::new(retention))));
+    }
+    histories
+}
+
+fn warm_ups_by_server(model: &Model) -> BTreeMap<usize, WarmUp> {
+    let servers = model.traffic.servers.iter().enumerate();
+    servers
+        .filter_map(|(index, server)| Some((index, model.objects.traffic.servers.get(&server.name)?.warm_up?)))
+        .collect()
+}
+
 impl ServingPod {
     /// Creates a pod that has an IP address but does not serve requests yet.
     pub(super) fn new(server: usize, node: NodeId, gate: ReadinessGate) -> Self {
@@ -459,7 +484,10 @@ impl Prober {
         probe: Option<Probe>,
         response_time: impl FnOnce() -> Option<SimDuration>,
     ) -> bool {
-        let Some(config) = probe.filter(|_| self.next_probe_at <= now) else { return false };
+        let Some(config) = probe else { return false };
+        if now < self.next_probe_at {
+            return false;
+        }
         let before = self.is_failing(probe);
         self.next_probe_at = (self.next_probe_at + config.period).max(now);
         self.consecutive_failures =
@@ -479,7 +507,9 @@ impl Prober {
 
     /// Skips all probes that are due by `now`, treating them as successful.
     pub fn skip_probes_until(&mut self, now: SimTime, probe: Option<Probe>) {
-        if let Some(config) = probe.filter(|_| self.next_probe_at <= now) {
+        if let Some(config) = probe
+            && self.next_probe_at <= now
+        {
             let periods = (now - self.next_probe_at).as_nanos().checked_div(config.period.as_nanos()).unwrap_or(0);
             self.next_probe_at += config.period * (periods + 1);
         }

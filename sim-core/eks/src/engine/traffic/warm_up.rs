@@ -19,7 +19,8 @@ pub(super) enum Warmth {
 }
 
 impl Warmth {
-    /// Advances to `now`, at which the pod has accepted this many requests. Returns the factor on the cost of a request.
+    /// Advances to `now`, at which the pod has accepted this many requests. Returns the factor on the cost of a
+    /// request.
     pub fn advance(&mut self, now: SimTime, accepted: u64, warm_up: WarmUp) -> f64 {
         match *self {
             Warmth::Cold { accepted: before } if accepted > before => *self = Warmth::Warming(now),

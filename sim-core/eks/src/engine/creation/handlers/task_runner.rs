@@ -95,11 +95,12 @@ impl TaskRunner<'_> {
     /// the start of the first such task.
     fn timeout(&self, action: &CreationAction) -> SimDuration {
         let timeout = self.model.parameters.creation.patience;
+        if !matches!(action, CreationAction::NodesReady { .. }) {
+            return timeout;
+        }
         let first_start = tasks_waiting_for_nodes(self.model).next().and_then(|task| self.creation.times(task).0);
-        let waited = first_start
-            .filter(|_| matches!(action, CreationAction::NodesReady { .. }))
-            .map(|start| self.now.saturating_since(start));
-        SimDuration::from_nanos(timeout.as_nanos().saturating_sub(waited.map_or(0, SimDuration::as_nanos)))
+        let waited_ns = first_start.map_or(0, |start| self.now.saturating_since(start).as_nanos());
+        SimDuration::from_nanos(timeout.as_nanos().saturating_sub(waited_ns))
     }
 
     /// Schedules eksctl's next poll of the task's status. A task that waits for nodes does not poll. It watches the
@@ -131,10 +132,10 @@ impl TaskRunner<'_> {
             CreationAction::NodesReady { .. } => return self.deliver_node_watch_event(),
             _ => return,
         };
-        let cap = longest.as_secs_f64() / shortest.as_secs_f64();
+        let longest_ratio = longest.as_secs_f64() / shortest.as_secs_f64();
         let poll = self.creation.count_poll(self.task);
         let uniform = self.key.draw(POLL_JITTER_STREAM, self.task as u64, u64::from(poll)).uniform();
-        let delay = shortest.scaled(strategy.pause(poll, cap, uniform));
+        let delay = shortest.scaled(strategy.pause(poll, longest_ratio, uniform));
         self.schedule(delay + self.draw_call_latency(poll), CreationStep::Asks);
     }
 
@@ -222,7 +223,7 @@ impl TaskRunner<'_> {
         distribution.duration(&mut self.key.draw(stream, self.task as u64, 0))
     }
 
-    /// Draws the latency of one of the task's API calls.
+    /// Draws the latency of one of the task's API calls. `ordinal` selects the random value.
     fn draw_call_latency(&self, ordinal: u32) -> SimDuration {
         self.model.parameters.creation.call.duration(&mut self.key.draw(
             CALL_LATENCY_STREAM,

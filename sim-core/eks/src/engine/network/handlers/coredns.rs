@@ -8,6 +8,7 @@
 //!
 //! In EKS Auto Mode, each node runs its own CoreDNS, and every node is assumed to get the same load.
 
+use super::start_of_metrics_window;
 use crate::cause::Cause;
 use crate::engine::cluster::ClusterState;
 use crate::engine::faults::effects::add_fault_to_link;
@@ -86,18 +87,15 @@ impl World {
     /// window.
     pub(crate) fn sample_dns_metrics(&mut self, now: SimTime) {
         let Some(clients) = self.cluster_dns().client_count() else { return };
-        // Round `now` down to the start of the metrics window. This function runs at the first event in the window,
-        // whose time depends on which events the simulator skips for speed. Rounding keeps the results independent of
-        // that.
-        let window = self.model.window().as_nanos();
-        let now = SimTime::from_nanos(now.as_nanos() / window * window);
+        let now = start_of_metrics_window(&self.model, now);
         if clients == 0 {
             return; // no serving pod sends queries
         }
         let lookups = f64::from(clients) * self.model.parameters.coredns.names_per_second;
         let (replicas, outcome) = self.cluster_dns().evaluate_load(&self.traffic, lookups);
-        let lookups = split_lookups(lookups, &self.cluster_dns().effective_parameters());
-        let (delay, errors) = (self.cluster_dns().delay_and_loss().delay, self.cluster_dns().error_rate(&self.traffic));
+        let lookup_rates = split_lookups(lookups, &self.cluster_dns().effective_parameters());
+        let delay = self.cluster_dns().delay_and_loss().delay;
+        let error_rate = self.cluster_dns().error_rate(&self.traffic);
         // A fault that drops queries also multiplies them, because clients retry.
         let is_overloaded = (outcome.dropped > 0.0 || outcome.utilization > 1.0)
             && self.faults.find(Target::UpstreamDns, Effect::Stop).is_none()
@@ -110,39 +108,67 @@ impl World {
             let text = || format!("DNS lookups fail, because CoreDNS {limit}");
             self.metrics.timeline.record(now, Weight::Step, None, EventKind::DnsOverloaded, (), text);
         }
-        let Some(is_losing) = self.metrics.coredns.sample(now, lookups, outcome, delay, errors) else { return };
-        let running = replicas.iter().filter(|replica| replica.answers).count();
-        let upstream = self.faults.find(Target::UpstreamDns, Effect::Stop).map(|fault| fault.cause);
-        let network_fault = self.cluster_dns().fault_dropping_queries().map(|fault| fault.cause);
-        let last_change = self.network.coredns.deployment().and_then(|id| self.cluster.deployments[id.index()].story);
-        let acl = replicas.iter().find_map(|replica| self.node_network().acl_of(replica.node)).map(|acl| acl.cause);
-        let cause = upstream.or(network_fault).or(acl).unwrap_or(last_change);
-        self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::DnsLoses, u64::from(is_losing), || {
-            match is_losing {
-                true if replicas.is_empty() => "DNS queries fail: CoreDNS has no endpoints".to_owned(),
-                true if network_fault.is_some() => "DNS lookups time out".to_owned(),
-                true if acl.is_some() && running < replicas.len() => {
-                    format!(
-                        "DNS queries are lost: only {running} of {} CoreDNS endpoints are reachable",
-                        replicas.len()
-                    )
-                }
-                true if running < replicas.len() => {
-                    format!("DNS queries are lost: only {running} of {} CoreDNS endpoints are running", replicas.len())
-                }
-                true if upstream.is_some() => "DNS queries for names outside the cluster fail".to_owned(),
-                true if outcome.dropped > 0.0 => {
-                    "DNS queries are lost: CoreDNS exceeds the VPC resolver's packet limit per network interface"
-                        .to_owned()
-                }
-                true => format!("DNS queries are lost: CoreDNS is overloaded with {}", counted(running, "replica")),
-                false => "CoreDNS resolves all queries again".to_owned(),
-            }
-        });
+        let Some(is_losing) = self.metrics.coredns.sample(now, lookup_rates, outcome, delay, error_rate) else {
+            return;
+        };
+        let loss = self.cluster_dns().diagnose_loss(&replicas, outcome);
+        let text = || if is_losing { loss.describe() } else { "CoreDNS resolves all queries again".to_owned() };
+        self.metrics.timeline.record(now, Weight::Turn, loss.cause(), EventKind::DnsLoses, u64::from(is_losing), text);
+    }
+}
+
+/// The possible reasons for lost queries. Each `Option` holds the timeline event of a fault, if that fault is active.
+struct LossDiagnosis {
+    endpoints: usize,
+    running: usize,
+    upstream_fault: Option<Cause>,
+    network_fault: Option<Cause>,
+    acl: Option<Cause>,
+    last_deployment_event: Cause,
+    exceeds_resolver_limit: bool,
+}
+
+impl LossDiagnosis {
+    fn cause(&self) -> Cause {
+        self.upstream_fault.or(self.network_fault).or(self.acl).unwrap_or(self.last_deployment_event)
+    }
+
+    fn describe(&self) -> String {
+        let LossDiagnosis { endpoints, running, .. } = *self;
+        if endpoints == 0 {
+            "DNS queries fail: CoreDNS has no endpoints".to_owned()
+        } else if self.network_fault.is_some() {
+            "DNS lookups time out".to_owned()
+        } else if running < endpoints {
+            let state = if self.acl.is_some() { "reachable" } else { "running" };
+            format!("DNS queries are lost: only {running} of {endpoints} CoreDNS endpoints are {state}")
+        } else if self.upstream_fault.is_some() {
+            "DNS queries for names outside the cluster fail".to_owned()
+        } else if self.exceeds_resolver_limit {
+            "DNS queries are lost: CoreDNS exceeds the VPC resolver's packet limit per network interface".to_owned()
+        } else {
+            format!("DNS queries are lost: CoreDNS is overloaded with {}", counted(running, "replica"))
+        }
     }
 }
 
 impl<'a> ClusterDns<'a> {
+    fn diagnose_loss(&self, replicas: &[Replica], outcome: QueryOutcome) -> LossDiagnosis {
+        LossDiagnosis {
+            endpoints: replicas.len(),
+            running: replicas.iter().filter(|replica| replica.answers).count(),
+            upstream_fault: self.faults.find(Target::UpstreamDns, Effect::Stop).map(|fault| fault.cause),
+            network_fault: self.fault_dropping_queries().map(|fault| fault.cause),
+            acl: replicas.iter().find_map(|replica| self.nodes.acl_of(replica.node)).map(|acl| acl.cause),
+            last_deployment_event: self.last_deployment_event(),
+            exceeds_resolver_limit: outcome.dropped > 0.0,
+        }
+    }
+
+    fn last_deployment_event(&self) -> Cause {
+        self.cluster.deployments[self.coredns.deployment()?.index()].story
+    }
+
     /// Returns the CoreDNS parameters, adjusted for active faults. If the upstream resolver is down, all forwarded
     /// packets are dropped. The cache hit rate is then also zero, because the cached external names soon expire.
     fn effective_parameters(&self) -> Cow<'a, CorednsParameters> {
@@ -183,7 +209,8 @@ impl<'a> ClusterDns<'a> {
     fn evaluate_load(&self, traffic: &TrafficSimulations, lookups: f64) -> (Vec<Replica>, QueryOutcome) {
         let parameters = &self.effective_parameters();
         let replicas = self.replicas();
-        let (mut initial_load, attempts) = (offered(lookups, parameters), parameters.client_attempts as u32);
+        let attempts = parameters.client_attempts as u32;
+        let mut initial_load = offered(lookups, parameters);
         initial_load.queries += traffic
             .stated
             .as_ref()
@@ -230,14 +257,12 @@ impl<'a> ClusterDns<'a> {
     fn fault_dropping_queries(&self) -> Option<&'a ActiveFault> {
         let listed = self.coredns.endpoints();
         let on_replicas = listed.iter().flat_map(|pod| self.faults.affecting_pod(self.cluster, *pod));
-        let mut network_fault = self.faults.with_target(Target::ClusterDns).chain(on_replicas);
-        let has_loss = || {
-            self.delay_and_loss().loss > 0.0
-                || listed.iter().any(|pod| self.faults.pod_link(self.cluster, *pod).drops_all_packets())
-        };
-        network_fault
-            .find(|fault| matches!(fault.effect, Effect::Delay(_) | Effect::PacketLoss(_) | Effect::Partition))
-            .filter(|_| has_loss())
+        let mut faults = self.faults.with_target(Target::ClusterDns).chain(on_replicas);
+        let network_fault = faults
+            .find(|fault| matches!(fault.effect, Effect::Delay(_) | Effect::PacketLoss(_) | Effect::Partition))?;
+        let has_loss = self.delay_and_loss().loss > 0.0
+            || listed.iter().any(|pod| self.faults.pod_link(self.cluster, *pod).drops_all_packets());
+        has_loss.then_some(network_fault)
     }
 
     /// Returns the current CoreDNS utilization and query loss.
@@ -270,10 +295,7 @@ impl<'a> ClusterDns<'a> {
         }
         Some(match self.faults.with_target(Target::ClusterDns).next().or_else(|| self.fault_dropping_queries()) {
             Some(fault) => ("its dnsPolicy is ClusterFirst, and cluster DNS fails", fault.cause),
-            None => {
-                let cause = self.coredns.deployment().and_then(|id| self.cluster.deployments[id.index()].story);
-                ("its dnsPolicy is ClusterFirst, and no CoreDNS pod answers", cause)
-            }
+            None => ("its dnsPolicy is ClusterFirst, and no CoreDNS pod answers", self.last_deployment_event()),
         })
     }
 }

@@ -8,8 +8,8 @@
 //!         -> Ended
 //! ```
 //!
-//! With `endpoint.update_replaces_servers`, the API servers are also replaced one by one, so that clients reconnect with
-//! the new records. The last old ones may outlast the update, and EKS rejects another update until they are gone.
+//! With `endpoint.update_replaces_servers`, the API servers are also replaced one by one, so that clients reconnect
+//! with the new records. The last old ones may outlast the update, and EKS rejects another update until they are gone.
 //!
 //! A client that loses access is not notified. It finds out when it next opens a connection. A kubelet's open
 //! connection may last for days or break at once, so the model breaks it: a lockout must not hide beyond the run's end.
@@ -45,7 +45,7 @@ impl World {
             self.start_server_rolling_update(now, RollingUpdateReason::Access, self.api.fleet.spec(), cause, calendar);
         }
         // The DNS records and the access rules must change before the first API server is removed, so that the clients
-        // of that server reconnect through the new endpoint. They are assumed to change as early if no server is replaced.
+        // of that server reconnect through the new endpoint. The same timing is assumed if no server is replaced.
         let first_step = duration / (self.model.parameters.api_server.count + 1);
         let until_first_removal =
             self.api.fleet.roll().map_or(first_step, |roll| roll.next_removal().saturating_since(now));
@@ -88,10 +88,10 @@ impl World {
                         text.to_owned(),
                     );
                 }
-                let known = self.network.unreachable_endpoint_causes.len();
+                let first_new_lockout = self.network.unreachable_endpoint_causes.len();
                 self.record_clients_without_api_access(now);
                 if !self.model.parameters.endpoint.update_replaces_servers {
-                    reset_locked_out_kubelets(self, now, known, calendar);
+                    reset_locked_out_kubelets(self, now, first_new_lockout, calendar);
                 }
             }
             AccessStep::Ended => {
@@ -113,7 +113,7 @@ impl World {
     /// Adds a timeline event for each client location (a node group in one zone, or an external client) that cannot
     /// reach the API endpoint.
     pub(crate) fn record_clients_without_api_access(&mut self, now: SimTime) {
-        let sites = self.vpc.sites().map(|(site, _)| site).skip(1);
+        let sites = self.vpc.client_and_node_sites().map(|(site, _)| site);
         let paths: Vec<_> = sites.map(|site| (site, self.network_view().path_to_endpoint(site))).collect();
         for (site, path) in paths.into_iter().filter(|(_, path)| !path.open) {
             let recorded = self.metrics.timeline.record(
@@ -139,11 +139,12 @@ fn reset_locked_out_kubelets(world: &mut World, now: SimTime, first: usize, cale
     for slot in 0..world.connections.slots() {
         let connection = world.connections.at_mut(slot);
         let lockout =
-            world.network.unreachable_endpoint_causes[first..].iter().find(|it| it.0 == connection.origin.site);
+            world.network.unreachable_endpoint_causes[first..].iter().find(|(site, _)| *site == connection.origin.site);
         if let (Some((_, cause)), ConnectionOwner::Kubelet(_), ConnectionState::Open { .. }) =
             (lockout, connection.owner, &connection.state)
         {
-            (connection.cause, connection.is_forgotten) = (*cause, true);
+            connection.cause = *cause;
+            connection.is_forgotten = true;
             calendar.schedule(now, Event::Connection(world.connections.handle_of(slot), ConnectionStep::Reset));
         }
     }

@@ -64,8 +64,9 @@ impl World {
             self.vpc.finish_nat_expansion(nat);
             self.bill.gateways.add(now, 1);
         }
-        let (zone, before, after) =
-            (self.vpc.zone_of_nat(nat), self.vpc.serving_nat(nat), self.network_view().preferred_nat_gateway(nat));
+        let zone = self.vpc.zone_of_nat(nat);
+        let before = self.vpc.serving_nat(nat);
+        let after = self.network_view().preferred_nat_gateway(nat);
         if before == after {
             return;
         }

@@ -80,16 +80,17 @@ impl World {
         }
         let timers = &self.model.parameters.connection;
         let closes_at = connection.health_check_deadline(since, timers.read_idle, timers.ping_timeout);
-        let ping = Some(closes_at - timers.ping_timeout).filter(|ping| *ping <= now);
-        let sent = connection.unanswered.into_iter().chain(ping).min();
-        let resumes_at = sent.map_or(now, |sent| {
+        let ping_sent_at = Some(closes_at - timers.ping_timeout).filter(|at| *at <= now);
+        let oldest_unacknowledged = connection.unanswered.into_iter().chain(ping_sent_at).min();
+        let resumes_at = oldest_unacknowledged.map_or(now, |sent| {
             self.zones.next_retransmission_at(sent, self.network_view().mean_connection_delay(connection), now)
         });
-        let is_known = self.connections.is_known(slot, self.network_view().remote_restart_counts(through, server));
+        let is_known_to_peer =
+            self.connections.is_known(slot, self.network_view().remote_restart_counts(through, server));
         if resumes_at >= closes_at {
             return;
         }
-        match (is_known, sent) {
+        match (is_known_to_peer, oldest_unacknowledged) {
             (false, _) => calendar
                 .schedule(resumes_at, Event::Connection(self.connections.handle_of(slot), ConnectionStep::Reset)),
             (true, None) => self.resume_connection(now, slot, false, calendar),
@@ -114,7 +115,9 @@ impl World {
         });
         let handle = self.connections.transition(slot, ConnectionState::Open { through, server, silent: None });
         let connection = self.connections.at_mut(slot);
-        (connection.cause, connection.unanswered, connection.unheard) = (None, None, None);
+        connection.cause = None;
+        connection.unanswered = None;
+        connection.unheard = None;
         if receives_data {
             connection.last_read = now;
         }

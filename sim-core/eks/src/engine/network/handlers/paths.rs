@@ -27,8 +27,9 @@ impl World {
 
     /// Returns the current state of every network path.
     pub fn paths(&self) -> Vec<Path> {
-        let (view, mut paths) = (self.network_view(), Vec::new());
-        for (site, _) in self.vpc.sites().skip(1) {
+        let view = self.network_view();
+        let mut paths = Vec::new();
+        for (site, _) in self.vpc.client_and_node_sites() {
             if site >= self.vpc.client(0) {
                 paths.extend(view.paths_from_external_client(site));
             } else {

@@ -83,13 +83,17 @@ impl World {
                 interface.exists && renews_endpoint_lease(&self.zones, &self.api.servers[interface.server.index()]);
             if renews_lease != interface.serves {
                 let interface = self.network.interfaces.at_mut(slot);
-                (interface.serves, interface.leases) = (renews_lease, interface.leases + 1);
+                interface.serves = renews_lease;
+                interface.leases += 1;
                 self.network_view().schedule_endpoint_update(self.key, now, slot, renews_lease, calendar);
             }
             if is_working != self.network.interfaces.at(slot).works {
                 let interface = self.network.interfaces.at_mut(slot);
-                (interface.works, interface.turns) = (is_working, interface.turns + 1);
-                interface.cause = if is_working { interface.cause } else { cause };
+                interface.works = is_working;
+                interface.turns += 1;
+                if !is_working {
+                    interface.cause = cause;
+                }
                 self.network_view().schedule_dns_update(self.key, now, slot, is_working, calendar);
             }
         }
@@ -102,7 +106,8 @@ impl World {
         let slot = slot as usize;
         let interface = self.network.interfaces.at(slot);
         let is_dns_update = matches!(step, InterfaceStep::Named | InterfaceStep::Unnamed);
-        if generation != if is_dns_update { interface.turns } else { interface.leases } {
+        let current_generation = if is_dns_update { interface.turns } else { interface.leases };
+        if generation != current_generation {
             return;
         }
         // Only a running API server that reaches etcd can remove an endpoint.
@@ -126,15 +131,17 @@ impl World {
         if !self.vpc.network().access.private || removed.is_empty() && added.is_empty() {
             return; // no client can see a change
         }
-        let (cause, text) =
-            (self.network.interfaces.at(slot).cause, self.network_view().describe_address(Address::interface(slot)));
-        let action = if added.is_empty() {
-            "is removed from the private endpoint's DNS record (cached until the TTL expires)"
+        let cause = self.network.interfaces.at(slot).cause;
+        let address = self.network_view().describe_address(Address::interface(slot));
+        let (kind, action) = if added.is_empty() {
+            (
+                EventKind::DnsPrivateWithdrawn,
+                "is removed from the private endpoint's DNS record (cached until the TTL expires)",
+            )
         } else {
-            "is added to the private endpoint's DNS record"
+            (EventKind::DnsPrivateListed, "is added to the private endpoint's DNS record")
         };
-        let kind = if added.is_empty() { EventKind::DnsPrivateWithdrawn } else { EventKind::DnsPrivateListed };
-        self.metrics.timeline.record(now, Weight::Step, cause, kind, slot as u64, || format!("{text} {action}"));
+        self.metrics.timeline.record(now, Weight::Step, cause, kind, slot as u64, || format!("{address} {action}"));
     }
 }
 

@@ -6,13 +6,14 @@
 //!
 //! Reachability is checked once per metrics window, so a shorter outage may be missed.
 
+use super::start_of_metrics_window;
 use crate::engine::metrics::api_clients::ClientMetrics;
 use crate::engine::metrics::api_reachability::{LocationReachability, ReachabilityMetrics};
 use crate::engine::network::view::NetworkView;
 use crate::engine::network::vpc::SiteId;
 use crate::engine::world::World;
 use crate::plan::EndpointAccess;
-use crate::record::{BlockedPath, ClientReachability, EndpointPath, NetworkRecord, NetworkSnapshot};
+use crate::record::{BlockedPath, ClientReachability, NetworkRecord, NetworkSnapshot};
 use sim_kernel::SimTime;
 
 impl World {
@@ -38,11 +39,9 @@ impl World {
         if self.metrics.ways.is_disabled {
             return;
         }
-        // Round the time down to the start of the metrics window, so that the result does not depend on optimizations.
-        // This check runs with the first event of the window, and an optimization may skip that event.
-        let window = self.model.window().as_nanos();
-        let now = SimTime::from_nanos(now.as_nanos() / window * window);
-        let sites: Vec<SiteId> = self.vpc.sites().map(|(site, _)| site).skip(1).collect();
+        let now = start_of_metrics_window(&self.model, now);
+        let sites: Vec<SiteId> = self.vpc.client_and_node_sites().map(|(site, _)| site).collect();
+        // Host sets with the same location, subnet, access and DNS view have the same result.
         let mut cache = Vec::with_capacity(sites.len());
         self.metrics.ways.client_locations.resize_with(sites.len(), LocationReachability::default);
         for (index, site) in sites.into_iter().enumerate() {
@@ -65,8 +64,8 @@ impl World {
     }
 
     fn record_reachability(&mut self, now: SimTime, index: usize, site: SiteId, is_reachable: bool) {
-        let was_unreachable = self.metrics.ways.client_locations[index].is_unreachable();
-        if is_reachable != was_unreachable {
+        let was_reachable = !self.metrics.ways.client_locations[index].is_unreachable();
+        if is_reachable == was_reachable {
             return;
         }
         let failed_zone = self
@@ -79,7 +78,7 @@ impl World {
             None => self.network_view().path_to_endpoint(site).decided_by,
         };
         let address = self.network.dns.published(self.vpc.view(site)).nth(0);
-        let nat_gateway = address.and_then(|address| {
+        let failed_nat_zone = address.and_then(|address| {
             self.network_view().failed_nat_zone_for_address(self.network_view().representative_origin(site), address)
         });
         let history = &mut self.metrics.ways.client_locations[index];
@@ -88,7 +87,7 @@ impl World {
         } else if history.outages.len() < LocationReachability::MAX_OUTAGES {
             history.outages.push((now, None));
             history.last_outage_reason = reason;
-            history.failed_nat_zone = nat_gateway;
+            history.failed_nat_zone = failed_nat_zone;
         }
     }
 
@@ -133,39 +132,36 @@ impl NetworkView<'_> {
         let last = self.endpoint_path_per_client();
         let first =
             if reachability.initial_client_paths.is_empty() { &last } else { &reachability.initial_client_paths };
-        let clients = self.model.clients.iter().zip(first).zip(&last).enumerate();
-        let to_record =
-            |(kind, ((client, first), last)): (usize, ((&crate::plan::Client, &EndpointPath), &EndpointPath))| {
-                let count = client_metrics.of(kind);
-                ClientReachability {
-                    name: client.name.clone(),
-                    place: self.model.cluster.network.describe_place(&client.place),
-                    count: client.count,
-                    way_at_start: first.clone(),
-                    way_at_end: last.clone(),
-                    succeeded: count.succeeded,
-                    failed: count.failed,
-                    latency_s: count.latency_s(0.5).zip(count.latency_s(0.99)).map(|(p50, p99)| [p50, p99]),
-                    outage_s: count.outage.as_secs_f64(),
-                }
-            };
-        clients.map(to_record).collect()
+        let mut records = Vec::with_capacity(last.len());
+        for (index, ((client, first), last)) in self.model.clients.iter().zip(first).zip(&last).enumerate() {
+            let requests = client_metrics.of(index);
+            records.push(ClientReachability {
+                name: client.name.clone(),
+                place: self.model.cluster.network.describe_place(&client.place),
+                count: client.count,
+                way_at_start: first.clone(),
+                way_at_end: last.clone(),
+                succeeded: requests.succeeded,
+                failed: requests.failed,
+                latency_s: requests.latency_s(0.5).zip(requests.latency_s(0.99)).map(|(p50, p99)| [p50, p99]),
+                outage_s: requests.outage.as_secs_f64(),
+            });
+        }
+        records
     }
 
     /// Returns the periods in which the API endpoint was unreachable, for each affected external client and for each
     /// affected node group in a zone.
     pub(crate) fn blocked_paths(&self, reachability: &ReachabilityMetrics) -> Vec<BlockedPath> {
-        let sites = self.vpc.sites().skip(1).zip(&reachability.client_locations);
+        let sites = self.vpc.client_and_node_sites().zip(&reachability.client_locations);
         let blocked = sites.filter(|(_, history)| !history.outages.is_empty());
-        let to_record =
-            |((site, hosts), history): ((SiteId, &crate::engine::network::vpc::Site), &LocationReachability)| {
-                BlockedPath {
-                    from: hosts.name.clone(),
-                    nodes: self.node_group_of_hosts(site),
-                    closed: history.outages.clone(),
-                    why: history.last_outage_reason.clone(),
-                }
-            };
-        blocked.map(to_record).collect()
+        blocked
+            .map(|((site, hosts), history)| BlockedPath {
+                from: hosts.name.clone(),
+                nodes: self.node_group_of_hosts(site),
+                closed: history.outages.clone(),
+                why: history.last_outage_reason.clone(),
+            })
+            .collect()
     }
 }

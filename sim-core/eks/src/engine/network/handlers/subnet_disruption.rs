@@ -73,6 +73,7 @@ impl World {
     }
 
     fn on_network_acls_changed(&mut self, now: SimTime) {
+        // An empty update makes `update_pod` evaluate again whether each pod serves.
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             self.update_pod(now, pod, |_| {});
         }

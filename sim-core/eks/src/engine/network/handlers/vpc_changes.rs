@@ -122,13 +122,11 @@ impl World {
             return;
         }
         let site = self.clients.external_clients[client as usize].origin.site;
-        let (path, eks_path) =
-            (self.network_view().path_to_endpoint(site), self.network_view().path_to_aws(site, AwsService::Eks));
+        let path = self.network_view().path_to_endpoint(site);
+        let eks_path = self.network_view().path_to_aws(site, AwsService::Eks);
         let event_cause = match outcome {
             Outcome::Succeeded => self.network.vpc_change_cause,
-            _ => cause.or(self
-                .network
-                .cause_of_unreachable_endpoint(self.clients.external_clients[client as usize].origin.site)),
+            _ => cause.or(self.network.cause_of_unreachable_endpoint(site)),
         };
         let (kind, text) = match outcome {
             Outcome::Succeeded if !eks_path.open => (

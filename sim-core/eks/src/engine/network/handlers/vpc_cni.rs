@@ -18,25 +18,25 @@ use crate::engine::event::steps::PoolStep;
 use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::handlers::AwsCall;
 use crate::engine::metrics::ip_addresses::AddressMetrics;
-use crate::engine::metrics::timeline::Message;
-use crate::engine::metrics::timeline::Timeline;
+use crate::engine::metrics::timeline::{Message, Timeline};
 use crate::engine::network::state::Network;
 use crate::engine::network::vpc::SiteId;
-use crate::engine::network::vpc_cni::subnet_index_in_zone;
-use crate::engine::network::vpc_cni::{AddressPool, PoolChange, PoolSettings};
+use crate::engine::network::vpc_cni::{AddressPool, PoolChange, PoolSettings, subnet_index_in_zone};
 use crate::engine::settings::address_pool_settings;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::model::Model;
 use crate::plan::AwsService;
 use crate::record::{EventKind, Weight};
-use sim_kernel::RunKey;
-use sim_kernel::{SimDuration, SimTime, StreamId};
+use sim_kernel::{RunKey, SimDuration, SimTime, StreamId};
 
 const RECONCILE_OFFSET_STREAM: StreamId = StreamId::new("vpc-cni/phase");
 const EC2_LATENCY_STREAM: StreamId = StreamId::new("vpc-cni/call");
 const EC2_BACKOFF_STREAM: StreamId = StreamId::new("vpc-cni/retry");
 const SANDBOX_RETRY_STREAM: StreamId = StreamId::new("pod/sandbox-retry");
+
+/// The number of times that the EC2 backoff doubles at most. This only prevents an overflow: `retry_max` is the cap.
+const MAX_BACKOFF_DOUBLINGS: u32 = 20;
 
 /// The state needed by the VPC CNI's IP address manager (ipamd).
 pub(crate) struct Ipam<'a> {
@@ -66,11 +66,10 @@ impl World {
             return;
         }
         let settings = self.ipam().pool_settings_of(node);
-        if let Some(change) = self.network.ip_address_pools[node.index()].plan_pool_change(now, &settings) {
-            let granted = self.request_pool_change(now, node, change);
-            if let Some(granted) = granted {
-                self.network.ip_address_pools[node.index()].increase_pool(now, granted, &settings);
-            }
+        if let Some(change) = self.network.ip_address_pools[node.index()].plan_pool_change(now, &settings)
+            && let Some(granted) = self.request_pool_change(now, node, change)
+        {
+            self.network.ip_address_pools[node.index()].increase_pool(now, granted, &settings);
         }
         self.ipam().schedule_pool_reconcile(now, node, calendar);
     }
@@ -99,6 +98,7 @@ impl World {
                 let Some(pod) = pool.take_due_sandbox_retry(now) else { return };
                 self.sync_pod(now, pod, calendar);
             }
+            // Another reconcile has replaced this one.
             PoolStep::Looks if pool.alarm != Some(now) => return,
             PoolStep::Looks => {
                 pool.alarm = None;
@@ -151,11 +151,11 @@ impl World {
     fn record_ec2_unreachable(&mut self, now: SimTime, site: SiteId, subnet: usize) {
         let (nodes, name) = (self.vpc.site(site).name.clone(), AwsService::Ec2.name());
         let reason = self.network_view().service_unreachable_reason(site, AwsService::Ec2);
-        let nat_gateway = self.network_view().failed_nat_zone_for_service(site, AwsService::Ec2);
+        let failed_nat_zone = self.network_view().failed_nat_zone_for_service(site, AwsService::Ec2);
         let message = || {
             let text =
                 format!("{nodes} cannot allocate more pod IP addresses because AWS {name} is unreachable: {reason}");
-            Message::from(text).with_failed_nat_zone(nat_gateway)
+            Message::from(text).with_failed_nat_zone(failed_nat_zone)
         };
         let recorded = self.metrics.timeline.record(
             now,
@@ -256,12 +256,18 @@ impl Ipam<'_> {
         let state = &mut self.cluster.pods[pod.index()];
         let is_deleted = state.object() == PodObjectState::Gone;
         let is_stopped = matches!(state.containers(), Containers::Absent | Containers::Stopped);
-        if let Some(node) = state.node.filter(|_| is_deleted && state.lacks_address) {
+        if let Some(node) = state.node
+            && is_deleted
+            && state.lacks_address
+        {
             self.network.ip_address_pools[node.index()].remove_waiting_pod(pod);
             self.clear_pod_waiting_for_address(pod);
         }
+        if !is_deleted && !is_stopped {
+            return;
+        }
         let state = &mut self.cluster.pods[pod.index()];
-        let Some(node) = state.node.filter(|_| is_deleted || is_stopped) else { return };
+        let Some(node) = state.node else { return };
         let Some(eni) = state.eni.take() else { return };
         let settings = self.pool_settings_of(node);
         self.network.ip_address_pools[node.index()].unassign(now, eni, &settings);
@@ -334,8 +340,8 @@ impl Ipam<'_> {
         let settings = self.pool_settings_of(node);
         let pool = &mut self.network.ip_address_pools[node.index()];
         self.address_metrics.record_node_addresses(pool.addresses_of_subnet(&settings));
-        let Some(due) = pool.plan_next_reconcile(now, &settings).filter(|_| has_network) else { return };
-        if pool.alarm.is_some_and(|reconcile_at| reconcile_at > now && reconcile_at <= due) {
+        let Some(due) = pool.plan_next_reconcile(now, &settings) else { return };
+        if !has_network || pool.alarm.is_some_and(|reconcile_at| reconcile_at > now && reconcile_at <= due) {
             return;
         }
         let reconcile_at = self.next_reconcile_after(due.max(now), node);
@@ -350,7 +356,9 @@ impl Ipam<'_> {
         let (generation, settings) = (self.cluster.nodes[node.index()].generation(), self.pool_settings_of(node));
         let pool = &mut self.network.ip_address_pools[node.index()];
         let retry = pool.plan_sandbox_retry(now, &settings);
-        if let Some((at, _)) = retry.filter(|_| retry != pool.turn) {
+        if let Some((at, _)) = retry
+            && retry != pool.turn
+        {
             calendar.schedule(at, Event::AddressPool(node, generation, PoolStep::Turn));
         }
         pool.turn = retry;
@@ -418,9 +426,10 @@ impl Ipam<'_> {
         let parameters = &self.model.parameters.vpc_cni;
         let pool = &mut self.network.ip_address_pools[node.index()];
         pool.draws += 1;
-        let doublings = f64::from(1u32 << (pool.record_ec2_failure() - 1).min(20));
+        let doublings = (pool.record_ec2_failure() - 1).min(MAX_BACKOFF_DOUBLINGS);
+        let factor = f64::from(1u32 << doublings);
         let mut draw = self.key.draw(EC2_BACKOFF_STREAM, u64::from(node.0), u64::from(pool.draws));
-        let delay = parameters.retry_base.duration(&mut draw).scaled(doublings).min(parameters.retry_max);
+        let delay = parameters.retry_base.duration(&mut draw).scaled(factor).min(parameters.retry_max);
         pool.block_allocations_until(now + delay);
     }
 
@@ -433,14 +442,9 @@ impl Ipam<'_> {
             if free == 0 { "no free IP addresses" } else { "too few free IP addresses for a network interface" };
         let cause = self.cluster.nodes[node.index()].story;
         let message = || format!("subnet {name} has {shortage}, and the VPC CNI retries after {delay}");
-        let recorded = self.timeline.record(
-            now,
-            Weight::Turn,
-            cause,
-            EventKind::SubnetShort,
-            subnet as u64 * 2 + u64::from(free == 0),
-            message,
-        );
+        // A subnet that is nearly full and one that is full get separate events.
+        let dedup_key = subnet as u64 * 2 + u64::from(free == 0);
+        let recorded = self.timeline.record(now, Weight::Turn, cause, EventKind::SubnetShort, dedup_key, message);
         self.network.allocation_failure_causes[subnet] = recorded.or(self.network.allocation_failure_causes[subnet]);
     }
 

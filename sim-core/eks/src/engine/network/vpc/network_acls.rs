@@ -106,7 +106,10 @@ impl Vpc {
     /// which is outside all subnets. Any other endpoint has a network interface in each zone, and one reachable
     /// interface is enough.
     pub(crate) fn acl_denying_service(&self, site: SiteId, service: AwsService) -> Option<&NetworkAcl> {
-        let hosts = Some(self.subnet_of_hosts(site).filter(|_| self.has_acls())?);
+        if !self.has_acls() {
+            return None;
+        }
+        let hosts = Some(self.subnet_of_hosts(site)?);
         if !self.has_endpoint(service) {
             return self.acl_denying_egress(site, self.access_of(site).nat);
         }

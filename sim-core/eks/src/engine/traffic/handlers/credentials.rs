@@ -27,24 +27,26 @@ impl World {
         let (kind, model) = (traffic.kind, traffic.model.clone());
         let (generation, config) = (state.generation(), &model.traffic.servers[server]);
         let service = match config.credentials {
-            Some(_) if self.traffic[kind].pending_credentials.remove(&(pod, generation)) => return false,
             Some(Credentials::Irsa) => AwsService::Sts,
             Some(Credentials::PodIdentity) => AwsService::Eks,
             None => return false,
         };
-        let (parameters, draw) =
-            (&self.model.parameters, &mut self.key.draw(STS_LATENCY_STREAM, state.entity(), u64::from(generation)));
+        if self.traffic[kind].pending_credentials.remove(&(pod, generation)) {
+            return false; // The previous request has succeeded.
+        }
+        let parameters = &self.model.parameters;
+        let draw = &mut self.key.draw(STS_LATENCY_STREAM, state.entity(), u64::from(generation));
         let (timeout, retry_delay) = (parameters.server.credentials_timeout, parameters.server.credentials_retry);
         let review = self.api.sts.review_token(parameters.authentication.sts_latency.duration(draw), timeout);
-        let (delay, failure) =
-            match self.network_view().first_unreachable_service(self.node_network().origin_of(node).site, &[service]) {
-                Some(_) => (
-                    timeout + retry_delay,
-                    Some((self.network.vpc_change_cause, format!("it cannot reach {}", service.name()))),
-                ),
-                None if review.known => (review.after, None),
-                None => (review.after + retry_delay, Some((self.api.sts.cause(), "STS requests fail".to_owned()))),
-            };
+        let site = self.node_network().origin_of(node).site;
+        let (delay, failure) = match self.network_view().first_unreachable_service(site, &[service]) {
+            Some(_) => (
+                timeout + retry_delay,
+                Some((self.network.vpc_change_cause, format!("it cannot reach {}", service.name()))),
+            ),
+            None if review.known => (review.after, None),
+            None => (review.after + retry_delay, Some((self.api.sts.cause(), "STS requests fail".to_owned()))),
+        };
         calendar.schedule(now + delay, Event::Pod(pod, generation, PodStep::Ready));
         match failure {
             None => _ = self.traffic[kind].pending_credentials.insert((pod, generation)),

@@ -24,7 +24,7 @@ impl TrafficSimulations {
         now: SimTime,
     ) {
         let all_zones: Vec<ZoneId> = (0..model.cluster.zones.len() as u8).map(ZoneId).collect();
-        let cross_zone_round_trip = zones.mean(ZoneId(0), ZoneId(1)) * 2;
+        let cross_zone_round_trip = zones.typical_cross_zone_round_trip();
         // The IDs of these placeholder pods count down from the maximum, so they cannot collide with the cluster's pod
         // IDs.
         let mut pod = PodId(u32::MAX);
@@ -58,8 +58,11 @@ impl TrafficSimulations {
 
     /// Reports changes in a dependency's state to the traffic simulations.
     pub(crate) fn sync_dependency(&mut self, zones: &Zones, now: SimTime, tracked: &mut TrackedDependency) {
-        let mut report =
-            |change: Change| self.kinds().for_each(|kind| self[kind].simulation.change(now, change.clone()));
+        let mut report = |change: Change| {
+            for kind in self.kinds() {
+                self[kind].simulation.change(now, change.clone());
+            }
+        };
         for placeholder in &mut tracked.traffic_servers {
             let instance_zone = tracked.state.instances[placeholder.instance].zone.as_ref();
             let is_remote = instance_zone.and_then(InstanceZone::planned).is_none();
@@ -67,7 +70,7 @@ impl TrafficSimulations {
                 true => ConnectionResponse::Unresponsive,
                 false => tracked.state.response(placeholder.instance),
             };
-            let (pod, is_listed) = (placeholder.id, tracked.state.dns_target_instance == placeholder.instance);
+            let (pod, is_dns_target) = (placeholder.id, tracked.state.dns_target_instance == placeholder.instance);
             if std::mem::replace(&mut placeholder.response, response) != response {
                 let loss = if response == ConnectionResponse::Unresponsive { 1.0 } else { 0.0 };
                 report(Change::PodLink { pod, delay: SimDuration::ZERO, loss });
@@ -78,8 +81,8 @@ impl TrafficSimulations {
                     ConnectionResponse::Unresponsive => {}
                 }
             }
-            if std::mem::replace(&mut placeholder.is_dns_target, is_listed) != is_listed {
-                let endpoint = if is_listed { Endpoint::Ready } else { Endpoint::Absent };
+            if std::mem::replace(&mut placeholder.is_dns_target, is_dns_target) != is_dns_target {
+                let endpoint = if is_dns_target { Endpoint::Ready } else { Endpoint::Absent };
                 report(Change::Endpoint(pod, endpoint));
             }
         }

@@ -22,25 +22,31 @@ impl World {
         let (coredns, period) = (&model.parameters.coredns, model.parameters.server.sync_period);
         let total = self.traffic[TrafficKind::Stated].simulation.at(now).look_ups();
         let dns_load = &mut self.traffic[TrafficKind::Stated].dns_load;
-        dns_load.lookups_per_second =
-            (total - std::mem::replace(&mut dns_load.total_lookups, total)) as f64 / period.as_secs_f64();
+        dns_load.lookups_per_second = (total - dns_load.total_lookups) as f64 / period.as_secs_f64();
+        dns_load.total_lookups = total;
         let previous = std::mem::take(&mut dns_load.replicas);
-        let excess = (self.cluster_dns().current_query_outcome(&self.traffic).utilization - 1.0)
+        let excess_qps = (self.cluster_dns().current_query_outcome(&self.traffic).utilization - 1.0)
             * dns_settings(coredns).capacity;
         for pod in self.network.coredns.endpoints().to_vec() {
             let state = &self.cluster.pods[pod.index()];
-            let Some(node) = state.node.filter(|_| state.containers() == Containers::Running) else { continue };
+            let (Some(node), Containers::Running) = (state.node, state.containers()) else { continue };
             let mut replica = previous.get(&pod).copied().unwrap_or_default();
-            replica.update_backlog(if state.is_unresponsive { 0.0 } else { excess }, period, coredns.client_timeout);
+            replica.update_backlog(
+                if state.is_unresponsive { 0.0 } else { excess_qps },
+                period,
+                coredns.client_timeout,
+            );
             replica.disconnected_at = (!self.is_kubelet_watching(node)).then(|| replica.disconnected_at.unwrap_or(now));
             self.enforce_coredns_memory_limit(now, pod, replica, calendar);
         }
         self.traffic_link().expire_dns_records(now);
     }
 
+    /// Keeps `replica` for the next sync, or OOM-kills its container if the backlog exceeds the memory limit.
     fn enforce_coredns_memory_limit(&mut self, now: SimTime, pod: PodId, replica: DnsReplica, calendar: &mut Calendar) {
         let coredns = &self.model.parameters.coredns;
-        if coredns.base_memory_mib + replica.backlog * coredns.query_memory_kib / 1024.0 <= coredns.memory_limit_mib {
+        let memory_mib = coredns.base_memory_mib + replica.backlog * coredns.query_memory_kib / 1024.0;
+        if memory_mib <= coredns.memory_limit_mib {
             self.traffic[TrafficKind::Stated].dns_load.replicas.insert(pod, replica);
             return;
         }

@@ -5,11 +5,11 @@ use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::Ready;
 use crate::engine::faults::state::Faults;
 use crate::engine::network::vpc::Vpc;
-use crate::engine::network::zones::NetworkLocation;
-use crate::engine::network::zones::Zones;
+use crate::engine::network::zones::{NetworkLocation, Zones};
 use crate::engine::scheduler::state::Scheduler;
 use crate::engine::traffic::fail_open::should_keep_unknown_nodes_as_targets;
 use crate::engine::traffic::simulations::TrafficKind;
+use crate::engine::traffic::state::TrafficState;
 use crate::engine::world::World;
 use crate::fault::{Effect, Target};
 use crate::ids::{Component, NodeId};
@@ -25,11 +25,15 @@ impl World {
     pub(super) fn sync_nodes_to_traffic(&mut self, now: SimTime, kind: TrafficKind) {
         let traffic = &mut self.traffic[kind];
         traffic.keeps_unknown_nodes_as_targets = should_keep_unknown_nodes_as_targets(&traffic.model, &self.cluster);
-        (0..self.cluster.node_count()).for_each(|node| self.report_node(now, kind, NodeId(node)));
+        for node in (0..self.cluster.node_count()).map(NodeId) {
+            self.report_node(now, kind, node);
+        }
     }
 
     pub(crate) fn sync_node_to_traffic(&mut self, now: SimTime, node: NodeId) {
-        self.traffic.kinds().for_each(|kind| self.report_node(now, kind, node));
+        for kind in self.traffic.kinds() {
+            self.report_node(now, kind, node);
+        }
     }
 
     /// Reports a node's state to a traffic simulation: whether the node is reachable, whether its kube-proxy gets
@@ -60,38 +64,30 @@ impl World {
     }
 
     pub(crate) fn sync_infrastructure_to_traffic(&mut self, now: SimTime) {
-        self.traffic.kinds().for_each(|kind| self.report_infrastructure(now, kind));
+        for kind in self.traffic.kinds() {
+            self.report_infrastructure(now, kind);
+        }
     }
 
     /// Reports the state of zones, network links, DNS and load balancer controllers to a traffic simulation.
     pub(super) fn report_infrastructure(&mut self, now: SimTime, kind: TrafficKind) {
         let mut states = self.traffic[kind].new_infrastructure_list();
         for zone in (0..self.model.cluster.zones.len() as u8).map(ZoneId) {
-            states.push(Change::Zone { zone: sim_traffic::ZoneId(zone.0), dark: !self.zones.has_power(zone) });
-            states.push(link_state_to_load_balancers(&self.zones, &self.vpc, zone));
-            states.push(link_state_within_zone(&self.faults, zone));
-            states.extend((0..zone.0).map(|other| link_state_between_zones(&self.zones, Some(ZoneId(other)), zone)));
+            push_zone_states(&mut states, &self.zones, &self.vpc, &self.faults, zone);
         }
-        let away = self.network.zonal_shift().away_from().filter(|_| self.model.parameters.elb.zonal_shift);
-        states.push(Change::ZonalShift(away.map(|zone| sim_traffic::ZoneId(zone.0))));
-        let time = self.zones.mean(ZoneId(0), ZoneId(1)) * 2 + self.cluster_dns().delay_and_loss().delay;
-        states
-            .push(Change::Dns { loss: self.cluster_dns().current_query_outcome(&self.traffic).lost_by_replicas, time });
-        states.push(Change::DnsErrors(self.cluster_dns().error_rate(&self.traffic)));
-        let (in_tree, out_of_tree) = (
-            self.api.leader(Component::CloudControllerManager).is_some() && !self.faults.is_lb_controller_stopped(),
-            self.is_lb_controller_working(now, kind),
-        );
-        let lacks_addresses = self.traffic[kind].lacks_subnet_addresses;
-        let check_error_rate = self.faults.health_check_error_rate();
-        for (balancer, balancer_kind) in (0..).map(BalancerId).zip(&self.traffic[kind].balancer_kinds) {
-            states.push(Change::Controller {
-                balancer,
-                works: if balancer_kind.is_in_tree() { in_tree } else { out_of_tree },
-            });
-            states.push(Change::CanGrow(balancer, !(lacks_addresses && balancer_kind.grows_by_nodes())));
-            states.push(Change::ChecksFail(balancer, check_error_rate));
-        }
+        let shifted_from =
+            if self.model.parameters.elb.zonal_shift { self.network.zonal_shift().away_from() } else { None };
+        states.push(Change::ZonalShift(shifted_from.map(|zone| sim_traffic::ZoneId(zone.0))));
+        let dns = self.cluster_dns();
+        let time = self.zones.typical_cross_zone_round_trip() + dns.delay_and_loss().delay;
+        states.push(Change::Dns { loss: dns.current_query_outcome(&self.traffic).lost_by_replicas, time });
+        states.push(Change::DnsErrors(dns.error_rate(&self.traffic)));
+        let controllers = WorkingControllers {
+            cloud_controller_manager: self.api.leader(Component::CloudControllerManager).is_some()
+                && !self.faults.is_lb_controller_stopped(),
+            load_balancer_controller: self.is_lb_controller_working(now, kind),
+        };
+        push_balancer_states(&mut states, &self.traffic[kind], &self.faults, controllers);
         let server_count = self.traffic[kind].model.traffic.servers.len();
         for server in 0..server_count {
             let (service, outage) = (ServiceId(server as u16), self.outage_of_server(now, kind, server));
@@ -109,6 +105,36 @@ impl World {
         let first_unresolvable = lacks_resolver.then_some(ServiceId(server_count as u16));
         self.traffic[kind].simulation.set_unresolvable_from(now, first_unresolvable);
         self.traffic[kind].report_infrastructure(now, states);
+    }
+}
+
+/// Whether each of the controllers that manage load balancers can update its targets.
+#[derive(Clone, Copy)]
+struct WorkingControllers {
+    cloud_controller_manager: bool,
+    load_balancer_controller: bool,
+}
+
+/// Adds the state of a zone, and of its links to the internet, to itself and to the zones before it.
+fn push_zone_states(states: &mut Vec<Change>, zones: &Zones, vpc: &Vpc, faults: &Faults, zone: ZoneId) {
+    states.push(Change::Zone { zone: sim_traffic::ZoneId(zone.0), dark: !zones.has_power(zone) });
+    states.push(link_state_to_load_balancers(zones, vpc, zone));
+    states.push(link_state_within_zone(faults, zone));
+    states.extend((0..zone.0).map(|other| link_state_between_zones(zones, Some(ZoneId(other)), zone)));
+}
+
+fn push_balancer_states(
+    states: &mut Vec<Change>,
+    traffic: &TrafficState,
+    faults: &Faults,
+    working: WorkingControllers,
+) {
+    let check_error_rate = faults.health_check_error_rate();
+    for (balancer, kind) in (0..).map(BalancerId).zip(&traffic.balancer_kinds) {
+        let works = if kind.is_in_tree() { working.cloud_controller_manager } else { working.load_balancer_controller };
+        states.push(Change::Controller { balancer, works });
+        states.push(Change::CanGrow(balancer, !(traffic.lacks_subnet_addresses && kind.grows_by_nodes())));
+        states.push(Change::ChecksFail(balancer, check_error_rate));
     }
 }
 

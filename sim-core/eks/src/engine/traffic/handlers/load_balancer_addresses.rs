@@ -10,28 +10,23 @@ impl World {
     /// Checks that each zone has a subnet with enough free IP addresses for a load balancer to scale. Records a
     /// timeline event when the result changes. If the VPC has public subnets, only those are checked.
     pub(super) fn check_load_balancer_addresses(&mut self, now: SimTime) {
-        if !self
-            .model
-            .traffic
-            .load_balancers
-            .iter()
-            .any(|balancer| balancer.capacity.is_some() && balancer.kind.grows_by_nodes())
-        {
+        let mut balancers = self.model.traffic.load_balancers.iter();
+        if !balancers.any(|balancer| balancer.capacity.is_some() && balancer.kind.grows_by_nodes()) {
             return;
         }
         let (subnets, required) = (&self.vpc.network().subnets, self.model.parameters.elb.free_addresses);
-        let public = subnets.iter().any(|subnet| subnet.public);
-        let usable = || subnets.iter().enumerate().filter(|(_, subnet)| subnet.public == public);
+        let has_public_subnets = subnets.iter().any(|subnet| subnet.public);
+        let usable = || subnets.iter().enumerate().filter(|(_, subnet)| subnet.public == has_public_subnets);
         let has_addresses = |index| u64::from(self.network.interfaces.free_in(index)) >= required;
         let full_subnet = usable().find(|(_, candidate)| {
             !usable().any(|(index, other)| other.zone == candidate.zone && has_addresses(index))
         });
         let full_subnet = full_subnet.map(|(_, subnet)| subnet.name.clone());
-        if std::mem::replace(&mut self.traffic[TrafficKind::Stated].lacks_subnet_addresses, full_subnet.is_some())
-            == full_subnet.is_some()
-        {
+        let traffic = &mut self.traffic[TrafficKind::Stated];
+        if traffic.lacks_subnet_addresses == full_subnet.is_some() {
             return;
         }
+        traffic.lacks_subnet_addresses = full_subnet.is_some();
         let kind = if full_subnet.is_some() { EventKind::TrafficNoAddresses } else { EventKind::TrafficAddresses };
         self.metrics.timeline.record(now, Weight::Turn, self.faults.latest_cause, kind, (), || match &full_subnet {
             Some(subnet) => {

@@ -26,8 +26,11 @@ impl World {
     /// Mode, AWS runs the controller, so only a fault on the controller itself stops it.
     pub(super) fn is_lb_controller_working(&self, now: SimTime, kind: TrafficKind) -> bool {
         let traffic = &self.traffic[kind];
-        if self.faults.is_lb_controller_stopped() || !needs_load_balancer_controller_pods(&traffic.model) {
-            return !self.faults.is_lb_controller_stopped();
+        if self.faults.is_lb_controller_stopped() {
+            return false;
+        }
+        if !needs_load_balancer_controller_pods(&traffic.model) {
+            return true;
         }
         if self.traffic.elects_lb_leader() {
             let leader = self.node_autoscaler.leader_pod(&self.cluster, now, LeaseOwner::LoadBalancerController);

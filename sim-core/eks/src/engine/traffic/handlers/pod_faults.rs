@@ -37,6 +37,7 @@ impl TrafficLink<'_> {
             let active_cause = self.faults.affecting_pod(self.cluster, pod).last().and_then(|fault| fault.cause);
             let server = self.traffic[kind].pods[&pod].server_index;
             let exit_cause = &mut self.traffic[kind].last_pod_exit_causes[server];
+            // A fault that has ended no longer explains failures.
             *exit_cause = active_cause.or(exit_cause.filter(|exit_cause| Some(*exit_cause) != cause));
             self.sync_pod_faults(now, kind, pod);
         }
@@ -47,25 +48,28 @@ impl TrafficLink<'_> {
         if !self.traffic[kind].pods.contains_key(&pod) {
             return;
         }
-        let (delay_sum, success_rate) =
-            self.faults.affecting_pod(self.cluster, pod).fold((SimDuration::ZERO, 1.0), |sum, fault| {
-                match fault.effect {
-                    Effect::DegradeRequests { errors, delay, .. } => (sum.0 + delay, sum.1 * (1.0 - errors)),
-                    _ => sum,
-                }
-            });
+        let mut added_delay = SimDuration::ZERO;
+        let mut success_rate = 1.0;
+        for fault in self.faults.affecting_pod(self.cluster, pod) {
+            if let Effect::DegradeRequests { errors, delay, .. } = fault.effect {
+                added_delay += delay;
+                success_rate *= 1.0 - errors;
+            }
+        }
         let (link, id) = (self.faults.pod_link(self.cluster, pod), sim_traffic::PodId(pod.0));
         let simulation = &mut self.traffic[kind].simulation;
         simulation.change(now, Change::PodLink { pod: id, delay: link.delay, loss: link.loss });
-        simulation.change(now, Change::PodDelay(id, delay_sum));
+        simulation.change(now, Change::PodDelay(id, added_delay));
         self.traffic[kind].set_error_rate(now, pod, 1.0 - success_rate);
     }
 
     /// Returns the delay that faults add to the kubelet's probes, for each affected pod that serves requests. A delay
     /// of `None` means that the pod does not respond.
     pub(super) fn probe_delays(&self, now: SimTime, kind: TrafficKind) -> BTreeMap<PodId, Option<SimDuration>> {
-        let affected = self.faults.can_fail_probes().then(|| &self.traffic[kind]);
-        let pods = affected.into_iter().flat_map(|traffic| traffic.pods.keys().copied());
+        if !self.faults.can_fail_probes() {
+            return BTreeMap::new();
+        }
+        let pods = self.traffic[kind].pods.keys().copied();
         pods.filter(|pod| self.faults.affecting_pod(self.cluster, *pod).next().is_some())
             .map(|pod| (pod, self.faults.draw_probe_network_delay(self.model, self.key, self.cluster, now, pod)))
             .collect()

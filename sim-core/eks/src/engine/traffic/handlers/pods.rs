@@ -46,20 +46,7 @@ impl World {
         let (object, containers) = (state.object(), state.containers());
         let entry = self.traffic[kind].pods.get(&pod).map(|entry| (entry.process, entry.endpoint));
         let (before, endpoint) = entry.unwrap_or((Process::Gone, Endpoint::Absent));
-        let process = match (object, containers) {
-            (PodObjectState::Gone, _) | (_, Containers::Stopped) => Process::Gone,
-            (_, Containers::Running) if self.faults.is_pod_blocked_on_volume(&self.cluster, pod) => Process::Frozen,
-            (_, Containers::Running) => Process::Serving,
-            (_, Containers::Stopping) => before,
-            (_, Containers::Started)
-                if (PodStartup { model: &self.model, key: self.key, pod: state }).is_ready_prematurely() =>
-            {
-                Process::Down
-            }
-            // A failed node cannot reset connections, so its clients notice no change.
-            _ if before == Process::Gone || !self.cluster.nodes[node.index()].is_running() => before,
-            _ => Process::Down,
-        };
+        let process = self.traffic_link().process_state_of(pod, node, before);
         if before == Process::Gone && process != Process::Gone {
             self.add_pod_to_traffic(now, (kind, server), pod, node);
         }
@@ -76,7 +63,8 @@ impl World {
         }
         let is_running = (object, containers) == (PodObjectState::Bound, Containers::Running);
         if was_up && !is_running {
-            let (exit, cause) = (classify_pod_exit(&self.cluster, pod, node), pod_exit_cause(&self.cluster, pod, node));
+            let exit = classify_pod_exit(&self.cluster, pod, node);
+            let cause = pod_exit_cause(&self.cluster, pod, node);
             self.traffic[kind].last_pod_exit_causes[server] = cause;
             self.traffic[kind].pod_history.record_pod_exit(now, server, exit, cause);
         }
@@ -110,6 +98,26 @@ impl World {
 }
 
 impl TrafficLink<'_> {
+    /// Returns how a pod's process treats requests now. `before` is the state that was last reported.
+    #[inline]
+    fn process_state_of(&self, pod: PodId, node: NodeId, before: Process) -> Process {
+        let state = &self.cluster.pods[pod.index()];
+        match (state.object(), state.containers()) {
+            (PodObjectState::Gone, _) | (_, Containers::Stopped) => Process::Gone,
+            (_, Containers::Running) if self.faults.is_pod_blocked_on_volume(self.cluster, pod) => Process::Frozen,
+            (_, Containers::Running) => Process::Serving,
+            (_, Containers::Stopping) => before,
+            (_, Containers::Started)
+                if (PodStartup { model: self.model, key: self.key, pod: state }).is_ready_prematurely() =>
+            {
+                Process::Down
+            }
+            // A failed node cannot reset connections, so its clients notice no change.
+            _ if before == Process::Gone || !self.cluster.nodes[node.index()].is_running() => before,
+            _ => Process::Down,
+        }
+    }
+
     /// Reports a pod's endpoint state to the traffic simulations after the pod's EndpointSlice has been written.
     pub(crate) fn sync_endpoint(&mut self, now: SimTime, pod: PodId) {
         for kind in self.traffic.kinds_with(pod) {
@@ -129,16 +137,15 @@ impl TrafficLink<'_> {
             {
                 traffic.update_fail_open_targets(now, self.cluster);
             }
-            if kind == TrafficKind::Stated && is_removed {
+            if kind != TrafficKind::Stated {
+                continue;
+            }
+            if is_removed {
                 let cause = self.traffic.request_failure_cause(self.cluster, self.faults, server, Some(node));
                 let action = "is no longer a ready endpoint";
                 self.record_pod_event(now, (kind, server), cause, EventKind::TrafficEndpointRemoved, action);
                 self.record_stuck_connections(now, server, node, cause);
-            } else if kind == TrafficKind::Stated
-                && endpoint == Endpoint::Ready
-                && before != endpoint
-                && now > SimTime::ZERO
-            {
+            } else if endpoint == Endpoint::Ready && before != endpoint && now > SimTime::ZERO {
                 let (cause, action) = (state.story, "becomes a ready endpoint");
                 self.record_pod_event(now, (kind, server), cause, EventKind::TrafficEndpointAdded, action);
             }
@@ -166,11 +173,11 @@ impl TrafficLink<'_> {
 
     /// Starts a pod's preStop hook at time `from`, and schedules SIGTERM for the end of the hook.
     pub(crate) fn run_pre_stop_hook(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) {
-        let delay = self.begin_proxy_shutdown(from, pod, calendar);
+        let shutdown_delay = self.begin_proxy_shutdown(from, pod, calendar);
         let state = &self.cluster.pods[pod.index()];
         let sigterm = from + self.model.pod_start(state.deployment).stop.pre_stop;
         if self.traffic.kinds_with(pod).next().is_some() {
-            calendar.schedule(sigterm + delay, Event::Traffic(TrafficStep::Sigterm(pod, state.generation())));
+            calendar.schedule(sigterm + shutdown_delay, Event::Traffic(TrafficStep::Sigterm(pod, state.generation())));
         }
         for kind in self.traffic.kinds_with(pod) {
             let traffic = &mut self.traffic[kind];
@@ -182,9 +189,12 @@ impl TrafficLink<'_> {
         }
     }
 
+    /// Makes a serving pod drain or exit, unless its container has been replaced since the signal was scheduled.
     pub(super) fn on_sigterm(&mut self, now: SimTime, pod: PodId, generation: u32) {
-        let is_current = self.cluster.pods[pod.index()].generation() == generation;
-        for kind in self.traffic.kinds_with(pod).filter(|_| is_current) {
+        if self.cluster.pods[pod.index()].generation() != generation {
+            return;
+        }
+        for kind in self.traffic.kinds_with(pod) {
             let traffic = &mut self.traffic[kind];
             let ServingPod { server_index: server, process, .. } = traffic.pods[&pod];
             let process = match traffic.model.traffic.servers[server].on_sigterm {

@@ -40,8 +40,9 @@ impl World {
                     nodes.iter().any(|other| self.node_network().can_nodes_connect(&self.zones, entry.node, *other))
                 }
             };
-            if gets_updates == entry.endpoints_frozen {
-                changed.push((pod, entry.node, proxy.mesh_control_plane, !gets_updates));
+            let frozen = !gets_updates;
+            if frozen != entry.endpoints_frozen {
+                changed.push((pod, entry.node, proxy.mesh_control_plane, frozen));
             }
         }
         for (pod, node, control_plane, frozen) in changed {
@@ -81,12 +82,8 @@ impl TrafficLink<'_> {
     /// The kubelet stops ordinary containers in parallel, each after its own preStop hook. It stops native sidecars
     /// afterwards (`killContainersWithSyncResult` in kuberuntime_container.go).
     pub(super) fn begin_proxy_shutdown(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) -> SimDuration {
-        match self
-            .traffic
-            .kinds()
-            .find_map(|kind| self.traffic[kind].proxy_of_pod(pod))
-            .map(|proxy| proxy.container_kind)
-        {
+        let proxy = self.traffic.kinds().find_map(|kind| self.traffic[kind].proxy_of_pod(pod));
+        match proxy.map(|proxy| proxy.container_kind) {
             Some(ProxyContainerKind::Gateway { shutdown_delay }) => return shutdown_delay,
             Some(ProxyContainerKind::ClassicSidecar { exits_after }) => {
                 calendar
@@ -99,8 +96,10 @@ impl TrafficLink<'_> {
 
     /// Stops a sidecar that has finished draining. This applies only to sidecars that run as ordinary containers.
     pub(crate) fn on_sidecar_exit(&mut self, now: SimTime, pod: PodId, generation: u32) {
-        let is_current = self.cluster.pods[pod.index()].generation() == generation;
-        for kind in self.traffic.kinds_with(pod).filter(|_| is_current) {
+        if self.cluster.pods[pod.index()].generation() != generation {
+            return;
+        }
+        for kind in self.traffic.kinds_with(pod) {
             let traffic = &mut self.traffic[kind];
             let ServingPod { server_index: server, process, .. } = traffic.pods[&pod];
             if process == Process::Gone {

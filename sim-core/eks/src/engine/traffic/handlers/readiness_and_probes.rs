@@ -6,15 +6,26 @@
 //! ```
 
 use super::TrafficLink;
+use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::{Containers, PodObjectState};
 use crate::engine::event::Calendar;
 use crate::engine::traffic::simulations::TrafficKind;
-use crate::engine::traffic::state::ReadinessGate;
+use crate::engine::traffic::state::{ReadinessGate, TrafficState};
 use crate::engine::world::World;
 use crate::ids::PodId;
 use crate::record::{EventKind, FailedCheck};
 use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::Endpoint;
+use std::collections::BTreeMap;
+
+/// The pods that need action after a round of probes. The `usize` is the pod's index in `traffic.servers`.
+#[derive(Default)]
+struct ProbeResults {
+    became_unready: Vec<(PodId, usize)>,
+    /// The pods whose Ready condition may have to change.
+    to_sync: Vec<PodId>,
+    to_restart: Vec<(PodId, usize)>,
+}
 
 impl World {
     /// Returns whether a running pod is held unready by a closed readiness gate or a failing readiness probe.
@@ -24,11 +35,13 @@ impl World {
             entry.readiness_gate != ReadinessGate::Open
                 || entry.readiness_prober.is_failing(traffic.model.traffic.servers[entry.server_index].readiness_probe)
         };
+        if self.traffic.kinds_with(pod).any(is_held) {
+            return true;
+        }
+        let (Some(cpu), Some(node)) = (&self.cpu, self.cluster.pods[pod.index()].node) else { return false };
         // The probes of stated traffic already wait for CPU.
-        let cpu = self.cpu.as_ref().filter(|_| self.traffic.kinds_with(pod).all(|kind| kind != TrafficKind::Stated));
-        let node = self.cluster.pods[pod.index()].node;
-        self.traffic.kinds_with(pod).any(is_held)
-            || cpu.zip(node).is_some_and(|(cpu, node)| cpu.is_unready_from_starvation(pod, node))
+        self.traffic.kinds_with(pod).all(|kind| kind != TrafficKind::Stated)
+            && cpu.is_unready_from_starvation(pod, node)
     }
 
     pub(super) fn poll_readiness_gates(&mut self, now: SimTime, kind: TrafficKind, calendar: &mut Calendar) {
@@ -38,12 +51,15 @@ impl World {
             return;
         }
         let next_poll = ReadinessGate::NextPollAt(now + self.model.parameters.lb_controller.gate_period);
-        let (traffic, mut opened) = (&mut self.traffic[kind], Vec::new());
+        let traffic = &mut self.traffic[kind];
+        let mut opened = Vec::new();
         for (pod, entry) in &mut traffic.pods {
             if matches!(entry.readiness_gate, ReadinessGate::NextPollAt(due) if due <= now) {
                 let is_open = traffic.simulation.at(now).gate_is_open(sim_traffic::PodId(pod.0));
                 entry.readiness_gate = if is_open { ReadinessGate::Open } else { next_poll };
-                opened.extend(is_open.then_some((*pod, entry.server_index)));
+                if is_open {
+                    opened.push((*pod, entry.server_index));
+                }
             }
         }
         for (pod, server) in opened {
@@ -59,46 +75,20 @@ impl World {
         }
     }
 
+    /// Runs the probes that are due. Marks pods unready or restarts their containers if probes keep failing.
     pub(super) fn probe_serving_pods(&mut self, now: SimTime, kind: TrafficKind, calendar: &mut Calendar) {
         let delays = self.traffic_link().probe_delays(now, kind);
-        let traffic = &mut self.traffic[kind];
-        let (mut to_restart, mut unready, mut to_report) = (Vec::new(), Vec::new(), Vec::new());
-        for (&pod, entry) in &mut traffic.pods {
-            let config = &traffic.model.traffic.servers[entry.server_index];
-            if entry.ejected_by.is_none()
-                && entry.readiness_prober.is_resting(now, config.readiness_probe)
-                && entry.liveness_prober.is_resting(now, config.liveness_probe)
-            {
-                continue;
-            }
-            let state = &self.cluster.pods[pod.index()];
-            if (state.object(), state.containers()) != (PodObjectState::Bound, Containers::Running) {
-                continue;
-            }
-            let delay = || delays.get(&pod).copied().unwrap_or(Some(SimDuration::ZERO));
-            let mut wait = || Some(traffic.simulation.at(now).probe_wait(sim_traffic::PodId(pod.0))? + delay()?);
-            let has_changed = entry.readiness_prober.run_if_due(now, config.readiness_probe, &mut wait);
-            let fails = entry.readiness_prober.is_failing(config.readiness_probe);
-            let is_killed = entry.liveness_prober.run_if_due(now, config.liveness_probe, wait);
-            if state.is_ready() && !fails {
-                entry.ejected_by = None;
-            }
-            if is_killed || has_changed && fails {
-                let queue = traffic.simulation.at(now).probe_wait(sim_traffic::PodId(pod.0));
-                let check = if is_killed { FailedCheck::LivenessProbe } else { FailedCheck::ReadinessProbe };
-                entry.ejected_by = queue.zip(delay()).filter(|(queue, network)| queue > network).map(|_| check);
-            }
-            unready.extend((has_changed && fails).then_some((pod, entry.server_index)));
-            to_report.extend((has_changed || fails && state.is_ready()).then_some(pod));
-            to_restart.extend(is_killed.then_some((pod, entry.server_index)));
-        }
-        for (pod, server) in unready {
+        let ProbeResults { became_unready, to_sync, mut to_restart } =
+            self.traffic[kind].run_probes(now, &self.cluster, &delays);
+        for (pod, server) in became_unready {
             let cause = self.traffic.probe_failure_cause(&self.cluster, &self.kubelets, &self.faults, kind, pod);
             let action = "fails its readiness probe (timeout) and becomes unready";
             self.traffic[kind].last_pod_exit_causes[server] =
                 self.traffic_link().record_pod_event(now, (kind, server), cause, EventKind::TrafficUnready, action);
         }
-        to_report.into_iter().for_each(|pod| self.sync_pod(now, pod, calendar));
+        for pod in to_sync {
+            self.sync_pod(now, pod, calendar);
+        }
         to_restart.retain(|(pod, _)| {
             self.cluster.pods[pod.index()].node.is_some_and(|node| self.clients.is_kubelet_running(node))
         });
@@ -109,6 +99,59 @@ impl World {
                 self.traffic_link().record_pod_event(now, (kind, server), cause, EventKind::TrafficRestarted, action);
             self.restart_container(now, pod, calendar);
         }
+    }
+}
+
+impl TrafficState {
+    /// Runs the readiness and liveness probes that are due. `delays` is the result of `probe_delays`.
+    fn run_probes(
+        &mut self,
+        now: SimTime,
+        cluster: &ClusterState,
+        delays: &BTreeMap<PodId, Option<SimDuration>>,
+    ) -> ProbeResults {
+        let mut results = ProbeResults::default();
+        for (&pod, entry) in &mut self.pods {
+            let config = &self.model.traffic.servers[entry.server_index];
+            if entry.ejected_by.is_none()
+                && entry.readiness_prober.is_resting(now, config.readiness_probe)
+                && entry.liveness_prober.is_resting(now, config.liveness_probe)
+            {
+                continue;
+            }
+            let state = &cluster.pods[pod.index()];
+            if (state.object(), state.containers()) != (PodObjectState::Bound, Containers::Running) {
+                continue;
+            }
+            let id = sim_traffic::PodId(pod.0);
+            let network_delay = || delays.get(&pod).copied().unwrap_or(Some(SimDuration::ZERO));
+            let mut response_time = || Some(self.simulation.at(now).probe_wait(id)? + network_delay()?);
+            let has_readiness_changed =
+                entry.readiness_prober.run_if_due(now, config.readiness_probe, &mut response_time);
+            let is_unready = entry.readiness_prober.is_failing(config.readiness_probe);
+            let became_unready = has_readiness_changed && is_unready;
+            let is_killed = entry.liveness_prober.run_if_due(now, config.liveness_probe, response_time);
+            if state.is_ready() && !is_unready {
+                entry.ejected_by = None;
+            }
+            if is_killed || became_unready {
+                // The pod's requests are to blame only if they delay the probe more than the network does.
+                let queue_wait = self.simulation.at(now).probe_wait(id);
+                let is_overloaded = queue_wait.zip(network_delay()).is_some_and(|(queue, network)| queue > network);
+                let check = if is_killed { FailedCheck::LivenessProbe } else { FailedCheck::ReadinessProbe };
+                entry.ejected_by = is_overloaded.then_some(check);
+            }
+            if became_unready {
+                results.became_unready.push((pod, entry.server_index));
+            }
+            if has_readiness_changed || is_unready && state.is_ready() {
+                results.to_sync.push(pod);
+            }
+            if is_killed {
+                results.to_restart.push((pod, entry.server_index));
+            }
+        }
+        results
     }
 }
 

@@ -40,6 +40,7 @@ impl World {
         }
     }
 
+    /// Records a change of a target. `at` is the time of the change, and `now` is that of the sync.
     fn record_target_event(&mut self, now: SimTime, at: SimTime, group: GroupId, target: Target, event: TargetEvent) {
         let (target_kind, node, target_cause) = match target {
             Target::Node(node) => ("node", Some(NodeId(node.0)), self.cluster.nodes[node.index()].story),
@@ -78,7 +79,8 @@ impl World {
             }
         };
         let text = || format!("{}: a {target_kind} {action}", config.title());
-        self.metrics.timeline.record(at, weight, cause, kind, u64::from(is_busy) << 32 | u64::from(group.0), text);
+        let dedup_key = u64::from(is_busy) << 32 | u64::from(group.0);
+        self.metrics.timeline.record(at, weight, cause, kind, dedup_key, text);
     }
 
     /// Records a timeline event when clients first see a kind of failure, and another when their requests succeed
@@ -91,7 +93,7 @@ impl World {
             let burst = &mut self.metrics.failure_bursts[index];
             let mut weight = if burst.is_burst_in_progress() { Weight::Step } else { Weight::Turn };
             for (failed, service) in burst.update_failure_counts(now, traffic.simulation.at(now).failures(index)) {
-                let is_zonal =
+                let is_on_path =
                     matches!(failed, Failed::ZoneDark | Failed::Network | Failed::BalancerUnreachable | Failed::Dns);
                 let (cause, reason) = match model.dependency_of_server(service.index()) {
                     Some(dependency) => {
@@ -101,13 +103,15 @@ impl World {
                     None => {
                         let cause =
                             self.traffic.request_failure_cause(&self.cluster, &self.faults, service.index(), None);
-                        let cause = cause.filter(|_| !is_zonal);
+                        // The server's pods do not explain a failure on the way to them.
+                        let cause = if is_on_path { None } else { cause };
                         (cause.or(latest_fault), failure_in_words(failed, &model.traffic.servers[service.index()].name))
                     }
                 };
                 let text = || format!("requests to {} fail: {reason}", source.name);
-                let subject = (index as u64) << 32 | u64::from(service.0) << 8 | failed as u64;
-                let event = self.metrics.timeline.record(now, weight, cause, EventKind::TrafficFailing, subject, text);
+                let dedup_key = (index as u64) << 32 | u64::from(service.0) << 8 | failed as u64;
+                let event =
+                    self.metrics.timeline.record(now, weight, cause, EventKind::TrafficFailing, dedup_key, text);
                 self.metrics.failure_bursts[index].set_first_event((failed, service), event);
                 weight = Weight::Step;
             }
@@ -172,6 +176,7 @@ impl TrafficLink<'_> {
         let text = || {
             format!("{}: its address in {} {action} DNS", config.title(), self.model.cluster.zones[zone.index()].name)
         };
-        self.timeline.record(at, Weight::Step, cause, kind, u64::from(balancer.0) << 8 | u64::from(zone.0), text);
+        let dedup_key = u64::from(balancer.0) << 8 | u64::from(zone.0);
+        self.timeline.record(at, Weight::Step, cause, kind, dedup_key, text);
     }
 }
